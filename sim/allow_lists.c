@@ -81,8 +81,8 @@ static uint64_t sum_incarnations(const struct sim *sim)
 /* Whether every majority that the host may hear has a member with this removal. */
 static bool binds(const struct sim *sim, const struct removal *removal, uint32_t host_index)
 {
-    const struct contact_group *final = &sync_of(sim, host_index)->contacts->final[0];
-    return final->has_self && config_id_equal(final->id, sim->sequence.configs[removal->config]->config.id) &&
+    const struct contact_group *final = shard_table_find(&sync_of(sim, host_index)->contacts->final, 0);
+    return final && final->has_self && config_id_equal(final->id, sim->sequence.configs[removal->config]->config.id) &&
            removal->incarnations == sum_incarnations(sim);
 }
 

@@ -325,7 +325,9 @@ static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
     };
     struct store_txn *txn = begin(sim, host_index, STORE_READ);
     if (state->copy_life) {
-        CHECK(config_snapshot_load(&options.configs, NULL, txn, &host->id, sim->cluster.shard_count) == AREG_OK);
+        const struct config_source source = {.txn = txn, .self = &host->id, .map = map_of_genesis(&sim->cluster)};
+        CHECK(source.map && config_snapshot_load(&options.configs, &source) == AREG_OK);
+        map_unref(source.map);
     } else if (sim->allow_lists.file) {
         CHECK(allow_sync_load(&options.stored, txn) == AREG_OK);
         CHECK(allow_merge(&options.list, options.stored, sim->allow_lists.file) == AREG_OK);

@@ -43,11 +43,11 @@ struct store_stats host_stats(const struct sim_host *host)
     return stats;
 }
 
-static void publish_configs(const struct sim *sim, struct sim_host *host)
+static void publish_configs(struct sim_host *host)
 {
     struct config_snapshot *earlier = host->snapshot;
     struct store_txn *txn = host_begin(host, STORE_READ);
-    CHECK(config_snapshot_load(&host->snapshot, earlier, txn, &host->id, sim->cluster.shard_count) == AREG_OK);
+    CHECK(replica_snapshot(host->replica, txn, &host->snapshot) == AREG_OK);
     store_abort(txn);
     config_snapshot_unref(earlier);
 }
@@ -435,7 +435,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     replica_settle(host->replica, error == AREG_OK);
     const bool has_news = replica_has_news_for_worker(host->replica);
     if (replica_has_changed_configs(host->replica))
-        publish_configs(sim, host);
+        publish_configs(host);
     CHECK(error == AREG_OK || error == AREG_EFULL || error == AREG_EIO);
     if (error == AREG_EFULL) {
         refuse_batch(sim, batch);
@@ -543,7 +543,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     struct store_txn *txn = host_begin(host, STORE_WRITE);
     CHECK(replica_create(&host->replica, &options, txn) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
-    publish_configs(sim, host);
+    publish_configs(host);
     host->life++;
     host->wake_ns = UINT64_MAX;
     trace(sim, TRACE_HOST_UP, host_index, host->life, 0, 0);

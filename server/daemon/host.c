@@ -368,7 +368,7 @@ enum areg_error host_publish_configs(struct host *host, struct store_txn *txn)
 {
     struct config_snapshot *earlier = host->configs;
     struct config_snapshot *configs;
-    const enum areg_error error = config_snapshot_load(&configs, earlier, txn, &host->id, host->cluster->shard_count);
+    const enum areg_error error = replica_snapshot(host->replica, txn, &configs);
     if (error != AREG_OK)
         return error;
     pthread_mutex_lock(&host->configs_lock);

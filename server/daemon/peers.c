@@ -288,10 +288,11 @@ void peers_hint(struct peers *peers, uint64_t now_ns, const struct config_snapsh
                 const struct config_snapshot *configs)
 {
     for (struct peer *peer = peers->oldest; peer; peer = peer->newer) {
-        if (peer->shard >= before->shard_count || configs->final[peer->shard].index <= before->final[peer->shard].index)
+        const struct config_entry *known = config_snapshot_final(before, peer->shard);
+        const struct config_entry *final = config_snapshot_final(configs, peer->shard);
+        if (!final || final->index <= (known ? known->index : 0))
             continue;
-        const struct reply hint = {.kind = MESSAGE_HINT,
-                                   .next = {LINK_FINALIZED, configs->final[peer->shard].descriptor}};
+        const struct reply hint = {.kind = MESSAGE_HINT, .next = {LINK_FINALIZED, final->descriptor}};
         if (link_post_reply(peer->link, now_ns, &hint) == AREG_OK)
             peers_note_due(peers, peer);
     }

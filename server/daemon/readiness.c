@@ -5,18 +5,20 @@
 /** Whether the other members have yet to accept this incarnation in a configuration that is in use. */
 static bool is_unregistered(const struct config_snapshot *configs)
 {
-    for (const struct config_entry *entry = configs->joined; entry < configs->joined + configs->joined_count; entry++)
-        if (entry->must_register && entry->next != LINK_FINALIZED && entry->index >= configs->final[entry->shard].index)
+    for (const struct config_entry *entry = configs->joined; entry < configs->joined + configs->joined_count; entry++) {
+        if (!entry->must_register || entry->next == LINK_FINALIZED)
+            continue;
+        const struct config_entry *final = config_snapshot_final(configs, entry->shard);
+        if (!final || entry->index >= final->index)
             return true;
+    }
     return false;
 }
 
 static bool names_other_incarnation(const struct config_snapshot *configs, const struct host *host)
 {
     struct config config;
-    for (const struct config_entry *entry = configs->final; entry < configs->final + configs->shard_count; entry++) {
-        if (entry->descriptor.bytes == 0)
-            continue;
+    for (const struct config_entry *entry = configs->final; entry < configs->final + configs->final_count; entry++) {
         config_entry_decode(entry, &config);
         const int own = config_member_index(&config, &host->id);
         if (own >= 0 && config.members[own].incarnation != 0 && config.members[own].incarnation != host->incarnation)

@@ -25,7 +25,7 @@ struct copy {
     bool is_closed;
     uint32_t last_slot;
     unsigned revived_count;
-    struct shard_place shards[SHARD_COUNT_MAX];
+    struct shard_table shards; /* of struct shard_place */
 };
 
 /* ---------------------------------------------------------------- reading the copy */
@@ -34,13 +34,15 @@ static enum areg_error read_config(struct copy *copy, struct store_txn *txn, uin
 {
     struct config config;
     struct link next;
-    if (config_decode(descriptor, &config) != AREG_OK || config.shard >= SHARD_COUNT_MAX)
+    if (config_decode(descriptor, &config) != AREG_OK)
         return AREG_ECORRUPT;
     copy->last_slot = slot;
     const enum areg_error error = store_link_get(txn, slot, &next);
     if (error != AREG_OK || next.status == LINK_FINALIZED)
         return error;
-    struct shard_place *place = &copy->shards[config.shard];
+    struct shard_place *place = shard_table_take(&copy->shards, config.shard);
+    if (!place)
+        return AREG_ENOMEM;
     if (!place->is_member)
         *place = (struct shard_place){.is_member = true, .first_index = config.index};
     const uint32_t last_index = config.index + (next.status == LINK_PENDING);
@@ -71,21 +73,22 @@ static enum areg_error read_copy(struct copy *copy, struct store_txn *txn)
 
 static bool is_same_place(const struct shard_place *a, const struct shard_place *b)
 {
-    return a->is_member == b->is_member && a->first_index == b->first_index && a->last_index == b->last_index;
+    return a->first_index == b->first_index && a->last_index == b->last_index;
 }
 
 static void print_shards(const struct copy *copy, FILE *out)
 {
-    for (unsigned first = 0, end; first < SHARD_COUNT_MAX; first = end) {
-        const struct shard_place *place = &copy->shards[first];
-        for (end = first + 1; end < SHARD_COUNT_MAX && is_same_place(place, &copy->shards[end]);)
+    const struct shard_entry *shards = copy->shards.entries;
+    for (uint32_t first = 0, end; first < copy->shards.count; first = end) {
+        const struct shard_place *place = shards[first].slot;
+        for (end = first + 1; end < copy->shards.count && shards[end].shard == shards[end - 1].shard + 1 &&
+                              is_same_place(place, shards[end].slot);)
             end++;
-        if (!place->is_member)
-            continue;
         if (end - first == 1)
-            fprintf(out, "    shard %u: c%" PRIu32, first, place->first_index);
+            fprintf(out, "    shard %" PRIu32 ": c%" PRIu32, shards[first].shard, place->first_index);
         else
-            fprintf(out, "    shards %u to %u: c%" PRIu32, first, end - 1, place->first_index);
+            fprintf(out, "    shards %" PRIu32 " to %" PRIu32 ": c%" PRIu32, shards[first].shard, shards[end - 1].shard,
+                    place->first_index);
         if (place->last_index > place->first_index)
             fprintf(out, ", changing to c%" PRIu32, place->last_index);
         fputc('\n', out);
@@ -194,7 +197,7 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
         return AREG_EINVAL;
     }
     struct store *store;
-    struct copy copy = {0};
+    struct copy copy = {.shards.slot_bytes = sizeof(struct shard_place)};
     char store_why[STORE_WHY_BYTES] = "";
     unsigned mended_count;
     enum areg_error error = mirror_mend(path, &mended_count, store_why);
@@ -213,23 +216,27 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
     }
     if (error == AREG_OK)
         print_warnings(&copy, out);
+    shard_table_fini(&copy.shards);
     snprintf(why, HOST_WHY_BYTES, "%s. Nothing was accepted%s", store_why[0] ? store_why : store_error_sentence(error),
              way_forward(error, store_why));
     return error;
 }
 
-void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs, struct restored_shards *shards)
+struct shard_table restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs)
 {
+    struct shard_table shards = {.slot_bytes = sizeof(struct restored_shard)};
     uint32_t last_slot;
-    *shards = (struct restored_shards){0};
     if (keep_last_slot(txn, &last_slot) != AREG_OK)
-        return;
+        return shards;
     for (uint32_t i = 0; i < configs->joined_count; i++) {
         const struct config_entry *entry = &configs->joined[i];
-        bool is_kept;
-        if (entry->next != LINK_FINALIZED)
-            shards->is_served[entry->shard] |= entry->slot <= last_slot;
-        else if (keep_has(txn, entry->slot, &is_kept) == AREG_OK)
-            shards->is_kept[entry->shard] |= is_kept;
+        const bool is_served = entry->next != LINK_FINALIZED && entry->slot <= last_slot;
+        bool is_kept = false;
+        if (entry->next == LINK_FINALIZED && keep_has(txn, entry->slot, &is_kept) != AREG_OK)
+            continue;
+        struct restored_shard *shard = is_served || is_kept ? shard_table_take(&shards, entry->shard) : NULL;
+        if (shard)
+            *shard = (struct restored_shard){shard->is_served || is_served, shard->is_kept || is_kept};
     }
+    return shards;
 }

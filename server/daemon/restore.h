@@ -15,10 +15,12 @@
  */
 enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BYTES]) MUST_USE;
 
-struct restored_shards {
-    bool is_served[SHARD_COUNT_MAX]; /* a configuration from before restore_accept() is not retired */
-    bool is_kept[SHARD_COUNT_MAX];   /* see server/replica/keep.h */
+/** The slot of a shard in the table of restore_find_shards(). */
+struct restored_shard {
+    bool is_served; /* a configuration from before restore_accept() is not retired */
+    bool is_kept;   /* see server/replica/keep.h */
 };
-void restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs, struct restored_shards *shards);
+/** The caller finishes the table. Without memory, it lacks some shards. */
+struct shard_table restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs);
 
 #endif

@@ -164,25 +164,32 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->numbers = print_numbers(texts, &sample->settings);
 }
 
-static const char *print_shard_set(struct status_text *texts, const bool has_shard[SHARD_COUNT_MAX])
+/* With more shards than a cluster file can have, the list ends with "*", which stands for all others. */
+static const char *print_shard_set(struct status_text *texts, const struct shard_table *shards, bool of_kept)
 {
+    unsigned count = 0;
     add(texts, "[");
-    for (unsigned shard = 0; shard < SHARD_COUNT_MAX; shard++)
-        if (has_shard[shard])
-            add(texts, "%s%u", comma(texts), shard);
+    for (uint32_t i = 0; i < shards->count && count <= SHARD_COUNT_MAX; i++) {
+        const struct restored_shard *shard = shards->entries[i].slot;
+        if (!(of_kept ? shard->is_kept : shard->is_served))
+            continue;
+        if (count++ < SHARD_COUNT_MAX)
+            add(texts, "%s%" PRIu32, comma(texts), shards->entries[i].shard);
+        else
+            add(texts, ",\"*\"");
+    }
     return take(add(texts, "]"));
 }
 
 static void derive_restore(struct metrics *sample, struct host *host, struct store_txn *txn, struct status_text *texts)
 {
-    struct restored_shards shards;
     struct config_snapshot *configs = host_configs(host);
-    restore_find_shards(txn, configs, &shards);
+    struct shard_table shards = restore_find_shards(txn, configs);
     config_snapshot_unref(configs);
-    for (unsigned shard = 0; shard < SHARD_COUNT_MAX; shard++)
-        sample->is_restored |= shards.is_served[shard];
-    sample->restored_shards = print_shard_set(texts, shards.is_served);
-    sample->kept_shards = print_shard_set(texts, shards.is_kept);
+    sample->restored_shards = print_shard_set(texts, &shards, false);
+    sample->kept_shards = print_shard_set(texts, &shards, true);
+    sample->is_restored = strcmp(sample->restored_shards, "[]") != 0;
+    shard_table_fini(&shards);
 }
 
 static void derive_work(struct metrics *sample, struct status_text *texts)

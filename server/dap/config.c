@@ -6,6 +6,8 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 static bool is_none(struct ballot ballot)
 {
@@ -167,7 +169,7 @@ enum areg_error config_answer_register(const struct seat *seat, uint64_t own_inc
 
 static const char *final_name(uint32_t shard, char name[32])
 {
-    snprintf(name, 32, "final.%" PRIu32, shard);
+    snprintf(name, 32, CONFIG_FINAL_PREFIX "%" PRIu32, shard);
     return name;
 }
 
@@ -188,7 +190,17 @@ enum areg_error config_final_put(struct store_txn *txn, uint32_t shard, struct s
     return descriptor.bytes > 0 ? store_meta_put(txn, name, descriptor) : store_meta_delete(txn, name);
 }
 
-/* The same, decoded; `*is_known` tells whether there is one. */
+enum areg_error config_list_shards(struct store_txn *txn, const char *prefix, struct shard_table *shards)
+{
+    char name[META_NAME_BYTES_MAX] = "";
+    enum areg_error error;
+    while ((error = store_meta_next(txn, prefix, name)) == AREG_OK)
+        if (!shard_table_take(shards, (uint32_t)strtoul(name + strlen(prefix), NULL, 10)))
+            return AREG_ENOMEM;
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
+/* The shard's latest finalized configuration, decoded; `*is_known` tells whether there is one. */
 static enum areg_error final_decode(struct store_txn *txn, uint32_t shard, struct config *final, bool *is_known)
 {
     struct link link;

@@ -14,6 +14,7 @@
 #ifndef SERVER_DAP_CONFIG_H
 #define SERVER_DAP_CONFIG_H
 
+#include "core/shard_table.h"
 #include "server/dap/answer.h"
 
 /** The side effects of an answer. */
@@ -57,6 +58,11 @@ enum areg_error config_retire(const struct seat *seat, struct slice final) MUST_
 enum areg_error config_final_get(struct store_txn *txn, uint32_t shard, struct link *final) MUST_USE;
 /** The descriptor must not be lent by this transaction. An empty one deletes the record. */
 enum areg_error config_final_put(struct store_txn *txn, uint32_t shard, struct slice descriptor) MUST_USE;
+
+/** In the store, the names of a shard's host-wide values are a prefix and the shard's number. */
+#define CONFIG_FINAL_PREFIX "final."
+/** Add each shard that has a value with this prefix. */
+enum areg_error config_list_shards(struct store_txn *txn, const char *prefix, struct shard_table *shards) MUST_USE;
 
 /** HINT. */
 enum areg_error config_answer_hint(struct store_txn *txn, uint32_t shard, struct reply *reply) MUST_USE;

@@ -53,10 +53,15 @@ bool allow_sync_is_fresh(uint64_t then_ns, uint64_t now_ns)
     return then_ns != 0 && (then_ns >= now_ns || now_ns - then_ns < FRESH_NS);
 }
 
+static const struct contact_group *final_at(const struct allow_sync *sync, uint32_t position)
+{
+    return sync->contacts->final.entries[position].slot;
+}
+
 bool allow_sync_is_member(const struct allow_sync *sync)
 {
-    for (uint32_t shard = 0; shard < sync->contacts->shard_count; shard++)
-        if (sync->contacts->final[shard].has_self)
+    for (uint32_t i = 0; i < sync->contacts->final.count; i++)
+        if (final_at(sync, i)->has_self)
             return true;
     return false;
 }
@@ -93,9 +98,9 @@ uint64_t allow_sync_compared_ns(const struct allow_sync *sync)
     if (!allow_sync_is_member(sync))
         FOR_EACH_CONTACT (contact, sync->contacts)
             latest_ns = u64_max(latest_ns, allow_sync_heard_ns(sync, contact));
-    for (uint32_t shard = 0; shard < sync->contacts->shard_count; shard++)
-        if (sync->contacts->final[shard].has_self)
-            latest_ns = u64_max(latest_ns, majority_ns(sync, &sync->contacts->final[shard]));
+    for (uint32_t i = 0; i < sync->contacts->final.count; i++)
+        if (final_at(sync, i)->has_self)
+            latest_ns = u64_max(latest_ns, majority_ns(sync, final_at(sync, i)));
     return latest_ns;
 }
 

@@ -18,9 +18,11 @@ void config_snapshot_unref(struct config_snapshot *snapshot)
         return;
     for (uint32_t i = 0; i < snapshot->joined_count; i++)
         slice_unref(&snapshot->joined[i].descriptor);
-    for (uint32_t i = 0; i < snapshot->shard_count; i++)
+    for (uint32_t i = 0; i < snapshot->final_count; i++)
         slice_unref(&snapshot->final[i].descriptor);
+    map_unref(snapshot->map);
     free(snapshot->joined);
+    free(snapshot->final);
     free(snapshot);
 }
 
@@ -38,9 +40,24 @@ const struct config_entry *config_snapshot_find(const struct config_snapshot *sn
     return bsearch(&slot, snapshot->joined, snapshot->joined_count, sizeof *snapshot->joined, compare_slot);
 }
 
+static int compare_shard(const void *shard, const void *entry)
+{
+    const uint32_t wanted = *(const uint32_t *)shard;
+    const uint32_t found = ((const struct config_entry *)entry)->shard;
+    return (wanted > found) - (wanted < found);
+}
+
+const struct config_entry *config_snapshot_final(const struct config_snapshot *snapshot, uint32_t shard)
+{
+    if (snapshot->final_count == 0)
+        return NULL;
+    return bsearch(&shard, snapshot->final, snapshot->final_count, sizeof *snapshot->final, compare_shard);
+}
+
 bool config_snapshot_is_final(const struct config_snapshot *snapshot, const struct config_entry *entry)
 {
-    return config_id_equal(snapshot->final[entry->shard].id, entry->id);
+    const struct config_entry *final = config_snapshot_final(snapshot, entry->shard);
+    return final && config_id_equal(final->id, entry->id);
 }
 
 void config_entry_decode(const struct config_entry *entry, struct config *config)
@@ -50,16 +67,20 @@ void config_entry_decode(const struct config_entry *entry, struct config *config
 
 /* ---------------------------------------------------------------- loading */
 
-/* `known` is the entry that had this place before, or NULL. Decoding is the costly part, so it is done only once. */
-static enum areg_error describe(struct config_entry *entry, const struct config_entry *known, struct slice descriptor,
-                                const struct host_id *self)
+/* Add a copy of an entry with a reference to its descriptor, unless the map has dropped its shard. */
+static void append(const struct config_snapshot *made, struct config_entry *entries, uint32_t *count,
+                   const struct config_entry *entry)
+{
+    if (map_has_dropped(made->map, entry->shard))
+        return;
+    entries[(*count)++] = *entry;
+    slice_ref(entry->descriptor);
+}
+
+/* After AREG_OK, the caller releases the entry's descriptor. */
+static enum areg_error describe(struct config_entry *entry, struct slice descriptor, const struct host_id *self)
 {
     struct config config;
-    if (known && slice_equal(known->descriptor, descriptor)) {
-        *entry = *known;
-        slice_ref(entry->descriptor);
-        return AREG_OK;
-    }
     if (config_decode(descriptor, &config) != AREG_OK)
         return AREG_ECORRUPT;
     const int own = config_member_index(&config, self);
@@ -74,71 +95,140 @@ static enum areg_error describe(struct config_entry *entry, const struct config_
     return entry->descriptor.owner ? AREG_OK : AREG_ENOMEM;
 }
 
+/* AREG_ENOTFOUND: the configuration has been deleted. */
 static enum areg_error load_state(struct config_entry *entry, struct store_txn *txn)
 {
     uint64_t incarnations[MEMBER_COUNT_MAX];
     struct link next;
-    enum areg_error error = store_link_get(txn, entry->slot, &next);
+    uint32_t slot;
+    enum areg_error error = store_config_find(txn, entry->id, &slot);
+    if (error == AREG_OK)
+        error = slot == entry->slot ? store_link_get(txn, slot, &next) : AREG_ENOTFOUND;
     if (error != AREG_OK)
         return error;
     entry->next = next.status;
-    if (entry->must_register && (error = store_incarnations_get(txn, entry->slot, incarnations)) == AREG_OK)
+    if (entry->must_register && (error = store_incarnations_get(txn, slot, incarnations)) == AREG_OK)
         entry->must_register = incarnations[entry->member_index] == 0;
     return error;
 }
 
-static enum areg_error load_joined(struct config_snapshot *made, const struct config_snapshot *earlier,
-                                   struct store_txn *txn, const struct host_id *self)
+static enum areg_error keep_joined(struct config_snapshot *made, const struct config_source *source)
 {
+    for (uint32_t i = 0; i < source->earlier->joined_count; i++) {
+        struct config_entry entry = source->earlier->joined[i];
+        const bool has_changed = shard_table_find(source->changed, entry.shard) != NULL;
+        const enum areg_error error = has_changed ? load_state(&entry, source->txn) : AREG_OK;
+        if (error == AREG_OK)
+            append(made, made->joined, &made->joined_count, &entry);
+        else if (error != AREG_ENOTFOUND)
+            return error;
+    }
+    return AREG_OK;
+}
+
+static enum areg_error add_joined(struct config_snapshot *made, const struct config_source *source, uint32_t slot,
+                                  struct slice descriptor)
+{
+    struct config_entry entry;
+    enum areg_error error = describe(&entry, descriptor, source->self);
+    if (error != AREG_OK)
+        return error;
+    entry.slot = slot;
+    error = load_state(&entry, source->txn);
+    if (error == AREG_OK)
+        append(made, made->joined, &made->joined_count, &entry);
+    slice_unref(&entry.descriptor);
+    return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
+}
+
+static enum areg_error load_joined(struct config_snapshot *made, const struct config_source *source)
+{
+    const struct config_snapshot *earlier = source->earlier;
+    const uint32_t first_new = earlier->joined_count ? earlier->joined[earlier->joined_count - 1].slot + 1 : 1;
+    uint32_t room_count = earlier->joined_count + 1;
     struct slice descriptor;
     enum areg_error error;
-    uint32_t room_count = 0;
-    for (uint32_t slot = 1; (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++) {
-        if (made->joined_count == room_count) {
-            room_count = 2 * room_count + 8;
-            struct config_entry *grown = realloc(made->joined, room_count * sizeof *grown);
-            if (!grown)
-                return AREG_ENOMEM;
-            made->joined = grown;
-        }
-        struct config_entry *entry = &made->joined[made->joined_count];
-        error = describe(entry, earlier ? config_snapshot_find(earlier, slot) : NULL, descriptor, self);
-        if (error != AREG_OK)
-            return error;
-        made->joined_count++;
-        entry->slot = slot;
-        error = entry->shard < made->shard_count ? load_state(entry, txn) : AREG_ECORRUPT;
-        if (error != AREG_OK)
-            return error;
+    for (uint32_t slot = first_new; (error = store_config_next(source->txn, &slot, &descriptor)) == AREG_OK; slot++)
+        room_count++;
+    if (error != AREG_ENOTFOUND)
+        return error;
+    made->joined = malloc(room_count * sizeof *made->joined);
+    error = made->joined ? keep_joined(made, source) : AREG_ENOMEM;
+    for (uint32_t slot = first_new; error == AREG_OK; slot++) {
+        error = store_config_next(source->txn, &slot, &descriptor);
+        if (error == AREG_OK)
+            error = add_joined(made, source, slot, descriptor);
     }
     return error == AREG_ENOTFOUND ? AREG_OK : error;
 }
 
 /* A damaged record counts as none: other hosts tell that configuration again. */
-static enum areg_error load_final(struct config_entry *entry, const struct config_entry *known, struct store_txn *txn,
-                                  uint32_t shard, const struct host_id *self)
+static enum areg_error add_final(struct config_snapshot *made, const struct config_source *source, uint32_t shard)
 {
+    const struct config_entry *known = config_snapshot_final(source->earlier, shard);
+    struct config_entry entry;
     struct link final;
-    enum areg_error error = config_final_get(txn, shard, &final);
-    if (error == AREG_OK && final.status == LINK_FINALIZED)
-        error = describe(entry, known, final.descriptor, self);
-    return error == AREG_ECORRUPT ? AREG_OK : error;
+    enum areg_error error = config_final_get(source->txn, shard, &final);
+    if (error != AREG_OK || final.status != LINK_FINALIZED)
+        return error == AREG_ECORRUPT ? AREG_OK : error;
+    if (known && slice_equal(known->descriptor, final.descriptor)) {
+        append(made, made->final, &made->final_count, known);
+        return AREG_OK;
+    }
+    error = describe(&entry, final.descriptor, source->self);
+    if (error != AREG_OK)
+        return error == AREG_ECORRUPT ? AREG_OK : error;
+    if (entry.shard == shard)
+        append(made, made->final, &made->final_count, &entry);
+    slice_unref(&entry.descriptor);
+    return AREG_OK;
 }
 
-enum areg_error config_snapshot_load(struct config_snapshot **snapshot, const struct config_snapshot *earlier,
-                                     struct store_txn *txn, const struct host_id *self, uint32_t shard_count)
+/* Merge the earlier entries with the changed shards. Both ascend. */
+static enum areg_error load_final(struct config_snapshot *made, const struct config_source *source)
 {
-    struct config_snapshot *made = calloc(1, sizeof *made + shard_count * sizeof made->final[0]);
+    const struct config_snapshot *earlier = source->earlier;
+    const struct shard_table *changed = source->changed;
+    made->final = malloc((earlier->final_count + changed->count + 1) * sizeof *made->final);
+    enum areg_error error = made->final ? AREG_OK : AREG_ENOMEM;
+    for (uint32_t i = 0, j = 0; error == AREG_OK && (i < earlier->final_count || j < changed->count);) {
+        if (j == changed->count || (i < earlier->final_count && earlier->final[i].shard < changed->entries[j].shard)) {
+            append(made, made->final, &made->final_count, &earlier->final[i++]);
+            continue;
+        }
+        i += i < earlier->final_count && earlier->final[i].shard == changed->entries[j].shard;
+        error = add_final(made, source, changed->entries[j++].shard);
+    }
+    return error;
+}
+
+static enum areg_error load_changes(struct config_snapshot **snapshot, const struct config_source *source)
+{
+    struct config_snapshot *made = calloc(1, sizeof *made);
     if (!made)
         return AREG_ENOMEM;
     atomic_init(&made->reference_count, 1);
-    made->shard_count = shard_count;
-    enum areg_error error = load_joined(made, earlier, txn, self);
-    for (uint32_t shard = 0; shard < shard_count && error == AREG_OK; shard++)
-        error = load_final(&made->final[shard], earlier ? &earlier->final[shard] : NULL, txn, shard, self);
+    made->map = map_ref(source->map);
+    enum areg_error error = load_joined(made, source);
+    if (error == AREG_OK)
+        error = load_final(made, source);
     if (error == AREG_OK)
         *snapshot = made;
     else
         config_snapshot_unref(made);
+    return error;
+}
+
+enum areg_error config_snapshot_load(struct config_snapshot **snapshot, const struct config_source *source)
+{
+    static const struct config_snapshot EMPTY;
+    if (source->earlier)
+        return load_changes(snapshot, source);
+    struct shard_table all = {.slot_bytes = 1};
+    const struct config_source first = {source->txn, source->self, source->map, &EMPTY, &all};
+    enum areg_error error = config_list_shards(source->txn, CONFIG_FINAL_PREFIX, &all);
+    if (error == AREG_OK)
+        error = load_changes(snapshot, &first);
+    shard_table_fini(&all);
     return error;
 }

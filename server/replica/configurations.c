@@ -12,6 +12,18 @@
 
 #include <string.h>
 
+/* Later pools may be newer than the host's map, so only the numbers of the cluster file are checked. */
+static bool is_shard(const struct replica *replica, uint32_t shard)
+{
+    return !shard_is_genesis(shard) || shard < replica->cluster->shard_count;
+}
+
+/* The next snapshot reads this shard again. */
+static enum areg_error touch(struct replica *replica, uint32_t shard)
+{
+    return !replica->snapshot || shard_table_take(&replica->changed, shard) ? AREG_OK : AREG_ENOMEM;
+}
+
 /* ---------------------------------------------------------------- starting */
 
 /* Create c0 of a shard, but only at the first start: a retired c0 must not be recreated empty. */
@@ -67,7 +79,7 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
 {
     struct config config;
     struct link link;
-    if (config_decode(descriptor, &config) != AREG_OK || config.shard >= replica->cluster->shard_count ||
+    if (config_decode(descriptor, &config) != AREG_OK || !is_shard(replica, config.shard) ||
         !config_id_equal(config.cluster, replica->cluster->digest))
         return AREG_ECORRUPT;
     const int member_index = config_member_index(&config, &replica->host);
@@ -88,9 +100,9 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
         return error;
     if (error == AREG_OK && !has_data)
         return store_config_delete(txn, config.id, slot);
-    if (!memberships_join(&replica->memberships, &config, slot, (unsigned)member_index))
+    struct membership *joined = memberships_join(&replica->memberships, &config, slot, (unsigned)member_index);
+    if (!joined)
         return AREG_ENOMEM;
-    struct membership *joined = memberships_joining(&replica->memberships);
     if (is_retired)
         memberships_retire(&replica->memberships, joined);
     return must_register(replica, txn, joined, &joined->is_silent);
@@ -99,7 +111,7 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
 enum areg_error configurations_load(struct replica *replica, struct store_txn *txn)
 {
     const uint32_t shard_count = replica->cluster->shard_count;
-    enum areg_error error = memberships_init(&replica->memberships, shard_count) ? AREG_OK : AREG_ENOMEM;
+    enum areg_error error = memberships_init(&replica->memberships) ? AREG_OK : AREG_ENOMEM;
     for (uint32_t shard = 0; shard < shard_count && error == AREG_OK; shard++)
         error = join_genesis(replica, txn, shard);
     for (uint32_t slot = 0; error == AREG_OK; slot++) {
@@ -190,14 +202,17 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     if (!effect.is_news)
         return AREG_OK;
     replica->changes_configs = true;
-    error = keep_on_finalize(memberships, txn, &final, earlier);
-    const struct membership *known = memberships_of_shard(memberships, final.shard);
-    for (; known && error == AREG_OK; known = known->next)
-        error = supersede(replica, memberships_at(memberships, known->index), txn, &final, request->descriptor);
-    struct membership *joining = memberships_joining(memberships);
-    for (; joining && error == AREG_OK; joining = joining->next)
-        if (joining->config.shard == final.shard)
+    error = touch(replica, final.shard);
+    if (error == AREG_OK)
+        error = keep_on_finalize(memberships, txn, &final, earlier);
+    struct membership *known = memberships_of_shard(memberships, final.shard);
+    for (; known && error == AREG_OK; known = memberships_older(known))
+        error = supersede(replica, known, txn, &final, request->descriptor);
+    for (uint32_t i = 0; i < memberships->joining_count && error == AREG_OK; i++) {
+        struct membership *joining = memberships->all[memberships->count + i];
+        if (joining->shard == final.shard)
             error = supersede(replica, joining, txn, &final, request->descriptor);
+    }
     return error ? error : history_keep_final(txn, final.shard);
 }
 
@@ -205,7 +220,7 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
                                            const struct request *request, struct reply *reply)
 {
     enum areg_error error = AREG_OK;
-    if (request->shard >= replica->cluster->shard_count)
+    if (!is_shard(replica, request->shard))
         reply->status = REPLY_INVALID;
     else if (request->kind == MESSAGE_JOIN)
         error = join(replica, txn, request, reply);
@@ -221,7 +236,7 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
 static enum areg_error note_registered(struct replica *replica, const struct seat *seat)
 {
     uint64_t incarnations[MEMBER_COUNT_MAX];
-    const struct membership *found = memberships_find(&replica->memberships, seat->config->shard, seat->config->id);
+    struct membership *found = memberships_find(&replica->memberships, seat->config->shard, seat->config->id);
     enum areg_error error = store_incarnations_get(seat->txn, seat->slot, incarnations);
     if (error != AREG_OK)
         return error;
@@ -229,7 +244,7 @@ static enum areg_error note_registered(struct replica *replica, const struct sea
     replica->changes_configs = true;
     error = store_incarnations_put(seat->txn, seat->slot, incarnations);
     if (error == AREG_OK)
-        memberships_speak(&replica->memberships, memberships_at(&replica->memberships, found->index));
+        memberships_speak(&replica->memberships, found);
     return error;
 }
 
@@ -266,6 +281,8 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
+    if (error == AREG_OK && (request->kind == MESSAGE_WRITE_CONFIG || request->kind == MESSAGE_REGISTERED))
+        error = touch(replica, request->shard);
     replica->worker_gets_news |= is_news;
     counters->successors_refused += effect.is_refused;
     counters->invalid += reply->status == REPLY_INVALID;

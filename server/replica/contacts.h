@@ -73,13 +73,12 @@ struct contact_group {
     uint16_t contacts[MEMBER_COUNT_MAX]; /* by member; CONTACT_NONE: the table is full, and it counts as silent */
 };
 
-/** Zero it, and set `self`. */
+/** Zero it, and set `self` and `final.slot_bytes`. */
 struct contacts {
     struct host_id self;
     unsigned count; /* places that were ever used */
-    uint32_t shard_count;
     struct contact at[CONTACT_COUNT_MAX];
-    struct contact_group final[SHARD_COUNT_MAX]; /* the latest finalized configuration of each shard */
+    struct shard_table final; /* of struct contact_group: the latest finalized configuration of each shard */
 };
 
 #define FOR_EACH_CONTACT(name, table)                                                                                  \

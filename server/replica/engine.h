@@ -17,7 +17,7 @@
  * and again whenever an item could not be added to that queue.
  */
 struct recovery_scan {
-    unsigned membership_index;
+    uint32_t slot;
     struct slice after; /* the next tick continues after this key; points into `last` */
     uint8_t last[AREG_KEY_BYTES_MAX];
     bool is_done;
@@ -48,6 +48,7 @@ struct replica {
     const struct cluster *cluster;
     uint64_t grace_ns;
     struct slice cluster_map; /* encoded, counted */
+    struct map *map;
     struct memberships memberships;
     struct counters *counters; /* the only part that a reading thread changes */
     struct suspects suspects;
@@ -58,7 +59,9 @@ struct replica {
     struct recovery_scan recovery;
     struct deletion_scan deletion;
     bool worker_has_news;
-    bool worker_gets_news; /* becomes `worker_has_news` when the open transaction commits */
+    bool worker_gets_news;            /* becomes `worker_has_news` when the open transaction commits */
+    struct config_snapshot *snapshot; /* the last one that replica_snapshot() has made */
+    struct shard_table changed;       /* shards that may differ from it */
     bool has_changed_configs;
     bool changes_configs; /* the same for `has_changed_configs` */
 };

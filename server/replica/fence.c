@@ -491,10 +491,10 @@ void fence_excuse(struct fence *fence, struct store_txn *txn, uint64_t now_ns, c
         return;
     const struct voters gone =
         voters_common((struct voters){request->roll_call.gone}, voters_all(group->members.code.n));
-    struct contact_group *final = &fence->contacts->final[request->shard];
+    struct contact_group *final = shard_table_find(&fence->contacts->final, request->shard);
     group->members.gone = gone;
     group->is_forced = request->roll_call.is_forced;
-    if (config_id_equal(final->id, request->config))
+    if (final && config_id_equal(final->id, request->config))
         final->gone = gone;
     for (unsigned i = 0; i < group->members.code.n; i++) {
         if (!voters_has((struct voters){request->roll_call.fenced}, i) || group->members.contacts[i] == CONTACT_SELF)

@@ -35,30 +35,40 @@ static void add_all_hosts(struct heartbeat *heartbeat)
 
 /*
  * Add the members of the latest finalized configurations: of the shards that the host stores, because a transfer reads
- * from them; with a key, of all shards. Returns whether the host is behind in a shard.
+ * from them; with a key, of all shards. False if out of memory; the contacts that were added so far stay.
  */
 static bool add_final_members(struct heartbeat *heartbeat)
 {
     const struct config_snapshot *configs = heartbeat->configs;
-    bool is_stored[SHARD_COUNT_MAX] = {false};
-    bool is_behind = false;
-    memset(heartbeat->is_behind, 0, sizeof heartbeat->is_behind);
-    for (uint32_t i = 0; i < configs->joined_count; i++) {
+    struct shard_table *groups = &heartbeat->contacts.final;
+    bool *is_stored = calloc(configs->final_count + 1, sizeof *is_stored);
+    bool has_memory = is_stored != NULL;
+    shard_table_fini(&heartbeat->behind);
+    for (uint32_t i = 0; i < configs->joined_count && has_memory; i++) {
         const struct config_entry *joined = &configs->joined[i];
-        const struct config_entry *final = &configs->final[joined->shard];
         if (joined->next == LINK_FINALIZED)
             continue;
-        is_stored[joined->shard] = true;
-        if (final->descriptor.bytes == 0 || final->index + 1 < joined->index)
-            is_behind = heartbeat->is_behind[joined->shard] = true;
+        const struct config_entry *final = config_snapshot_final(configs, joined->shard);
+        if (final)
+            is_stored[final - configs->final] = true;
+        if (!final || final->index + 1 < joined->index)
+            has_memory = shard_table_take(&heartbeat->behind, joined->shard) != NULL;
     }
-    for (uint32_t shard = 0; shard < configs->shard_count; shard++) {
-        if (configs->final[shard].descriptor.bytes > 0 && (is_stored[shard] || heartbeat->allow))
-            contacts_add_entry(&heartbeat->contacts, &configs->final[shard], &heartbeat->contacts.final[shard]);
-        else
-            heartbeat->contacts.final[shard] = (struct contact_group){0};
+    for (uint32_t i = groups->count; i-- > 0;) {
+        const struct config_entry *final = config_snapshot_final(configs, groups->entries[i].shard);
+        if (!final || (has_memory && !is_stored[final - configs->final] && !heartbeat->allow))
+            shard_table_remove(groups, groups->entries[i].shard);
     }
-    return is_behind;
+    for (uint32_t i = 0; i < configs->final_count; i++) {
+        const uint32_t shard = configs->final[i].shard;
+        const bool is_wanted = heartbeat->allow || (is_stored && is_stored[i]);
+        struct contact_group *group = is_wanted ? shard_table_take(groups, shard) : shard_table_find(groups, shard);
+        if (group)
+            contacts_add_entry(&heartbeat->contacts, &configs->final[i], group);
+        has_memory &= group || !is_wanted;
+    }
+    free(is_stored);
+    return has_memory;
 }
 
 /* Without memory the contacts stay as they are, and the next tick tries again. */
@@ -68,7 +78,8 @@ static void renew_contacts(struct heartbeat *heartbeat)
     heartbeat->has_old_contacts = heartbeat->fence && !fence_follow(heartbeat->fence, heartbeat->configs);
     if (heartbeat->has_old_contacts)
         return;
-    const bool is_behind = heartbeat->configs && add_final_members(heartbeat);
+    heartbeat->has_old_contacts = heartbeat->configs && !add_final_members(heartbeat);
+    const bool is_behind = heartbeat->behind.count > 0;
     if (is_behind || heartbeat->is_searching || (heartbeat->allow && !allow_sync_is_member(heartbeat->allow)))
         add_all_hosts(heartbeat);
     contacts_end(&heartbeat->contacts);
@@ -172,16 +183,20 @@ uint64_t heartbeat_wake_ns(const struct heartbeat *heartbeat)
 
 static bool wants_hint(const struct heartbeat *heartbeat, uint32_t shard)
 {
-    return heartbeat->is_behind[shard] || (heartbeat->is_searching && heartbeat->contacts.final[shard].has_self);
+    const struct contact_group *final = shard_table_find(&heartbeat->contacts.final, shard);
+    return shard_table_find(&heartbeat->behind, shard) || (heartbeat->is_searching && final && final->has_self);
 }
 
 static void add_hints(const struct heartbeat *heartbeat, struct beat *beat)
 {
-    const uint32_t shard_count = heartbeat->contacts.shard_count;
+    const struct shard_table *behind = &heartbeat->behind;
+    const struct shard_table *own = &heartbeat->contacts.final;
+    const uint32_t count = behind->count + (heartbeat->is_searching ? own->count : 0);
     const unsigned end = beat->request_count + BEAT_HINT_COUNT_MAX;
-    for (uint32_t i = 0; i < shard_count && beat->request_count < end; i++) {
-        const uint32_t shard = (heartbeat->first_hint + i) % shard_count;
-        if (wants_hint(heartbeat, shard))
+    for (uint32_t i = 0; i < count && beat->request_count < end; i++) {
+        const uint32_t at = (heartbeat->first_hint + i) % count;
+        const uint32_t shard = at < behind->count ? behind->entries[at].shard : own->entries[at - behind->count].shard;
+        if (at < behind->count || (wants_hint(heartbeat, shard) && !shard_table_find(behind, shard)))
             beat->requests[beat->request_count++] = (struct request){.kind = MESSAGE_HINT, .shard = shard};
     }
 }
@@ -243,13 +258,12 @@ static bool take_hint(const struct heartbeat *heartbeat, const struct reply *rep
 {
     struct config final;
     if (reply->next.status != LINK_FINALIZED || config_decode(reply->next.descriptor, &final) != AREG_OK ||
-        !config_id_equal(final.cluster, heartbeat->cluster->digest) || final.shard >= heartbeat->contacts.shard_count ||
-        !wants_hint(heartbeat, final.shard))
+        !config_id_equal(final.cluster, heartbeat->cluster->digest) || !wants_hint(heartbeat, final.shard))
         return false;
-    const struct config_entry *known = &heartbeat->configs->final[final.shard];
+    const struct config_entry *known = config_snapshot_final(heartbeat->configs, final.shard);
     *note = (struct request){
         .kind = MESSAGE_FINALIZE, .shard = final.shard, .config = final.id, .descriptor = reply->next.descriptor};
-    return known->descriptor.bytes == 0 || known->index < final.index;
+    return !known || known->index < final.index;
 }
 
 bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct contact *contact, const struct reply *reply,
@@ -311,7 +325,8 @@ enum areg_error heartbeat_create(struct heartbeat **heartbeat, const struct hear
     made->cluster = options->cluster;
     made->started_ns = now_ns;
     made->contacts.self = options->fence.self.host;
-    made->contacts.shard_count = options->configs ? options->configs->shard_count : 0;
+    made->contacts.final.slot_bytes = sizeof(struct contact_group);
+    made->behind.slot_bytes = 1;
     if (options->list) {
         made->allow = &made->allow_room;
         allow_sync_init(made->allow, &made->contacts, options->stored, options->list);
@@ -334,6 +349,8 @@ void heartbeat_destroy(struct heartbeat *heartbeat)
         return;
     contacts_begin(&heartbeat->contacts);
     contacts_end(&heartbeat->contacts);
+    shard_table_fini(&heartbeat->contacts.final);
+    shard_table_fini(&heartbeat->behind);
     allow_sync_fini(&heartbeat->allow_room);
     fence_destroy(heartbeat->fence);
     config_snapshot_unref(heartbeat->configs);

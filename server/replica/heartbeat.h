@@ -44,10 +44,10 @@ struct heartbeat {
     uint64_t round_ns;       /* of the next beat to all contacts */
     uint64_t wake_writer_ns; /* the next commit for the allow-list is not asked for before this */
     uint64_t last_op;
-    bool is_searching;     /* too few hosts confirm the allow-list: the known members may have left the cluster */
-    bool has_old_contacts; /* the next tick renews them */
-    uint32_t first_hint;   /* the shard at which this round's HINTs begin */
-    bool is_behind[SHARD_COUNT_MAX]; /* the host has joined a configuration whose predecessor it lacks */
+    bool is_searching;         /* too few hosts confirm the allow-list: the known members may have left the cluster */
+    bool has_old_contacts;     /* the next tick renews them */
+    uint32_t first_hint;       /* where this round's HINTs begin */
+    struct shard_table behind; /* shards in which the host has joined a configuration whose predecessor it lacks */
     unsigned seed_count;
     char seeds[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
     struct contacts contacts;

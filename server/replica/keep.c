@@ -9,12 +9,13 @@
 
 /* Names in the store. Earlier releases may ignore them. */
 static const char RESTORED_NAME[] = "restored";
+#define EARLIER_PREFIX "earlier."
 enum { NAME_BYTES = 32 };
 
 /* Its value is the shard's latest finalized configuration before the first change in which the host had no part. */
 static const char *earlier_name(uint32_t shard, char name[NAME_BYTES])
 {
-    snprintf(name, NAME_BYTES, "earlier.%" PRIu32, shard);
+    snprintf(name, NAME_BYTES, EARLIER_PREFIX "%" PRIu32, shard);
     return name;
 }
 
@@ -87,12 +88,13 @@ enum areg_error keep_on_finalize(struct memberships *memberships, struct store_t
     if (error == AREG_ENOTFOUND)
         error = AREG_OK;
     bool has_part = final_slot > last_slot;
-    const struct membership *const first = memberships_of_shard(memberships, final->shard);
-    for (const struct membership *known = first; known && !has_part && error == AREG_OK; known = known->next)
+    struct membership *const first = memberships_of_shard(memberships, final->shard);
+    for (const struct membership *known = first; known && !has_part && error == AREG_OK;
+         known = memberships_older(known))
         if (known->config.index < final->index)
             error = keep_one(txn, known->slot, final, last_slot, &has_part);
-    for (const struct membership *known = first; known && has_part && error == AREG_OK; known = known->next)
-        error = release_one(memberships, memberships_at(memberships, known->index), txn);
+    for (struct membership *known = first; known && has_part && error == AREG_OK; known = memberships_older(known))
+        error = release_one(memberships, known, txn);
     if (error != AREG_OK)
         return error;
     if (has_part)
@@ -132,10 +134,12 @@ enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
 {
     uint32_t last_slot = 0;
     struct slice descriptor;
-    enum areg_error error = AREG_OK;
+    struct shard_table shards = {.slot_bytes = 1};
+    enum areg_error error = config_list_shards(txn, EARLIER_PREFIX, &shards);
     *revived_count = 0;
-    for (uint32_t shard = 0; shard < SHARD_COUNT_MAX && error == AREG_OK; shard++)
-        error = set_final_back(txn, shard);
+    for (uint32_t i = 0; i < shards.count && error == AREG_OK; i++)
+        error = set_final_back(txn, shards.entries[i].shard);
+    shard_table_fini(&shards);
     for (uint32_t slot = 1; error == AREG_OK && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK;) {
         last_slot = slot++;
         error = revive(txn, last_slot, revived_count);

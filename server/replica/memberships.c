@@ -4,106 +4,142 @@
 
 #include <stdlib.h>
 
-bool memberships_init(struct memberships *memberships, uint32_t shard_count)
+enum { HEAD_BITS = 12 };
+
+bool memberships_init(struct memberships *memberships)
 {
-    *memberships = (struct memberships){.shard_count = shard_count};
-    /* All zero is a NULL pointer, atomic or not, on every machine that this runs on. */
-    memberships->heads = calloc(shard_count, sizeof *memberships->heads);
-    return memberships->heads != NULL;
+    /* All zero is a NULL pointer or a 0, atomic or not, on every machine that this runs on. */
+    *memberships = (struct memberships){.heads = calloc(1 << HEAD_BITS, sizeof *memberships->heads),
+                                        .reader_count = calloc(1, sizeof *memberships->reader_count)};
+    return memberships->heads && memberships->reader_count;
 }
 
-static void drop_joining(struct memberships *memberships)
+static void free_removed(struct memberships *memberships)
 {
-    while (memberships->joining) {
-        struct membership *dropped = memberships->joining;
-        memberships->joining = dropped->next;
-        free(dropped);
+    while (memberships->removed) {
+        struct membership *removed = memberships->removed;
+        memberships->removed = removed->also;
+        free(removed);
     }
-    memberships->joining_count = 0;
 }
 
 void memberships_fini(struct memberships *memberships)
 {
-    drop_joining(memberships);
-    for (uint32_t i = 0; i < memberships->count; i++)
+    free_removed(memberships);
+    for (uint32_t i = 0; i < memberships->count + memberships->joining_count; i++)
         free(memberships->all[i]);
     free(memberships->all);
     free(memberships->heads);
+    free(memberships->reader_count);
     *memberships = (struct memberships){0};
 }
 
 /* ---------------------------------------------------------------- any thread */
 
-const struct membership *memberships_of_shard(const struct memberships *memberships, uint32_t shard)
+void memberships_enter(const struct memberships *memberships)
 {
-    if (shard >= memberships->shard_count)
-        return NULL;
-    return atomic_load_explicit(&memberships->heads[shard], memory_order_acquire);
+    atomic_fetch_add(memberships->reader_count, 1);
 }
 
-const struct membership *memberships_find(const struct memberships *memberships, uint32_t shard, struct config_id id)
+void memberships_leave(const struct memberships *memberships)
 {
-    const struct membership *found = memberships_of_shard(memberships, shard);
+    atomic_fetch_sub(memberships->reader_count, 1);
+}
+
+bool memberships_have_no_reader(const struct memberships *memberships)
+{
+    return atomic_load(memberships->reader_count) == 0;
+}
+
+/* Fibonacci hashing, because the shards of different pools have the same low bits. */
+static _Atomic(struct membership *) *head_of(const struct memberships *memberships, uint32_t shard)
+{
+    return &memberships->heads[shard * UINT32_C(2654435769) >> (32 - HEAD_BITS)];
+}
+
+static struct membership *first_of_shard(struct membership *found, uint32_t shard)
+{
+    while (found && found->shard != shard)
+        found = atomic_load(&found->next);
+    return found;
+}
+
+struct membership *memberships_of_shard(const struct memberships *memberships, uint32_t shard)
+{
+    return first_of_shard(atomic_load(head_of(memberships, shard)), shard);
+}
+
+struct membership *memberships_older(const struct membership *membership)
+{
+    return first_of_shard(atomic_load(&membership->next), membership->shard);
+}
+
+struct membership *memberships_find(const struct memberships *memberships, uint32_t shard, struct config_id id)
+{
+    struct membership *found = memberships_of_shard(memberships, shard);
     while (found && !config_id_equal(found->config.id, id))
-        found = found->next;
+        found = memberships_older(found);
     return found;
 }
 
 /* ---------------------------------------------------------------- the writer */
 
-/* Room for one more, so that memberships_settle() cannot fail. */
-static bool reserve(struct memberships *memberships)
+struct membership *memberships_from(const struct memberships *memberships, uint32_t slot)
 {
-    const uint32_t wanted_count = memberships->count + memberships->joining_count + 1;
-    if (wanted_count <= memberships->room_count)
-        return true;
-    const uint32_t room_count = wanted_count > 8 ? 2 * wanted_count : 16;
-    struct membership **all = realloc(memberships->all, room_count * sizeof(struct membership *));
-    if (!all)
-        return false;
-    memberships->all = all;
-    memberships->room_count = room_count;
-    return true;
+    uint32_t low = 0;
+    for (uint32_t high = memberships->count; low < high;) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (memberships->all[middle]->slot < slot)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < memberships->count ? memberships->all[low] : NULL;
 }
 
-bool memberships_join(struct memberships *memberships, const struct config *config, uint32_t slot,
-                      unsigned member_index)
+struct membership *memberships_join(struct memberships *memberships, const struct config *config, uint32_t slot,
+                                    unsigned member_index)
 {
     const struct dap_answer *dap = dap_answer_of(config->code);
-    CHECK(dap && config->shard < memberships->shard_count && member_index < config->member_count);
-    struct membership *joined = reserve(memberships) ? malloc(sizeof *joined) : NULL;
+    const uint32_t end = memberships->count + memberships->joining_count;
+    CHECK(dap && member_index < config->member_count && (end == 0 || memberships->all[end - 1]->slot < slot));
+    if (end == memberships->room_count) {
+        struct membership **all = realloc(memberships->all, (2 * end + 16) * sizeof(struct membership *));
+        if (!all)
+            return NULL;
+        memberships->all = all;
+        memberships->room_count = 2 * end + 16;
+    }
+    struct membership *joined = malloc(sizeof *joined);
     if (!joined)
-        return false;
+        return NULL;
     *joined = (struct membership){
-        .config = *config, .slot = slot, .member_index = member_index, .answer = dap, .next = memberships->joining};
-    memberships->joining = joined;
+        .shard = config->shard, .slot = slot, .member_index = member_index, .answer = dap, .config = *config};
+    joined->has_news = true; /* so that it stays out of `changed` */
+    memberships->all[end] = joined;
     memberships->joining_count++;
-    memberships->has_news = true;
-    return true;
+    return joined;
 }
 
-struct membership *memberships_at(const struct memberships *memberships, uint32_t index)
+static struct membership *change(struct memberships *memberships, struct membership *membership)
 {
-    CHECK(index < memberships->count);
-    return memberships->all[index];
-}
-
-struct membership *memberships_joining(const struct memberships *memberships)
-{
-    return memberships->joining;
+    if (!membership->has_news) {
+        membership->has_news = true;
+        membership->also = memberships->changed;
+        memberships->changed = membership;
+    }
+    return membership;
 }
 
 void memberships_retire(struct memberships *memberships, struct membership *membership)
 {
-    membership->retires = true;
-    memberships->has_news = true;
+    change(memberships, membership)->retires = true;
 }
 
 void memberships_empty(struct memberships *memberships, struct membership *membership)
 {
     CHECK(membership->is_retired); /* I10 */
-    membership->empties = true;
-    memberships->has_news = true;
+    change(memberships, membership)->empties = true;
 }
 
 void memberships_empty_again(struct memberships *memberships, struct membership *membership)
@@ -114,36 +150,18 @@ void memberships_empty_again(struct memberships *memberships, struct membership 
 
 void memberships_speak(struct memberships *memberships, struct membership *membership)
 {
-    membership->speaks = true;
-    memberships->has_news = true;
+    change(memberships, membership)->speaks = true;
 }
 
-static void publish(struct memberships *memberships, struct membership *joined)
+void memberships_remove(struct memberships *memberships, struct membership *membership)
 {
-    CHECK(memberships->count < memberships->room_count);
-    _Atomic(struct membership *) *head = &memberships->heads[joined->config.shard];
-    joined->index = memberships->count;
-    joined->next = atomic_load_explicit(head, memory_order_relaxed);
-    memberships->all[memberships->count++] = joined;
-    atomic_store_explicit(head, joined, memory_order_release);
-}
-
-/* In the order in which they joined. */
-static void publish_joining(struct memberships *memberships)
-{
-    struct membership *ordered = NULL;
-    while (memberships->joining) {
-        struct membership *moved = memberships->joining;
-        memberships->joining = moved->next;
-        moved->next = ordered;
-        ordered = moved;
-    }
-    while (ordered) {
-        struct membership *joined = ordered;
-        ordered = joined->next;
-        publish(memberships, joined);
-    }
-    memberships->joining_count = 0;
+    CHECK(membership->is_emptied);
+    _Atomic(struct membership *) *link = head_of(memberships, membership->shard);
+    while (atomic_load(link) && atomic_load(link) != membership)
+        link = &atomic_load(link)->next;
+    if (atomic_load(link))
+        atomic_store(link, atomic_load(&membership->next));
+    change(memberships, membership)->leaves = true;
 }
 
 static void settle_one(struct memberships *memberships, struct membership *membership, bool is_committed)
@@ -158,18 +176,54 @@ static void settle_one(struct memberships *memberships, struct membership *membe
     }
     if (is_committed && membership->speaks)
         atomic_store_explicit(&membership->is_silent, false, memory_order_release);
-    membership->retires = membership->empties = membership->speaks = false;
+    membership->leaves &= is_committed;
+    membership->retires = membership->empties = membership->speaks = membership->has_news = false;
+}
+
+static void settle_joining(struct memberships *memberships, bool is_committed)
+{
+    for (uint32_t i = 0; i < memberships->joining_count; i++) {
+        struct membership *joined = memberships->all[memberships->count + i];
+        _Atomic(struct membership *) *head = head_of(memberships, joined->shard);
+        if (!is_committed) {
+            free(joined);
+            continue;
+        }
+        settle_one(memberships, joined, true);
+        atomic_store(&joined->next, atomic_load(head));
+        atomic_store(head, joined);
+    }
+    memberships->count += is_committed ? memberships->joining_count : 0;
+    memberships->joining_count = 0;
+}
+
+static void take_out_leaving(struct memberships *memberships)
+{
+    uint32_t kept_count = 0;
+    for (uint32_t i = 0; i < memberships->count; i++) {
+        struct membership *membership = memberships->all[i];
+        if (!membership->leaves) {
+            memberships->all[kept_count++] = membership;
+            continue;
+        }
+        membership->also = memberships->removed;
+        memberships->removed = membership;
+        memberships->retired_count--;
+        memberships->emptied_count--;
+    }
+    memberships->count = kept_count;
 }
 
 void memberships_settle(struct memberships *memberships, bool is_committed)
 {
-    if (!memberships->has_news)
-        return;
-    memberships->has_news = false;
-    if (is_committed)
-        publish_joining(memberships);
-    else
-        drop_joining(memberships);
-    for (uint32_t i = 0; i < memberships->count; i++)
-        settle_one(memberships, memberships->all[i], is_committed);
+    bool has_leaving = false;
+    settle_joining(memberships, is_committed);
+    for (; memberships->changed; memberships->changed = memberships->changed->also) {
+        settle_one(memberships, memberships->changed, is_committed);
+        has_leaving |= memberships->changed->leaves;
+    }
+    if (has_leaving)
+        take_out_leaving(memberships);
+    if (memberships->removed && memberships_have_no_reader(memberships))
+        free_removed(memberships);
 }

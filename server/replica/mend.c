@@ -99,6 +99,6 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
     if (!membership->answer->fragment_fits(&seat, &note->mend.entry, note->payload))
         return AREG_OK;
     struct stored_entry *stored = find_entry(&held, note->mend.entry.tag);
-    seat.confirmed = sweep_confirmed(&replica->sweep, membership->index, note->key);
+    seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, note->key);
     return stored ? replace(&seat, note, &held, stored) : add(replica, membership, &seat, now_ns, note);
 }

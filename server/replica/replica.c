@@ -59,8 +59,10 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
     created->cluster = options->cluster;
     created->grace_ns = options->grace_ns ? options->grace_ns : REPLICA_GRACE_NS;
     created->counters = calloc(1, sizeof *created->counters);
+    created->changed.slot_bytes = 1;
+    created->map = map_of_genesis(options->cluster);
     enum areg_error error =
-        sweep_init(&created->sweep) && created->counters ? encode_cluster_map(created) : AREG_ENOMEM;
+        sweep_init(&created->sweep) && created->counters && created->map ? encode_cluster_map(created) : AREG_ENOMEM;
     if (error == AREG_OK)
         error = configurations_load(created, txn);
     if (error != AREG_OK) {
@@ -81,6 +83,9 @@ void replica_destroy(struct replica *replica)
     suspects_fini(&replica->suspects);
     slice_unref(&replica->cluster_map);
     memberships_fini(&replica->memberships);
+    config_snapshot_unref(replica->snapshot);
+    shard_table_fini(&replica->changed);
+    map_unref(replica->map);
     free(replica->counters);
     free(replica);
 }
@@ -238,7 +243,7 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     struct answer_effect effect;
     seat.may_exceed_quota = request->may_exceed_quota;
     seat.dead_min = is_decided ? request->put_data.dead_min : TAG_ZERO;
-    seat.confirmed = sweep_confirmed(&replica->sweep, membership->index, request->key);
+    seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, request->key);
     error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
     if (error != AREG_OK)
         return error;
@@ -294,7 +299,7 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
         memberships_find(&replica->memberships, membership->config.shard, membership->config.parent);
     const struct seat parent_seat = parent ? seat_of(parent, txn) : (struct seat){0};
     struct adopt_effect effect;
-    seat.confirmed = sweep_confirmed(&replica->sweep, membership->index, request->key);
+    seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, request->key);
     const enum areg_error error = transfer_adopt(&seat, parent ? &parent_seat : NULL, request, reply, &effect);
     if (error != AREG_OK)
         return error;
@@ -377,6 +382,18 @@ void replica_settle(struct replica *replica, bool is_committed)
 bool replica_has_changed_configs(const struct replica *replica)
 {
     return replica->has_changed_configs;
+}
+
+enum areg_error replica_snapshot(struct replica *replica, struct store_txn *txn, struct config_snapshot **snapshot)
+{
+    const struct config_source source = {txn, &replica->host, replica->map, replica->snapshot, &replica->changed};
+    const enum areg_error error = config_snapshot_load(snapshot, &source);
+    if (error != AREG_OK)
+        return error;
+    config_snapshot_unref(replica->snapshot);
+    replica->snapshot = config_snapshot_ref(*snapshot);
+    shard_table_fini(&replica->changed);
+    return AREG_OK;
 }
 
 bool replica_has_news_for_worker(const struct replica *replica)

@@ -20,6 +20,7 @@
 
 #include "core/cluster.h"
 #include "core/message.h"
+#include "server/replica/config_snapshot.h"
 #include "server/replica/suspects.h"
 #include "server/store/store.h"
 
@@ -92,6 +93,12 @@ uint64_t replica_wake_ns(const struct replica *replica);
 void replica_settle(struct replica *replica, bool is_committed);
 /** Whether the last transaction has outdated the snapshot of the configurations (config_snapshot.h). */
 bool replica_has_changed_configs(const struct replica *replica);
+/**
+ * The writer, between its transactions or in that of replica_create(): a reference to a snapshot of what `txn` shows.
+ * It reads only the shards that have changed since the last call. AREG_ENOMEM, and errors of the store.
+ */
+enum areg_error replica_snapshot(struct replica *replica, struct store_txn *txn,
+                                 struct config_snapshot **snapshot) MUST_USE;
 /**
  * Whether the worker and the mender should reload their jobs, in a read transaction of their own: the last transaction
  * changed them, or the host has just started.

@@ -16,9 +16,9 @@ static struct sweep_item *item_at(const struct sweep_queue *queue, uint32_t posi
     return &queue->items[position % SWEEP_PENDING_MAX];
 }
 
-static uint32_t *head_of(const struct sweep_queue *queue, uint32_t membership_index, struct slice key)
+static uint32_t *head_of(const struct sweep_queue *queue, uint32_t slot, struct slice key)
 {
-    return &queue->heads[(key_hash(key) + membership_index) % SWEEP_PENDING_MAX];
+    return &queue->heads[(key_hash(key) + slot) % SWEEP_PENDING_MAX];
 }
 
 bool sweep_init(struct sweep_queue *queue)
@@ -41,12 +41,12 @@ void sweep_fini(struct sweep_queue *queue)
     *queue = (struct sweep_queue){0};
 }
 
-static struct sweep_item *find(const struct sweep_queue *queue, uint32_t membership_index, struct slice key)
+static struct sweep_item *find(const struct sweep_queue *queue, uint32_t slot, struct slice key)
 {
-    uint32_t position = *head_of(queue, membership_index, key);
+    uint32_t position = *head_of(queue, slot, key);
     while (position != ITEM_NONE) {
         struct sweep_item *item = item_at(queue, position);
-        if (item->membership_index == membership_index && slice_equal(item->key, key))
+        if (item->slot == slot && slice_equal(item->key, key))
             return item;
         position = item->next;
     }
@@ -57,7 +57,7 @@ static struct sweep_item *find(const struct sweep_queue *queue, uint32_t members
 static void push(struct sweep_queue *queue, struct sweep_item item)
 {
     CHECK(queue->end - queue->first < SWEEP_PENDING_MAX);
-    uint32_t *head = head_of(queue, item.membership_index, item.key);
+    uint32_t *head = head_of(queue, item.slot, item.key);
     item.next = *head;
     *head = queue->end % SWEEP_PENDING_MAX;
     *item_at(queue, queue->end++) = item;
@@ -68,7 +68,7 @@ static struct sweep_item pop(struct sweep_queue *queue)
 {
     const uint32_t position = queue->first++ % SWEEP_PENDING_MAX;
     const struct sweep_item item = *item_at(queue, position);
-    uint32_t *link = head_of(queue, item.membership_index, item.key);
+    uint32_t *link = head_of(queue, item.slot, item.key);
     while (*link != position) {
         CHECK(*link != ITEM_NONE);
         link = &item_at(queue, *link)->next;
@@ -77,10 +77,9 @@ static struct sweep_item pop(struct sweep_queue *queue)
     return item;
 }
 
-bool sweep_add(struct sweep_queue *queue, uint32_t membership_index, struct slice key, struct tag confirmed,
-               uint64_t due_ns)
+bool sweep_add(struct sweep_queue *queue, uint32_t slot, struct slice key, struct tag confirmed, uint64_t due_ns)
 {
-    struct sweep_item *waiting = find(queue, membership_index, key);
+    struct sweep_item *waiting = find(queue, slot, key);
     if (waiting) {
         waiting->confirmed = tag_max(waiting->confirmed, confirmed);
         return true;
@@ -90,17 +89,14 @@ bool sweep_add(struct sweep_queue *queue, uint32_t membership_index, struct slic
     const struct slice copy = slice_copy(key);
     if (!copy.owner)
         return false;
-    push(queue, (struct sweep_item){.membership_index = membership_index,
-                                    .key = copy,
-                                    .confirmed = confirmed,
-                                    .superseded = confirmed,
-                                    .due_ns = due_ns});
+    push(queue, (struct sweep_item){
+                    .slot = slot, .key = copy, .confirmed = confirmed, .superseded = confirmed, .due_ns = due_ns});
     return true;
 }
 
-struct tag sweep_confirmed(const struct sweep_queue *queue, uint32_t membership_index, struct slice key)
+struct tag sweep_confirmed(const struct sweep_queue *queue, uint32_t slot, struct slice key)
 {
-    const struct sweep_item *waiting = find(queue, membership_index, key);
+    const struct sweep_item *waiting = find(queue, slot, key);
     return waiting ? waiting->confirmed : TAG_ZERO;
 }
 

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 
 struct sweep_item {
-    uint32_t membership_index;
+    uint32_t slot;
     uint32_t next;         /* hash chain; private to the queue */
     struct slice key;      /* counted */
     struct tag confirmed;  /* the newest */
@@ -36,10 +36,9 @@ bool sweep_init(struct sweep_queue *queue);
 void sweep_fini(struct sweep_queue *queue);
 
 /** Queue a confirmed tag. The key is copied. False if the queue is full or memory runs out; nothing is queued then. */
-bool sweep_add(struct sweep_queue *queue, uint32_t membership_index, struct slice key, struct tag confirmed,
-               uint64_t due_ns);
+bool sweep_add(struct sweep_queue *queue, uint32_t slot, struct slice key, struct tag confirmed, uint64_t due_ns);
 /** The register's queued confirmed tag; zero: none. */
-struct tag sweep_confirmed(const struct sweep_queue *queue, uint32_t membership_index, struct slice key);
+struct tag sweep_confirmed(const struct sweep_queue *queue, uint32_t slot, struct slice key);
 
 /** The next item that is due, lent until sweep_settle(); NULL: none. */
 const struct sweep_item *sweep_take(struct sweep_queue *queue, uint64_t now_ns);

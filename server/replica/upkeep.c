@@ -25,7 +25,7 @@ enum { DELETE_PER_S = 25000, DELETE_PER_TICK_MIN = 64, DELETE_PER_TICK_MAX = 512
 /* Look at every register, some in each tick. */
 static void begin_recovery(struct recovery_scan *scan)
 {
-    scan->membership_index = 0;
+    scan->slot = 0;
     scan->after = (struct slice){0};
     scan->is_done = false;
     scan->is_wanted_again = false;
@@ -35,7 +35,7 @@ void upkeep_plan_sweep(struct replica *replica, const struct membership *members
                        struct tag confirmed, uint64_t now_ns)
 {
     const uint64_t due_ns = now_ns + replica->grace_ns;
-    if (sweep_add(&replica->sweep, membership->index, key, confirmed, due_ns))
+    if (sweep_add(&replica->sweep, membership->slot, key, confirmed, due_ns))
         return;
     /* The queue is full, or memory ran out: let the scan find the superseded entries. */
     if (replica->recovery.is_done)
@@ -67,8 +67,8 @@ static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn,
         const struct sweep_item *item = sweep_take(&replica->sweep, now_ns);
         if (!item)
             break;
-        struct membership *membership = memberships_at(&replica->memberships, item->membership_index);
-        if (membership->is_retired)
+        struct membership *membership = memberships_from(&replica->memberships, item->slot);
+        if (!membership || membership->slot != item->slot || membership->is_retired)
             continue;
         struct seat seat = seat_of(membership, txn);
         seat.confirmed = item->confirmed;
@@ -113,19 +113,19 @@ static bool recover_one(struct slice key, const struct stored_register *found, v
 static enum areg_error recover_some(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
 {
     struct recovery_scan *scan = &replica->recovery;
-    while (scan->membership_index < replica->memberships.count &&
-           memberships_at(&replica->memberships, scan->membership_index)->is_retired) {
-        scan->membership_index++;
-        scan->after = (struct slice){0};
-    }
-    if (scan->membership_index == replica->memberships.count) {
+    const struct membership *membership = memberships_from(&replica->memberships, scan->slot);
+    while (membership && membership->is_retired)
+        membership = memberships_from(&replica->memberships, membership->slot + 1);
+    if (!membership) {
         if (scan->is_wanted_again)
             begin_recovery(scan);
         else
             scan->is_done = true;
         return AREG_OK;
     }
-    const struct membership *membership = memberships_at(&replica->memberships, scan->membership_index);
+    if (membership->slot != scan->slot)
+        scan->after = (struct slice){0};
+    scan->slot = membership->slot;
     struct recovery_visit visit = {.replica = replica, .membership = membership, .now_ns = now_ns};
     const enum areg_error error =
         store_register_scan(txn, membership->slot, (struct slice){0}, scan->after, recover_one, &visit);
@@ -136,7 +136,7 @@ static enum areg_error recover_some(struct replica *replica, struct store_txn *t
         scan->after = slice_borrow(scan->last, visit.last_bytes);
     } else {
         scan->after = (struct slice){0};
-        scan->membership_index++;
+        scan->slot++;
     }
     scan->due_ns = now_ns + replica->grace_ns / 16;
     return AREG_OK;
@@ -177,7 +177,7 @@ static bool has_to_delete(const struct replica *replica)
 static struct membership *first_to_delete(const struct replica *replica)
 {
     for (uint32_t i = 0;; i++) {
-        struct membership *membership = memberships_at(&replica->memberships, i);
+        struct membership *membership = replica->memberships.all[i];
         if (membership->is_retired && !membership->is_emptied)
             return membership;
     }

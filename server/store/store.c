@@ -13,7 +13,6 @@
 #include <string.h>
 
 enum {
-    META_NAME_BYTES_MAX = 64,
     HOST_RECORD_BYTES_MAX = CONFIG_ENCODED_BYTES_MAX + AREG_KEY_BYTES_MAX + 64, /* all but meta values */
     /* Kept free even if the settings reserve less: deleting needs some pages before it gives others back. */
     RESERVE_BYTES_MIN = 4 << 20,
@@ -418,6 +417,24 @@ enum areg_error store_meta_put(struct store_txn *txn, const char *name, struct s
 enum areg_error store_meta_delete(struct store_txn *txn, const char *name)
 {
     return host_del(txn, host_key(HOST_KEY_META, name, strlen(name)));
+}
+
+enum areg_error store_meta_next(struct store_txn *txn, const char *prefix, char name[META_NAME_BYTES_MAX])
+{
+    /* With its NUL, a name is the smallest key after itself. */
+    const struct host_key from =
+        name[0] ? host_key(HOST_KEY_META, name, strlen(name) + 1) : host_key(HOST_KEY_META, prefix, strlen(prefix));
+    struct slice key;
+    struct slice record;
+    const enum areg_error error = txn->store->backend->seek(txn, TABLE_HOST, slice_borrow(from.at, from.bytes),
+                                                            1 + strlen(prefix), &key, &record);
+    if (error)
+        return error;
+    if (key.bytes > META_NAME_BYTES_MAX || memchr(key.at, 0, key.bytes))
+        return AREG_ECORRUPT;
+    memcpy(name, key.at + 1, key.bytes - 1);
+    name[key.bytes - 1] = 0;
+    return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- configurations */

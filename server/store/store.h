@@ -127,6 +127,9 @@ enum areg_error store_meta_get(struct store_txn *txn, const char *name, struct s
 enum areg_error store_meta_put(struct store_txn *txn, const char *name, struct slice value) MUST_USE;
 /** AREG_OK also if there is none. */
 enum areg_error store_meta_delete(struct store_txn *txn, const char *name) MUST_USE;
+enum { META_NAME_BYTES_MAX = 64 };
+/** Replace `name` ("": none yet) by the next name with this prefix, in the order of their bytes. */
+enum areg_error store_meta_next(struct store_txn *txn, const char *prefix, char name[META_NAME_BYTES_MAX]) MUST_USE;
 
 /* ---------------------------------------------------------------- configurations */
 

@@ -1,6 +1,6 @@
 #include "server/tasks/config_poll.h"
 
-#include <stdlib.h>
+#include <string.h>
 
 /* The delay of the first poll: soon after the start, but not while the host is busy starting. */
 #define FIRST_NS UINT64_C(2000000000)
@@ -8,7 +8,7 @@
 #define PATIENCE_NS UINT64_C(10000000000)
 
 struct shard_poll {
-    bool is_polled;
+    bool is_polled;      /* otherwise it is removed when no operation runs */
     bool is_refused;     /* the latest configuration names another incarnation of the host */
     uint32_t next_index; /* the host knows the finalized configurations before this one */
     uint64_t due_ns;     /* 0: not chosen yet */
@@ -17,14 +17,39 @@ struct shard_poll {
 
 struct config_poll {
     struct task task;
-    bool is_blank; /* the host has no configuration at all */
-    uint32_t shard_count;
-    struct shard_poll *shards;
+    bool is_blank;             /* the host has no configuration at all */
+    struct shard_table shards; /* of struct shard_poll */
+    uint64_t due_ns;           /* of the earliest */
 };
 
 static void fini(struct task *task)
 {
-    free(((struct config_poll *)task)->shards);
+    shard_table_fini(&((struct config_poll *)task)->shards);
+}
+
+static struct shard_poll *want(struct config_poll *poll, uint32_t number)
+{
+    struct shard_poll *shard = shard_table_take(&poll->shards, number);
+    if (shard)
+        shard->is_polled = true;
+    if (shard && shard->due_ns == 0)
+        poll->due_ns = 0;
+    return shard;
+}
+
+/* A host that has lost its disk has not joined the shards that name it. Without a map, any shard may be such a one. */
+static bool want_named(struct config_poll *poll, const struct map *map)
+{
+    const int own = map_host_index(map, &poll->task.host->self.host);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        for (uint32_t i = 0; i < pool->pool.shard_count && pool->state == POOL_READY; i++) {
+            const bool is_named =
+                pool->shards ? own >= 0 && memchr(pool->shards[i].members, own, pool->pool.code.n) : poll->is_blank;
+            if (is_named && !want(poll, pool->pool.shard_first + i))
+                return false;
+        }
+    }
+    return true;
 }
 
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
@@ -32,19 +57,38 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     (void)txn;
     struct config_poll *poll = (struct config_poll *)task;
     const struct config_snapshot *configs = input->configs;
-    if (!poll->shards)
-        poll->shards = calloc(configs->shard_count, sizeof *poll->shards);
-    if (!poll->shards)
-        return AREG_ENOMEM;
-    poll->shard_count = configs->shard_count;
+    struct shard_table *shards = &poll->shards;
+    shards->slot_bytes = sizeof(struct shard_poll);
     poll->is_blank = configs->joined_count == 0;
-    for (uint32_t i = 0; i < poll->shard_count; i++) {
-        poll->shards[i].is_polled |= poll->is_blank;
-        poll->shards[i].next_index = configs->final[i].descriptor.bytes > 0 ? configs->final[i].index + 1 : 0;
+    for (uint32_t i = 0; i < shards->count; i++) {
+        struct shard_poll *shard = shards->entries[i].slot;
+        shard->is_polled = shard->is_refused && !map_has_dropped(configs->map, shards->entries[i].shard);
     }
-    for (uint32_t i = 0; i < configs->joined_count; i++)
-        poll->shards[configs->joined[i].shard].is_polled = true;
-    return AREG_OK;
+    bool has_memory = want_named(poll, configs->map);
+    for (uint32_t i = 0; i < configs->joined_count && has_memory; i++)
+        has_memory = want(poll, configs->joined[i].shard) != NULL;
+    for (uint32_t i = shards->count; i-- > 0 && has_memory;) {
+        struct shard_poll *shard = shards->entries[i].slot;
+        const struct config_entry *final = config_snapshot_final(configs, shards->entries[i].shard);
+        shard->next_index = final ? final->index + 1 : 0;
+        if (!shard->is_polled && shard->id == 0)
+            shard_table_remove(shards, shards->entries[i].shard);
+    }
+    return has_memory ? AREG_OK : AREG_ENOMEM;
+}
+
+static void poll_shard(struct task *task, struct client *client, uint64_t now_ns, const struct shard_entry *entry)
+{
+    struct shard_poll *shard = entry->slot;
+    const struct client_op op = {.kind = CLIENT_RECONFIGURE,
+                                 .goal = RECONFIGURE_LOOK,
+                                 .shard = entry->shard,
+                                 .deadline_ns = now_ns + PATIENCE_NS,
+                                 .context = task};
+    /* Spread the shards over time, so that the host does not poll all of them at once. */
+    shard->due_ns = now_ns + CONFIG_POLL_NS + (entry->shard % 64) * (CONFIG_POLL_NS / 512);
+    if (shard->id == 0 && client_submit(client, now_ns, &op, &shard->id) != AREG_OK)
+        shard->id = 0;
 }
 
 static void step(struct task *task, struct client *client, uint64_t now_ns)
@@ -54,25 +98,17 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
         task_wake_at(task, now_ns + FIRST_NS);
         return;
     }
-    for (uint32_t i = 0; i < poll->shard_count; i++) {
-        struct shard_poll *shard = &poll->shards[i];
-        if (!shard->is_polled || shard->id != 0)
-            continue;
+    const bool is_due = poll->due_ns <= now_ns;
+    poll->due_ns = is_due ? UINT64_MAX : poll->due_ns;
+    for (uint32_t i = 0; is_due && i < poll->shards.count; i++) {
+        struct shard_poll *shard = poll->shards.entries[i].slot;
         if (shard->due_ns == 0)
             shard->due_ns = now_ns + FIRST_NS;
-        if (shard->due_ns <= now_ns) {
-            const struct client_op op = {.kind = CLIENT_RECONFIGURE,
-                                         .goal = RECONFIGURE_LOOK,
-                                         .shard = i,
-                                         .deadline_ns = now_ns + PATIENCE_NS,
-                                         .context = task};
-            /* Spread the shards over time, so that the host does not poll all of them at once. */
-            shard->due_ns = now_ns + CONFIG_POLL_NS + (i % 64) * (CONFIG_POLL_NS / 512);
-            if (client_submit(client, now_ns, &op, &shard->id) == AREG_OK)
-                continue;
-        }
-        task_wake_at(task, shard->due_ns);
+        if (shard->due_ns <= now_ns)
+            poll_shard(task, client, now_ns, &poll->shards.entries[i]);
+        poll->due_ns = u64_min(poll->due_ns, shard->due_ns);
     }
+    task_wake_at(task, poll->due_ns);
 }
 
 /* What is not reported for lack of memory is found again by the next poll. */
@@ -80,10 +116,9 @@ static void hear(struct task *task, struct slice descriptor)
 {
     struct config_poll *poll = (struct config_poll *)task;
     struct config current;
-    if (config_decode(descriptor, &current) != AREG_OK || current.shard >= poll->shard_count)
+    struct shard_poll *shard = config_decode(descriptor, &current) == AREG_OK ? want(poll, current.shard) : NULL;
+    if (!shard)
         return;
-    struct shard_poll *shard = &poll->shards[current.shard];
-    shard->is_polled = true;
 
     /* After "replace s3 s3", a host that has lost its disk is a member under its own incarnation again. */
     const int own = config_member_index(&current, &task->host->self.host);
@@ -107,10 +142,10 @@ void config_poll_hear(struct task *other, const struct client_done *done)
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
     (void)now_ns;
-    struct shard_poll *shard = ((struct config_poll *)task)->shards;
-    while (shard->id != done->id)
-        shard++;
-    shard->id = 0;
+    const struct shard_entry *entry = ((struct config_poll *)task)->shards.entries;
+    while (((struct shard_poll *)entry->slot)->id != done->id)
+        entry++;
+    ((struct shard_poll *)entry->slot)->id = 0;
     if (done->error == AREG_OK)
         hear(task, done->current);
 }

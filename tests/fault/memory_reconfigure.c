@@ -208,10 +208,12 @@ static bool load(void)
         return false;
     memory_rest();
     CHECK(store_begin(store, STORE_READ, &txn) == AREG_OK);
+    const struct config_source source = {.txn = txn, .self = &self.host, .map = map_of_genesis(&world.cluster)};
     memory_resume();
     struct task_input input = {0};
     const char *failed;
-    enum areg_error error = config_snapshot_load(&input.configs, NULL, txn, &self.host, 1);
+    enum areg_error error = config_snapshot_load(&input.configs, &source);
+    map_unref(source.map);
     if (error == AREG_OK)
         error = tasks_load(tasks, TASK_LANE_MAIN, &input, txn, &failed);
     config_snapshot_unref(input.configs);

@@ -32,12 +32,12 @@ static void add(const char *members)
         config.members[i].id = id_of(members[i]);
         address_of(members[i], config.members[i].address);
     }
-    contacts_add_config(&contacts, &config, &contacts.final[contacts.shard_count++]);
+    contacts_add_config(&contacts, &config, shard_table_take(&contacts.final, contacts.final.count));
 }
 
 static void call(const char *first, const char *second)
 {
-    contacts.shard_count = 0;
+    shard_table_fini(&contacts.final);
     contacts_begin(&contacts);
     add(first);
     if (second)
@@ -98,7 +98,9 @@ static int create_for_a(void **state)
 {
     (void)state;
     struct allow_list *list = list_of('a', false, (struct allow_closing){0});
+    shard_table_fini(&contacts.final);
     memset(&contacts, 0, sizeof contacts);
+    contacts.final.slot_bytes = sizeof(struct contact_group);
     contacts.self = id_of('a');
     allow_sync_init(&sync, &contacts, list, list);
     allow_unref(list);

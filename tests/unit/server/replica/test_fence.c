@@ -31,9 +31,10 @@ static void start_as(struct site *site, uint64_t run, bool is_new)
                                         .cluster = site->host.options.cluster};
     struct store_txn *txn = test_host_begin(&site->host, STORE_READ);
     heartbeat_destroy(site->heartbeat);
-    assert_int_equal(
-        config_snapshot_load(&options.configs, NULL, txn, &site->host.options.host, options.cluster->shard_count),
-        AREG_OK);
+    const struct config_source source = {
+        .txn = txn, .self = &site->host.options.host, .map = map_of_genesis(options.cluster)};
+    assert_int_equal(config_snapshot_load(&options.configs, &source), AREG_OK);
+    map_unref(source.map);
     assert_int_equal(heartbeat_create(&site->heartbeat, &options, txn, now_ns), AREG_OK);
     site->fence = site->heartbeat->fence;
     config_snapshot_unref(options.configs);

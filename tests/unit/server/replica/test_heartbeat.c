@@ -21,9 +21,7 @@ static void follow_store(void)
 {
     struct config_snapshot *configs;
     struct store_txn *txn = test_host_begin(&host, STORE_READ);
-    assert_int_equal(config_snapshot_load(&configs, heartbeat ? heartbeat->configs : NULL, txn, &host.options.host,
-                                          cluster.shard_count),
-                     AREG_OK);
+    assert_int_equal(replica_snapshot(host.replica, txn, &configs), AREG_OK);
     const struct heartbeat_options options = {.fence = {.self = {host.options.host, host.options.incarnation},
                                                         .cluster = cluster.digest,
                                                         .run = 1,

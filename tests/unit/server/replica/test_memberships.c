@@ -36,10 +36,12 @@ static void make_chain(void)
 
 /* ---------------------------------------------------------------- the list itself */
 
+static uint32_t slots[CHAIN_COUNT];
+
 static bool is_listed(const struct memberships *memberships, unsigned index)
 {
     const struct membership *found = memberships_find(memberships, 0, chain[index].config.id);
-    CHECK(!found || found->slot == 100 + index);
+    CHECK(!found || found->slot == slots[index]);
     return found != NULL;
 }
 
@@ -49,8 +51,9 @@ static void what_was_joined_is_listed_from_its_commit_on(void **state)
     struct memberships memberships;
     struct random_source random = test_random();
     bool is_there[CHAIN_COUNT] = {0};
+    uint32_t last_slot = 0;
     make_chain();
-    assert_true(memberships_init(&memberships, 1));
+    assert_true(memberships_init(&memberships));
     for (unsigned turn = 0; turn < 100; turn++) {
         bool joins[CHAIN_COUNT] = {0};
         for (unsigned i = (unsigned)random_below(&random, 4); i > 0; i--) {
@@ -58,7 +61,8 @@ static void what_was_joined_is_listed_from_its_commit_on(void **state)
             if (is_there[index] || joins[index])
                 continue;
             joins[index] = true;
-            assert_true(memberships_join(&memberships, &chain[index].config, 100 + index, 0));
+            slots[index] = ++last_slot;
+            assert_non_null(memberships_join(&memberships, &chain[index].config, last_slot, 0));
         }
         const bool is_committed = random_below(&random, 2);
         for (unsigned i = 0; i < CHAIN_COUNT; i++)
@@ -72,7 +76,7 @@ static void what_was_joined_is_listed_from_its_commit_on(void **state)
         }
         assert_int_equal(memberships.count, count);
         for (unsigned i = 0; i < count; i++)
-            assert_int_equal(memberships_at(&memberships, i)->index, i);
+            assert_ptr_equal(memberships_from(&memberships, memberships.all[i]->slot), memberships.all[i]);
     }
     assert_null(memberships_of_shard(&memberships, 1));
     memberships_fini(&memberships);

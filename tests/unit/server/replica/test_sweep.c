@@ -14,7 +14,7 @@
 enum { KEY_MAX = 40, WAITING_MAX = 1000 };
 
 struct waiting {
-    uint32_t membership_index;
+    uint32_t slot;
     unsigned key_index;
     struct tag confirmed;
     struct tag superseded;
@@ -38,17 +38,17 @@ static struct tag tag_of(uint64_t z)
     return (struct tag){z, 1};
 }
 
-static struct waiting *twin_find(struct twin *twin, uint32_t membership_index, unsigned key_index)
+static struct waiting *twin_find(struct twin *twin, uint32_t slot, unsigned key_index)
 {
     for (unsigned i = 0; i < twin->count; i++)
-        if (twin->items[i].membership_index == membership_index && twin->items[i].key_index == key_index)
+        if (twin->items[i].slot == slot && twin->items[i].key_index == key_index)
             return &twin->items[i];
     return NULL;
 }
 
 static void twin_add(struct twin *twin, struct waiting item)
 {
-    struct waiting *waiting = twin_find(twin, item.membership_index, item.key_index);
+    struct waiting *waiting = twin_find(twin, item.slot, item.key_index);
     if (waiting)
         waiting->confirmed = tag_max(waiting->confirmed, item.confirmed);
     else
@@ -82,7 +82,7 @@ static void take_one(struct sweep_queue *queue, struct twin *twin, uint64_t now_
     const struct waiting *waiting = &twin->items[twin->looked++];
     char text[16];
     assert_non_null(item);
-    assert_int_equal(item->membership_index, waiting->membership_index);
+    assert_int_equal(item->slot, waiting->slot);
     assert_true(slice_equal(item->key, key_of(waiting->key_index, text)));
     assert_true(tag_equal(item->confirmed, waiting->confirmed));
     assert_true(tag_equal(item->superseded, waiting->superseded));
@@ -107,10 +107,8 @@ static void it_gives_out_what_a_plain_list_would(void **state)
         case 1:
         case 2:
         case 3:
-            twin_add(&twin, (struct waiting){item.membership_index, item.key_index, item.confirmed, item.confirmed,
-                                             item.due_ns});
-            assert_true(
-                sweep_add(&queue, item.membership_index, key_of(item.key_index, text), item.confirmed, item.due_ns));
+            twin_add(&twin, (struct waiting){item.slot, item.key_index, item.confirmed, item.confirmed, item.due_ns});
+            assert_true(sweep_add(&queue, item.slot, key_of(item.key_index, text), item.confirmed, item.due_ns));
             break;
         case 4:
         case 5:
@@ -125,8 +123,8 @@ static void it_gives_out_what_a_plain_list_would(void **state)
             sweep_settle(&queue, is_stored, now_ns + 500);
         }
         }
-        const struct waiting *waiting = twin_find(&twin, item.membership_index, item.key_index);
-        const struct tag known = sweep_confirmed(&queue, item.membership_index, key_of(item.key_index, text));
+        const struct waiting *waiting = twin_find(&twin, item.slot, item.key_index);
+        const struct tag known = sweep_confirmed(&queue, item.slot, key_of(item.key_index, text));
         assert_true(tag_equal(known, waiting ? waiting->confirmed : TAG_ZERO));
         assert_int_equal(sweep_wake_ns(&queue),
                          twin.looked == twin.count ? UINT64_MAX : twin.items[twin.looked].due_ns);

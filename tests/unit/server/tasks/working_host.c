@@ -36,7 +36,9 @@ void load(void)
     struct store_txn *txn = begin(STORE_READ);
     struct task_input input = {0};
     const char *failed;
-    assert_int_equal(config_snapshot_load(&input.configs, NULL, txn, &own_id, 1), AREG_OK);
+    const struct config_source source = {.txn = txn, .self = &own_id, .map = map_of_genesis(&world.cluster)};
+    assert_int_equal(config_snapshot_load(&input.configs, &source), AREG_OK);
+    map_unref(source.map);
     assert_int_equal(tasks_load(tasks, TASK_LANE_MAIN, &input, txn, &failed), AREG_OK);
     config_snapshot_unref(input.configs);
     store_abort(txn);
