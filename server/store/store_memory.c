@@ -3,9 +3,9 @@
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "server/store/backend.h"
-#include "server/store/map.h"
 #include "server/store/record.h"
 #include "server/store/store_memory_log.h"
+#include "server/store/treap.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -15,14 +15,14 @@ enum { CHECKPOINT_COMMIT_COUNT = 12 };
 
 /** All tables at one moment. */
 struct snapshot {
-    struct map tables[TABLE_COUNT];
+    struct treap tables[TABLE_COUNT];
     uint64_t used_bytes[TABLE_COUNT]; /* of keys and values */
 };
 
 struct memory_txn {
     struct store_txn base;
     struct snapshot now;
-    struct map changed[TABLE_COUNT]; /* the keys of a write transaction */
+    struct treap changed[TABLE_COUNT]; /* the keys of a write transaction */
 };
 
 struct memory_store {
@@ -58,13 +58,13 @@ static struct snapshot *snapshot_of(struct store_txn *txn)
 static void snapshot_fini(struct snapshot *snapshot)
 {
     for (int i = 0; i < TABLE_COUNT; i++)
-        map_fini(&snapshot->tables[i]);
+        treap_fini(&snapshot->tables[i]);
 }
 
 static void table_replace(struct snapshot *at, const struct snapshot *by, enum table table)
 {
-    const struct map now = map_ref(by->tables[table]);
-    map_fini(&at->tables[table]);
+    const struct treap now = treap_ref(by->tables[table]);
+    treap_fini(&at->tables[table]);
     at->tables[table] = now;
     at->used_bytes[table] = by->used_bytes[table];
 }
@@ -78,14 +78,14 @@ static void snapshot_replace(struct snapshot *at, const struct snapshot *by)
 /** Only the size of the value is used; `*room` is for its bytes. */
 static enum areg_error snapshot_change(struct snapshot *now, const struct change *change, uint8_t **room)
 {
-    struct map *const table = &now->tables[change->table];
+    struct treap *const table = &now->tables[change->table];
     struct slice old;
-    const bool is_there = map_get(*table, change->key, &old);
+    const bool is_there = treap_get(*table, change->key, &old);
     const size_t old_bytes = is_there ? change->key.bytes + old.bytes : 0;
     if (change->is_deletion && !is_there)
         return AREG_ENOTFOUND;
-    *room = change->is_deletion ? NULL : map_put(table, change->key, change->value.bytes);
-    if (change->is_deletion ? !map_remove(table, change->key) : !*room)
+    *room = change->is_deletion ? NULL : treap_put(table, change->key, change->value.bytes);
+    if (change->is_deletion ? !treap_remove(table, change->key) : !*room)
         return AREG_ENOMEM;
     now->used_bytes[change->table] += (change->is_deletion ? 0 : change->key.bytes + change->value.bytes) - old_bytes;
     return AREG_OK;
@@ -95,7 +95,7 @@ static enum areg_error snapshot_change(struct snapshot *now, const struct change
 
 static enum areg_error memory_get(struct store_txn *txn, enum table table, struct slice key, struct slice *value)
 {
-    return map_get(snapshot_of(txn)->tables[table], key, value) ? AREG_OK : AREG_ENOTFOUND;
+    return treap_get(snapshot_of(txn)->tables[table], key, value) ? AREG_OK : AREG_ENOTFOUND;
 }
 
 static enum areg_error memory_change(struct store_txn *txn, const struct change *change, uint8_t **room)
@@ -103,7 +103,7 @@ static enum areg_error memory_change(struct store_txn *txn, const struct change 
     const enum areg_error error = snapshot_change(snapshot_of(txn), change, room);
     if (error)
         return error;
-    return map_put(&((struct memory_txn *)txn)->changed[change->table], change->key, 0) ? AREG_OK : AREG_ENOMEM;
+    return treap_put(&((struct memory_txn *)txn)->changed[change->table], change->key, 0) ? AREG_OK : AREG_ENOMEM;
 }
 
 static enum areg_error memory_put(struct store_txn *txn, enum table table, struct slice key, size_t value_bytes,
@@ -121,7 +121,7 @@ static enum areg_error memory_del(struct store_txn *txn, enum table table, struc
 static enum areg_error memory_seek(struct store_txn *txn, enum table table, struct slice from, size_t prefix_bytes,
                                    struct slice *key, struct slice *value)
 {
-    const bool is_found = map_seek(snapshot_of(txn)->tables[table], from, key, value);
+    const bool is_found = treap_seek(snapshot_of(txn)->tables[table], from, key, value);
     return is_found && key_has_prefix(*key, slice_borrow(from.at, prefix_bytes)) ? AREG_OK : AREG_ENOTFOUND;
 }
 
@@ -187,10 +187,10 @@ static enum areg_error changes_add(struct store_txn *txn, enum table table)
     struct change change = {.table = table};
     enum areg_error error = AREG_OK;
     for (size_t from_bytes = 1; error == AREG_OK; from_bytes = change.key.bytes + 1) {
-        if (!map_seek(((struct memory_txn *)txn)->changed[table], slice_borrow(from, from_bytes), &change.key,
-                      &change.value))
+        if (!treap_seek(((struct memory_txn *)txn)->changed[table], slice_borrow(from, from_bytes), &change.key,
+                        &change.value))
             break;
-        change.is_deletion = !map_get(snapshot_of(txn)->tables[table], change.key, &change.value);
+        change.is_deletion = !treap_get(snapshot_of(txn)->tables[table], change.key, &change.value);
         error = memory_log_add(&memory_store_of(txn)->log, &change);
         memcpy(from, change.key.at, change.key.bytes);
         from[change.key.bytes] = 0;
@@ -303,7 +303,7 @@ static void memory_abort(struct store_txn *txn)
         store->has_writer = false;
     snapshot_fini(snapshot_of(txn));
     for (int i = 0; i < TABLE_COUNT; i++)
-        map_fini(&((struct memory_txn *)txn)->changed[i]);
+        treap_fini(&((struct memory_txn *)txn)->changed[i]);
     free((struct memory_txn *)txn);
 }
 

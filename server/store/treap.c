@@ -1,4 +1,4 @@
-#include "server/store/map.h"
+#include "server/store/treap.h"
 
 #include "core/check.h"
 #include "core/key.h"
@@ -7,23 +7,23 @@
 
 /* The recursions below go as deep as the treap: about 2 ln n levels, 30 for a million keys. */
 
-struct map_node {
+struct treap_node {
     uint64_t owner_count;
     uint64_t priority;
-    struct map_node *left;
-    struct map_node *right;
+    struct treap_node *left;
+    struct treap_node *right;
     struct slice key;
     struct slice value;
 };
 
-static struct map_node *node_ref(struct map_node *node)
+static struct treap_node *node_ref(struct treap_node *node)
 {
     if (node)
         node->owner_count++;
     return node;
 }
 
-static void node_unref(struct map_node *node)
+static void node_unref(struct treap_node *node)
 {
     if (!node || --node->owner_count > 0)
         return;
@@ -34,24 +34,24 @@ static void node_unref(struct map_node *node)
     free(node);
 }
 
-struct map map_ref(struct map map)
+struct treap treap_ref(struct treap map)
 {
-    return (struct map){.root = node_ref(map.root)};
+    return (struct treap){.root = node_ref(map.root)};
 }
 
-void map_fini(struct map *map)
+void treap_fini(struct treap *map)
 {
     node_unref(map->root);
     map->root = NULL;
 }
 
 /** Copy the node `*at` if it is shared, so that it may be changed. */
-static bool node_own(struct map_node **at)
+static bool node_own(struct treap_node **at)
 {
-    struct map_node *const shared = *at;
+    struct treap_node *const shared = *at;
     if (shared->owner_count == 1)
         return true;
-    struct map_node *const copy = malloc(sizeof *copy);
+    struct treap_node *const copy = malloc(sizeof *copy);
     if (!copy)
         return false;
     *copy = *shared;
@@ -65,9 +65,9 @@ static bool node_own(struct map_node **at)
     return true;
 }
 
-bool map_get(struct map map, struct slice key, struct slice *value)
+bool treap_get(struct treap map, struct slice key, struct slice *value)
 {
-    for (const struct map_node *node = map.root; node;) {
+    for (const struct treap_node *node = map.root; node;) {
         const int order = slice_compare(key, node->key);
         if (order == 0) {
             *value = slice_borrow(node->value.at, node->value.bytes);
@@ -78,10 +78,10 @@ bool map_get(struct map map, struct slice key, struct slice *value)
     return false;
 }
 
-bool map_seek(struct map map, struct slice from, struct slice *key, struct slice *value)
+bool treap_seek(struct treap map, struct slice from, struct slice *key, struct slice *value)
 {
-    const struct map_node *best = NULL;
-    for (const struct map_node *node = map.root; node;) {
+    const struct treap_node *best = NULL;
+    for (const struct treap_node *node = map.root; node;) {
         if (slice_compare(from, node->key) <= 0) {
             best = node;
             node = node->left;
@@ -96,9 +96,9 @@ bool map_seek(struct map map, struct slice from, struct slice *key, struct slice
     return true;
 }
 
-static struct map_node *node_create(struct slice key)
+static struct treap_node *node_create(struct slice key)
 {
-    struct map_node *const node = calloc(1, sizeof *node);
+    struct treap_node *const node = calloc(1, sizeof *node);
     if (!node)
         return NULL;
     node->key = slice_copy(key);
@@ -111,26 +111,26 @@ static struct map_node *node_create(struct slice key)
     return node;
 }
 
-static void rotate_right(struct map_node **at)
+static void rotate_right(struct treap_node **at)
 {
-    struct map_node *const top = *at;
-    struct map_node *const left = top->left;
+    struct treap_node *const top = *at;
+    struct treap_node *const left = top->left;
     top->left = left->right;
     left->right = top;
     *at = left;
 }
 
-static void rotate_left(struct map_node **at)
+static void rotate_left(struct treap_node **at)
 {
-    struct map_node *const top = *at;
-    struct map_node *const right = top->right;
+    struct treap_node *const top = *at;
+    struct treap_node *const right = top->right;
     top->right = right->left;
     right->left = top;
     *at = right;
 }
 
 /** Find or create the node of `key`, unsharing it and its ancestors; NULL if out of memory. */
-static struct map_node *node_insert(struct map_node **at, struct slice key)
+static struct treap_node *node_insert(struct treap_node **at, struct slice key)
 {
     if (!*at) {
         *at = node_create(key);
@@ -138,11 +138,11 @@ static struct map_node *node_insert(struct map_node **at, struct slice key)
     }
     if (!node_own(at))
         return NULL;
-    struct map_node *const top = *at;
+    struct treap_node *const top = *at;
     const int order = slice_compare(key, top->key);
     if (order == 0)
         return top;
-    struct map_node *const node = node_insert(order < 0 ? &top->left : &top->right, key);
+    struct treap_node *const node = node_insert(order < 0 ? &top->left : &top->right, key);
     if (!node)
         return NULL;
     if (order < 0 && top->left->priority > top->priority)
@@ -152,10 +152,10 @@ static struct map_node *node_insert(struct map_node **at, struct slice key)
     return node;
 }
 
-uint8_t *map_put(struct map *map, struct slice key, size_t value_bytes)
+uint8_t *treap_put(struct treap *map, struct slice key, size_t value_bytes)
 {
     struct buffer *const value = buffer_create(value_bytes);
-    struct map_node *const node = value ? node_insert(&map->root, key) : NULL;
+    struct treap_node *const node = value ? node_insert(&map->root, key) : NULL;
     if (!node) {
         buffer_unref(value);
         return NULL;
@@ -166,10 +166,10 @@ uint8_t *map_put(struct map *map, struct slice key, size_t value_bytes)
 }
 
 /** Let the node at `*at`, which is owned, sink until it is a leaf, and free it. */
-static bool node_sink(struct map_node **at)
+static bool node_sink(struct treap_node **at)
 {
     while ((*at)->left || (*at)->right) {
-        struct map_node *const node = *at;
+        struct treap_node *const node = *at;
         const bool left_rises = node->left && (!node->right || node->left->priority > node->right->priority);
         if (!node_own(left_rises ? &node->left : &node->right))
             return false;
@@ -186,9 +186,9 @@ static bool node_sink(struct map_node **at)
     return true;
 }
 
-bool map_remove(struct map *map, struct slice key)
+bool treap_remove(struct treap *map, struct slice key)
 {
-    struct map_node **at = &map->root;
+    struct treap_node **at = &map->root;
     for (;;) {
         CHECK(*at != NULL);
         if (!node_own(at))
