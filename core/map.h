@@ -1,6 +1,6 @@
 /*
  * The map: the present hosts and pools of a cluster, and the members that each shard should have.
- *. It is the one register of a decided shard of its own, and hosts and clients keep copies.
+ * It is the one register of a decided shard of its own, and hosts and clients keep copies.
  * Configurations stay authoritative: an old map costs time, never correctness.
  *
  * Until a map is founded, map 0 stands for it: the hosts and pools of the cluster file, which wants no members.
@@ -21,6 +21,8 @@
 enum { POOL_SHARD_SPAN = 4096, MAP_SHARD = POOL_SHARD_SPAN - 1, POOL_NUMBER_MAX = UINT32_MAX / POOL_SHARD_SPAN - 1 };
 /** No other pool can have this name. */
 #define MAP_POOL_NAME ".map"
+/** The register in MAP_SHARD that holds the map. */
+#define MAP_KEY "map"
 
 static inline uint32_t shard_pool_number(uint32_t shard)
 {

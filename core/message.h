@@ -56,6 +56,9 @@ enum message_kind {
     MESSAGE_WRITE_HISTORY = 23, /* keep the earlier configurations in the payload */
     MESSAGE_RESCUE = 24,    /* a roll call, like READ_CONFIG; the host stops waiting for the members that are gone */
     MESSAGE_LIST_LOST = 25, /* the lost registers that this worker cannot move into `config`; replied like LIST_KEYS */
+    /* Only to hosts whose HELLO shows `knows_maps`. Both ignore `shard` and `config`. */
+    MESSAGE_READ_MAP = 26,  /* the host's copy of the map, in the reply's payload, if it is later than `map_serial` */
+    MESSAGE_WRITE_MAP = 27, /* store the map in the payload; OK: the host's copy is this map or a later one */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
     MESSAGE_MARK = 251,     /* record that a fragment is damaged, or that this no longer matters */
     MESSAGE_MEND = 252,     /* store a fragment that was rebuilt from the other members */
@@ -225,6 +228,10 @@ struct read_history {
     uint32_t index_max; /* of the latest configuration that is wanted */
 };
 
+struct write_map {
+    uint8_t digest[DIGEST_BYTES]; /* of the payload */
+};
+
 struct request {
     enum message_kind kind;
     uint64_t op;
@@ -235,6 +242,9 @@ struct request {
     struct slice
         descriptor;        /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
     bool may_exceed_quota; /* GET_TAG, CLAIM, PUT_DATA: the write needs only room on the disk */
+    /* HELLO, JOIN, PREPARE, ACCEPT, READ_MAP. Hosts before 0.2.0 skip both. */
+    bool knows_maps;     /* false from releases before 0.2.0; then `map_serial` does not travel, except in READ_MAP */
+    uint64_t map_serial; /* of the sender's map; 0: it has none */
     union {
         struct {
             bool wants_cluster;
@@ -260,6 +270,7 @@ struct request {
         struct mend mend;
         struct read_history read_history;
         struct roll_call roll_call;
+        struct write_map write_map;
     };
     struct slice payload;
 };
@@ -276,9 +287,12 @@ enum reply_status {
     REPLY_VERSION = 7,     /* the host speaks the versions in `hello` only */
     REPLY_OVERTAKEN = 8,   /* PUT_DATA: a larger tag is promised, or the decided configuration has a successor */
     REPLY_UNSUPPORTED = 9, /* the host's release does not know this kind of request: nothing was done */
-    REPLY_CORRUPT = 10,    /* the host's record of the register is corrupt; it travels as INVALID with a last field */
+    /* Releases before 0.2.0 drop an unknown status. So these travel as INVALID, with further fields. */
+    REPLY_CORRUPT = 10, /* the host's record of the register is corrupt */
+    REPLY_OLD_MAP = 11, /* JOIN, PREPARE, ACCEPT: the host has seen the later map `map_serial`; nothing was done */
+    REPLY_DELETED = 12, /* the shard's pool was deleted: nothing was done */
 };
-enum { REPLY_STATUS_MAX = REPLY_CORRUPT };
+enum { REPLY_STATUS_MAX = REPLY_DELETED };
 
 /** Whether a host may vote (server/replica/fence.h). The numbers are those on the wire, where 4 is taken. */
 enum fence_state {
@@ -295,6 +309,9 @@ struct hello_reply {
     uint32_t version_max;
     struct slice numbers; /* the same as in the request, if that has some; empty from older releases */
     bool is_outvoted;     /* most of the host's peers have another cluster map; sent only with FENCE_NONE */
+    bool knows_maps;      /* false from releases before 0.2.0; then the next two do not travel */
+    uint64_t map_serial;  /* the largest serial number that the host has stored */
+    uint64_t copy_serial; /* of its copy of the map; 0: it has none */
     /* The payload is the cluster map (core/cluster.h), if it was wanted. */
 };
 
@@ -368,7 +385,8 @@ struct reply {
         struct transfer_progress transfer;
         struct settle_reply settle;
         struct allow_reply allow;
-        enum denial denial; /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
+        uint64_t map_serial; /* REPLY_OLD_MAP */
+        enum denial denial;  /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
     };
     struct slice payload; /* STATUS: a JSON object */
 };
@@ -454,6 +472,8 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_WRITE_HISTORY: return ROW("write-history", ADMINS, WRITER, JUDGED, "0.1.0", 0);
     case MESSAGE_RESCUE:        return ROW("rescue", ADMINS, NETWORK, NO_VOTE, "0.2.0", TRAIT_EARLY);
     case MESSAGE_LIST_LOST:     return ROW("list-lost", ADMINS, TASKS, JUDGED, "0.2.0", 0);
+    case MESSAGE_READ_MAP:      return ROW("read-map", READERS, NETWORK, ALWAYS, "0.2.0", TRAIT_EARLY);
+    case MESSAGE_WRITE_MAP:     return ROW("write-map", ADMINS, WRITER, NO_VOTE, "0.2.0", 0);
     case MESSAGE_MARK:          return ROW("mark", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_MEND:          return ROW("mend", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_SCRUBBED:      return ROW("scrubbed", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_NO_REPLY);

@@ -244,6 +244,7 @@ struct plant_info {
     bool needs_restores;        /* it shows only in a run with FAULT_RESTORE */
     bool needs_calls;           /* it shows only in a run with calls */
     bool needs_disaster;        /* it shows only in a run with a disaster */
+    bool needs_map;             /* it shows only in a run with many hosts and a map */
 };
 
 const struct plant_info *plant_info(enum plant plant);

@@ -130,6 +130,7 @@ struct client_op {
     bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
     uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
     uint32_t config_index;       /* LINK */
+    uint64_t map_serial; /* CHANGE, FINISH: of the map that it was planned from; 0: there is none. See `later_serial` */
     /*
      * CHANGE, FINISH: copied; NULL: none. Named members that do not serve are not waited for; all others must answer.
      * If a pending configuration has lost its quorum, a forced FINISH leaves it pending and ends with AREG_OK, and a
@@ -244,6 +245,11 @@ struct client_done {
     uint64_t moved_bytes; /* network traffic of these moves */
     bool needs_force;     /* a rescue has too few survivors */
     bool is_forced;       /* a rescue has used force */
+    /*
+     * RECONFIGURE, with AREG_ESTALE or AREG_EMAYBE: a host has seen this map, which is later than `map_serial`; 1 also
+     * stands for a founding that is not complete. Read the map (client/map/job.h), and plan anew. Otherwise 0.
+     */
+    uint64_t later_serial;
 };
 bool client_next_done(struct client *client, struct client_done *done);
 /** Concatenate the pieces of a value into a counted slice. A single piece is referenced, not copied. AREG_ENOMEM only.

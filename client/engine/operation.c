@@ -203,6 +203,10 @@ static const char *silence_of(enum reply_status status)
         return "has promised the register to another writer";
     case REPLY_CORRUPT:
         return "its record of the register is corrupt";
+    case REPLY_OLD_MAP:
+        return "has a later map";
+    case REPLY_DELETED:
+        return "has deleted the pool";
     case REPLY_OK:
         break;
     }

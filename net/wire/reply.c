@@ -201,6 +201,7 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_READ_HISTORY] = {SEALED_PAYLOAD(HISTORY_PAGE_BYTES_MAX)},
     [MESSAGE_LIST_LOST] = {SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .body = BODY(
         FIELD(keys.has_more, "`has more` is not a boolean"))},
+    [MESSAGE_READ_MAP] = {SEALED_PAYLOAD(MAP_ENCODED_BYTES_MAX)},
 };
 // clang-format on
 
@@ -256,7 +257,10 @@ static const char *reply_problem(const struct reply *reply)
     return kind->problem ? kind->problem(reply) : NULL;
 }
 
-/* These replies may end with the state of the fence, and a HELLO then with numbers. Older releases skip both. */
+/*
+ * These replies may end with the state of the fence, and a HELLO then with commit numbers and two serial numbers of
+ * maps. Older releases skip them.
+ */
 static bool may_show_fence(const struct reply *reply)
 {
     return reply->status == REPLY_OK ? reply->kind == MESSAGE_HELLO
@@ -272,6 +276,8 @@ static unsigned fence_field_count(const struct reply *reply)
         return 0;
     if (reply->status != REPLY_OK)
         return reply->fence != FENCE_NONE;
+    if (reply->hello.knows_maps)
+        return 4;
     return reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE || reply->hello.is_outvoted;
 }
 
@@ -288,6 +294,28 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
     if (reply->status == REPLY_OK && field_has_more(reader))
         reply->hello.numbers =
             field_get_bin_or_nil(reader, CLUSTER_ENCODED_BYTES_MAX, "the commit numbers are malformed");
+    if (reply->status != REPLY_OK || !field_has_more(reader))
+        return;
+    reply->hello.knows_maps = true;
+    reply->hello.map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
+    reply->hello.copy_serial = field_get_number(reader, UINT64_MAX, "the copy's serial number is not a number");
+}
+
+/* A status after UNSUPPORTED travels as INVALID, followed by the status, and for OLD_MAP by the serial number. */
+static unsigned late_status_field_count(const struct reply *reply)
+{
+    return (reply->status > REPLY_UNSUPPORTED) + (reply->status == REPLY_OLD_MAP);
+}
+
+static void get_late_status(struct field_reader *reader, struct reply *reply)
+{
+    if (reply->status != REPLY_INVALID || !field_has_more(reader))
+        return;
+    const uint64_t status = field_get_number(reader, UINT64_MAX, "the status is not a number");
+    if (status > REPLY_UNSUPPORTED && status <= REPLY_STATUS_MAX)
+        reply->status = (enum reply_status)status;
+    if (reply->status == REPLY_OLD_MAP)
+        reply->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
 }
 
 /* A page of keys ends with one more field if it has a gap. Older releases skip it. */
@@ -302,16 +330,16 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
     const unsigned data_count = kind->has_data ? DATA_FIELD_COUNT + !tag_is_zero(reply->data.promised) : 0;
     const bool is_denied = reply->status == REPLY_DENIED;
-    const bool is_corrupt = reply->status == REPLY_CORRUPT; /* Older releases drop an unknown status. */
+    const unsigned late_count = late_status_field_count(reply);
     const bool has_gap = may_have_gap(reply) && reply->keys.has_gap;
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
-                                is_corrupt + kind->has_payload_seal + has_gap + fence_count +
+                                late_count + kind->has_payload_seal + has_gap + fence_count +
                                 has_empty_vote_field(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
-    field_put_number(writer, is_corrupt ? REPLY_INVALID : reply->status);
+    field_put_number(writer, late_count > 0 ? REPLY_INVALID : reply->status);
     field_put_number(writer, reply->next.status);
     field_put_bin_or_nil(writer, reply->next.descriptor);
     field_put_size_or_nil(writer, reply->payload.bytes);
@@ -323,8 +351,10 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         put_data(writer, reply);
     if (is_denied)
         field_put_number(writer, reply->denial);
-    if (is_corrupt)
-        field_put_bool(writer, true);
+    if (late_count > 0)
+        field_put_number(writer, reply->status);
+    if (late_count > 1)
+        field_put_number(writer, reply->map_serial);
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
     if (has_gap)
@@ -333,7 +363,11 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_number(writer,
                          reply->fence == FENCE_NONE && reply->hello.is_outvoted ? OUTVOTED_NUMBER : reply->fence);
     if (fence_count > 1)
-        field_put_bin(writer, reply->hello.numbers);
+        field_put_bin_or_nil(writer, reply->hello.numbers);
+    if (fence_count > 2) {
+        field_put_number(writer, reply->hello.map_serial);
+        field_put_number(writer, reply->hello.copy_serial);
+    }
 }
 
 void reply_get(struct field_reader *reader, struct reply *reply, struct payload_seal *payload_seal)
@@ -361,9 +395,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
         get_data(reader, reply);
     if (reply->status == REPLY_DENIED)
         get_denial(reader, reply);
-    if (reply->status == REPLY_INVALID && field_has_more(reader) &&
-        field_get_bool(reader, "`is corrupt` is not a boolean"))
-        reply->status = REPLY_CORRUPT;
+    get_late_status(reader, reply);
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");

@@ -162,6 +162,9 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
         FIELD(roll_call.gone, "the members that are gone are not a 32-bit number"),
         FIELD(roll_call.is_forced, "`is forced` is not a boolean"),
         FIELD(roll_call.fenced, "the members to be fenced are not a 32-bit number"))},
+    [MESSAGE_READ_MAP] = {.body = BODY(FIELD(map_serial, "the map's serial number is not a number"))},
+    [MESSAGE_WRITE_MAP] = {.payload_bytes_max = MAP_ENCODED_BYTES_MAX, .body = BODY(
+        FIELD(write_map.digest, "the map's digest is malformed"))},
 };
 // clang-format on
 
@@ -172,7 +175,8 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
  */
 static bool has_tail(const struct request *request)
 {
-    return (request->kind == MESSAGE_HELLO && request->hello.numbers.bytes > 0) || request->kind == MESSAGE_GET_DATA ||
+    return (request->kind == MESSAGE_HELLO && (request->hello.numbers.bytes > 0 || request->knows_maps)) ||
+           request->kind == MESSAGE_GET_DATA ||
            (request->kind == MESSAGE_PUT_DATA && request->put_data.entry.lineage.bytes > 0) ||
            (request->kind == MESSAGE_LIST_KEYS && (request->list_keys.wants_sizes || request->list_keys.parts != 0));
 }
@@ -180,7 +184,7 @@ static bool has_tail(const struct request *request)
 static void put_tail(struct bytes_writer *writer, const struct request *request)
 {
     if (request->kind == MESSAGE_HELLO)
-        field_put_bin(writer, request->hello.numbers);
+        field_put_bin_or_nil(writer, request->hello.numbers);
     else if (request->kind == MESSAGE_PUT_DATA)
         field_put_tag(writer, request->put_data.dead_min);
     else if (request->kind == MESSAGE_LIST_KEYS)
@@ -220,6 +224,18 @@ static bool needs_room(const struct request *request)
 static bool has_quota_flag(const struct request *request)
 {
     return needs_room(request) && request->may_exceed_quota;
+}
+
+/* These may end with the serial number of the sender's map, which older releases skip. */
+static bool may_show_map(const struct request *request)
+{
+    return request->kind == MESSAGE_HELLO || request->kind == MESSAGE_JOIN || request->kind == MESSAGE_PREPARE ||
+           request->kind == MESSAGE_ACCEPT;
+}
+
+static bool shows_map(const struct request *request)
+{
+    return may_show_map(request) && request->knows_maps;
 }
 
 /* A worker's listing ends with two more fields, which older releases skip. */
@@ -269,7 +285,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     const struct request_kind *kind = kind_of(request->kind);
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
                                 has_corrupt_flag(request) + has_quota_flag(request) +
-                                body_field_count(parts_of(request)));
+                                body_field_count(parts_of(request)) + shows_map(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -286,6 +302,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
         field_put_bool(writer, request->put_data.replaces_corrupt);
     if (has_quota_flag(request))
         field_put_bool(writer, true);
+    if (shows_map(request))
+        field_put_number(writer, request->map_serial);
 }
 
 static void get_config_id(struct field_reader *reader, struct config_id *id)
@@ -323,6 +341,9 @@ void request_get(struct field_reader *reader, struct request *request)
         request->put_data.replaces_corrupt = field_get_bool(reader, "`replaces corrupt` is not a boolean");
     if (needs_room(request) && field_has_more(reader))
         request->may_exceed_quota = field_get_bool(reader, "`may exceed quota` is not a boolean");
+    request->knows_maps = may_show_map(request) && field_has_more(reader);
+    if (request->knows_maps)
+        request->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
     field_close_array(reader);
     const char *problem = reader->why ? NULL : request_problem(request);
     if (problem)

@@ -61,7 +61,8 @@ static void answer(struct world *world, const struct request *request)
     struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase, .status = REPLY_BUSY};
     if (request->kind == MESSAGE_HELLO) {
         reply.status = REPLY_OK;
-        reply.hello = (struct hello_reply){{"s1"}, 1, PROTOCOL_VERSION, PROTOCOL_VERSION_LINES, {0}, false};
+        reply.hello = (struct hello_reply){
+            .host = {"s1"}, .incarnation = 1, .version_min = PROTOCOL_VERSION, .version_max = PROTOCOL_VERSION_LINES};
     }
     const enum areg_error error = link_post_reply(world->link, world->now_ns, &reply);
     CHECK(error == AREG_OK || error == AREG_EBUSY);

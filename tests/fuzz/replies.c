@@ -31,8 +31,8 @@ static void check_consensus(const struct consensus_reply *consensus)
 static void check_promises(const struct reply *reply)
 {
     CHECK(reply->kind >= MESSAGE_HELLO && reply->kind < MESSAGE_MARK);
-    CHECK(reply->kind <= MESSAGE_LIST_LOST || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
-    CHECK(reply->status <= REPLY_CORRUPT);
+    CHECK(reply->kind <= MESSAGE_WRITE_MAP || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
+    CHECK(reply->status <= REPLY_DELETED);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));
     if (reply->status == REPLY_OK && (reply->kind == MESSAGE_PREPARE || reply->kind == MESSAGE_ACCEPT))

@@ -13,16 +13,17 @@ static void check_promises(const struct request *request)
     const bool has_key = (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT ||
                          kind == MESSAGE_CLAIM || (kind == MESSAGE_SETTLE && request->settle.goal != SETTLE_SUCCESSOR);
     CHECK(kind >= MESSAGE_HELLO && kind < MESSAGE_MARK);
-    if (kind > MESSAGE_LIST_LOST) /* of a later release: no replica sees it */
+    if (kind > MESSAGE_WRITE_MAP) /* of a later release: no replica sees it */
         return;
     CHECK(has_key ? key_is_valid(request->key) : request->key.bytes == 0);
     const bool has_descriptor =
         kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
     CHECK(request->descriptor.bytes <= CONFIG_ENCODED_BYTES_MAX);
     CHECK(kind == MESSAGE_TRANSFER || (request->descriptor.bytes > 0) == has_descriptor);
-    CHECK(request->payload.bytes == 0 || ((kind == MESSAGE_PUT_DATA || kind == MESSAGE_ALLOW ||
-                                           kind == MESSAGE_WRITE_HISTORY || kind == MESSAGE_TRANSFER) &&
-                                          request->payload.owner));
+    CHECK(request->payload.bytes == 0 ||
+          ((kind == MESSAGE_PUT_DATA || kind == MESSAGE_ALLOW || kind == MESSAGE_WRITE_HISTORY ||
+            kind == MESSAGE_WRITE_MAP || kind == MESSAGE_TRANSFER) &&
+           request->payload.owner));
     if (kind == MESSAGE_PUT_DATA) {
         CHECK(!tag_is_zero(request->put_data.entry.tag));
         CHECK(request->put_data.entry.value_bytes <= AREG_VALUE_BYTES_MAX);

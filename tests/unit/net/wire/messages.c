@@ -243,6 +243,13 @@ static void random_request_body(struct message_source *source, size_t payload_by
     case MESSAGE_READ_HISTORY:
         request->read_history.index_max = (uint32_t)random_number(source, UINT32_MAX);
         break;
+    case MESSAGE_READ_MAP:
+        request->map_serial = random_number(source, UINT64_MAX);
+        break;
+    case MESSAGE_WRITE_MAP:
+        memcpy(request->write_map.digest, random_slice(source, DIGEST_BYTES, DIGEST_BYTES).at, DIGEST_BYTES);
+        request->payload = random_payload(source, MAP_ENCODED_BYTES_MAX, payload_bytes_max);
+        break;
     case MESSAGE_WRITE_HISTORY:
         request->payload = random_payload(source, HISTORY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
@@ -262,6 +269,10 @@ void random_request(struct message_source *source, enum message_kind kind, size_
         request->key = random_slice(source, 1, AREG_KEY_BYTES_MAX);
     if (needs_descriptor(kind))
         request->descriptor = random_descriptor(source);
+    if (kind == MESSAGE_HELLO || (kind >= MESSAGE_PREPARE && kind <= MESSAGE_JOIN))
+        request->knows_maps = random_bool(source);
+    if (request->knows_maps)
+        request->map_serial = random_number(source, UINT64_MAX);
     random_request_body(source, payload_bytes_max, request);
 }
 
@@ -335,6 +346,9 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
     switch (reply->kind) {
     case MESSAGE_HELLO:
         random_hello(source, &reply->hello);
+        reply->hello.knows_maps = random_bool(source);
+        reply->hello.map_serial = reply->hello.knows_maps ? random_number(source, UINT64_MAX) : 0;
+        reply->hello.copy_serial = reply->hello.map_serial / 2;
         reply->payload = random_payload(source, CLUSTER_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_GET_TAG:
@@ -381,6 +395,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->payload = random_payload(source, ALLOW_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_READ_HISTORY:
+    case MESSAGE_READ_MAP:
         reply->payload = random_payload(source, HISTORY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
     default:
@@ -415,6 +430,8 @@ void random_reply(struct message_source *source, enum message_kind kind, enum re
         random_hello(source, &reply->hello);
     else if (status == REPLY_DENIED)
         reply->denial = (enum denial)random_below(&source->random, DENIAL_MAX + 1);
+    else if (status == REPLY_OLD_MAP)
+        reply->map_serial = random_number(source, UINT64_MAX);
 }
 
 /* ---------------------------------------------------------------- comparison */
@@ -542,6 +559,8 @@ void assert_request_equal(const struct request *actual, const struct request *ex
     assert_slice_equal(actual->key, expected->key);
     assert_slice_equal(actual->descriptor, expected->descriptor);
     assert_slice_equal(actual->payload, expected->payload);
+    assert_int_equal(actual->knows_maps, expected->knows_maps);
+    assert_true(actual->map_serial == expected->map_serial);
     assert_request_body_equal(actual, expected);
 }
 
@@ -563,6 +582,8 @@ static void assert_hello_equal(const struct hello_reply *actual, const struct he
     assert_true(actual->incarnation == expected->incarnation);
     assert_int_equal(actual->version_min, expected->version_min);
     assert_int_equal(actual->version_max, expected->version_max);
+    assert_int_equal(actual->knows_maps, expected->knows_maps);
+    assert_true(actual->map_serial == expected->map_serial && actual->copy_serial == expected->copy_serial);
 }
 
 static void assert_consensus_equal(const struct consensus_reply *actual, const struct consensus_reply *expected)
@@ -597,6 +618,8 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_hello_equal(&actual->hello, &expected->hello);
     if (expected->status == REPLY_DENIED)
         assert_int_equal(actual->denial, expected->denial);
+    if (expected->status == REPLY_OLD_MAP)
+        assert_true(actual->map_serial == expected->map_serial);
     if (expected->status != REPLY_OK)
         return;
     if (expected->kind == MESSAGE_GET_TAG) {

@@ -48,7 +48,7 @@ static void every_kind_arrives_as_it_was_sent(void **state)
             sent.status == REPLY_OK &&
             (sent.kind == MESSAGE_HELLO || sent.kind == MESSAGE_LIST_KEYS || sent.kind == MESSAGE_STATUS ||
              sent.kind == MESSAGE_SETTLE || sent.kind == MESSAGE_ALLOW || sent.kind == MESSAGE_READ_HISTORY ||
-             sent.kind == MESSAGE_LIST_LOST);
+             sent.kind == MESSAGE_LIST_LOST || sent.kind == MESSAGE_READ_MAP);
         assert_int_equal(seal.is_there, is_sealed);
         assert_true(seal.sum == (is_sealed ? seal_of(sent.payload) : 0));
     }

@@ -25,7 +25,7 @@ static void every_role_may_send_exactly_its_kinds(void **state)
         [MESSAGE_TRANSFER] = "oah",       [MESSAGE_REGISTER] = "oh",       [MESSAGE_CLAIM] = "owah",
         [MESSAGE_SETTLE] = "orwah",       [MESSAGE_ALLOW] = "ah",          [MESSAGE_SCRUB] = "oah",
         [MESSAGE_READ_HISTORY] = "orwah", [MESSAGE_WRITE_HISTORY] = "oah", [MESSAGE_RESCUE] = "oah",
-        [MESSAGE_LIST_LOST] = "oah",
+        [MESSAGE_LIST_LOST] = "oah",      [MESSAGE_READ_MAP] = "orwah",    [MESSAGE_WRITE_MAP] = "oah",
     };
     for (unsigned kind = 0; kind < 256; kind++) {
         for (enum role role = ROLE_OPEN; role <= ROLE_HOST; role++) {
