@@ -1,0 +1,101 @@
+/*
+ * The protocol of the map (docs/internals/map.md), as jobs: pure state machines that run operations of a client engine.
+ * Tasks, commands and the simulator drive them in the same way:
+ *
+ *     after every event, and at map_job_wake_ns():  map_job_step()
+ *     for each outcome with the job's context:      map_job_take()
+ *     until map_job_result() is not NULL
+ *
+ * A job may be dropped at any step, as if its process had died. It hands every map that it reads or writes to the
+ * engine, so client_map() is at least as late as its result.
+ */
+#ifndef CLIENT_MAP_JOB_H
+#define CLIENT_MAP_JOB_H
+
+#include "client/engine/client.h"
+#include "core/map.h"
+#include "core/shard_table.h"
+
+struct map_job;
+
+enum map_goal {
+    /*
+     * Read the register. Before the founding, the result is map 0. With `may_write`: if the register is behind `serial`
+     * or client_map(), as after a restore, write the latest copy of any host under a larger number.
+     */
+    MAP_READ,
+    /* The map with the number `serial`, which is not handed to the engine. AREG_ENOTFOUND: it is not kept. */
+    MAP_READ_EARLIER,
+    /*
+     * Found the map, or complete a founding; nothing happens if map_is_founded() holds for the register. `edited` is
+     * map 0 with the present hosts (racks, weights, incarnations), and with the map's own pool and its members. These
+     * must be up. Hosts that only the configurations name are added. AREG_EVERSION: a member has an older release.
+     */
+    MAP_FOUND,
+    /*
+     * Write `edited` under the next serial number, if the register still has `base`. Then hand it to the hosts that are
+     * up. AREG_ESTALE: the register has another map, which is the result; edit that one.
+     */
+    MAP_WRITE,
+    /*
+     * The same for an edit that adds a pool in the state POOL_CREATING, with the largest number. Then create c0 of its
+     * shards, and set it ready. AREG_ESTALE with `is_written`: a later edit has taken the reservation or a member away.
+     */
+    MAP_CREATE_POOL,
+    /*
+     * Finish pending changes in `shards`, so that no plan of a map before `base` can be decided there any more. After
+     * an error, `configs` has the shards that were swept.
+     */
+    MAP_SWEEP,
+    /* Hand `base` to all of its hosts. Hosts that do not answer are no error. */
+    MAP_SPREAD,
+};
+
+struct map_job_options {
+    enum map_goal goal;
+    void *context;        /* of its operations */
+    uint64_t patience_ns; /* each of its operations ends after this time without progress */
+    struct map *base;     /* WRITE, CREATE_POOL, SWEEP, SPREAD: sealed; referenced */
+    /* FOUND, WRITE, CREATE_POOL: copied, with its time, author and reason. The job numbers and seals it. */
+    const struct map *edited;
+    uint64_t serial;        /* READ: the `later_serial` of a refusal, or 0. READ_EARLIER */
+    bool may_write;         /* READ: the client is an admin or a host */
+    const uint32_t *shards; /* SWEEP: copied; NULL: those of all ready pools, and the map's own */
+    uint32_t shard_count;
+};
+
+/** Errors are those of the engine's operations, and those named above. AREG_EMAYBE: the map may still be written. */
+struct map_result {
+    enum areg_error error;
+    char detail[CLUSTER_WHY_BYTES];
+    enum denial denial;
+    struct map *map;       /* the last one that was read or written; NULL: none. After AREG_OK, only a sweep and a
+                              spread have none */
+    bool is_written;       /* `edited` has taken effect; FOUND: this job has completed the founding */
+    uint64_t later_serial; /* SWEEP, with AREG_ESTALE: a host has seen this map; read the map, and plan anew */
+    struct host_set hosts; /* SWEEP: hosts of `base` that `configs` name. SPREAD: those that store it, or a later */
+    struct shard_table configs; /* SWEEP: each slot is a struct slice with the shard's finalized configuration */
+};
+
+/** Whether the founding is complete. Only then may a map be edited. */
+static inline bool map_is_founded(const struct map *map)
+{
+    return map_shard(map, MAP_SHARD) != NULL;
+}
+
+/** NULL: out of memory. */
+struct map_job *map_job_create(const struct map_job_options *options);
+/** NULL is allowed. Operations that still run are canceled, unless `client` is NULL; their outcomes are to be ignored.
+ */
+void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns);
+
+/** Submit the operations that are due. */
+void map_job_step(struct map_job *job, struct client *client, uint64_t now_ns);
+/** Take an outcome, which stays the caller's; a step is due then. False: the operation is not one of this job. */
+bool map_job_take(struct map_job *job, const struct client_done *done);
+/** UINT64_MAX: only after an outcome. */
+uint64_t map_job_wake_ns(const struct map_job *job);
+/** NULL while the job runs, and until the step after its last outcome. Lent for the life of the job. */
+const struct map_result *map_job_result(const struct map_job *job);
+
+#endif
