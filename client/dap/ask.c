@@ -239,6 +239,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->slow = options->slow;
     ask->absent = options->absent;
     ask->near = options->near;
+    ask->donors = options->donors;
     ask->asks_all = options->asks_all;
     ask->is_for_repair = options->is_for_repair;
     ask->is_impatient = options->is_impatient;
@@ -609,7 +610,7 @@ static enum areg_error note_next(struct ask *ask, unsigned member_index, const s
 static void send_fragment(struct ask *ask, unsigned member_index)
 {
     voters_remove(&ask->adopters, member_index);
-    if (ask->value.present.bits || ask->value.entry.value_bytes == 0)
+    if (voters_count(ask->value.present) >= ask->config->code.k || ask->value.entry.value_bytes == 0)
         ask_want(ask, member_index);
     else
         ask_fail(ask, AREG_EBUSY);

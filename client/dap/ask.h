@@ -192,11 +192,12 @@ struct ask {
 
     /* GET_DATA. */
     bool wants_value;
-    bool has_floor;      /* q members have answered since all were asked */
-    struct tag floor;    /* T0, so far: any tag >= it that decodes may be returned */
-    uint64_t quorum_ns;  /* when the first q had answered; also PUT_DATA; 0: not yet */
-    uint64_t decoded_ns; /* when the value was decoded; 0: not yet */
-    uint64_t again_ns;   /* when to ask all again; UINT64_MAX: not planned */
+    struct voters donors; /* see struct ask_options */
+    bool has_floor;       /* q members have answered since all were asked */
+    struct tag floor;     /* T0, so far: any tag >= it that decodes may be returned */
+    uint64_t quorum_ns;   /* when the first q had answered; also PUT_DATA; 0: not yet */
+    uint64_t decoded_ns;  /* when the value was decoded; 0: not yet */
+    uint64_t again_ns;    /* when to ask all again; UINT64_MAX: not planned */
     unsigned candidate_count;
     unsigned candidate_room;
     struct candidate *candidates; /* ascending by tag; kept for reuse */
@@ -278,6 +279,8 @@ struct ask_options {
     struct voters gone; /* members that a rescue does not wait for */
     enum role role;
     enum growth growth;
+    /* A get-data without the value fetches these members' fragments. If one fails, it sets `wants_value` instead. */
+    struct voters donors;
     struct slice link; /* a worker's question: members must show this successor; else empty */
 };
 
@@ -303,8 +306,8 @@ enum areg_error ask_begin_put_data(struct ask *ask, const struct ask_options *op
                                    struct voters holders, uint64_t now_ns) MUST_USE;
 /**
  * A worker's put-data. Members in `adopters` are asked to copy their fragment from the previous configuration. A member
- * that cannot is sent the fragment; if `value` has no fragments, the ask fails with AREG_EBUSY. The ask waits for all
- * members, up to ASK_PATIENCE_NS.
+ * that cannot is sent the fragment; if `value` has too few fragments, the ask fails with AREG_EBUSY. The ask waits for
+ * all members, up to ASK_PATIENCE_NS.
  */
 enum areg_error ask_begin_move(struct ask *ask, const struct ask_options *options, struct coded_value *value,
                                struct voters adopters, uint64_t now_ns) MUST_USE;

@@ -42,7 +42,7 @@ static struct voters preferred(const struct ask *ask)
 
 static void ask_all(struct ask *ask)
 {
-    struct voters fragment_from = ask->wants_value ? preferred(ask) : (struct voters){0};
+    struct voters fragment_from = ask->wants_value ? preferred(ask) : ask->donors;
     if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && ask->wants_value)
         fragment_from = voters_all(ask->config->member_count);
     if (ask->is_claim)
@@ -504,6 +504,33 @@ static enum areg_error settle_value(struct ask *ask, struct candidate *candidate
     return leave_one_out(ask, candidate, matches);
 }
 
+/* ---------------------------------------------------------------- get-data: single fragments */
+
+/* Whether a donor's fragment of the target is on its way, if necessary after asking for it by its tag. */
+static bool expect_from(struct ask *ask, unsigned donor, const struct candidate *target, uint64_t now_ns)
+{
+    const struct tag tag = target->value.entry.tag;
+    if (promises(ask, donor, target, now_ns))
+        return true;
+    if (!voters_has(sources_of(target), donor) || list_was_asked_for(ask, donor, tag))
+        return false;
+    ask_want_data(ask, donor, (struct get_data){.want = WANT_TAG, .tag = tag});
+    ask->round_count++;
+    return true;
+}
+
+/* Returns whether to wait for the donors. If one of them fails, the get-data goes on to fetch the value. */
+static bool await_donors(struct ask *ask, struct candidate *target, uint64_t now_ns)
+{
+    if (ask->wants_value || !ask->donors.bits || candidate_fragment_bytes(ask, target) == 0)
+        return false;
+    const struct voters missing = voters_minus(ask->donors, target->value.present);
+    ask->wants_value = !missing.bits && discard_bent(ask, target);
+    for (unsigned i = 0; i < ask->config->member_count && !ask->wants_value; i++)
+        ask->wants_value = voters_has(missing, i) && !expect_from(ask, i, target, now_ns);
+    return missing.bits && !ask->wants_value;
+}
+
 /* ---------------------------------------------------------------- get-data: deciding */
 
 static void finish_get_data(struct ask *ask, int chosen, bool complete)
@@ -528,6 +555,8 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
 {
     struct candidate *candidate = &ask->candidates[target];
     *is_settled = true;
+    if (await_donors(ask, candidate, now_ns))
+        return AREG_OK;
     if (ask->wants_value) {
         if (voters_count(candidate->value.present) < candidate->needed_count) {
             fetch(ask, candidate, now_ns);

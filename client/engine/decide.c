@@ -123,6 +123,8 @@ static void inherit(struct client *client, struct operation *operation, uint64_t
     struct ask_options options = prepare(client, operation, DECISION_INHERIT, now_ns);
     if (!PLANTED(PLANT_CAS_OPEN_PARENT))
         options.link = operation->decision.view->descriptor;
+    if (operation->kind == CLIENT_MOVE)
+        options.donors = operation->move.donors;
     const bool wants_value =
         operation->decision.wants_value || (operation->kind == CLIENT_MOVE && operation->move.needs_value);
     const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);

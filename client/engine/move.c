@@ -2,7 +2,8 @@
  * Move one register from a configuration, the source, to its successor, the target [ARES, update-config;
  * docs/internals/protocol.md, "The transfer"]: get-data from members of the source that know the target, then put-data
  * to the target. Members that had the same fragment before copy it on their own disk: mostly, only new members receive
- * any. A small value comes with the worker's page of keys, and its move begins with the put-data.
+ * any, and the worker fetches just these from the members that they replace. A small value comes with the worker's page
+ * of keys, and its move begins with the put-data.
  *
  * Hosts also ask the members of one configuration for listings, for a value to repair, and whether they know of another
  * incarnation of this host. Those questions are here, too.
@@ -33,6 +34,29 @@ struct voters move_adopters(const struct config *source, const struct config *ta
 struct voters move_receivers(const struct config *source, const struct config *target)
 {
     return voters_minus(code_holders(target->code), move_adopters(source, target));
+}
+
+/*
+ * The replaced members, if they have the fragments that the receivers need, and these are less than the value. A member
+ * that is replaced by itself has lost its fragments.
+ */
+static struct voters donors_of(const struct config *source, const struct config *target)
+{
+    const struct voters receivers = move_receivers(source, target);
+    bool can_copy = code_equal(source->code, target->code) && voters_count(receivers) < source->code.k &&
+                    !SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA);
+    for (unsigned i = 0; i < target->member_count && can_copy; i++)
+        can_copy = !voters_has(receivers, i) || !host_id_equal(&source->members[i].id, &target->members[i].id);
+    return can_copy ? receivers : (struct voters){0};
+}
+
+/* A donor that is silent would hold up every move until its reply is late. */
+static bool can_use_donors(struct client *client, const struct operation *operation, uint64_t now_ns)
+{
+    for (unsigned i = 0; i < operation->source->config.member_count; i++)
+        if (voters_has(operation->move.donors, i) && peer_is_absent(client, operation->source->peers[i], now_ns))
+            return false;
+    return true;
 }
 
 static enum areg_error submit_registration(struct operation *operation, const struct client_op *op)
@@ -133,8 +157,9 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
     if (target->shard != source->shard || !config_id_equal(target->parent, source->id))
         return AREG_EINVAL;
     if (op->kind == CLIENT_MOVE) {
-        operation->move.needs_value =
-            move_receivers(source, target).bits || (op->order && (op->order->earlier.bytes || target->is_decided));
+        operation->move.donors = op->order || op->listed ? (struct voters){0} : donors_of(source, target);
+        operation->move.needs_value = (move_receivers(source, target).bits && !operation->move.donors.bits) ||
+                                      (op->order && (op->order->earlier.bytes || target->is_decided));
         operation->move.worker = op->registration;
         operation->move.bytes = 0;
         operation->move.target_check = TARGET_UNREAD;
@@ -157,6 +182,8 @@ static void ask_members(struct client *client, struct operation *operation, enum
         options.link = operation->target->descriptor;
     if (operation->has_order && (!is_in_target || operation->move.is_salvaging))
         salvage_set_options(operation, &options);
+    if (operation->kind == CLIENT_MOVE && !is_in_target)
+        options.donors = operation->move.donors;
     options.is_for_repair = operation->kind == CLIENT_REBUILD;
     const int own = options.is_for_repair ? config_member_index(options.config, &operation->move.worker.host) : -1;
     if (own >= 0) /* Do not count on its fragment. */
@@ -223,6 +250,7 @@ void move_begin(struct client *client, struct operation *operation, uint64_t now
         operation->lost_floor = operation->move.newest = TAG_ZERO;
         operation->move.takes_older = false;
         operation->move.is_salvaging = operation->has_order;
+        operation->move.needs_value |= !can_use_donors(client, operation, now_ns);
         if (operation->move.is_listed) {
             put_listed(client, operation, now_ns);
             return;

@@ -443,6 +443,10 @@ static void note_moves(struct plan *plan, const struct host_asked *hosts, unsign
             voters_remove(&plan->renewed, i);
     }
     plan_settle(plan);
+    for (unsigned i = 0; i < plan->base.member_count; i++) {
+        const struct host_asked *host = hosts_find(hosts, host_count, &plan->base.members[i].id);
+        plan->is_leaver_down |= voters_has(plan->leaving, i) && member_state(&plan->base, i, host) != MEMBER_UP;
+    }
 }
 
 /* Only a forced rescue raises the tags of a restored shard. After any other change, status no longer asks for it. */

@@ -42,12 +42,16 @@ static bool has_fragment(const struct plan *plan, unsigned member_index)
 }
 
 /* The receiving hosts divide the registers among themselves. For each value, a worker fetches k old fragments and sends
- * out the missing new ones. Its own fragments, old and new, do not cross the network. */
+ * out the missing new ones; or only the fragments of replaced members, if these are fewer. Its own fragments, old and
+ * new, do not cross the network. */
 double plan_network_factor(const struct plan *plan)
 {
     const double k_before = plan->base.code.k;
     const double k_after = plan->wanted.code.k;
     const unsigned receiving_count = voters_count(plan->receiving);
+    if (code_equal(plan->base.code, plan->wanted.code) && !plan->renewed.bits && !plan->is_leaver_down &&
+        receiving_count < k_before)
+        return receiving_count > 0 ? (2 * receiving_count - 1) / k_before : 0;
     double sum = 0;
     for (unsigned i = 0; i < plan->wanted.member_count; i++)
         if (voters_has(plan->receiving, i))

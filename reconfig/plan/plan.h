@@ -16,6 +16,7 @@ struct plan {
     struct voters keeping;   /* positions in `wanted`: hosts that reuse their fragments, without the network */
     struct voters receiving; /* positions in `wanted`: all other holders, which are sent new fragments */
     struct voters leaving;   /* positions in `base`: hosts that the shard no longer needs afterwards */
+    bool is_leaver_down;     /* one of these does not serve, so its fragments cannot be copied */
 
     /* Estimates from the hosts' status; 0: unknown, or no data. */
     uint64_t value_bytes; /* the mean size of the shard's values */

@@ -53,10 +53,36 @@ static void only_the_one_that_is_new_receives_bytes(void **state)
     assert_int_equal(world_sent(0, MESSAGE_ADOPT, (int)to_index).bits, 0x0f);
     assert_int_equal(world_sent(0, MESSAGE_PUT_DATA, (int)to_index).bits, 1 << 5);
     assert_int_equal(world.done.tag.z, tag.z);
-    /* k fragments came, one went. */
-    assert_int_equal(world.done.value_bytes, 4 * fragment_bytes(9001, 3));
+    /* One fragment came, from the replaced member, and one went. */
+    assert_int_equal(world.done.value_bytes, 2 * fragment_bytes(9001, 3));
     world_close();
     slice_unref(&value);
+}
+
+static void a_fragment_that_the_replaced_member_cannot_give_is_computed_from_k_others(void **state)
+{
+    (void)state;
+    enum { LACKS, IS_DAMAGED, HAS_OLDER, HAS_NEWER, CASE_COUNT };
+    struct slice value = value_of(1, 9001);
+    struct slice other = value_of(2, 9001);
+    for (unsigned i = 0; i < CASE_COUNT; i++) {
+        open_two("rs:5,3", "01234", "rs:5,3", "01235");
+        if (i == HAS_OLDER)
+            world_hold(0, "4", "k", (struct tag){6, 1}, other);
+        world_hold(0, i == LACKS || i == HAS_OLDER ? "0123" : "01234", "k", tag, value);
+        if (i == HAS_NEWER)
+            world_hold(0, "4", "k", (struct tag){8, 1}, other);
+        if (i == IS_DAMAGED)
+            world_damage(0, "4", "k");
+        assert_int_equal(move("k"), AREG_OK);
+        assert_true(world_holds(to_index, "01235", "k", tag, value));
+        /* Beside an abandoned newer value, the member is asked for the right one by its tag. */
+        if (i == HAS_NEWER)
+            assert_int_equal(world.done.value_bytes, 3 * fragment_bytes(9001, 3));
+        world_close();
+    }
+    slice_unref(&value);
+    slice_unref(&other);
 }
 
 static void where_all_keep_their_place_nothing_is_fetched(void **state)
@@ -141,6 +167,11 @@ static void if_one_can_not_adopt_the_value_is_fetched_after_all(void **state)
     (void)state;
     struct slice value = value_of(1, 5000);
     /* One member missed the write: it is complete all the same. */
+    open_two("rs:5,3", "01234", "rs:5,3", "01235");
+    world_hold(0, "1234", "k", tag, value);
+    assert_int_equal(move("k"), AREG_OK);
+    assert_true(world_holds(to_index, "01235", "k", tag, value));
+    world_close();
     open_two("rs:5,3", "01234", "rs:5,3", "01234");
     world_hold(0, "0123", "k", tag, value);
     assert_int_equal(move("k"), AREG_OK);
@@ -462,6 +493,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_the_one_that_is_new_receives_bytes),
+        cmocka_unit_test(a_fragment_that_the_replaced_member_cannot_give_is_computed_from_k_others),
         cmocka_unit_test(where_all_keep_their_place_nothing_is_fetched),
         cmocka_unit_test(whole_copies_are_kept_at_any_position),
         cmocka_unit_test(fragments_are_not_kept_at_another_position_or_in_another_code),

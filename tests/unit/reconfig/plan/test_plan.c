@@ -85,7 +85,10 @@ static void replacing_one_host_costs_one_value(void **state)
 {
     (void)state;
     /* The new host fetches three fragments and sends none. */
-    assert_cost(plan_of("rs:5,3", "abcde", "rs:5,3", "axcde"), 1.0);
+    struct plan replaced = plan_of("rs:5,3", "abcde", "rs:5,3", "axcde");
+    assert_cost(replaced, 1.0 / 3);
+    replaced.is_leaver_down = true;
+    assert_cost(replaced, 1.0);
     assert_cost(plan_of("rs:5,3", "abcde", "rs:5,3", "abcde"), 0.0);
     assert_cost(plan_of("rs:5,3", "abcde", "rs:4,3", "abcd"), 0.0);
     assert_cost(plan_of("repl:3", "abc", "repl:3", "abx"), 1.0);
@@ -159,6 +162,7 @@ static void the_cost_of_any_plan_is_that_of_its_workers_counted_one_by_one(void 
             if (config_member_index(&plan.base, &plan.wanted.members[i].id) >= 0 && random_below(&random, 8) == 0)
                 voters_add(&plan.renewed, i);
         plan_settle(&plan);
+        plan.is_leaver_down = true;
         assert_cost(plan, cost_by_counting(&plan));
         assert_int_equal(plan.keeping.bits & plan.receiving.bits, 0);
         assert_int_equal(plan.keeping.bits | plan.receiving.bits, code_holders(plan.wanted.code).bits);
