@@ -233,28 +233,37 @@ void key_merge_submitted(struct machine *machine)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-static bool add_streams(struct machine *machine, const struct cluster *cluster)
+static void add_shards(struct machine *machine, uint32_t shard_first, uint32_t shard_count, struct slice after)
+{
+    struct key_merge *merge = machine->merge;
+    for (uint32_t shard = shard_first; shard < shard_first + shard_count; shard++)
+        merge->streams[merge->stream_count++] =
+            (struct key_stream){.shard = shard, .has_more = true, .after = slice_ref(after)};
+}
+
+/* The outcome has the cluster file, or the shards of the engine's pool. */
+static bool add_streams(struct machine *machine, const struct machine_outcome *outcome)
 {
     const struct list_options *options = &machine->list_options;
+    const struct cluster *cluster = outcome->cluster;
+    const uint32_t shard_count = cluster ? cluster->shard_count : outcome->done->shard_count;
     struct key_merge *merge = machine->merge;
     struct slice after = slice_copy(machine->data);
-    merge->streams = calloc(cluster->shard_count, sizeof *merge->streams);
-    merge->heap = calloc(cluster->shard_count, sizeof(struct key_stream *));
+    merge->streams = calloc(shard_count, sizeof *merge->streams);
+    merge->heap = calloc(shard_count, sizeof(struct key_stream *));
     if (!merge->streams || !merge->heap || after.bytes != machine->data.bytes) {
         slice_unref(&after);
         return false;
     }
-    for (unsigned i = 0; i < cluster->pool_count; i++) {
+    if (!cluster)
+        add_shards(machine, outcome->done->shard_first, shard_count, after);
+    for (unsigned i = 0; cluster && i < cluster->pool_count; i++) {
         const struct pool *pool = &cluster->pools[i];
-        if (!cluster_pool_may_hold(cluster, pool, machine->key) ||
-            (options->pool && strcmp(pool->name, options->pool) != 0))
-            continue;
-        for (uint32_t shard = 0; shard < pool->shard_count; shard++)
-            merge->streams[merge->stream_count++] =
-                (struct key_stream){.shard = pool->shard_first + shard, .has_more = true, .after = slice_ref(after)};
+        if (cluster_pool_may_hold(cluster, pool, machine->key) &&
+            (!options->pool || strcmp(pool->name, options->pool) == 0))
+            add_shards(machine, pool->shard_first, pool->shard_count, after);
     }
     slice_unref(&after);
-    CHECK(merge->stream_count <= cluster->shard_count);
     const unsigned key_count_max = options->key_count_max ? options->key_count_max : LIST_KEY_COUNT_MAX;
     const unsigned share = key_count_max / (merge->stream_count ? merge->stream_count : 1);
     merge->page_key_count = (uint32_t)u64_min(u64_max(share, LIST_PAGE_KEY_COUNT_MIN), KEY_PAGE_COUNT_MAX);
@@ -269,7 +278,7 @@ static void after_cluster(struct machine *machine, const struct machine_outcome 
     }
     machine->merge = calloc(1, sizeof *machine->merge);
     machine_restart_timeout(machine);
-    if (machine->merge && add_streams(machine, outcome->cluster))
+    if (machine->merge && add_streams(machine, outcome))
         fetch_pages(machine);
     else
         machine_end(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
@@ -277,6 +286,10 @@ static void after_cluster(struct machine *machine, const struct machine_outcome 
 
 void key_merge_begin(struct machine *machine)
 {
+    if (machine->uses_pool) {
+        machine_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_cluster);
+        return;
+    }
     machine_sleep(machine, machine->deadline_ns, after_cluster);
     machine->step.kind = MACHINE_GET_CLUSTER;
 }

@@ -302,6 +302,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
                                 .request = *request,
                                 .data = slice_borrow(request->data, request->data_bytes),
                                 .list_options = options->listing,
+                                .uses_pool = options->uses_pool,
                                 .log_sizes = options->log,
                                 .time = time,
                                 .random = {options->random_seed},

@@ -57,6 +57,7 @@ struct log_sizes {
 struct machine_options {
     uint32_t timeout_ms; /* if the request has none */
     uint64_t random_seed;
+    bool uses_pool; /* the engine has the name of a pool */
     struct list_options listing;
     struct log_sizes log;
 };
@@ -89,6 +90,7 @@ struct machine {
     struct areg_tag base;
     uint64_t after;
     struct list_options list_options;
+    bool uses_pool;
     struct log_sizes log_sizes;
     machine_then_fn *then;
     struct machine_time time;

@@ -10,10 +10,14 @@
 #include <string.h>
 
 /* An operation's id: the client's number, a generation, and the slot; the top bit stays clear. A generation is used
- * again after 2^36 operations, when no reply to its first use can be on its way any more. */
-enum { SLOT_BITS = 12, GENERATION_BITS = 36 };
-_Static_assert(INFLIGHT_MAX <= 1 << SLOT_BITS, "slots must fit an operation's id");
+ * again after 2^35 operations, when no reply to its first use can be on its way any more. */
+enum { SLOT_BITS = 13, GENERATION_BITS = 35 };
+_Static_assert(INFLIGHT_MAX < 1 << SLOT_BITS,
+               "all slots, and one for the lookup of a pool, must fit an operation's id");
 _Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
+
+/* The timeout of a lookup. It is repeated as long as operations wait for it. */
+#define LOOKUP_NS UINT64_C(10000000000)
 
 /* ---------------------------------------------------------------- creation */
 
@@ -31,10 +35,12 @@ struct client *client_create(const struct client_options *options, uint64_t now_
     client->generation = options->generation;
     client->round_trip_ns = ROUND_TRIP_NS_FIRST;
     client->kib_ns = KIB_NS_FIRST;
-    client->forget_ns = UINT64_MAX;
-    client->peers = calloc(2 * HOST_COUNT_MAX, sizeof *client->peers);
-    client->operations = calloc(options->inflight_max, sizeof(struct operation *));
-    client->free_slots = calloc(options->inflight_max, sizeof *client->free_slots);
+    client->forget_ns = client->search.due_ns = UINT64_MAX;
+    client->shards.slot_bytes = sizeof(struct known_shard);
+    client->next_hinted = &client->hinted;
+    client->peers = calloc(CLIENT_PEER_COUNT_MAX, sizeof *client->peers);
+    client->operations = calloc(options->inflight_max + 1, sizeof(struct operation *));
+    client->free_slots = calloc(options->inflight_max + 1, sizeof *client->free_slots);
     client->confirmations.items = calloc(CONFIRM_PENDING_MAX, sizeof *client->confirmations.items);
     if (!client->peers || !client->operations || !client->free_slots || !client->confirmations.items) {
         client_destroy(client);
@@ -65,14 +71,14 @@ void client_destroy(struct client *client)
     }
     if (client->confirmations.items)
         confirm_fini(client);
-    for (uint32_t i = 0; client->cluster && i < client->cluster->shard_count; i++)
-        view_unref(client->current[i]);
+    for (uint32_t i = 0; i < client->shards.count; i++)
+        view_unref(((struct known_shard *)client->shards.entries[i].slot)->current);
     view_unref(client->last_source);
     view_unref(client->last_target);
     for (unsigned i = 0; i < client->codec_count; i++)
         codec_destroy(client->codecs[i]);
-    free(client->current);
-    free(client->hinted_ns);
+    shard_table_fini(&client->shards);
+    map_unref(client->map);
     free(client->cluster);
     free(client->confirmations.items);
     timer_heap_fini(&client->timers);
@@ -88,7 +94,7 @@ static struct operation *take_slot(struct client *client)
 {
     if (client->free_count > 0)
         return client->operations[client->free_slots[--client->free_count]];
-    CHECK(client->slot_count < client->inflight_max);
+    CHECK(client->slot_count <= client->inflight_max);
     const bool has_room = timer_heap_reserve(&client->timers, client->slot_count + 1) == AREG_OK;
     struct operation *operation = has_room ? calloc(1, sizeof *operation) : NULL;
     if (!operation)
@@ -124,7 +130,10 @@ static void give_slot(struct client *client, struct operation *operation)
     release(operation);
     operation->state = OP_FREE;
     client->free_slots[client->free_count++] = slot_of(operation->id);
-    client->inflight_count--;
+    if (operation == client->search.lookup)
+        client->search.lookup = NULL;
+    else
+        client->inflight_count--;
 }
 
 static struct operation *find(const struct client *client, uint64_t id)
@@ -142,7 +151,7 @@ static enum areg_error validate(const struct client *client, const struct client
     const bool is_list = op->kind == CLIENT_LIST;
     if (op->source.bytes > 0 && !client->cluster)
         return AREG_EUNAVAIL;
-    if (op->kind == CLIENT_RECONFIGURE || op->kind == CLIENT_REGISTER)
+    if (op->kind == CLIENT_RECONFIGURE || op->kind == CLIENT_REGISTER || op->kind == CLIENT_FIND_POOL)
         return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
     if (is_list ? op->key.bytes > AREG_KEY_BYTES_MAX : !key_is_valid(op->key))
         return AREG_EINVAL;
@@ -178,8 +187,8 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
 
 struct code client_code(const struct client *client, struct slice key)
 {
-    const int64_t shard = client->cluster ? cluster_shard_of_key(client->cluster, key) : -1;
-    const struct view *view = shard >= 0 ? client->current[shard] : NULL;
+    const int64_t shard = client_is_ready(client) ? client_shard_of_key(client->cluster, client_pool(client), key) : -1;
+    const struct view *view = shard >= 0 ? sequence_known(client, (uint32_t)shard) : NULL;
     return view ? view->config.code : (struct code){0};
 }
 
@@ -234,24 +243,24 @@ static enum areg_error submit_kind(struct client *client, struct operation *oper
     return error;
 }
 
-enum areg_error client_submit(struct client *client, uint64_t now_ns, const struct client_op *op, uint64_t *id)
+/* A waiting operation with the fields that all kinds have. NULL: out of memory. */
+static struct operation *create_operation(struct client *client, uint64_t now_ns, const struct client_op *op)
 {
-    enum areg_error error = validate(client, op);
-    if (error != AREG_OK)
-        return error;
     struct slice key = slice_copy(op->key);
     struct operation *operation = op->key.bytes == 0 || key.owner ? take_slot(client) : NULL;
     if (!operation) {
         slice_unref(&key);
-        return AREG_ENOMEM;
+        return NULL;
     }
-    client->inflight_count++;
     operation->id = new_id(client, slot_of(operation->id));
     operation->state = OP_WAITING;
     operation->kind = op->kind;
     operation->key = key;
     operation->shard = op->shard;
+    operation->has_shard =
+        op->is_in_shard || op->source.bytes > 0 || op->kind == CLIENT_LIST || op->kind == CLIENT_RECONFIGURE;
     operation->deadline_ns = op->deadline_ns;
+    operation->entered_ns = now_ns;
     operation->phase = 0;
     operation->lost_floor = TAG_ZERO;
     operation->corrupt = (struct voters){0};
@@ -261,6 +270,18 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
     operation->needs_decided = op->needs_decided;
     reset_outcome(operation, op);
     operation->outcome.begin_ns = now_ns;
+    return operation;
+}
+
+enum areg_error client_submit(struct client *client, uint64_t now_ns, const struct client_op *op, uint64_t *id)
+{
+    enum areg_error error = validate(client, op);
+    if (error != AREG_OK)
+        return error;
+    struct operation *operation = create_operation(client, now_ns, op);
+    if (!operation)
+        return AREG_ENOMEM;
+    client->inflight_count++;
     *id = operation->id;
     error = submit_kind(client, operation, op, now_ns);
     if (error == AREG_OK)
@@ -297,6 +318,78 @@ void client_flush(struct client *client, uint64_t now_ns)
     confirm_ride(&client->confirmations);
 }
 
+/* ---------------------------------------------------------------- the map and the pool */
+
+static void begin_waiting(struct client *client, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < client->slot_count; i++)
+        if (client->operations[i]->state == OP_WAITING)
+            dispatch_begin(client, client->operations[i], now_ns);
+}
+
+void client_adopt_map(struct client *client, uint64_t now_ns, struct map *map)
+{
+    if (!pool_take_map(client, map))
+        return;
+    for (uint32_t i = 0; i < client->slot_count; i++) {
+        struct operation *operation = client->operations[i];
+        if (operation_is_asking(operation) && map_has_dropped(map, operation->shard))
+            dispatch_dropped(client, operation, now_ns);
+        else if (operation_is_asking(operation) && !operation->source)
+            locate_if_moved(client, operation->shard, now_ns);
+    }
+    begin_waiting(client, now_ns);
+    for (uint32_t i = client->shards.count; i-- > 0;) {
+        const struct shard_entry entry = client->shards.entries[i];
+        if (!map_has_dropped(map, entry.shard))
+            continue;
+        locate_forget(client, entry.slot);
+        view_unref(((struct known_shard *)entry.slot)->current);
+        shard_table_remove(&client->shards, entry.shard);
+    }
+}
+
+void client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor)
+{
+    struct view *view = sequence_adopt(client, descriptor);
+    for (uint32_t i = 0; view && i < client->slot_count; i++)
+        dispatch_finalized(client, client->operations[i], view, now_ns);
+    view_unref(view);
+}
+
+static bool has_lookup_ended(const struct client *client)
+{
+    return client->search.lookup && client->search.lookup->state == OP_ENDED;
+}
+
+/* Read the map's register for the operations that wait for their pool. Without memory, they ask for it again. */
+static void tick_lookup(struct client *client, uint64_t now_ns)
+{
+    struct pool_search *search = &client->search;
+    if (has_lookup_ended(client)) {
+        struct map *map = pool_take_lookup(client, &search->lookup->outcome);
+        give_slot(client, search->lookup);
+        if (map)
+            client_adopt_map(client, now_ns, map);
+        map_unref(map);
+        begin_waiting(client, now_ns);
+    }
+    if (now_ns < search->due_ns)
+        return;
+    search->due_ns = UINT64_MAX;
+    if (client_is_ready(client))
+        return;
+    const struct client_op op = {.kind = CLIENT_GET,
+                                 .key = slice_borrow(MAP_KEY, strlen(MAP_KEY)),
+                                 .is_in_shard = true,
+                                 .shard = MAP_SHARD,
+                                 .deadline_ns = now_ns + LOOKUP_NS};
+    search->is_void = false;
+    search->lookup = create_operation(client, now_ns, &op);
+    if (search->lookup)
+        dispatch_begin(client, search->lookup, now_ns);
+}
+
 /* ---------------------------------------------------------------- network and time */
 
 static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
@@ -310,21 +403,36 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
         client->peers[peer_index].was_passed_over = true;
         return;
     }
-    if (client->cluster || reply->status != REPLY_OK || !peer_learn_cluster(client, reply->payload)) {
-        client->counters.dropped += !client->cluster;
+    const bool had_cluster = client->cluster != NULL;
+    if (reply->status != REPLY_OK || (!had_cluster && !peer_learn_cluster(client, reply->payload))) {
+        client->counters.dropped += !had_cluster;
         return;
     }
-    for (uint32_t i = 0; i < client->slot_count; i++)
-        if (client->operations[i]->state == OP_WAITING)
-            dispatch_begin(client, client->operations[i], now_ns);
+    if (!peer_is_of_other_cluster(client, &client->peers[peer_index]))
+        pool_note_copy(client, peer_index, reply->hello.copy_serial, now_ns);
+    if (!had_cluster)
+        begin_waiting(client, now_ns);
 }
 
-static void receive_hint(struct client *client, uint64_t now_ns, const struct reply *reply)
+/* All clients that share the connection get the reply. Only those that have asked decode it. */
+static void receive_map(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
 {
-    struct view *view = sequence_receive_hint(client, reply);
-    for (uint32_t i = 0; view && i < client->slot_count; i++)
-        dispatch_finalized(client, client->operations[i], view, now_ns);
-    view_unref(view);
+    struct map *map = NULL;
+    if (client_map_expected_ns(client) != 0 && peer_index == client->news.holder && reply->status == REPLY_OK &&
+        map_decode(reply->payload, &map) == AREG_OK)
+        client_adopt_map(client, now_ns, map);
+    map_unref(map);
+}
+
+static void receive_hint(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
+{
+    const bool is_in_vain = locate_note_reply(client, peer_index, reply);
+    if (reply->next.status == LINK_FINALIZED)
+        client_adopt_config(client, now_ns, reply->next.descriptor);
+    else if (reply->status == REPLY_DELETED && client->map)
+        pool_note_copy(client, peer_index, client->map->serial + 1, now_ns);
+    else if (is_in_vain)
+        begin_waiting(client, now_ns);
 }
 
 /* Handle a reply to one of the engine's own requests, which belong to no operation. */
@@ -333,7 +441,9 @@ static void receive_news(struct client *client, uint64_t now_ns, unsigned peer_i
     if (reply->kind == MESSAGE_HELLO)
         receive_hello(client, now_ns, peer_index, reply);
     else if (reply->kind == MESSAGE_HINT)
-        receive_hint(client, now_ns, reply);
+        receive_hint(client, now_ns, peer_index, reply);
+    else if (reply->kind == MESSAGE_READ_MAP)
+        receive_map(client, now_ns, peer_index, reply);
     else
         client->counters.dropped++;
 }
@@ -342,7 +452,7 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
 {
     CHECK(peer_index < client->peer_count);
     client->counters.bytes_received += reply->payload.bytes;
-    if (reply->kind != MESSAGE_HINT) /* which a waiting host answers, too */
+    if (reply->kind != MESSAGE_HINT && reply->kind != MESSAGE_READ_MAP) /* A waiting host answers these, too. */
         client->peers[peer_index].fence = reply->fence;
     if (reply->status == REPLY_UNKNOWN_CONFIG)
         client->peers[peer_index].is_doubted = client->has_doubts = true;
@@ -425,6 +535,7 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
     peer->hello_ns = now_ns;
     peer->is_greeted = false;
     peer->is_doubted = peer->name.has_cluster = false;
+    client->next_hinted = &client->hinted;
     peer_update_role(client);
     peer_note_heard(client, peer_index);
     resend(client, peer_index, UINT64_MAX);
@@ -485,6 +596,7 @@ void client_tick(struct client *client, uint64_t now_ns)
 {
     confirm_tick(&client->confirmations, now_ns);
     peer_forget_refusals(client, now_ns);
+    tick_lookup(client, now_ns);
     while (client->timers.count > 0 && client->timers.at[0].due_ns <= now_ns) {
         struct operation *operation = client->timers.at[0].subject;
         dispatch_tick(client, operation, now_ns);
@@ -499,13 +611,14 @@ void client_tick(struct client *client, uint64_t now_ns)
 uint64_t client_wake_ns(const struct client *client)
 {
     const uint64_t wake_ns = u64_min(peer_wake_ns(client), confirm_wake_ns(&client->confirmations));
-    return u64_min(wake_ns, timer_heap_due_ns(&client->timers));
+    const uint64_t lookup_ns = has_lookup_ended(client) ? client->search.lookup->entered_ns : client->search.due_ns;
+    return u64_min(u64_min(wake_ns, lookup_ns), timer_heap_due_ns(&client->timers));
 }
 
 bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
 {
     if (confirm_next_send(client, send) || peer_next_hello(client, now_ns, send) || peer_next_greeting(client, send) ||
-        sequence_next_hint(client, send)) {
+        locate_next_send(client, now_ns, send) || pool_next_send(client, send)) {
         client->counters.messages_sent++;
         return true;
     }
@@ -596,7 +709,7 @@ void client_check(const struct client *client)
     uint32_t in_use = 0;
     for (uint32_t i = 0; i < client->slot_count; i++) {
         const struct operation *operation = client->operations[i];
-        in_use += operation->state != OP_FREE;
+        in_use += operation->state != OP_FREE && operation != client->search.lookup;
         const bool is_timed = operation->state != OP_FREE && operation->state != OP_ENDED;
         CHECK((operation->timer_place != 0) == is_timed);
     }

@@ -16,6 +16,7 @@
 
 #include "core/cluster.h"
 #include "core/key_page.h"
+#include "core/map.h"
 #include "core/message.h"
 #include "core/quorum.h"
 #include "core/rescue.h"
@@ -66,6 +67,7 @@ enum client_op_kind {
     CLIENT_MOVE,        /* copy a register from a configuration to its successor (a host's worker) */
     CLIENT_REBUILD,     /* find a register's value in `source`, and compute a member's fragment (a host's mender) */
     CLIENT_RECONFIGURE, /* read a shard's configurations, finish a pending change, or make a new one (an admin) */
+    CLIENT_FIND_POOL,   /* only wait until the name of client_use_pool() is bound */
 };
 
 enum reconfigure_goal {
@@ -102,7 +104,8 @@ struct client_op {
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
     bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
     uint64_t deadline_ns;         /* UINT64_MAX: none */
-    uint32_t shard;               /* LIST, RECONFIGURE */
+    bool is_in_shard;             /* GET, STAT, PUT, DEL: the register is in `shard`, whatever its key */
+    uint32_t shard;               /* also for LIST and RECONFIGURE */
     struct slice after;           /* LIST: copied */
     uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
     bool lists_deleted;           /* LIST: include tombstones */
@@ -153,6 +156,38 @@ enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t i
 void client_cancel_all(struct client *client, uint64_t now_ns);
 /** Send all queued confirmations now. For a handle that is about to close. */
 void client_flush(struct client *client, uint64_t now_ns);
+
+/* ---------------------------------------------------------------- the map and the pool */
+
+/**
+ * The newest map that the client has seen: NULL until client_cluster() is known, then map 0. Lent until the next event.
+ *
+ * An operation in a shard without a c0 in the cluster file waits until a host has named a configuration of it. It ends
+ * with AREG_EINVAL if the pool was deleted. In MAP_SHARD it ends with AREG_ENOTFOUND if the client has map 0, and no
+ * host that answers knows that shard.
+ */
+struct map *client_map(const struct client *client);
+/** Reference a sealed map, if it is of this cluster and newer than client_map(). */
+void client_adopt_map(struct client *client, uint64_t now_ns, struct map *map);
+/** Ask some hosts whether they have a newer map, unless that was done a moment ago. */
+void client_refresh_map(struct client *client, uint64_t now_ns);
+/** Until when to expect the newer copy that a host has announced; 0: there is none. */
+uint64_t client_map_expected_ns(const struct client *client);
+/** This encoded configuration is finalized. */
+void client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor);
+
+/**
+ * From now on, keys belong to this pool; NULL: to the pools of the cluster file, by their prefixes. The first operation
+ * binds the name, or ends with AREG_EINVAL if no such pool is ready. AREG_EINVAL: an invalid name. AREG_EBUSY:
+ * operations are under way.
+ */
+enum areg_error client_use_pool(struct client *client, const char *name) MUST_USE;
+/** The pool that the name is bound to, lent until the next client_use_pool(); NULL: none. */
+const struct pool *client_pool(const struct client *client);
+/** Whether the client can tell the shard of a key: it has the cluster file, and its pool's name is bound. */
+bool client_is_ready(const struct client *client);
+/** `pool` is client_pool(). -1: no pool matches. */
+int64_t client_shard_of_key(const struct cluster *cluster, const struct pool *pool, struct slice key);
 
 /* ---------------------------------------------------------------- events: network and time */
 
@@ -227,6 +262,9 @@ struct client_done {
     bool is_decided;        /* the operation has reached a decided configuration */
     enum denial denial;     /* why access was denied, if that has ended the operation */
     char detail[256];       /* hosts that did not answer */
+    /* FIND_POOL. */
+    uint32_t shard_first;
+    uint32_t shard_count;
     /* REBUILD: zero if the register has no value. pieces[0] is the fragment, and pieces[1] the lineage. */
     struct entry entry;
     bool is_complete;

@@ -107,9 +107,16 @@ enum denial client_seeds_denial(const struct client *client)
 static const char *name_of(const struct operation *operation)
 {
     static const char *const names[] = {
-        [CLIENT_GET] = "get",    [CLIENT_STAT] = "stat",      [CLIENT_PUT] = "put",
-        [CLIENT_DEL] = "delete", [CLIENT_LIST] = "listing",   [CLIENT_REGISTER] = "registration",
-        [CLIENT_MOVE] = "move",  [CLIENT_REBUILD] = "repair", [CLIENT_RECONFIGURE] = "configuration request",
+        [CLIENT_GET] = "get",
+        [CLIENT_STAT] = "stat",
+        [CLIENT_PUT] = "put",
+        [CLIENT_DEL] = "delete",
+        [CLIENT_LIST] = "listing",
+        [CLIENT_REGISTER] = "registration",
+        [CLIENT_MOVE] = "move",
+        [CLIENT_REBUILD] = "repair",
+        [CLIENT_RECONFIGURE] = "configuration request",
+        [CLIENT_FIND_POOL] = "search for the pool",
     };
     return names[operation->kind];
 }

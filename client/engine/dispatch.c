@@ -12,31 +12,67 @@
 
 /* ---------------------------------------------------------------- beginning */
 
-/* The configuration to begin with. */
-static enum areg_error find_view(struct client *client, struct operation *operation)
+static enum areg_error refuse(struct operation *operation, const char *detail)
 {
-    const bool has_key = !operation->source && operation->kind != CLIENT_LIST && operation->kind != CLIENT_RECONFIGURE;
-    const int64_t shard = has_key ? cluster_shard_of_key(client->cluster, operation->key) : operation->shard;
-    if (shard < 0 || shard >= client->cluster->shard_count) {
-        snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "%s",
-                 has_key ? "no pool matches this key" : "there is no such shard");
-        return AREG_EINVAL;
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "%s", detail);
+    return AREG_EINVAL;
+}
+
+static enum areg_error refuse_dropped(struct operation *operation)
+{
+    return refuse(operation, "the pool was deleted");
+}
+
+/* The configuration to begin with. Without an error and without a view, the operation has to wait. */
+static enum areg_error find_view(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (map_has_dropped(client->map, operation->shard))
+        return refuse_dropped(operation);
+    const bool is_genesis = shard_is_genesis(operation->shard);
+    if (is_genesis && operation->shard >= client->cluster->shard_count)
+        return refuse(operation, "there is no such shard");
+    if (!operation->view)
+        operation->view = view_ref(operation->source ? operation->source : sequence_current(client, operation->shard));
+    if (!operation->source)
+        locate_if_moved(client, operation->shard, now_ns);
+    if (operation->view)
+        return AREG_OK;
+    return is_genesis ? AREG_ENOMEM : locate_first(client, operation, now_ns);
+}
+
+static enum areg_error find_shard(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    enum areg_error error = client_is_ready(client) ? AREG_OK : pool_find(client, operation, now_ns);
+    if (error != AREG_OK || !client_is_ready(client))
+        return error;
+    if (operation->kind == CLIENT_FIND_POOL) {
+        operation->shard = operation->outcome.shard_first = client->pool.shard_first;
+        operation->outcome.shard_count = client->pool.shard_count;
+        error = map_has_dropped(client->map, operation->shard) ? refuse_dropped(operation) : AREG_OK;
+    } else {
+        error = pool_route(client, operation);
     }
-    operation->shard = (uint32_t)shard;
-    operation->view = view_ref(operation->source ? operation->source : sequence_current(client, (uint32_t)shard));
-    return operation->view ? AREG_OK : AREG_ENOMEM;
+    operation->has_shard = true;
+    operation->entered_ns = now_ns;
+    return error;
 }
 
 static void begin(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     CHECK(operation->state == OP_WAITING);
+    operation->hint_ns = UINT64_MAX;
     if (!client->cluster || operation->is_queued) {
         operation_settle(client, operation);
         return;
     }
-    const enum areg_error error = find_view(client, operation);
-    if (error != AREG_OK)
+    enum areg_error error = operation->has_shard ? AREG_OK : find_shard(client, operation, now_ns);
+    const bool is_done = operation->has_shard && operation->kind == CLIENT_FIND_POOL;
+    if (error == AREG_OK && operation->has_shard && !is_done)
+        error = find_view(client, operation, now_ns);
+    if (error != AREG_OK || is_done)
         operation_end(client, operation, error);
+    else if (!operation->view)
+        operation_settle(client, operation);
     else if (operation->kind == CLIENT_RECONFIGURE)
         reconfigure_begin(client, operation, now_ns);
     else if (operation->source)
@@ -70,6 +106,11 @@ void dispatch_give_up(struct client *client, struct operation *operation, enum a
     else
         operation_give_up(client, operation, error);
     begin_next_write(client, now_ns);
+}
+
+void dispatch_dropped(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    dispatch_give_up(client, operation, refuse_dropped(operation), now_ns);
 }
 
 void dispatch_denied(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -123,13 +164,11 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
         return;
     }
     if (!operation_is_asking(operation)) {
-        operation_settle(client, operation);
+        dispatch_begin(client, operation, now_ns);
         return;
     }
-    if (now_ns >= operation->hint_ns) {
-        sequence_want_hint(client, operation->shard, now_ns);
-        operation->hint_ns = now_ns + HINT_NS_AGAIN;
-    }
+    if (now_ns >= operation->hint_ns)
+        locate_stalled(client, operation, now_ns);
     if (operation->ask.config && gives_up_on_absent(&operation->ask))
         operation->ask.absent = operation_absent(client, operation, now_ns);
     proceed(client, operation, operation->ask.config ? ask_tick(&operation->ask, now_ns) : AREG_OK, now_ns);
@@ -137,6 +176,10 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
 
 void dispatch_finalized(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns)
 {
+    if (operation->state == OP_WAITING && operation->has_shard && operation->shard == view->config.shard) {
+        dispatch_begin(client, operation, now_ns);
+        return;
+    }
     /* Operations of workers check for this by themselves when their timers go off. */
     if (!operation_is_asking(operation) || operation->source || operation->shard != view->config.shard ||
         operation->view->config.index >= view->config.index)
@@ -163,6 +206,11 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
                     uint64_t now_ns)
 {
     const int member_index = operation_member_of_peer(client, operation, peer_index);
+    if (reply->status == REPLY_DELETED && member_index >= 0) {
+        pool_note_copy(client, peer_index, client->map->serial + 1, now_ns);
+        dispatch_dropped(client, operation, now_ns);
+        return;
+    }
     const bool is_of_this_phase = reply->phase == operation->ask.phase && ask_expects(&operation->ask, reply->kind);
     if (member_index < 0 || !(is_of_this_phase || PLANTED(PLANT_STALE_PHASE))) {
         client->counters.dropped++;

@@ -18,6 +18,8 @@
  *   chain.c        runs writes to one key in order
  *   confirm.c      queues confirmations, to send them along with other requests
  *   listing.c      merges the pages of a key listing
+ *   locate.c       asks hosts for the latest configuration of a shard
+ *   pool.c         the client's copy of the map, and the pool that it uses by name
  *   sequence.c     the configurations of a shard, as far as this client knows them
  *   peers.c        the hosts and their latency; fetches the cluster map
  *   cut.c          the fragments of a value
@@ -31,9 +33,31 @@
 #include "client/engine/client.h"
 #include "core/hedge.h"
 #include "core/random.h"
+#include "core/shard_table.h"
 #include "core/timer_heap.h"
 
 /* ---------------------------------------------------------------- peers */
+
+enum { CLIENT_PEER_COUNT_MAX = 2 * HOST_COUNT_MAX };
+
+struct peer_set {
+    uint64_t words[CLIENT_PEER_COUNT_MAX / 64];
+};
+
+static inline bool peer_set_has(const struct peer_set *set, unsigned peer_index)
+{
+    return set->words[peer_index / 64] >> peer_index % 64 & 1;
+}
+
+static inline void peer_set_add(struct peer_set *set, unsigned peer_index)
+{
+    set->words[peer_index / 64] |= UINT64_C(1) << peer_index % 64;
+}
+
+static inline void peer_set_remove(struct peer_set *set, unsigned peer_index)
+{
+    set->words[peer_index / 64] &= ~(UINT64_C(1) << peer_index % 64);
+}
 
 struct client_peer {
     char address[ADDRESS_BYTES_MAX + 1];
@@ -80,12 +104,47 @@ struct view {
 #define HINT_NS_AGAIN UINT64_C(250000000)
 /* How long an operation whose members refuse it waits for a HINT: two requests, and their replies. */
 #define REDIRECT_NS (2 * HINT_NS_AGAIN)
-/* How many shards can have HINT requests queued at once. */
-enum { HINT_COUNT_MAX = 64 };
 
-struct hint {
+/** A shard that the client has used. */
+struct known_shard {
+    struct view *current;     /* the last configuration that is known to be finalized, one reference; NULL: none */
+    uint64_t compared_serial; /* of the last map whose wanted members were compared with it */
+    /* The last round of HINT requests. */
     uint32_t shard;
-    unsigned peer_index; /* the next peer to ask */
+    uint64_t hinted_ns; /* 0: there was none */
+    bool asks_all;
+    bool is_disowned; /* a host has replied that it has no configuration of the shard */
+    struct peer_set due;
+    struct peer_set awaited;
+    bool is_listed; /* in client->hinted */
+    struct known_shard *next;
+};
+
+/* ---------------------------------------------------------------- the map and the pool */
+
+/* So many hosts are asked at a time whether they have a newer map. */
+enum { MAP_GREETING_COUNT = 2 };
+
+struct map_news {
+    uint64_t greeted_ns;
+    unsigned greeting_count; /* still to send */
+    unsigned greeted_peer;   /* the last one: peers are greeted in turn */
+    uint64_t serial;         /* of the last copy that was asked for, */
+    unsigned holder;         /* from this peer */
+    uint64_t asked_ns;
+    bool is_due;
+};
+
+/** The search for the pool of client_use_pool(). */
+struct pool_search {
+    uint64_t old_serial;      /* maps up to this one are older than the choice of the name */
+    uint64_t due_ns;          /* when to read the map's register; UINT64_MAX: no need */
+    struct operation *lookup; /* that read, which the driver does not see; NULL: none runs */
+    bool is_void;             /* it was begun for an earlier name */
+    /* The last lookup. Its error is that of the operations that were submitted before it began. */
+    uint64_t begin_ns;
+    enum areg_error error;
+    char detail[256];
 };
 
 /* ---------------------------------------------------------------- operations */
@@ -109,7 +168,7 @@ struct hint {
  */
 enum operation_state {
     OP_FREE,
-    OP_WAITING, /* for the cluster's map, or for an earlier write to the same key */
+    OP_WAITING, /* for the cluster file, its pool, a first configuration, or an earlier write to the same key */
     OP_GETTING_TAG,
     OP_GETTING_DATA,
     OP_PUTTING,
@@ -194,9 +253,10 @@ struct operation {
     uint32_t shard;
     uint64_t deadline_ns;
     bool needs_decided;
+    bool has_shard; /* otherwise its key has yet to choose it */
 
     /* The question that is under way. */
-    struct view *view; /* the configuration that is asked; one reference; NULL: the cluster is not known yet */
+    struct view *view; /* the configuration that is asked; one reference; NULL: it waits for one */
     struct ask ask;
     uint32_t phase;
     uint64_t entered_ns;
@@ -335,13 +395,16 @@ struct client {
     uint64_t round_trip_ns;    /* moving average of get replies without a large payload */
     uint64_t kib_ns;           /* moving average of the time per KiB of a large payload */
 
-    struct cluster *cluster;  /* NULL: not known yet */
-    struct view **current;    /* by shard: the last configuration that is known to be finalized; NULL: not used yet */
-    uint64_t *hinted_ns;      /* by shard: time of the last HINT request */
+    struct cluster *cluster; /* NULL: not known yet */
+    struct map *map;         /* one reference; NULL like `cluster` */
+    struct map_news news;
+    struct pool pool; /* without a name: keys go by their prefixes; without shards: the name is not bound yet */
+    struct pool_search search;
+    struct shard_table shards;        /* of struct known_shard */
+    struct known_shard *hinted;       /* those that may have HINT requests to send */
+    struct known_shard **next_hinted; /* the shards before this place wait for connections */
     struct view *last_source; /* of a worker's last operation, for the next one; one reference each; NULL: none */
     struct view *last_target;
-    unsigned hint_count;
-    struct hint hints[HINT_COUNT_MAX];
     unsigned codec_count;
     struct codec *codecs[MEMBER_COUNT_MAX * MEMBER_COUNT_MAX];
     struct code codes[MEMBER_COUNT_MAX * MEMBER_COUNT_MAX];
@@ -411,7 +474,9 @@ struct view *view_ref(struct view *view); /* NULL is allowed, also below */
 void view_unref(struct view *view);
 /** Store `view` in `place`, taking its reference, and release the previous view. */
 void view_set(struct view **place, struct view *view);
-/** The last configuration known to be finalized, lent; NULL if out of memory or there are too many hosts. */
+/** The last configuration known to be finalized, lent; NULL: none. */
+struct view *sequence_known(const struct client *client, uint32_t shard);
+/** The same, or else c0 of the cluster file. NULL also if out of memory, or if there are too many hosts. */
 struct view *sequence_current(struct client *client, uint32_t shard);
 /** The view of a descriptor, one reference; NULL: it does not decode, or there is no memory. */
 struct view *sequence_view(struct client *client, struct slice descriptor);
@@ -420,11 +485,38 @@ struct view *sequence_view(struct client *client, struct slice descriptor);
 struct view *sequence_successor(struct client *client, struct view *view, struct slice descriptor);
 /** Record that this configuration is finalized. */
 void sequence_advance(struct client *client, struct view *view);
+/** The same for an encoded one. Returns its view, one reference; NULL if it is older than the current view. */
+struct view *sequence_adopt(struct client *client, struct slice descriptor);
+
+/* pool.c */
+/** Reference the map if it is newer. Returns whether it was. */
+bool pool_take_map(struct client *client, struct map *map);
+/** Fetch the peer's copy of the map if it is newer. */
+void pool_note_copy(struct client *client, unsigned peer_index, uint64_t serial, uint64_t now_ns);
+bool pool_next_send(struct client *client, struct client_send *send);
+/** Bind the pool's name for a waiting operation, or make it wait until `hint_ns`. An error has a detail. */
+enum areg_error pool_find(struct client *client, struct operation *operation, uint64_t now_ns) MUST_USE;
+/** Take the outcome of the lookup. Returns the map that it has read, one reference; or NULL. */
+struct map *pool_take_lookup(struct client *client, const struct client_done *done);
+/** Set the shard of the operation's key. AREG_EINVAL with a detail. */
+enum areg_error pool_route(const struct client *client, struct operation *operation) MUST_USE;
+
+/* locate.c */
 /** Ask all hosts for the shard's latest finalized configuration, unless that was done a moment ago. */
 void sequence_want_hint(struct client *client, uint32_t shard, uint64_t now_ns);
-bool sequence_next_hint(struct client *client, struct client_send *send);
-/** Handle the reply to a HINT. Returns its view, one reference; NULL if it is older than the current view. */
-struct view *sequence_receive_hint(struct client *client, const struct reply *reply);
+/** The same, but only the shard's known and wanted members, if the map wants some. */
+void locate_nearby(struct client *client, uint32_t shard, uint64_t now_ns);
+/** The same, once for each map, if the map wants another configuration than the known one. */
+void locate_if_moved(struct client *client, uint32_t shard, uint64_t now_ns);
+/** The operation's `hint_ns` has come. */
+void locate_stalled(struct client *client, struct operation *operation, uint64_t now_ns);
+/** Search for a configuration of the waiting operation's shard, and set `hint_ns`. AREG_ENOTFOUND, AREG_ENOMEM. */
+enum areg_error locate_first(struct client *client, struct operation *operation, uint64_t now_ns) MUST_USE;
+bool locate_next_send(struct client *client, uint64_t now_ns, struct client_send *send);
+/** Returns whether the round has ended, and the shard still has no configuration. */
+bool locate_note_reply(struct client *client, unsigned peer_index, const struct reply *reply);
+/** Call before the shard's slot is freed. */
+void locate_forget(struct client *client, struct known_shard *known);
 
 /* carried.c */
 void carried_fini(struct carried *carried);
@@ -592,6 +684,8 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns);
 /** `view` is finalized. If it is a later configuration of the operation's shard, the operation continues there. */
 void dispatch_finalized(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns);
+/** End the operation, because its pool was deleted. */
+void dispatch_dropped(struct client *client, struct operation *operation, uint64_t now_ns);
 /** End the operation if denials leave it no quorum. */
 void dispatch_denied(struct client *client, struct operation *operation, uint64_t now_ns);
 /** End the operation without a result: with AREG_EMAYBE if it may have an effect, else with `error`. */

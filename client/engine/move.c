@@ -392,7 +392,7 @@ static void after_listing(struct client *client, struct operation *operation, ui
 /* A finalized configuration later than the source; empty: none is known. */
 static struct slice later_finalized(const struct client *client, const struct operation *operation)
 {
-    const struct view *current = client->current[operation->shard];
+    const struct view *current = sequence_known(client, operation->shard);
     if (operation->ask.later.bytes > 0)
         return operation->ask.later;
     return current && current->config.index > operation->source->config.index ? current->descriptor : (struct slice){0};

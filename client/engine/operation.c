@@ -105,7 +105,7 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         /* A reader that writes is for the hosts to deny. */
         .role = client->role == ROLE_READ && !operation_is_of_reader(client, operation) ? ROLE_WRITE : client->role,
         /* While configurations change, ask all members at once: operations must be faster than the changes. */
-        .asks_all = operation->source || view != client->current[operation->shard] ||
+        .asks_all = operation->source || view != sequence_known(client, operation->shard) ||
                     view->question_count++ % ALL_ASKED_INTERVAL == 0,
     };
     for (unsigned i = 0; i < view->config.member_count; i++)
@@ -136,7 +136,7 @@ void operation_close_ask(struct client *client, struct operation *operation)
 static uint64_t wake_ns_of(const struct operation *operation)
 {
     if (!operation_is_asking(operation))
-        return operation->deadline_ns;
+        return u64_min(operation->deadline_ns, operation->hint_ns);
     const uint64_t next_ns = operation->ask.config ? operation->ask.wake_ns : operation->again_ns;
     return u64_min(operation->deadline_ns, u64_min(next_ns, operation->hint_ns));
 }
@@ -255,6 +255,17 @@ static const char *silence_at(const struct client *client, const struct client_p
     return silence_of(peer->denial == DENIAL_NONE ? status : REPLY_DENIED);
 }
 
+static void describe_search(const struct client *client, struct operation *operation)
+{
+    char *text = operation->outcome.detail;
+    const size_t room_bytes = sizeof operation->outcome.detail;
+    if (operation->has_shard)
+        snprintf(text, room_bytes, "no member of shard %u answers; run: areg-reconfig status", operation->shard);
+    else
+        snprintf(text, room_bytes, "the hosts that store the map of pools do not answer, so the pool %s was not found",
+                 client->pool.name);
+}
+
 /* Write the error detail: "s2 tcp://...: no answer; s3 ...". */
 static void describe_missing(struct client *client, struct operation *operation)
 {
@@ -265,6 +276,10 @@ static void describe_missing(struct client *client, struct operation *operation)
     if (!operation_is_asking(operation)) {
         if (operation->is_queued) {
             snprintf(text, room_bytes, "waiting for an earlier write to this key");
+            return;
+        }
+        if (client->cluster) {
+            describe_search(client, operation);
             return;
         }
         for (unsigned i = 0; i < client->seed_count && used_bytes < room_bytes; i++)
@@ -400,6 +415,8 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     outcome->error = error;
     if (error != AREG_OK)
         pieces_drop(outcome->pieces, &outcome->piece_count);
+    if (operation == client->search.lookup)
+        return; /* client_tick() takes its outcome. */
     count(&client->counters, operation);
     operation->done_next = NULL;
     if (client->done.last)

@@ -18,7 +18,7 @@ int peer_add(struct client *client, const char *address)
     for (unsigned i = 0; i < client->peer_count; i++)
         if (strcmp(client->peers[i].address, address) == 0)
             return (int)i;
-    if (client->peer_count == 2 * HOST_COUNT_MAX)
+    if (client->peer_count == CLIENT_PEER_COUNT_MAX)
         return -1;
     CHECK(strlen(address) <= ADDRESS_BYTES_MAX);
     struct client_peer *peer = &client->peers[client->peer_count];
@@ -135,19 +135,14 @@ static bool is_servable(const struct cluster *cluster)
     return true;
 }
 
-/* Takes `cluster`. */
-static bool set_cluster(struct client *client, struct cluster *cluster)
+/* Takes `cluster`, and the reference of `map`, which is NULL if there was no memory for it. */
+static bool set_cluster(struct client *client, struct cluster *cluster, struct map *map)
 {
-    client->current = calloc(cluster->shard_count, sizeof(struct view *));
-    client->hinted_ns = calloc(cluster->shard_count, sizeof *client->hinted_ns);
-    if (!client->current || !client->hinted_ns) {
-        free(client->current);
-        free(client->hinted_ns);
-        client->current = NULL;
-        client->hinted_ns = NULL;
+    if (!map) {
         free(cluster);
         return false;
     }
+    client->map = map;
     client->cluster = cluster;
     for (unsigned i = 0; i < cluster->host_count; i++)
         peer_add(client, client_address_of(client, &cluster->hosts[i].id, cluster->hosts[i].address));
@@ -158,7 +153,7 @@ bool peer_learn_cluster(struct client *client, struct slice encoded)
 {
     struct cluster *cluster = malloc(sizeof *cluster);
     if (cluster && cluster_decode(encoded, cluster) == AREG_OK && is_servable(cluster))
-        return set_cluster(client, cluster);
+        return set_cluster(client, cluster, map_of_genesis(cluster));
     free(cluster);
     return false;
 }
@@ -171,14 +166,19 @@ enum areg_error client_inherit(struct client *client, const struct client *model
         client->peers[i].hello_ns_min = model->peers[i].hello_ns_min;
     }
     client->seed_count = model->seed_count;
+    client->pool = model->pool;
+    client->search.old_serial = model->map ? model->map->serial : 0;
     if (!model->cluster)
         return AREG_OK;
     struct cluster *cluster = malloc(sizeof *cluster);
-    if (!cluster || !set_cluster(client, memcpy(cluster, model->cluster, sizeof *cluster)))
+    if (!cluster || !set_cluster(client, memcpy(cluster, model->cluster, sizeof *cluster), map_ref(model->map)))
         return AREG_ENOMEM;
-    for (uint32_t shard = 0; shard < cluster->shard_count; shard++) {
-        const struct view *view = model->current[shard];
-        if (view && view->config.index > 0 && !(client->current[shard] = sequence_view(client, view->descriptor)))
+    for (uint32_t i = 0; i < model->shards.count; i++) {
+        const struct view *view = ((const struct known_shard *)model->shards.entries[i].slot)->current;
+        if (!view || (view->config.index == 0 && shard_is_genesis(view->config.shard)))
+            continue;
+        view_unref(sequence_adopt(client, view->descriptor));
+        if (!sequence_known(client, view->config.shard))
             return AREG_ENOMEM;
     }
     return AREG_OK;

@@ -131,7 +131,7 @@ static void put_new_value(struct client *client, struct operation *operation, ui
 static void begin(struct client *client, struct operation *operation, enum operation_state phase, uint64_t now_ns)
 {
     if (operation->view->config.is_decided && phase != OP_LISTING) {
-        struct view *current = client->current[operation->shard];
+        struct view *current = sequence_known(client, operation->shard);
         decide_begin(client, operation, current->config.index < operation->view->config.index ? current : NULL, now_ns);
         return;
     }
@@ -422,8 +422,9 @@ static const char *decided_prefix(const struct cluster *cluster)
 
 static void refuse_plain_pool(struct client *client, struct operation *operation)
 {
-    const char *name = cluster_pool_of_shard(client->cluster, operation->shard)->name;
-    const char *prefix = decided_prefix(client->cluster);
+    const struct pool *first = cluster_pool_of_shard(client->cluster, operation->shard);
+    const char *name = first ? first->name : client->pool.name;
+    const char *prefix = client_pool(client) ? NULL : decided_prefix(client->cluster);
     char advice[SHOWN_PREFIX_BYTES_MAX + 48] = "to change that";
     if (prefix)
         snprintf(advice, sizeof advice, "use a key under %.*s or, to change the pool", SHOWN_PREFIX_BYTES_MAX, prefix);

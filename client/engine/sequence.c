@@ -9,7 +9,6 @@
 
 #include "client/dap/ask.h"
 #include "client/engine/moved.h"
-#include "core/check.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -95,10 +94,9 @@ static struct view *create_genesis_view(struct client *client, uint32_t shard)
 struct view *sequence_view(struct client *client, struct slice descriptor)
 {
     struct config config;
-    if (config_decode(descriptor, &config) != AREG_OK || config.shard >= client->cluster->shard_count ||
-        !config_id_equal(config.cluster, client->cluster->digest))
+    if (config_decode(descriptor, &config) != AREG_OK || !config_id_equal(config.cluster, client->cluster->digest))
         return NULL;
-    struct view *current = client->current[config.shard];
+    struct view *current = sequence_known(client, config.shard);
     if (current && config_id_equal(current->config.id, config.id))
         return view_ref(current);
     if (current && current->successor && config_id_equal(current->successor->config.id, config.id))
@@ -108,19 +106,25 @@ struct view *sequence_view(struct client *client, struct slice descriptor)
 
 /* ---------------------------------------------------------------- a shard's known configurations */
 
+struct view *sequence_known(const struct client *client, uint32_t shard)
+{
+    const struct known_shard *known = shard_table_find(&client->shards, shard);
+    return known ? known->current : NULL;
+}
+
 struct view *sequence_current(struct client *client, uint32_t shard)
 {
-    CHECK(client->cluster && shard < client->cluster->shard_count);
-    if (!client->current[shard])
-        client->current[shard] = create_genesis_view(client, shard);
-    return client->current[shard];
+    struct known_shard *known = shard_table_take(&client->shards, shard);
+    if (known && !known->current && shard < client->cluster->shard_count)
+        known->current = create_genesis_view(client, shard);
+    return known ? known->current : NULL;
 }
 
 void sequence_advance(struct client *client, struct view *view)
 {
-    struct view **current = &client->current[view->config.shard];
-    if (!*current || (*current)->config.index < view->config.index)
-        view_set(current, view_ref(view));
+    struct known_shard *known = shard_table_take(&client->shards, view->config.shard);
+    if (known && (!known->current || known->current->config.index < view->config.index))
+        view_set(&known->current, view_ref(view));
 }
 
 struct view *sequence_successor(struct client *client, struct view *view, struct slice descriptor)
@@ -132,45 +136,13 @@ struct view *sequence_successor(struct client *client, struct view *view, struct
     return view->successor && slice_equal(view->successor->descriptor, descriptor) ? view_ref(view->successor) : NULL;
 }
 
-/* ---------------------------------------------------------------- asking for the latest one */
-
-void sequence_want_hint(struct client *client, uint32_t shard, uint64_t now_ns)
+struct view *sequence_adopt(struct client *client, struct slice descriptor)
 {
-    if (now_ns < client->hinted_ns[shard] + HINT_NS_AGAIN || client->hint_count == HINT_COUNT_MAX)
-        return;
-    client->hinted_ns[shard] = now_ns;
-    client->hints[client->hint_count++] = (struct hint){.shard = shard};
-}
-
-bool sequence_next_hint(struct client *client, struct client_send *send)
-{
-    while (client->hint_count > 0) {
-        struct hint *hint = &client->hints[client->hint_count - 1];
-        while (hint->peer_index < client->peer_count && !client->peers[hint->peer_index].is_up)
-            hint->peer_index++;
-        if (hint->peer_index == client->peer_count) {
-            client->hint_count--;
-            continue;
-        }
-        send->peer_index = hint->peer_index++;
-        send->request = (struct request){.kind = MESSAGE_HINT, .shard = hint->shard};
-        return true;
-    }
-    return false;
-}
-
-struct view *sequence_receive_hint(struct client *client, const struct reply *reply)
-{
-    if (!client->cluster || reply->next.status != LINK_FINALIZED)
-        return NULL;
-    struct view *view = sequence_view(client, reply->next.descriptor);
-    if (view) {
-        const struct view *current = client->current[view->config.shard];
-        if (!current || current->config.index <= view->config.index) {
-            sequence_advance(client, view);
-            return view;
-        }
-    }
-    view_unref(view);
-    return NULL;
+    struct view *view = client->cluster ? sequence_view(client, descriptor) : NULL;
+    const struct view *current = view ? sequence_known(client, view->config.shard) : NULL;
+    if (current && current->config.index > view->config.index)
+        view_set(&view, NULL);
+    if (view)
+        sequence_advance(client, view);
+    return view;
 }

@@ -90,14 +90,20 @@ void admission_init(struct calls *calls)
     ring_init(&calls->blocked, NULL);
 }
 
+static uint32_t lane_count_of(const struct calls *calls)
+{
+    return calls->pool.shard_count > 0 ? calls->pool.shard_count : calls->cluster->shard_count;
+}
+
 static struct lane *lane_of(struct calls *calls, const struct client_op *op)
 {
     if (!calls->lanes)
         return &calls->first_lane;
-    if (calls->cluster->shard_count == 1)
+    const struct pool *pool = calls->pool.shard_count > 0 ? &calls->pool : NULL;
+    if (lane_count_of(calls) == 1 || op->kind == CLIENT_FIND_POOL)
         return calls->lanes;
-    const int64_t shard = op->kind == CLIENT_LIST ? op->shard : cluster_shard_of_key(calls->cluster, op->key);
-    return shard < 0 ? &calls->first_lane : &calls->lanes[shard];
+    const int64_t shard = op->kind == CLIENT_LIST ? op->shard : client_shard_of_key(calls->cluster, pool, op->key);
+    return shard < 0 ? &calls->first_lane : &calls->lanes[shard - calls->pool.shard_first];
 }
 
 static bool has_room(const struct areg_client *client, const struct lane *lane)
@@ -150,13 +156,14 @@ void admission_leave(struct handle_call *call)
 void admission_take_cluster(struct calls *calls)
 {
     const struct cluster *cluster = calls->cluster;
-    calls->lanes = calloc(cluster->shard_count, sizeof *calls->lanes);
+    calls->lanes = calloc(lane_count_of(calls), sizeof *calls->lanes);
     if (!calls->lanes)
         return;
-    for (unsigned i = 0; i < cluster->shard_count; i++) {
-        const ptrdiff_t pool_index = cluster_pool_of_shard(cluster, i) - cluster->pools;
+    for (unsigned i = 0; i < lane_count_of(calls); i++) {
         lane_init(&calls->lanes[i]);
-        calls->lanes[i].pool_ticket_count = cluster->pool_count > 1 ? &calls->pool_ticket_counts[pool_index] : NULL;
+        if (calls->pool.shard_count == 0 && cluster->pool_count > 1)
+            calls->lanes[i].pool_ticket_count =
+                &calls->pool_ticket_counts[cluster_pool_of_shard(cluster, i) - cluster->pools];
     }
     struct ring waiting;
     ring_init(&waiting, NULL);

@@ -247,8 +247,12 @@ size_t calls_turn(struct areg_client *client)
     if (!calls)
         return 0;
     client->seat.is_alarmed = false;
-    if (!calls->cluster && (calls->cluster = client_cluster(client->engine)))
+    if (!calls->cluster && client_is_ready(client->engine)) {
+        const struct pool *pool = client_pool(client->engine);
+        calls->cluster = client_cluster(client->engine);
+        calls->pool = pool && !shard_is_genesis(pool->shard_first) ? *pool : (struct pool){0};
         admission_take_cluster(calls);
+    }
     const bool has_map_news =
         !ring_is_empty(&calls->mapless) && (calls->cluster || client_seeds_denial(client->engine));
     if (!has_map_news && ring_is_empty(&calls->ready) && ring_is_empty(&calls->blocked) &&
@@ -267,7 +271,8 @@ void calls_plan(struct areg_client *client)
         return;
     client->seat.wants_cluster = !calls->cluster && calls->attached_count > 0;
     /* Another thread may have received the map while this one ran calls. */
-    const bool is_due = !ring_is_empty(&calls->ready) || (client->seat.wants_cluster && client_cluster(client->engine));
+    const bool is_due =
+        !ring_is_empty(&calls->ready) || (client->seat.wants_cluster && client_is_ready(client->engine));
     hub_set_alarm(client, is_due ? 0 : timer_heap_due_ns(&calls->timers));
 }
 
@@ -351,6 +356,7 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     const bool copies = !(request.flags & AREG_CALL_BORROW);
     const struct machine_options options = {.timeout_ms = client->timeout_ms,
                                             .random_seed = random_next(&client->calls->random),
+                                            .uses_pool = client->pool[0] != 0,
                                             .listing = listing ? *listing : (struct list_options){0}};
     call->reference_count = 1;
     ring_init(&call->attached, call);

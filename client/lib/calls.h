@@ -108,7 +108,8 @@ struct calls {
     struct timer_heap timers; /* with room for all attached calls */
     struct random_source random;
     const struct cluster *cluster; /* lent by the engine; NULL: not known yet */
-    struct lane *lanes;            /* by shard */
+    struct pool pool;              /* with `cluster`: the handle's pool, if that is not of the cluster file */
+    struct lane *lanes;            /* by shard, from the first one of `pool` on */
     struct lane first_lane;        /* for all shards while `lanes` is NULL */
     uint32_t pool_ticket_counts[POOL_COUNT_MAX];
     struct ring blocked;

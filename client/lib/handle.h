@@ -67,6 +67,7 @@ struct areg_client {
     uint64_t lease_end_ns; /* for areg_lease_left_ms() */
     uint64_t lease_end_wall_ms;
     uint32_t timeout_ms;
+    char pool[POOL_NAME_BYTES_MAX + 1]; /* of areg_use_pool(); "": none */
     bool may_throttle; /* AREG_THROTTLE=on: its small operations may slow down the large values of the process */
 
     uint32_t ticket_max;
@@ -159,6 +160,12 @@ size_t handle_turn(struct areg_client *client);
 size_t handle_run(struct areg_client *client, uint64_t until_ns);
 /** Wait until a host has sent the cluster map; NULL if none has by `until_ns`, or if all seeds have refused. */
 const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns);
+/** The same, and wait for a seed's copy of the map. Returns handle_map(). */
+struct map *handle_await_map(struct areg_client *client, uint64_t until_ns);
+/** The newest map that the handle has seen, one reference; NULL: no host has answered yet. */
+struct map *handle_map(struct areg_client *client);
+/** See client_adopt_map(). */
+void handle_adopt_map(struct areg_client *client, struct map *map);
 /**
  * Check for a local limit that makes healthy hosts seem silent: AREG_ENOMEM if there is no memory for their replies,
  * AREG_EIO if there is no descriptor or thread for a connection, else AREG_OK. Needs the hub's lock.

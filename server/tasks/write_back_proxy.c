@@ -72,8 +72,8 @@ static enum areg_error take_request(struct task *task, uint64_t now_ns, uint64_t
 
 static bool has_same_subject(const struct settle_item *a, const struct settle_item *b)
 {
-    return slice_equal(a->key, b->key) &&
-           (a->key.bytes > 0 || (a->shard == b->shard && a->asked.config_index == b->asked.config_index));
+    return a->shard == b->shard && slice_equal(a->key, b->key) &&
+           (a->key.bytes > 0 || a->asked.config_index == b->asked.config_index);
 }
 
 /*
@@ -89,6 +89,7 @@ static void begin(struct proxy *proxy, struct settle_item *first, struct client 
     struct client_op op = {.kind = first->key.bytes > 0 ? CLIENT_STAT : CLIENT_RECONFIGURE,
                            .key = first->key,
                            .goal = RECONFIGURE_LINK,
+                           .is_in_shard = true,
                            .shard = first->shard,
                            .config_index = first->asked.config_index,
                            .deadline_ns = UINT64_MAX,
