@@ -114,8 +114,8 @@ bool heartbeat_driver_print_heard(struct heartbeat_driver *driver, char *to, siz
         if (contact->heard_ns != 0 && used_bytes < room_bytes)
             used_bytes += (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s\"%s@%s\":%" PRIu64,
                                            used_bytes > 0 ? "," : "", contact->heard_id.text, contact->address,
-                                           (now_ns - contact->heard_ns) / 1000000);
-    heartbeat_hurry(heartbeat);
+                                           heartbeat_silence_ns(contact, now_ns) / 1000000);
+    heartbeat_add_round(heartbeat, now_ns);
     heartbeat_unlock(driver);
     return used_bytes < room_bytes;
 }
@@ -270,7 +270,7 @@ static uint64_t take_turn(struct heartbeat_driver *driver)
     send_beats(driver, now_ns);
     publish_fence(driver);
     atomic_store(&host->is_outvoted, heartbeat_is_outvoted(heartbeat));
-    const bool has_returns = atomic_exchange(&host->return_count, heartbeat->return_count) != heartbeat->return_count;
+    const bool has_returns = host_publish_returns(host, &heartbeat->returns);
     const bool has_verdict = heartbeat->fence && log_fence(driver, heartbeat->fence, now_ns);
     if (heartbeat_take_commit(heartbeat, now_ns) || has_verdict)
         work_queue_wake(driver->jobs);

@@ -364,6 +364,24 @@ struct config_snapshot *host_configs(struct host *host)
     return configs;
 }
 
+bool host_publish_returns(struct host *host, const struct returns *returns)
+{
+    if (returns_equal(&host->returns, returns))
+        return false;
+    pthread_mutex_lock(&host->configs_lock);
+    host->returns = *returns;
+    pthread_mutex_unlock(&host->configs_lock);
+    return true;
+}
+
+struct returns host_returns(struct host *host)
+{
+    pthread_mutex_lock(&host->configs_lock);
+    const struct returns returns = host->returns;
+    pthread_mutex_unlock(&host->configs_lock);
+    return returns;
+}
+
 enum areg_error host_publish_configs(struct host *host, struct store_txn *txn)
 {
     struct config_snapshot *earlier = host->configs;

@@ -52,7 +52,7 @@ struct host {
     /* Results of the heartbeat, like `fence_state`. */
     atomic_bool is_confirmed; /* its allow-list; always true without a key */
     atomic_bool is_outvoted;  /* most of its peers have another cluster file */
-    atomic_uint_least64_t return_count;
+    struct returns returns;   /* under `configs_lock` */
     struct troubles troubles;
     struct {
         uint64_t looked_ns;
@@ -75,6 +75,11 @@ const char *store_error_sentence(enum areg_error error);
 struct config_snapshot *host_configs(struct host *host);
 /** The writer: publish a new snapshot. After an error (AREG_ENOMEM, or of the store), the old one stays. */
 enum areg_error host_publish_configs(struct host *host, struct store_txn *txn) MUST_USE;
+
+/** The heartbeat's thread. Returns whether they have changed. */
+bool host_publish_returns(struct host *host, const struct returns *returns);
+/** Any thread. */
+struct returns host_returns(struct host *host);
 
 /**
  * Any thread: a snapshot of the settings in force. A thread that sleeps for long must be woken by service_reload(). The

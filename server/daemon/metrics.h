@@ -263,7 +263,7 @@ static const struct metric METRICS[] = {
     JSON(FIGURE_TRANSFERS, transfers, "for each unfinished transfer of this host, by `SHARD/cINDEX`: `moving`, "
         "`paused`, or `stuck` if registers cannot be moved"),
     JSON(FIGURE_HEARD_MS, heard, "for each host that this one reaches, by `ID@ADDRESS`: milliseconds since its last "
-        "reply to a heartbeat, which is sent twice a second"),
+        "reply to a heartbeat; the wait for its turn counts as at most 500"),
 };
 // clang-format on
 

@@ -201,9 +201,8 @@ static void load(struct lane *lane)
     struct store_txn *txn = NULL;
     const char *failed = "store";
     atomic_store(&lane->load_ns, clock_now_ns() + LOAD_NS); /* first, so that no later task_runner_wake() is missed */
-    const struct task_input input = {.configs = host_configs(host),
-                                     .scrub_pace = host_settings(host).scrub,
-                                     .return_count = atomic_load(&host->return_count)};
+    const struct task_input input = {
+        .configs = host_configs(host), .scrub_pace = host_settings(host).scrub, .returns = host_returns(host)};
     enum areg_error error = store_begin(host->store, STORE_READ, &txn);
     if (error == AREG_OK)
         error = tasks_load(lane->runner->tasks, lane->id, &input, txn, &failed);

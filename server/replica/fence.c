@@ -279,6 +279,11 @@ bool fence_follow(struct fence *fence, const struct config_snapshot *configs)
     return true;
 }
 
+bool fence_must_tell(const struct fence *fence, const struct contact *contact)
+{
+    return !contact->fence.has_answered || contact->fence.stored_count < fence->past.last.count;
+}
+
 bool fence_awaits(const struct contact *contact)
 {
     return contact->fence.is_member &&

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/minmax.h"
+#include "core/plant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -133,6 +134,56 @@ void heartbeat_hurry(struct heartbeat *heartbeat)
         contact->is_due = contact->address[0] != 0;
 }
 
+static void greet_in_turn(struct heartbeat *heartbeat)
+{
+    struct contacts *contacts = &heartbeat->contacts;
+    for (unsigned i = 0, count = 0; i < contacts->count && count < ROUND_CONTACT_COUNT; i++) {
+        heartbeat->next_contact = (heartbeat->next_contact + 1) % contacts->count;
+        struct contact *contact = &contacts->at[heartbeat->next_contact];
+        contact->is_due = contact->address[0] != 0;
+        count += contact->is_due;
+    }
+}
+
+/* The allow-list stays fresh only while a majority of some own configuration is heard. */
+static void greet_own_group(struct heartbeat *heartbeat)
+{
+    struct contacts *contacts = &heartbeat->contacts;
+    for (uint32_t i = 0; i < contacts->final.count; i++) {
+        heartbeat->next_group = (heartbeat->next_group + 1) % contacts->final.count;
+        const struct contact_group *group = contacts->final.entries[heartbeat->next_group].slot;
+        if (!group->has_self)
+            continue;
+        for (unsigned j = 0; j < group->member_count; j++)
+            if (group->contacts[j] < CONTACT_COUNT_MAX)
+                contacts->at[group->contacts[j]].is_due = true;
+        return;
+    }
+}
+
+void heartbeat_add_round(struct heartbeat *heartbeat, uint64_t now_ns)
+{
+    unsigned silent_count = 0;
+    FOR_EACH_CONTACT (contact, &heartbeat->contacts) {
+        const bool lacks_number = contact->fence.is_member && fence_must_tell(heartbeat->fence, contact);
+        contact->is_due |= contact->unheard_ns != 0 || (lacks_number && !PLANTED(PLANT_GREET_ONLY_IN_TURN));
+        silent_count += contact->unheard_ns != 0 && contact->unheard_ns + HEARTBEAT_NS <= now_ns;
+    }
+    greet_in_turn(heartbeat);
+    if (heartbeat->allow)
+        greet_own_group(heartbeat);
+    /* If many are silent, this host may be cut off. It then has to notice the return of every contact. */
+    if (silent_count >= ROUND_CONTACT_COUNT ||
+        (heartbeat->allow && !allow_sync_is_fresh(heartbeat->allow->compared_ns, now_ns)))
+        heartbeat_hurry(heartbeat);
+}
+
+uint64_t heartbeat_silence_ns(const struct contact *contact, uint64_t now_ns)
+{
+    const uint64_t unasked_ns = (contact->unheard_ns ? contact->unheard_ns : now_ns) - contact->heard_ns;
+    return now_ns - contact->heard_ns - (unasked_ns - u64_min(unasked_ns, HEARTBEAT_NS));
+}
+
 void heartbeat_tick(struct heartbeat *heartbeat, uint64_t now_ns)
 {
     struct allow_sync *allow = heartbeat->allow;
@@ -149,11 +200,15 @@ void heartbeat_tick(struct heartbeat *heartbeat, uint64_t now_ns)
         renew_contacts(heartbeat);
     if (now_ns < heartbeat->round_ns)
         return;
+    /* A host that has stood still for long was silent to all others. */
+    for (unsigned i = 0; i < RETURN_BUCKET_COUNT && heartbeat->round_ns && now_ns > heartbeat->round_ns + SILENCE_NS;
+         i++)
+        heartbeat->returns.counts[i]++;
     heartbeat->round_ns = now_ns + HEARTBEAT_NS;
     heartbeat->first_hint += BEAT_HINT_COUNT_MAX;
     if (allow)
         allow->round_ns = now_ns;
-    heartbeat_hurry(heartbeat);
+    heartbeat_add_round(heartbeat, now_ns);
 }
 
 /* A host changes its store only after the fence has judged it. */
@@ -236,7 +291,6 @@ bool heartbeat_next_beat(struct heartbeat *heartbeat, uint64_t now_ns, struct be
 
 static void take_hello(struct heartbeat *heartbeat, uint64_t now_ns, struct contact *contact, const struct reply *reply)
 {
-    heartbeat->return_count += contact->heard_ns != 0 && now_ns > contact->heard_ns + SILENCE_NS;
     contact->heard_ns = now_ns;
     contact->heard_id = reply->hello.host;
     if (reply->payload.bytes > 0) {
@@ -269,6 +323,8 @@ static bool take_hint(const struct heartbeat *heartbeat, const struct reply *rep
 bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct contact *contact, const struct reply *reply,
                        struct request *note)
 {
+    if (contact->heard_ns != 0 && heartbeat_silence_ns(contact, now_ns) > SILENCE_NS)
+        heartbeat->returns.counts[return_bucket(&contact->id)]++;
     contact->asked_ns = contact->unheard_ns = 0;
     if (heartbeat->allow)
         allow_sync_hear(heartbeat->allow, now_ns, contact, reply);

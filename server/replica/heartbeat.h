@@ -1,6 +1,7 @@
 /*
- * The heartbeat is the one exchange between hosts that carries no values. Twice a second, and at once when something
- * waits for it, a host sends each contact a beat: one packet with
+ * The heartbeat is the one exchange between hosts that carries no values. Twice a second, a host sends a beat to the
+ * next contacts in turn, and to those that lack its commit number or owe a reply; also at once when something waits for
+ * it. So an idle host's traffic does not grow with the cluster. A beat is one packet with
  *
  *   HELLO  the commit numbers of the fence (fence.h); on a new connection it also asks for the cluster map
  *   ALLOW  on a sealed connection: the digest of the allow-list (allow_sync.h)
@@ -21,8 +22,11 @@
 #include "core/cluster.h"
 #include "server/replica/allow_sync.h"
 #include "server/replica/fence.h"
+#include "server/replica/returns.h"
 
 #define HEARTBEAT_NS UINT64_C(500000000)
+/* Contacts whose turn comes in one round. */
+enum { ROUND_CONTACT_COUNT = 16 };
 
 struct heartbeat_options {
     struct fence_options fence;
@@ -36,12 +40,14 @@ struct heartbeat_options {
 struct heartbeat {
     struct fence *fence;      /* NULL: the host has no store */
     struct allow_sync *allow; /* NULL: the host has no key */
-    uint64_t return_count; /* how often a contact has answered after a silence, in which writes may have been missed */
+    struct returns returns;
 
     const struct cluster *cluster;
     struct config_snapshot *configs;
     uint64_t started_ns;
-    uint64_t round_ns;       /* of the next beat to all contacts */
+    uint64_t round_ns;       /* of the next round */
+    unsigned next_contact;   /* in turn */
+    uint32_t next_group;     /* in turn, for the allow-list */
     uint64_t wake_writer_ns; /* the next commit for the allow-list is not asked for before this */
     uint64_t last_op;
     bool is_searching;         /* too few hosts confirm the allow-list: the known members may have left the cluster */
@@ -68,6 +74,10 @@ void heartbeat_set_configs(struct heartbeat *heartbeat, struct config_snapshot *
 void heartbeat_note_connection(struct contact *contact, const struct proof *proof);
 /** Send a beat to all contacts now. */
 void heartbeat_hurry(struct heartbeat *heartbeat);
+/** Send the beats of one more round now. */
+void heartbeat_add_round(struct heartbeat *heartbeat, uint64_t now_ns);
+/** For how long the contact has been silent, if it was ever heard. Waiting for its turn does not count. */
+uint64_t heartbeat_silence_ns(const struct contact *contact, uint64_t now_ns);
 /** Contacts may change. */
 void heartbeat_tick(struct heartbeat *heartbeat, uint64_t now_ns);
 uint64_t heartbeat_wake_ns(const struct heartbeat *heartbeat);

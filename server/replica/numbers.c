@@ -211,7 +211,10 @@ static unsigned put_item(struct bytes_writer *writer, const struct report_item *
     return 1;
 }
 
-struct slice report_encode(const struct report_head *head, struct commit_number own, const struct hearsay *hearsay,
+/* Numbers of third hosts in one report. They only add witnesses: each host tells its own number to all members. */
+enum { OTHER_COUNT_MAX = 8 };
+
+struct slice report_encode(const struct report_head *head, struct commit_number own, struct hearsay *hearsay,
                            const struct host_id *receiver, uint8_t *room)
 {
     struct bytes_writer writer = bytes_writer_on(room, REPORT_BYTES_MAX);
@@ -222,10 +225,15 @@ struct slice report_encode(const struct report_head *head, struct commit_number 
     bytes_put_u16(&writer, 0);
     unsigned count = put_item(&writer, &(struct report_item){.of = head->sender, .number = own});
     for (const struct heard *heard = hearsay->items; heard < hearsay->items + hearsay->count; heard++) {
-        const bool is_of_receiver = host_id_equal(&heard->of.host, receiver);
-        if (is_of_receiver)
-            count += put_item(&writer, &(struct report_item){.of = heard->of, .number = heard->replaced});
-        if (is_of_receiver || heard->is_of_contact)
+        if (!host_id_equal(&heard->of.host, receiver))
+            continue;
+        count += put_item(&writer, &(struct report_item){.of = heard->of, .number = heard->replaced});
+        count += put_item(&writer, &(struct report_item){heard->of, heard->latest, heard->stored_count});
+    }
+    for (unsigned i = 0, end = count + OTHER_COUNT_MAX; i < hearsay->count && count < end; i++) {
+        hearsay->next_told = (hearsay->next_told + 1) % hearsay->count;
+        const struct heard *heard = &hearsay->items[hearsay->next_told];
+        if (heard->is_of_contact && !host_id_equal(&heard->of.host, receiver))
             count += put_item(&writer, &(struct report_item){heard->of, heard->latest, heard->stored_count});
     }
     bytes_put_u16(&count_writer, (uint16_t)count);

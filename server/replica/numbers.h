@@ -59,6 +59,7 @@ struct heard {
 
 struct hearsay {
     unsigned count;
+    unsigned next_told; /* the next report's numbers of other hosts begin here */
     struct heard items[HEARD_COUNT_MAX];
 };
 
@@ -95,10 +96,10 @@ enum {
 _Static_assert((int)REPORT_BYTES_MAX <= CLUSTER_ENCODED_BYTES_MAX, "it must fit a value of the store, and a HELLO");
 
 /**
- * Encode a report into `room`, of REPORT_BYTES_MAX: the sender's own number, and what it has heard of its contacts and
- * of the receiver.
+ * Encode a report into `room`, of REPORT_BYTES_MAX: the sender's own number, and what it has heard of the receiver and
+ * of the next few other contacts in turn.
  */
-struct slice report_encode(const struct report_head *head, struct commit_number own, const struct hearsay *hearsay,
+struct slice report_encode(const struct report_head *head, struct commit_number own, struct hearsay *hearsay,
                            const struct host_id *receiver, uint8_t *room);
 
 struct report {

@@ -6,6 +6,8 @@
 #include "server/replica/suspects.h"
 #include "server/tasks/survey.h"
 
+#include "core/check.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -73,8 +75,8 @@ struct mender {
     unsigned job_count;
     struct job jobs[REPAIR_COUNT_MAX];
     bool has_work; /* for step() */
-    uint64_t return_count;
-    bool has_return;
+    struct returns returns;
+    struct returns surveyed_returns; /* the surveys for these are planned */
     struct mender_counters counters;
 };
 
@@ -164,8 +166,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     (void)txn;
     struct mender *mender = (struct mender *)task;
     task->wake_ns = 0;
-    mender->has_return |= mender->return_count != input->return_count;
-    mender->return_count = input->return_count;
+    mender->returns = input->returns;
     for (uint32_t i = 0; i < input->configs->joined_count; i++) {
         const struct config_entry *entry = &input->configs->joined[i];
         const bool is_served = entry->next != LINK_FINALIZED && !entry->must_register;
@@ -195,6 +196,20 @@ static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns
 {
     ward->due_ns = u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns));
     mender->task.wake_ns = 0;
+}
+
+static void survey_after_returns(struct mender *mender, uint64_t now_ns)
+{
+    for (unsigned i = 0; i < mender->ward_count; i++) {
+        struct config config;
+        CHECK(config_decode(mender->wards[i]->post.descriptor, &config) == AREG_OK);
+        for (unsigned j = 0; j < config.member_count; j++) {
+            const unsigned bucket = return_bucket(&config.members[j].id);
+            if (mender->returns.counts[bucket] != mender->surveyed_returns.counts[bucket])
+                survey_soon(mender, mender->wards[i], now_ns);
+        }
+    }
+    mender->surveyed_returns = mender->returns;
 }
 
 static void survey_all_soon(struct mender *mender, uint64_t at_ns)
@@ -528,9 +543,8 @@ static void inspect(struct task *task, const struct task_turn *turn, struct stor
     mender->has_work = true;
     if (task->is_asked)
         take_ask(mender);
-    if (mender->has_return)
-        survey_all_soon(mender, now_ns);
-    mender->has_return = false;
+    if (!returns_equal(&mender->returns, &mender->surveyed_returns))
+        survey_after_returns(mender, now_ns);
     for (struct job *job = mender->jobs; job < mender->jobs + REPAIR_COUNT_MAX; job++) {
         struct repair *repair = &job->repair;
         repair_inspect(repair, txn, now_ns);

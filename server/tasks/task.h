@@ -9,6 +9,7 @@
 #include "core/minmax.h"
 #include "server/replica/config_snapshot.h"
 #include "server/replica/replica.h"
+#include "server/replica/returns.h"
 #include "server/tasks/task_status.h"
 
 /* In the order in which they run. */
@@ -46,7 +47,7 @@ struct task_host {
 struct task_input {
     struct config_snapshot *configs; /* a task may keep a reference */
     struct scrub_pace scrub_pace;
-    uint64_t return_count; /* how often another host has answered again after a silence */
+    struct returns returns;
 };
 
 /** The circumstances of a lane's steps. */

@@ -116,10 +116,54 @@ static void a_silent_connection_is_made_anew_and_the_return_of_its_host_is_count
     assert_int_equal(beat.request_count, 1);
     assert_true(beats_after(SECOND, s2));
     assert_int_equal(beat.request_count, 0);
-    assert_int_equal(heartbeat->return_count, 0);
+    assert_int_equal(heartbeat->returns.counts[return_bucket(&s2->id)], 0);
     answer_hello(s2, "");
     answer_hello(s2, "");
-    assert_int_equal(heartbeat->return_count, 1);
+    assert_int_equal(heartbeat->returns.counts[return_bucket(&s2->id)], 1);
+}
+
+/* The contacts that get a beat in the next round. Those that are not `silent` answer. */
+static unsigned count_round(const struct contact *silent)
+{
+    unsigned count = 0;
+    host.now_ns += HEARTBEAT_NS;
+    heartbeat_tick(heartbeat, host.now_ns);
+    for (; heartbeat_next_beat(heartbeat, host.now_ns, &beat); count++)
+        if (beat.contact != silent)
+            answer_hello(beat.contact, "");
+    return count;
+}
+
+static void a_round_greets_some_in_turn_and_those_that_are_silent_or_lack_the_number(void **state)
+{
+    (void)state;
+    enum { MORE_COUNT = 100 };
+    start(1);
+    for (unsigned i = 0; i < MORE_COUNT; i++) {
+        char address[ADDRESS_BYTES_MAX];
+        snprintf(address, sizeof address, "tcp://10.0.1.%u:1", i);
+        contacts_add_host(&heartbeat->contacts, &(struct host_id){"other"}, address);
+    }
+    FOR_EACH_CONTACT (contact, &heartbeat->contacts)
+        heartbeat_note_connection(contact, &(struct proof){0});
+    assert_int_equal(count_round(NULL), heartbeat->contacts.count);
+    struct contact *s2 = contact_of("s2");
+    for (unsigned round = 0; round < 20; round++) {
+        assert_int_equal(count_round(NULL), ROUND_CONTACT_COUNT);
+        assert_true(heartbeat_silence_ns(s2, host.now_ns) <= HEARTBEAT_NS);
+    }
+    assert_true(returns_equal(&heartbeat->returns, &(struct returns){0}));
+
+    struct store_txn *txn = test_host_begin(&host, STORE_WRITE);
+    fence_note_write(heartbeat->fence, &(struct request){.kind = MESSAGE_PUT_DATA}, &reply);
+    assert_int_equal(heartbeat_record(heartbeat, host.now_ns, txn, true), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    heartbeat_end_txn(heartbeat, host.now_ns, true);
+    s2->fence.stored_count = 0;
+    for (unsigned round = 1; round <= 20; round++) {
+        count_round(s2);
+        assert_true(heartbeat_silence_ns(s2, host.now_ns) >= (round - 1) * HEARTBEAT_NS && s2->unheard_ns != 0);
+    }
 }
 
 static void a_host_is_outvoted_while_most_connections_show_another_map(void **state)
@@ -195,6 +239,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(a_member_gets_a_beat_twice_a_second_and_is_asked_for_its_map_once),
         CASE(a_silent_connection_is_made_anew_and_the_return_of_its_host_is_counted),
+        CASE(a_round_greets_some_in_turn_and_those_that_are_silent_or_lack_the_number),
         CASE(a_host_is_outvoted_while_most_connections_show_another_map),
         CASE(a_host_that_joins_finds_the_members_of_the_configuration_before),
         CASE(only_a_later_configuration_of_an_own_shard_is_news),
