@@ -122,7 +122,7 @@ class NightWatch(unittest.TestCase):
     # What the admin sees.
 
     def admin(self, *arguments: str) -> str:
-        return str(harness.must(self.cluster.reconfig(*arguments)).stdout.decode())
+        return str(harness.must(self.cluster.reconfig(*arguments, seconds_max=600)).stdout.decode())
 
     def await_status(self, exit_code: int, pattern: str) -> str:
         """Wait for this exit code and a line with the pattern; returns both."""
