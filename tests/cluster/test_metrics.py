@@ -1,7 +1,6 @@
 """What aregd --metrics serves, to whom, and what a host tells systemd."""
 
 import contextlib
-import ctypes
 import itertools
 import json
 import os
@@ -15,18 +14,16 @@ import tempfile
 import time
 import unittest
 import uuid
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from unittest import mock
 
 import harness
 from harness import Aregd, Cluster, Workspace, http_get, must, scrape, wait_until
 from test_damage import FIRST_SLOT, rot
+from tracing import PTRACE_CONT, hanging_commit, traced
 
 PATIENCE_S = 20
 REQUEST = b"GET /metrics HTTP/1.1\r\nHost: areg\r\n\r\n"
-PTRACE_CONT, PTRACE_DETACH, PTRACE_SYSCALL, PTRACE_SEIZE, PTRACE_INTERRUPT = 7, 17, 24, 0x4206, 0x4207
-WAIT_FOR_THREADS = 0x40000000
-FDATASYNC = {"x86_64": 75, "aarch64": 83}
 
 
 def connect(address: str, request: bytes = b"") -> socket.socket:
@@ -62,31 +59,6 @@ def lone_host(name: str, sync: str = "none") -> Iterator[tuple[Cluster, str, int
         host = cluster.hosts()["s1"]
         await_probe(host["metrics"], "ok")
         yield cluster, host["metrics"], host["pid"]
-
-
-@contextlib.contextmanager
-def traced(pid: int, name: str) -> Iterator[Callable[[int], int]]:
-    """Halt a thread. The function lets it go on to its next stop, and returns its system call there, or -1."""
-    ptrace = ctypes.CDLL(None).ptrace
-    for task in os.listdir(f"/proc/{pid}/task"):
-        with contextlib.suppress(OSError):  # it has ended
-            if pathlib.Path(f"/proc/{task}/comm").read_text() == f"{name}\n":
-                thread = int(task)
-
-    def go_on(request: int) -> int:
-        ptrace(request, thread, None, None)
-        if request == PTRACE_CONT:
-            ptrace(PTRACE_INTERRUPT, thread, None, None)
-        os.waitpid(thread, WAIT_FOR_THREADS)
-        return int(pathlib.Path(f"/proc/{thread}/syscall").read_text().split()[0])
-
-    if ptrace(PTRACE_SEIZE, thread, None, None) != 0:
-        raise unittest.SkipTest("this process may not trace others")
-    try:
-        go_on(PTRACE_INTERRUPT)
-        yield go_on
-    finally:
-        ptrace(PTRACE_DETACH, thread, None, None)
 
 
 class Page(unittest.TestCase):
@@ -207,10 +179,8 @@ class Probes(unittest.TestCase):
                     host.kill()
 
     def test_a_commit_that_hangs_shows_and_makes_the_host_unready(self) -> None:
-        with lone_host("hangs", "batch") as (cluster, address, pid), traced(pid, "aregd writer") as go_on:
-            cluster.areg_begin("put", "key", "value")
-            while go_on(PTRACE_SYSCALL) != FDATASYNC[os.uname().machine]:
-                pass
+        with lone_host("hangs", "batch") as (cluster, address, pid), \
+                hanging_commit(pid, lambda: cluster.areg_begin("put", "key", "value")):
             wait_until(lambda: scrape(address)["areg_writer_batch_age_seconds"] > 0.1, PATIENCE_S, "it hangs")
             if os.environ.get("AREG_TEST_SLOW"):
                 await_probe(address, "stalled: a commit")

@@ -19,6 +19,7 @@ import harness
 import proxy
 from disasters import LARGE, QUICK, DisasterTest, slow, value_of
 from harness import must
+from tracing import hanging_commit
 
 PAGE = pathlib.Path(__file__).parents[2] / "docs/operate/recover.md"
 CASES: list[str] = []
@@ -44,7 +45,7 @@ def row(symptom: str) -> Callable[[Callable[[Any], None]], Callable[[Any], None]
 class Table(unittest.TestCase):
     def test_the_page_begins_with_a_table_whose_rows_all_have_a_case(self) -> None:
         table = PAGE.read_text().split("\n\n")[1].splitlines()[2:]
-        self.assertCountEqual([line.split("|")[1].strip(" `") for line in table], CASES)
+        self.assertCountEqual([line.split("`")[1] for line in table], CASES)
 
 
 class Rows(DisasterTest):
@@ -101,6 +102,28 @@ class Rows(DisasterTest):
         self.assert_recovered()
         self.destroy("s3")
         self.follow()
+
+    @slow
+    @row("not serving: stalled")
+    def test_a_host_whose_disk_hangs_is_replaced(self) -> None:
+        self.start()
+        self.values["k0"] = "anew"
+        with hanging_commit(self.cluster.hosts()["s2"]["pid"], lambda: self.cluster.areg_begin("put", "k0", "anew")):
+            self.see()
+            self.admin(0, "apply", "replace", "s2", *self.cluster.add_hosts("s6"))
+
+    @slow
+    @row("another host answers")
+    def test_a_host_at_the_address_of_another_gets_its_own(self) -> None:
+        self.start_by_hand()
+        own = self.cluster.addresses["s2"]
+        self.hosts["s3"].stop()
+        self.cluster.addresses["s2"] = self.cluster.addresses["s3"]
+        self.restart("s2")
+        self.see()
+        self.cluster.addresses["s2"] = own
+        self.restart("s2")
+        self.restart("s3")
 
     @slow
     @row("denied")
@@ -260,6 +283,19 @@ class Rows(DisasterTest):
         self.assertIn(b"decided: ", change.stdout.readline())
         change.send_signal(signal.SIGKILL)
         self.follow()
+
+    @slow
+    @row("blocked")
+    def test_a_change_goes_on_when_its_hosts_are_back(self) -> None:
+        self.start()
+        self.put({f"large{i}": value_of(f"large{i}", LARGE) for i in range(20)})
+        change = self.cluster.reconfig_begin("apply", "recode", "repl:5", "--rate", "100 kB/s")
+        self.assertIn(b"decided: ", change.stdout.readline())
+        change.send_signal(signal.SIGKILL)
+        self.cluster.kill("s4", "s5")
+        self.see()
+        self.cluster.start_hosts("s4", "s5")
+        self.admin(0, "resume")
 
     @row("stuck")
     def test_a_change_names_the_lost_values_that_it_waits_for(self) -> None:
