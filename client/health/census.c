@@ -107,7 +107,7 @@ static uint64_t lost_count(struct lack lack)
 /* Members of one shard may all count the same registers, but different shards have different ones. */
 static struct tally tally_up(const struct cluster_view *view, uint64_t (*count_of)(struct lack))
 {
-    uint64_t shard_counts[SHARD_COUNT_MAX] = {0};
+    uint64_t shard_counts[MAP_SHARD_COUNT_MAX + 1] = {0}; /* by position */
     uint64_t host_sum = 0;
     uint64_t shard_sum = 0;
     struct tally tally = {0};
@@ -115,13 +115,15 @@ static struct tally tally_up(const struct cluster_view *view, uint64_t (*count_o
         struct json_reader reader = lack_reader_on(host);
         struct lack lack;
         for (uint32_t shard; lack_next(host, &reader, &shard, &lack);)
-            if (shard != SHARD_OTHERS && findings_counts(view, host, shard))
-                shard_counts[shard] = u64_max(shard_counts[shard], count_of(lack));
+            if (shard != SHARD_OTHERS && findings_counts(view, host, shard)) {
+                uint64_t *count = &shard_counts[shards_position(&view->shards, shard)];
+                *count = u64_max(*count, count_of(lack));
+            }
         const uint64_t count = count_of(findings_lack(view, host));
         tally.count = u64_max(tally.count, count);
         host_sum += count;
     }
-    for (unsigned i = 0; i < SHARD_COUNT_MAX; i++)
+    for (unsigned i = 0; i < view->shards.count; i++)
         shard_sum += shard_counts[i];
     tally.count = u64_max(tally.count, shard_sum);
     tally.is_exact = tally.count == host_sum;

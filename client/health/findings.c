@@ -53,7 +53,7 @@ bool findings_counts(const struct cluster_view *view, const struct host_asked *h
         const struct host_findings findings = findings_of_host(view, host);
         return findings.is_member && findings.state == MEMBER_UP;
     }
-    const struct shard *known = shard < view->shards.count ? &view->shards.at[shard] : NULL;
+    const struct shard *known = shards_find(&view->shards, shard);
     return known && known->is_selected && known->has_current &&
            (serves(&known->current, host) || (known->has_pending && serves(&known->pending, host)));
 }

@@ -8,6 +8,43 @@
 
 #define GRACE_NS UINT64_C(1000000000)
 
+bool inquiry_open(struct inquiry *inquiry)
+{
+    if (!inquiry->map) {
+        inquiry->map = handle_await_map(inquiry->client, inquiry_deadline_ns(inquiry));
+        inquiry->cluster = inquiry->map ? handle_await_cluster(inquiry->client, 0) : NULL;
+    }
+    return inquiry->map != NULL;
+}
+
+void inquiry_close(struct inquiry *inquiry)
+{
+    map_unref(inquiry->map);
+    areg_close(inquiry->client);
+}
+
+bool inquiry_take_map(struct inquiry *inquiry, struct map *map)
+{
+    if (!map || map->serial <= inquiry->map->serial)
+        return false;
+    const struct map_pool *pool = inquiry->pool ? map_pool_of_shard(map, inquiry->pool->shard_first) : NULL;
+    if (inquiry->pool && (!pool || pool->state != POOL_READY))
+        return false;
+    handle_adopt_map(inquiry->client, map);
+    map_unref(inquiry->map);
+    inquiry->map = map_ref(map);
+    inquiry->pool = pool ? &pool->pool : NULL;
+    return true;
+}
+
+bool inquiry_update_map(struct inquiry *inquiry)
+{
+    struct map *map = handle_map(inquiry->client);
+    const bool is_taken = inquiry_take_map(inquiry, map);
+    map_unref(map);
+    return is_taken;
+}
+
 void inquiry_renew(struct inquiry *inquiry)
 {
     inquiry->wasted_ns = 0;

@@ -9,22 +9,31 @@
 #define CLIENT_HEALTH_INQUIRY_H
 
 #include "client/lib/handle.h"
-#include "core/cluster.h"
+#include "core/map.h"
 
-/** The caller sets the first six fields, and zeroes the others. */
+/** The caller sets `client` and the three times, and zeroes the others. */
 struct inquiry {
     struct areg_client *client;
-    const struct cluster *cluster;
-    const struct pool *pool; /* NULL: all */
     uint64_t timeout_ns;
     uint64_t answer_ns_max; /* so that a machine that is switched off does not delay a long inquiry; 0: no bound */
     uint64_t pause_ns_min;  /* between the queries of settle_view() */
 
-    uint64_t wasted_ns; /* since the last progress */
+    const struct cluster *cluster; /* by inquiry_open() */
+    struct map *map;               /* by inquiry_open(); one reference */
+    const struct pool *pool;       /* in `map`; the caller may select one; NULL: all */
+    uint64_t wasted_ns;            /* since the last progress */
     unsigned silent_count;
     char silent[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1]; /* the addresses that have not answered their last query */
 };
 
+/** Wait for the cluster file and for a host's copy of the map. False: no host has sent them. */
+bool inquiry_open(struct inquiry *inquiry) MUST_USE;
+/** Drop the map, and close the handle. */
+void inquiry_close(struct inquiry *inquiry);
+/** Go on with this map, which is referenced, if it is newer and still has `pool`. Returns whether it was taken. */
+bool inquiry_take_map(struct inquiry *inquiry, struct map *map);
+/** The same with the newest map that the handle has seen. */
+bool inquiry_update_map(struct inquiry *inquiry);
 /** Begin the next round, with the whole timeout. */
 void inquiry_renew(struct inquiry *inquiry);
 

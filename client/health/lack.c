@@ -62,7 +62,7 @@ static bool read_shard(const struct json_field *entry, uint32_t *shard)
     uint64_t number = SHARD_OTHERS;
     if (entry->name_bytes < sizeof text)
         memcpy(text, entry->name, entry->name_bytes);
-    if (!json_name_is(entry, "*") && (units_parse_count(text, &number) != AREG_OK || number >= SHARD_COUNT_MAX))
+    if (!json_name_is(entry, "*") && (units_parse_count(text, &number) != AREG_OK || number >= SHARD_OTHERS))
         return false;
     *shard = (uint32_t)number;
     return true;
@@ -138,7 +138,7 @@ struct json_reader lacking_key_reader_on(const struct host_asked *host)
 static bool read_key(const struct json_field *element, struct lacking_key *key)
 {
     struct json_reader reader = json_reader_on(element->text, element->text_bytes);
-    uint64_t shard = SHARD_COUNT_MAX;
+    uint64_t shard = SHARD_OTHERS;
     *key = (struct lacking_key){0};
     for (struct json_field field; json_next(&reader, &field);) {
         read_count(&field, "shard", &shard);
@@ -153,7 +153,7 @@ static bool read_key(const struct json_field *element, struct lacking_key *key)
     }
     key->shard = (uint32_t)shard;
     key->is_lost = key->state.text_bytes == strlen("lost") && memcmp(key->state.text, "lost", strlen("lost")) == 0;
-    return shard < SHARD_COUNT_MAX && key->key.text && key->state.text;
+    return shard < SHARD_OTHERS && key->key.text && key->state.text;
 }
 
 bool lacking_key_next(struct json_reader *reader, struct lacking_key *key)

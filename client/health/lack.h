@@ -36,7 +36,7 @@ void lack_print_json(FILE *to, struct lack lack);
 
 /** A reader for lack_next(), after hosts_take_facts(). It borrows the host's status. */
 struct json_reader lack_reader_on(const struct host_asked *host);
-/** The next shard in which the host lacks something; `*shard` is below SHARD_COUNT_MAX, or SHARD_OTHERS. */
+/** The next shard in which the host lacks something, or SHARD_OTHERS. */
 bool lack_next(const struct host_asked *host, struct json_reader *reader, uint32_t *shard, struct lack *lack);
 /** What the host lacks in one shard. If its list is cut short, assume that all the rest is in this shard. */
 struct lack lack_in_shard(const struct host_asked *host, uint32_t shard);

@@ -1,5 +1,6 @@
 #include "client/health/shards.h"
 
+#include "core/check.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 
@@ -9,6 +10,26 @@
 
 /* A look that is about to fail spends this much of its time on finding the silent hosts. */
 #define FIND_SILENT_NS UINT64_C(1000000000)
+
+struct shard *shards_find(const struct shards *shards, uint32_t number)
+{
+    unsigned low = 0;
+    for (unsigned high = shards->count; low < high;) {
+        const unsigned middle = (low + high) / 2;
+        if (shards->at[middle].shard < number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < shards->count && shards->at[low].shard == number ? &shards->at[low] : NULL;
+}
+
+unsigned shards_position(const struct shards *shards, uint32_t number)
+{
+    const struct shard *shard = shards_find(shards, number);
+    CHECK(shard);
+    return (unsigned)(shard - shards->at);
+}
 
 /* ---------------------------------------------------------------- reading configurations */
 
@@ -79,14 +100,18 @@ static enum areg_error await_looks(const struct inquiry *inquiry, uint64_t until
     return AREG_ECANCELED;
 }
 
-static enum areg_error look_at_all(struct inquiry *inquiry, struct shards *shards, uint64_t patience_ns)
+enum look_scope { LOOK_ALL, LOOK_SELECTED };
+
+static enum areg_error look_at(struct inquiry *inquiry, enum look_scope scope, struct shards *shards,
+                               uint64_t patience_ns)
 {
     const uint64_t begun_ns = clock_now_ns();
     const uint64_t wasted_ns = inquiry->wasted_ns;
     const uint64_t doubt_ns = begun_ns + patience_ns - u64_min(patience_ns / 2, FIND_SILENT_NS);
     enum areg_error error = AREG_OK;
     for (unsigned i = 0; i < shards->count && !error; i++)
-        while ((error = begin_look(inquiry, &shards->at[i], patience_ns)) == AREG_EBUSY &&
+        while ((scope == LOOK_ALL || shards->at[i].is_selected) &&
+               (error = begin_look(inquiry, &shards->at[i], patience_ns)) == AREG_EBUSY &&
                !inquiry_is_interrupted(inquiry))
             handle_run(inquiry->client, UINT64_MAX);
     if (await_looks(inquiry, doubt_ns) != AREG_OK)
@@ -102,27 +127,46 @@ static enum areg_error look_at_all(struct inquiry *inquiry, struct shards *shard
     return error;
 }
 
-enum areg_error shards_look(struct inquiry *inquiry, uint64_t patience_ns, struct shards *shards)
+static void count_unknown(struct shards *shards)
 {
-    *shards = (struct shards){.at = calloc(inquiry->cluster->shard_count, sizeof *shards->at)};
-    if (!shards->at)
-        return AREG_ENOMEM;
-    shards->count = inquiry->cluster->shard_count;
-    for (unsigned i = 0; i < shards->count; i++) {
-        struct shard *shard = &shards->at[i];
-        shard->shard = i;
-        shard->pool = cluster_pool_of_shard(inquiry->cluster, i);
-        shard->is_selected = !inquiry->pool || shard->pool == inquiry->pool;
-    }
-    const enum areg_error error = look_at_all(inquiry, shards, patience_ns);
+    shards->unknown_count = 0;
     for (unsigned i = 0; i < shards->count; i++)
         shards->unknown_count += shards->at[i].is_selected && shards->at[i].error;
+}
+
+enum areg_error shards_look(struct inquiry *inquiry, uint64_t patience_ns, struct shards *shards)
+{
+    const struct map_pool *pools = inquiry->map->pools;
+    const struct map_pool *end = pools + inquiry->map->pool_count;
+    unsigned count = 0;
+    for (const struct map_pool *pool = pools; pool < end; pool++)
+        count += pool->pool.shard_count;
+    *shards = (struct shards){.map = map_ref(inquiry->map), .at = calloc(count + 1, sizeof *shards->at)};
+    if (!shards->at)
+        return AREG_ENOMEM;
+    for (const struct map_pool *pool = pools; pool < end; pool++)
+        for (unsigned i = 0; pool->state == POOL_READY && i < pool->pool.shard_count; i++) {
+            struct shard *shard = &shards->at[shards->count++];
+            shard->shard = pool->pool.shard_first + i;
+            shard->pool = &pool->pool;
+            shard->is_selected = !inquiry->pool || shard->pool == inquiry->pool;
+        }
+    const enum areg_error error = look_at(inquiry, LOOK_ALL, shards, patience_ns);
+    count_unknown(shards);
+    return error;
+}
+
+enum areg_error shards_look_again(struct inquiry *inquiry, uint64_t patience_ns, struct shards *shards)
+{
+    const enum areg_error error = look_at(inquiry, LOOK_SELECTED, shards, patience_ns);
+    count_unknown(shards);
     return error;
 }
 
 void shards_fini(struct shards *shards)
 {
     free(shards->at);
+    map_unref(shards->map);
     *shards = (struct shards){0};
 }
 

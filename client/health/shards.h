@@ -7,9 +7,9 @@
 /** The last known state of one shard. */
 struct shard {
     uint32_t shard;
-    const struct pool *pool;
-    bool is_selected;      /* by --pool */
-    enum areg_error error; /* of the last attempt to read its configuration */
+    const struct pool *pool; /* in the map of its `struct shards` */
+    bool is_selected;        /* by --pool */
+    enum areg_error error;   /* of the last attempt to read its configuration */
     char detail[256];
     bool has_current; /* after an error, `current` may be outdated */
     bool has_pending;
@@ -19,10 +19,16 @@ struct shard {
 };
 
 struct shards {
-    unsigned count;         /* all shards of the cluster */
+    struct map *map;        /* one reference: that of the inquiry at the time of shards_look() */
+    unsigned count;         /* all shards of the pools that are ready, and the map's own shard */
     unsigned unknown_count; /* selected shards whose configuration could not be read */
-    struct shard *at;
+    struct shard *at;       /* by ascending number; numbers have gaps, so a position is no number */
 };
+
+/** NULL: there is no such shard. */
+struct shard *shards_find(const struct shards *shards, uint32_t number);
+/** The position in `at` of a shard that is there. */
+unsigned shards_position(const struct shards *shards, uint32_t number);
 
 /** Update the shard from a completed operation. Takes the descriptors out of `done`. */
 void shard_take(struct shard *shard, struct client_done *done);
@@ -34,6 +40,8 @@ bool shard_follow(struct shard *shard, struct link link);
  * set. Call shards_fini() in any case. AREG_ENOMEM, AREG_ECANCELED.
  */
 enum areg_error shards_look(struct inquiry *inquiry, uint64_t patience_ns, struct shards *shards) MUST_USE;
+/** The same for those of `shards` that have `is_selected`. The others stay as they are. */
+enum areg_error shards_look_again(struct inquiry *inquiry, uint64_t patience_ns, struct shards *shards) MUST_USE;
 void shards_fini(struct shards *shards);
 
 /**

@@ -65,18 +65,20 @@ static void add_shard(struct pool_summary *pool, struct shard_health shard)
     pool->change_counts[shard.change]++;
 }
 
-void health_summarize(const struct cluster *cluster, const struct cluster_view *view, struct health_summary *summary)
+void health_summarize(const struct cluster_view *view, struct health_summary *summary)
 {
     struct census census;
     census_take(view, &census);
     *summary = (struct health_summary){
         .health = findings_worst_health(view), .lost_count = census.lost.count, .lacking_count = census.lacking.count};
     summary->has_scrub_age = census_scrub_age(view, &summary->scrub_age_s);
-    for (unsigned i = 0; i < cluster->pool_count; i++)
-        summary->pools[i].read_spare_count = summary->pools[i].write_spare_count = MEMBER_COUNT_MAX;
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
-        add_shard(&summary->pools[shard->pool - cluster->pools],
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (shard == view->shards.at || shard->pool != shard[-1].pool)
+            summary->pools[summary->pool_count++] = (struct pool_summary){
+                .pool = *shard->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX};
+        add_shard(&summary->pools[summary->pool_count - 1],
                   shard_health(shard, view->hosts, view->host_count, NULL, 0));
+    }
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (findings_of_host(view, host).is_member)
             summary->members[summary->member_count++] = summarize_member(view, host);

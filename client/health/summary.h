@@ -33,6 +33,7 @@ struct member_summary {
 
 /** The figures are those of the pool's worst shard. */
 struct pool_summary {
+    struct pool pool;
     enum health health;
     int read_spare_count;
     int write_spare_count;
@@ -45,12 +46,13 @@ struct health_summary {
     uint64_t lacking_count;
     bool has_scrub_age;
     uint64_t scrub_age_s;
-    struct pool_summary pools[POOL_COUNT_MAX]; /* in the order of the cluster's pools */
+    unsigned pool_count;
+    struct pool_summary pools[POOL_COUNT_MAX + 1]; /* in the order of their shards, with the map's own pool */
     unsigned member_count;
     struct member_summary members[DEALER_COUNT_MAX];
 };
 
 /** Sum up a view of all pools, after hosts_take_facts(). */
-void health_summarize(const struct cluster *cluster, const struct cluster_view *view, struct health_summary *summary);
+void health_summarize(const struct cluster_view *view, struct health_summary *summary);
 
 #endif

@@ -33,14 +33,14 @@ bool view_has_list_of(const struct host_id *id, const void *arg)
 
 /* ---------------------------------------------------------------- asking */
 
-/* A host of the cluster map that is no member may still be a client's seed. */
-static bool add_other_hosts(const struct cluster *cluster, struct cluster_view *view)
+/* A host of the map that is no member may still be a client's seed. */
+static bool add_other_hosts(const struct map *map, struct cluster_view *view)
 {
-    struct host_asked *hosts = realloc(view->hosts, (view->host_count + cluster->host_count) * sizeof *hosts);
+    struct host_asked *hosts = realloc(view->hosts, (view->host_count + map->host_count) * sizeof *hosts);
     if (!hosts)
         return false;
     view->hosts = hosts;
-    for (const struct cluster_host *host = cluster->hosts; host < cluster->hosts + cluster->host_count; host++)
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
         if (!hosts_find(hosts, view->host_count, &host->id))
             hosts[view->host_count++] = host_query(&host->id, host->address, DIRECT_OPTIONAL);
     return true;
@@ -72,7 +72,7 @@ static enum areg_error ask(struct inquiry *inquiry, enum view_kind kind, struct 
         return AREG_ENOMEM;
     const unsigned member_count = view->host_count;
     const bool seeks_data = kind == VIEW_MEMBERS_LIST && view->shards.unknown_count > 0;
-    if ((kind >= VIEW_ALL_LIST || seeks_data) && !add_other_hosts(inquiry->cluster, view))
+    if ((kind >= VIEW_ALL_LIST || seeks_data) && !add_other_hosts(inquiry->map, view))
         return AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count; i++) {
         view->hosts[i].asks_list = kind != VIEW_MEMBERS;
@@ -101,7 +101,7 @@ static bool follow_links(struct cluster_view *view)
     bool has_news = false;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         for (unsigned i = 0; i < host->probe_count; i++) {
-            struct shard *shard = &view->shards.at[host->probes[i].shard];
+            struct shard *shard = shards_find(&view->shards, host->probes[i].shard);
             has_news |= shard->error && shard_follow(shard, host->probes[i].next);
         }
     return has_news;

@@ -8,7 +8,7 @@ enum exit_code shards_check_access(const struct admin *admin, const struct shard
     for (unsigned i = 0; i < shards->count; i++)
         if (shards->at[i].is_selected && shards->at[i].error == AREG_EACCES)
             return call_fail(admin->call, EXIT_CODE_DENIED, "pool %s, shard %u: access denied: %s",
-                             shards->at[i].pool->name, i, shards->at[i].detail);
+                             shards->at[i].pool->name, shards->at[i].shard, shards->at[i].detail);
     return EXIT_CODE_OK;
 }
 

@@ -27,7 +27,7 @@ static bool has_quorum(const struct shards *shards, const struct proposal *propo
     problems_add(
         problems, EXIT_CODE_UNAVAILABLE,
         "pool %s, shard %u: only %u of %u members answer, too few to move the registers; start %s or another one",
-        shards->at[base->shard].pool->name, base->shard, voters_count(up), base->member_count, down->id.text);
+        shards_find(shards, base->shard)->pool->name, base->shard, voters_count(up), base->member_count, down->id.text);
     return false;
 }
 

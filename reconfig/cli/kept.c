@@ -83,7 +83,7 @@ static bool parse_base(char *text, struct kept_base *base)
     const char *id_text = strtok_r(NULL, " ", &rest);
     uint64_t shard;
     uint64_t index;
-    if (!id_text || units_parse_count(shard_text, &shard) != AREG_OK || shard >= SHARD_COUNT_MAX ||
+    if (!id_text || units_parse_count(shard_text, &shard) != AREG_OK || shard > UINT32_MAX ||
         units_parse_count(index_text, &index) != AREG_OK || index > UINT32_MAX)
         return false;
     base->shard = (uint32_t)shard;
@@ -110,7 +110,7 @@ static bool parse_line(char *line, struct kept_plan *plan)
             return false;
         plan->words[plan->word_count++] = rest;
     } else if (strcmp(line, "base") == 0) {
-        return plan->base_count < SHARD_COUNT_MAX && parse_base(rest, &plan->bases[plan->base_count++]);
+        return plan->base_count <= MAP_SHARD_COUNT_MAX && parse_base(rest, &plan->bases[plan->base_count++]);
     } else {
         return false;
     }
@@ -119,7 +119,7 @@ static bool parse_line(char *line, struct kept_plan *plan)
 
 enum areg_error kept_plan_parse(char *text, struct kept_plan *plan)
 {
-    *plan = (struct kept_plan){.bases = calloc(SHARD_COUNT_MAX, sizeof *plan->bases)};
+    *plan = (struct kept_plan){.bases = calloc(MAP_SHARD_COUNT_MAX + 1, sizeof *plan->bases)};
     if (!plan->bases)
         return AREG_ENOMEM;
     char *rest = text;
@@ -225,20 +225,20 @@ void kept_configs_each(const struct admin *admin, kept_config_fn *each, void *ar
 /* Which configurations of `shards` are in the cache already. */
 struct seen {
     const struct shards *shards;
-    bool current[SHARD_COUNT_MAX];
-    bool pending[SHARD_COUNT_MAX];
+    bool current[MAP_SHARD_COUNT_MAX + 1]; /* by position */
+    bool pending[MAP_SHARD_COUNT_MAX + 1];
 };
 
 static bool see_config(const struct config *config, void *arg)
 {
     struct seen *seen = arg;
-    if (config->shard >= seen->shards->count)
+    const struct shard *shard = shards_find(seen->shards, config->shard);
+    if (!shard)
         return true;
-    const struct shard *shard = &seen->shards->at[config->shard];
     if (shard->has_current && config_id_equal(shard->current.id, config->id))
-        seen->current[config->shard] = true;
+        seen->current[shard - seen->shards->at] = true;
     if (shard->has_pending && config_id_equal(shard->pending.id, config->id))
-        seen->pending[config->shard] = true;
+        seen->pending[shard - seen->shards->at] = true;
     return true;
 }
 

@@ -48,9 +48,10 @@ static bool add_cached(const struct config *config, void *arg)
 {
     struct cache_visit *visit = arg;
     const struct shards *shards = visit->past->shards;
-    if (config->shard >= shards->count || !shards->at[config->shard].is_selected)
+    const struct shard *shard = shards_find(shards, config->shard);
+    if (!shard || !shard->is_selected)
         return true;
-    struct shard_past *past = &visit->past->at[config->shard];
+    struct shard_past *past = &visit->past->at[shard - shards->at];
     struct history_entry *more = realloc(past->cached, (past->cached_count + 1) * sizeof *more);
     if (more) {
         past->cached = more;
@@ -72,7 +73,7 @@ bool past_init(struct past *past, const struct admin *admin, const struct shards
             continue;
         struct slice descriptor = describe(*current);
         visit.has_memory = descriptor.owner != NULL;
-        past->at[i].trail = (struct history_trail){current->cluster, i, current->index, current->id};
+        past->at[i].trail = (struct history_trail){current->cluster, current->shard, current->index, current->id};
         extend(&past->at[i], (struct history_entry){current->index, descriptor});
         extend_from_cache(&past->at[i]);
         slice_unref(&descriptor);
@@ -98,9 +99,13 @@ void past_fini(struct past *past)
 
 bool past_parent(const struct past *past, const struct admin *admin, uint32_t shard, struct config *parent)
 {
-    cluster_genesis_config(admin->inquiry->cluster, shard, parent);
-    return config_id_equal(parent->id, past->shards->at[shard].current.parent) ||
-           (past->at[shard].count > 1 && config_decode(past->at[shard].chain[1], parent) == AREG_OK);
+    const unsigned position = shards_position(past->shards, shard);
+    if (shard_is_genesis(shard)) {
+        cluster_genesis_config(admin->inquiry->cluster, shard, parent);
+        if (config_id_equal(parent->id, past->shards->at[position].current.parent))
+            return true;
+    }
+    return past->at[position].count > 1 && config_decode(past->at[position].chain[1], parent) == AREG_OK;
 }
 
 /* ---------------------------------------------------------------- asking hosts what they have */
@@ -158,7 +163,7 @@ static void search_close(struct search *search)
 /* Queue a request for their lists to the members of the shard's current configuration, and of `next` unless NULL. */
 static enum areg_error ask_members(struct search *search, const struct shard *shard, const struct config *next)
 {
-    struct holdings *holdings = &search->holdings[shard->shard];
+    struct holdings *holdings = &search->holdings[shard - search->past->shards->at];
     const struct request request = {.kind = MESSAGE_READ_HISTORY, .shard = shard->shard};
     holdings->at = calloc((size_t)shard->current.member_count + (next ? next->member_count : 0), sizeof *holdings->at);
     if (!holdings->at)
@@ -180,7 +185,7 @@ static bool is_granted(const struct direct_request *query)
 
 static void hear_list(struct search *search, const struct direct_request *query, const struct history_page *page)
 {
-    const uint32_t current_index = search->past->shards->at[query->request.shard].current.index;
+    const uint32_t current_index = shards_find(search->past->shards, query->request.shard)->current.index;
     struct holding *holding = query->context;
     for (unsigned i = 0; i < page->count; i++) {
         const uint32_t index = page->entries[i].index;
@@ -228,10 +233,11 @@ static bool leads_to_lacked(const struct shard_past *past, const struct holdings
 }
 
 /* Queue a request for the next part of the shard's chain, if that is needed, and a host has it. */
-static void ask_for_more(struct search *search, uint32_t shard)
+static void ask_for_more(struct search *search, unsigned position)
 {
-    const struct shard_past *past = &search->past->at[shard];
-    const struct holdings *holdings = &search->holdings[shard];
+    const uint32_t shard = search->past->shards->at[position].shard;
+    const struct shard_past *past = &search->past->at[position];
+    const struct holdings *holdings = &search->holdings[position];
     struct holding *source = is_whole(past) ? NULL : find_source(holdings, past->count);
     if (!source || (search->is_handover && !leads_to_lacked(past, holdings)))
         return;
@@ -242,7 +248,7 @@ static void ask_for_more(struct search *search, uint32_t shard)
 
 static void hear_descriptors(struct search *search, const struct direct_request *query, const struct history_page *page)
 {
-    struct shard_past *past = &search->past->at[query->request.shard];
+    struct shard_past *past = &search->past->at[shards_position(search->past->shards, query->request.shard)];
     struct holding *holding = query->context;
     const unsigned age = past->count;
     for (unsigned i = 0; i < page->count; i++) {
@@ -300,7 +306,7 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
         error = search_open(&search, admin, hosts, host_count);
     const struct shards *shards = past->shards;
     for (const struct shard *shard = shards->at; !error && shard < shards->at + shards->count; shard++)
-        if (!is_whole(&past->at[shard->shard]))
+        if (!is_whole(&past->at[shard - shards->at]))
             error = ask_members(&search, shard, shard->has_pending ? &shard->pending : NULL);
     if (!error)
         error = read_chains(&search);
@@ -346,14 +352,14 @@ static bool lacks_any(const struct holding *holding, unsigned age, unsigned end)
 }
 
 /* Queue each page of the shard's chain for the heirs that lack a part of it. */
-static enum areg_error offer_pages(struct search *search, uint32_t shard)
+static enum areg_error offer_pages(struct search *search, unsigned position)
 {
-    const struct shard_past *past = &search->past->at[shard];
-    const struct holdings *holdings = &search->holdings[shard];
+    const struct shard_past *past = &search->past->at[position];
+    const struct holdings *holdings = &search->holdings[position];
     bool has_memory = true;
     for (unsigned age = 0; age < past->count && has_memory;) {
         const unsigned first = age;
-        struct request request = make_page(past, &search->past->shards->at[shard].current, &age);
+        struct request request = make_page(past, &search->past->shards->at[position].current, &age);
         has_memory = request.payload.owner != NULL;
         for (unsigned i = 0; i < holdings->count && has_memory; i++)
             if (lacks_any(&holdings->at[i], first, age))
@@ -389,12 +395,12 @@ void past_hand_over(const struct admin *admin, const struct shards *shards, cons
     enum areg_error error =
         past_init(&past, admin, shards) ? search_open(&search, admin, hosts, host_count) : AREG_ENOMEM;
     for (unsigned i = 0; i < next_count && !error; i++)
-        if (past.at[next[i]->shard].count > 0)
-            error = ask_members(&search, &shards->at[next[i]->shard], next[i]);
+        if (past.at[shards_position(shards, next[i]->shard)].count > 0)
+            error = ask_members(&search, shards_find(shards, next[i]->shard), next[i]);
     if (!error)
         error = read_chains(&search);
     for (unsigned i = 0; i < next_count && !error; i++)
-        error = offer_pages(&search, next[i]->shard);
+        error = offer_pages(&search, shards_position(shards, next[i]->shard));
     if (!error)
         error = direct_run(&search.direct, UINT64_MAX);
     if (error)

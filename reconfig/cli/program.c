@@ -13,11 +13,14 @@
 static enum exit_code find_pool(struct admin *admin)
 {
     struct inquiry *inquiry = admin->inquiry;
-    const char *names[POOL_COUNT_MAX + 1] = {0};
-    for (unsigned i = 0; i < inquiry->cluster->pool_count; i++) {
-        names[i] = inquiry->cluster->pools[i].name;
-        if (admin->pool_name && strcmp(admin->pool_name, names[i]) == 0)
-            inquiry->pool = &inquiry->cluster->pools[i];
+    const char *names[POOL_COUNT_MAX + 2] = {0};
+    for (unsigned i = 0, count = 0; i < inquiry->map->pool_count; i++) {
+        const struct map_pool *pool = &inquiry->map->pools[i];
+        if (pool->state != POOL_READY)
+            continue;
+        names[count++] = pool->pool.name;
+        if (admin->pool_name && strcmp(admin->pool_name, pool->pool.name) == 0)
+            inquiry->pool = &pool->pool;
     }
     if (!admin->pool_name || inquiry->pool)
         return EXIT_CODE_OK;
@@ -35,8 +38,7 @@ enum exit_code admin_open(struct admin *admin)
     inquiry->timeout_ns = admin->call->flags.timeout_ms * UINT64_C(1000000);
     if (admin->call->command->timeout_ms > TIMEOUT_MS_QUICK)
         inquiry->answer_ns_max = TIMEOUT_MS_QUICK * UINT64_C(1000000);
-    inquiry->cluster = handle_await_cluster(inquiry->client, inquiry_deadline_ns(inquiry));
-    if (inquiry->cluster)
+    if (inquiry_open(inquiry))
         return find_pool(admin);
     if (inquiry_is_interrupted(inquiry))
         return EXIT_CODE_ERROR;

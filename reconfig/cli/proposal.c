@@ -367,7 +367,7 @@ static bool check_sources(const struct shards *shards, const struct config *base
     problems_add(problems, EXIT_CODE_UNAVAILABLE,
                  "pool %s, shard %u: at most %u of %u members serve c%u, too few to move the registers; start %s or "
                  "another one with its data; " RESCUE_ADVICE,
-                 shards->at[base->shard].pool->name, base->shard, voters_count(sources), base->member_count,
+                 shards_find(shards, base->shard)->pool->name, base->shard, voters_count(sources), base->member_count,
                  base->index, idle->id.text);
     return false;
 }
@@ -472,7 +472,7 @@ static void estimate(const struct shards *shards, const struct host_asked *hosts
     proposal->register_count = 0;
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         struct plan *plan = &proposal->plans[i];
-        const struct shard *shard = &shards->at[plan->base.shard];
+        const struct shard *shard = shards_find(shards, plan->base.shard);
         plan->data_bytes = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * plan->base.code.k;
         const double entry_count = shard_share(shard, hosts, host_count, FIGURE_ENTRY_COUNT);
         const double mean_bytes = entry_count > 0 ? plan->data_bytes / entry_count + 0.5 : 0;
@@ -520,7 +520,7 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
 
 void proposal_hand_over_history(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
 {
-    const struct config *next[SHARD_COUNT_MAX];
+    const struct config *next[MAP_SHARD_COUNT_MAX + 1];
     for (unsigned i = 0; i < proposal->plan_count; i++)
         next[i] = &proposal->plans[i].wanted;
     past_hand_over(admin, shards, next, proposal->plan_count, proposal->hosts, proposal->host_count);
@@ -642,10 +642,10 @@ void proposal_print(const struct shards *shards, const struct proposal *proposal
         for (next = i + 1; next < proposal->plan_count; next++) {
             const struct plan *other = &proposal->plans[next];
             if (other->base.shard != plan->base.shard + (next - i) || !reads_the_same(plan, other) ||
-                shards->at[other->base.shard].pool != shards->at[plan->base.shard].pool)
+                shards_find(shards, other->base.shard)->pool != shards_find(shards, plan->base.shard)->pool)
                 break;
         }
-        print_shard_range(to, shards->at[plan->base.shard].pool->name, plan->base.shard,
+        print_shard_range(to, shards_find(shards, plan->base.shard)->pool->name, plan->base.shard,
                           proposal->plans[next - 1].base.shard);
         fputs(": ", to);
         print_config(to, &plan->base);

@@ -44,7 +44,7 @@ static enum areg_error ask_progress(const struct admin *admin, const struct clus
                                     struct top_change *change)
 {
     const unsigned stride = (change->pending_count + ASKED_SHARD_COUNT_MAX - 1) / ASKED_SHARD_COUNT_MAX;
-    const struct shard *shards = &view->shards.at[pool->shard_first];
+    const struct shard *shards = shards_find(&view->shards, pool->shard_first);
     unsigned told_count = 0;
     double slice_count = 0;
     double register_count = 0;
@@ -102,9 +102,9 @@ static enum areg_error take_pools(const struct admin *admin, const struct cluste
     enum areg_error error = AREG_OK;
     /* With the timeout used up, we do not wait again for the hosts that have just been silent. */
     admin->inquiry->wasted_ns = admin->inquiry->timeout_ns;
-    for (unsigned i = 0; i < frame->cluster->pool_count && !error; i++) {
-        const struct pool *pool = &frame->cluster->pools[i];
-        const struct shard *shards = &view->shards.at[pool->shard_first];
+    for (unsigned i = 0; i < frame->summary.pool_count && !error; i++) {
+        const struct pool *pool = &frame->summary.pools[i].pool;
+        const struct shard *shards = shards_find(&view->shards, pool->shard_first);
         struct top_pool *shown = &frame->pools[i];
         shown->is_selected = shards->is_selected;
         shown->code = shards->has_current ? shards->current.code : pool->code;
@@ -149,7 +149,7 @@ static enum areg_error fill(struct admin *admin, struct cluster_view *view, cons
     const enum areg_error error = view_ask_lost(admin->inquiry, view);
     if (error)
         return error;
-    health_summarize(frame->cluster, view, &frame->summary);
+    health_summarize(view, &frame->summary);
     return take_pools(admin, view, frame);
 }
 
@@ -158,7 +158,8 @@ enum exit_code top_frame_take(struct admin *admin, const struct top_frame *befor
     struct cluster_view view;
     memset(frame, 0, sizeof *frame);
     frame->cluster = admin->inquiry->cluster;
-    frame->pool = admin->inquiry->pool;
+    frame->pool_name = admin->pool_name;
+    inquiry_update_map(admin->inquiry);
     inquiry_renew(admin->inquiry);
     enum areg_error error = view_take(admin->inquiry, VIEW_MEMBERS, &view);
     const enum exit_code code = error || before ? EXIT_CODE_OK : shards_check_access(admin, &view.shards);

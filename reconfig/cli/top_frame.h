@@ -33,11 +33,11 @@ struct top_host {
 
 struct top_frame {
     const struct cluster *cluster;
-    const struct pool *pool; /* NULL: all */
-    uint64_t time_ns;        /* since 1970 */
+    const char *pool_name; /* NULL: all */
+    uint64_t time_ns;      /* since 1970 */
     struct health_summary summary;
-    struct top_pool pools[POOL_COUNT_MAX];   /* in the order of the cluster's pools */
-    struct top_host hosts[DEALER_COUNT_MAX]; /* in the order of the summary's members */
+    struct top_pool pools[POOL_COUNT_MAX + 1]; /* in the order of the summary's pools */
+    struct top_host hosts[DEALER_COUNT_MAX];   /* in the order of the summary's members */
 };
 
 /**

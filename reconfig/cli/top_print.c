@@ -92,9 +92,9 @@ static void print_heading(struct page *page)
     unsigned up_count = 0;
     for (unsigned i = 0; i < summary->member_count; i++)
         up_count += summary->members[i].is_up;
-    const char *subject = frame->pool ? frame->pool->name : frame->cluster->name;
+    const char *subject = frame->pool_name ? frame->pool_name : frame->cluster->name;
     print_line(page, colour_of(summary->health), "%s %s: %s, %u of %u members up, at %s",
-               frame->pool ? "pool" : "cluster", shorten(subject, name_columns(page, BESIDE_NAME_COLUMNS), name),
+               frame->pool_name ? "pool" : "cluster", shorten(subject, name_columns(page, BESIDE_NAME_COLUMNS), name),
                health_name(summary->health), up_count, summary->member_count,
                print_time(frame->time_ns, time) + (page->is_screen ? strlen("2026-07-30T") : 0));
     if (summary->lost_count > 0)
@@ -154,8 +154,8 @@ static void print_pool(struct page *page, unsigned index)
                  summary->read_spare_count < summary->write_spare_count ? summary->read_spare_count
                                                                         : summary->write_spare_count);
     print_line(page, summary->health == HEALTH_GOOD ? PLAIN : colour_of(summary->health), "pool %s (%s): %s, %s",
-               shorten(page->frame->cluster->pools[index].name, name_columns(page, BESIDE_NAME_COLUMNS), name),
-               code_print(pool->code, code), health_name(summary->health), tolerance);
+               shorten(summary->pool.name, name_columns(page, BESIDE_NAME_COLUMNS), name), code_print(pool->code, code),
+               health_name(summary->health), tolerance);
     if (pool->change.state != CHANGE_NONE)
         print_change(page, &pool->change);
 }
@@ -172,17 +172,17 @@ static void print_pools(struct page *page)
     const unsigned host_rows = frame->summary.member_count + TABLE_FRAME_ROWS;
     const unsigned kept_rows = (unsigned)u64_min(host_rows, page->rows_left / 2);
     unsigned wanted_rows = 0;
-    for (unsigned i = 0; i < frame->cluster->pool_count; i++)
+    for (unsigned i = 0; i < frame->summary.pool_count; i++)
         wanted_rows += rows_of_pool(&frame->pools[i]);
     if (wanted_rows + kept_rows <= page->rows_left) {
-        for (unsigned i = 0; i < frame->cluster->pool_count; i++)
+        for (unsigned i = 0; i < frame->summary.pool_count; i++)
             if (frame->pools[i].is_selected)
                 print_pool(page, i);
         return;
     }
     unsigned hidden_count = 0;
     for (int rank = 2 * HEALTH_STOPPED + 1; rank >= 0; rank--)
-        for (unsigned i = 0; i < frame->cluster->pool_count; i++) {
+        for (unsigned i = 0; i < frame->summary.pool_count; i++) {
             const struct top_pool *pool = &frame->pools[i];
             if (!pool->is_selected ||
                 2 * (int)frame->summary.pools[i].health + (pool->change.state != CHANGE_NONE) != rank)
@@ -397,7 +397,7 @@ static void print_pool_json(FILE *to, const struct top_frame *frame, unsigned in
     const struct pool_summary *summary = &frame->summary.pools[index];
     const struct top_change *change = &frame->pools[index].change;
     fprintf(to, "{\"name\":\"%s\",\"health\":\"%s\",\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
-            frame->cluster->pools[index].name, health_json_name(summary->health), summary->read_spare_count,
+            summary->pool.name, health_json_name(summary->health), summary->read_spare_count,
             summary->write_spare_count, change_state_name(change->state));
     if (change->has_progress)
         fprintf(to, ",\"progress\":%.3f}", change->share);
@@ -428,7 +428,7 @@ void top_print_json(FILE *to, const struct top_frame *frame)
     char time[TIME_TEXT_BYTES];
     fprintf(to, "{\"v\":1,\"time\":\"%s\",\"cluster\":\"%s\",\"health\":\"%s\",\"pools\":[",
             print_time(frame->time_ns, time), frame->cluster->name, health_json_name(frame->summary.health));
-    for (unsigned i = 0, count = 0; i < frame->cluster->pool_count; i++)
+    for (unsigned i = 0, count = 0; i < frame->summary.pool_count; i++)
         if (frame->pools[i].is_selected) {
             fputs(count++ ? "," : "", to);
             print_pool_json(to, frame, i);

@@ -43,17 +43,16 @@ static bool judge(struct inquiry *inquiry, struct health_summary *summary)
 {
     struct cluster_view view;
     inquiry_renew(inquiry);
-    if (!inquiry->cluster)
-        inquiry->cluster = handle_await_cluster(inquiry->client, inquiry_deadline_ns(inquiry));
-    if (!inquiry->cluster)
+    if (!inquiry_open(inquiry))
         return false;
+    inquiry_update_map(inquiry);
     bool is_judged = view_take(inquiry, VIEW_MEMBERS, &view) == AREG_OK && !is_denied(&view.shards);
     if (is_judged) {
         settle_view(inquiry, &view);
         is_judged = view_ask_lost(inquiry, &view) == AREG_OK;
     }
     if (is_judged)
-        health_summarize(inquiry->cluster, &view, summary);
+        health_summarize(&view, summary);
     view_drop(&view);
     return is_judged;
 }
@@ -119,11 +118,11 @@ static void print_pools(FILE *to, const struct cluster *cluster, const struct he
     };
     for (unsigned gauge = 0; gauge < sizeof GAUGES / sizeof GAUGES[0]; gauge++) {
         exposition_family(to, GAUGES[gauge].name, FAMILY_GAUGE, GAUGES[gauge].help);
-        for (unsigned i = 0; i < cluster->pool_count; i++) {
+        for (unsigned i = 0; i < summary->pool_count; i++) {
             const struct pool_summary *pool = &summary->pools[i];
             const int values[] = {(int)pool->health, pool->read_spare_count, pool->write_spare_count};
             exposition_sample(to, GAUGES[gauge].name,
-                              LABELS({"cluster", cluster->name}, {"pool", cluster->pools[i].name}), values[gauge]);
+                              LABELS({"cluster", cluster->name}, {"pool", summary->pools[i].pool.name}), values[gauge]);
         }
     }
 }
@@ -132,10 +131,10 @@ static void print_changes(FILE *to, const struct cluster *cluster, const struct 
 {
     static const char NAME[] = "areg_cluster_pool_changes";
     exposition_family(to, NAME, FAMILY_GAUGE, "shards with a pending change in this state");
-    for (unsigned i = 0; i < cluster->pool_count; i++)
+    for (unsigned i = 0; i < summary->pool_count; i++)
         for (unsigned state = CHANGE_NONE + 1; state < CHANGE_STATE_COUNT; state++)
             exposition_sample(to, NAME,
-                              LABELS({"cluster", cluster->name}, {"pool", cluster->pools[i].name},
+                              LABELS({"cluster", cluster->name}, {"pool", summary->pools[i].pool.name},
                                      {"state", change_state_name(state)}),
                               summary->pools[i].change_counts[state]);
 }
@@ -171,7 +170,7 @@ void health_monitor_print(struct health_monitor *monitor, FILE *to)
 
 static void free_parts(struct health_monitor *monitor)
 {
-    areg_close(monitor->inquiry.client);
+    inquiry_close(&monitor->inquiry);
     if (monitor->stop_fd >= 0)
         close(monitor->stop_fd);
     pthread_mutex_destroy(&monitor->lock);

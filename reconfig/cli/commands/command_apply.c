@@ -78,7 +78,7 @@ static enum exit_code check_kept(const struct apply *apply, const struct shards 
         return call_fail(admin->call, EXIT_CODE_CONFLICT, "%s was made for another cluster", apply->plan_id);
     for (unsigned i = 0; i < apply->kept.base_count; i++) {
         const struct kept_base *base = &apply->kept.bases[i];
-        const struct shard *shard = base->shard < shards->count ? &shards->at[base->shard] : NULL;
+        const struct shard *shard = shards_find(shards, base->shard);
         char code_text[CODE_TEXT_BYTES];
         char time_text[TIME_TEXT_BYTES];
         if (!shard || !shard->has_current || config_id_equal(shard->current.id, base->id))
@@ -120,7 +120,7 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
     proposal_hand_over_history(apply->admin, shards, proposal);
     runs.bytes_per_s = apply->bytes_per_s;
     for (unsigned i = 0; i < proposal->plan_count; i++)
-        runs_add(&runs, &shards->at[proposal->plans[i].base.shard], &proposal->plans[i]);
+        runs_add(&runs, shards_find(shards, proposal->plans[i].base.shard), &proposal->plans[i]);
     code = watch_runs(shards, &runs, proposal, proposal->register_count);
     moves_advise(apply->admin, &apply->change, code);
     runs_fini(&runs);

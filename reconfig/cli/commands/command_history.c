@@ -40,7 +40,8 @@ static void list_shard(const struct admin *admin, const struct past *all, unsign
     const struct shard_past *past = &all->at[index];
     struct config *at = listing->at;
     unsigned count = 0;
-    cluster_genesis_config(admin->inquiry->cluster, index, &at[count++]);
+    if (shard_is_genesis(shard->shard))
+        cluster_genesis_config(admin->inquiry->cluster, shard->shard, &at[count++]);
     if (shard->has_pending)
         at[count++] = shard->pending;
     for (unsigned i = 0; i < past->count; i++)
@@ -48,7 +49,7 @@ static void list_shard(const struct admin *admin, const struct past *all, unsign
     for (unsigned i = 0; i < past->cached_count; i++)
         count += config_decode(past->cached[i].descriptor, &at[count]) == AREG_OK && fills_gap(shard, past, &at[count]);
     qsort(at, count, sizeof *at, compare_configs);
-    listing->count = 1;
+    listing->count = count > 0;
     for (unsigned i = 1; i < count; i++)
         if (compare_configs(&at[i], &at[listing->count - 1]) != 0)
             at[listing->count++] = at[i];
@@ -120,7 +121,7 @@ static void print_history(const struct admin *admin, const struct past *past, st
             if (!read_the_same(first, other))
                 break;
         }
-        print_listing(first, next - 1);
+        print_listing(first, past->shards->at[next - 1].shard);
     }
 }
 
@@ -133,7 +134,7 @@ static void print_history_json(const struct admin *admin, const struct past *pas
             continue;
         list_shard(admin, past, i, listing);
         for (unsigned j = 0; j < listing->count; j++, separator = ",") {
-            printf("%s{\"shard\":%u,\"pool\":\"%s\",\"state\":\"%s\",\"config\":", separator, i,
+            printf("%s{\"shard\":%u,\"pool\":\"%s\",\"state\":\"%s\",\"config\":", separator, listing->shard->shard,
                    listing->shard->pool->name, state_at(listing, j));
             print_config_json(stdout, &listing->at[j]);
             printf(",\"missing_before\":%" PRIu32 "}", count_missing_before(listing, j));

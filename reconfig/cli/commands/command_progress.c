@@ -259,7 +259,7 @@ static double prepare(struct admin *admin, const struct shards *shards)
 {
     struct host_asked *hosts;
     unsigned host_count;
-    const struct config *next[SHARD_COUNT_MAX];
+    const struct config *next[MAP_SHARD_COUNT_MAX + 1];
     unsigned next_count = 0;
     double sum = 0;
     if (shards_ask_hosts(admin->inquiry, shards, inquiry_answer_ns(admin->inquiry), &hosts, &host_count) != AREG_OK)

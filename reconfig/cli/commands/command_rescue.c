@@ -95,7 +95,7 @@ static enum change_verdict plan_shard(const struct rescuer *rescuer, const struc
     moves_apply(rescuer->admin, &moved);
     last.config = &moved;
     struct change change = rescuer->change;
-    change.has_code &= rescuer->triage.treatments[shard->shard].has_named;
+    change.has_code &= rescuer->triage.treatments[shard - rescuer->view.shards.at].has_named;
     const enum change_verdict verdict = rescue_plan(&change, &last, rescuer->admin->inquiry->cluster, plan, why);
     plan->base = *base;
     return verdict;
@@ -113,7 +113,7 @@ static enum exit_code plan(struct rescuer *rescuer, const char *consequence)
     if (!proposal->plans)
         return admin_fail(rescuer->admin, AREG_ENOMEM);
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
-        const struct treatment *treatment = &rescuer->triage.treatments[shard->shard];
+        const struct treatment *treatment = &rescuer->triage.treatments[shard - rescuer->view.shards.at];
         if (!treatment->is_chosen)
             continue;
         char why[CHANGE_WHY_BYTES];
@@ -171,7 +171,7 @@ static void warn_if_forced(struct rescuer *rescuer, const struct runs *runs)
 static void add_run(const struct rescuer *rescuer, struct runs *runs, struct shard *shard, const struct plan *plan)
 {
     runs_add(runs, shard, plan);
-    runs->at[runs->count - 1].rescue = &rescuer->triage.treatments[shard->shard].rescue;
+    runs->at[runs->count - 1].rescue = &rescuer->triage.treatments[shard - rescuer->view.shards.at].rescue;
 }
 
 /* The commands resume and throttle need a quorum. */
@@ -192,7 +192,7 @@ static bool finish_pending(struct rescuer *rescuer)
     double register_count = 0;
     bool is_outdated = rescuer->is_unchecked;
     for (struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
-        if (!rescuer->triage.treatments[shard->shard].is_chosen)
+        if (!rescuer->triage.treatments[shard - rescuer->view.shards.at].is_chosen)
             continue;
         set_pace(rescuer, shard);
         add_run(rescuer, &rescuer->finishes, shard, NULL);
@@ -203,7 +203,7 @@ static bool finish_pending(struct rescuer *rescuer)
     warn_if_forced(rescuer, &rescuer->finishes);
     for (const struct run *run = rescuer->finishes.at; run < rescuer->finishes.at + rescuer->finishes.count; run++) {
         const struct shard *shard = run->shard;
-        struct treatment *treatment = &rescuer->triage.treatments[shard->shard];
+        struct treatment *treatment = &rescuer->triage.treatments[shard - rescuer->view.shards.at];
         const bool has_finalized = shard->current.index != run->before.index;
         treatment->is_chosen = run->error == AREG_OK && !rescuer->finishes.was_interrupted;
         /* The transfer of an interrupted rescue was forced from its start, so it has renewed every register. */
@@ -223,9 +223,9 @@ static void make_changes(struct rescuer *rescuer)
     admin_name_author(author);
     proposal_sign(proposal, author, REASON, clock_wall_ns());
     for (struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
-        if (rescuer->triage.treatments[plan->base.shard].uses_force)
+        if (rescuer->triage.treatments[shards_position(shards, plan->base.shard)].uses_force)
             memcpy(plan->wanted.reason, REASON_FORCED, sizeof REASON_FORCED);
-        add_run(rescuer, &rescuer->changes, &shards->at[plan->base.shard], plan);
+        add_run(rescuer, &rescuer->changes, shards_find(shards, plan->base.shard), plan);
     }
     if (!call->flags.quiet && !call->flags.json)
         proposal_print(shards, proposal, stderr);

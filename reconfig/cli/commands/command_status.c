@@ -181,7 +181,7 @@ static void print_shards(const struct cluster_view *view, const struct next_step
 {
     const struct shard *shard = &view->shards.at[first];
     const struct shard_health health = health_of(view, shard);
-    print_shard_range(stdout, shard->pool->name, first, last);
+    print_shard_range(stdout, shard->pool->name, shard->shard, view->shards.at[last].shard);
     fputs(": ", stdout);
     if (!shard->has_current) {
         printf("unavailable: %s\n", shard->detail[0] ? shard->detail : areg_strerror(shard->error));

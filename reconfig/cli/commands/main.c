@@ -51,6 +51,6 @@ int main(int argc, char **argv)
     call.program_flags = flags;
     call.own = &admin;
     const int code = program_main(&call, argc, argv);
-    areg_close(inquiry.client);
+    inquiry_close(&inquiry);
     return code;
 }

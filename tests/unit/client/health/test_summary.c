@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 struct fixture {
-    struct cluster cluster;
+    struct pool other_pool;
     struct reported reported;
     struct health_summary summary;
     char problems[256];
@@ -20,10 +20,7 @@ struct fixture {
 static int set_up(void **state)
 {
     struct fixture *fixture = calloc(1, sizeof *fixture);
-    fixture->cluster.pool_count = 1;
     reported_init(&fixture->reported, "repl:5");
-    for (unsigned i = 0; i < REPORTED_SHARD_COUNT; i++)
-        fixture->reported.shards[i].pool = &fixture->cluster.pools[0];
     *state = fixture;
     return 0;
 }
@@ -38,7 +35,7 @@ static int tear_down(void **state)
 static const char *summarize(struct fixture *fixture)
 {
     const struct health_summary *summary = &fixture->summary;
-    health_summarize(&fixture->cluster, &fixture->reported.view, &fixture->summary);
+    health_summarize(&fixture->reported.view, &fixture->summary);
     fixture->problems[0] = 0;
     for (unsigned i = 0; i < summary->member_count; i++)
         for (enum member_problem problem = 0; problem < PROBLEM_COUNT; problem++)
@@ -61,8 +58,7 @@ static void a_pool_has_the_figures_of_its_worst_shard(void **state)
     assert_int_equal(pools[0].health, HEALTH_DEGRADED);
     assert_int_equal(pools[0].read_spare_count, 1);
 
-    fixture->cluster.pool_count = 2;
-    fixture->reported.shards[1].pool = &fixture->cluster.pools[1];
+    fixture->reported.shards[1].pool = &fixture->other_pool;
     fixture->reported.shards[1].error = AREG_EUNAVAIL;
     summarize(fixture);
     assert_int_equal(pools[0].read_spare_count, 1);

@@ -56,12 +56,15 @@ static void another_run_of_the_host_gives_no_rates(void **state)
 /* Every name and figure is as long as it can be. The last pool has a change, and the last host has problems. */
 static struct top_frame *largest_frame(void)
 {
-    static struct cluster cluster = {.pool_count = POOL_COUNT_MAX};
-    static struct top_frame frame = {.cluster = &cluster, .time_ns = 1, .summary.member_count = HOST_COUNT_MAX};
+    static struct cluster cluster;
+    static struct top_frame frame = {.cluster = &cluster,
+                                     .time_ns = 1,
+                                     .summary.pool_count = POOL_COUNT_MAX,
+                                     .summary.member_count = HOST_COUNT_MAX};
     memset(cluster.name, 'c', CLUSTER_NAME_BYTES_MAX);
     frame.summary.health = HEALTH_STOPPED;
     for (unsigned i = 0; i < POOL_COUNT_MAX; i++) {
-        snprintf(cluster.pools[i].name, sizeof cluster.pools[i].name, "%032u", i);
+        snprintf(frame.summary.pools[i].pool.name, sizeof frame.summary.pools[i].pool.name, "%032u", i);
         frame.pools[i] = (struct top_pool){.is_selected = true, .code = code_plain(32, 16)};
     }
     struct top_change *change = &frame.pools[POOL_COUNT_MAX - 1].change;
