@@ -3,6 +3,8 @@
 #include "client/health/hosts.h"
 #include "core/check.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 static uint64_t number_or_zero(const struct host_asked *host, const char *path)
@@ -70,12 +72,28 @@ void host_take_fence(struct host_asked *host)
         host_figure(host, FIGURE_FENCE, &state) && !host->facts.is_waiting && !host_says(host, FIGURE_FENCE, "none");
 }
 
+static void take_transfers(struct host_asked *host)
+{
+    struct host_facts *facts = &host->facts;
+    facts->has_transfers = host_figure(host, FIGURE_TRANSFERS, &facts->transfers);
+    facts->has_stuck_transfer =
+        facts->has_transfers && memmem(facts->transfers.text, facts->transfers.text_bytes, "stuck", strlen("stuck"));
+}
+
+bool host_transfer_is(const struct host_asked *host, const struct config *config, const char *state)
+{
+    char entry[64];
+    const int bytes =
+        snprintf(entry, sizeof entry, "\"%" PRIu32 "/c%" PRIu32 "\":\"%s\"", config->shard, config->index, state);
+    return host->facts.has_transfers &&
+           memmem(host->facts.transfers.text, host->facts.transfers.text_bytes, entry, (size_t)bytes);
+}
+
 void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
 {
     CHECK(host_count <= DEALER_COUNT_MAX); /* hosts_ask() refuses more */
     for (unsigned i = 0; i < host_count; i++) {
         struct host_asked *host = &hosts[i];
-        struct json_field transfers;
         struct json_field shards;
         uint64_t index_bytes;
         host->facts = (struct host_facts){
@@ -83,13 +101,15 @@ void hosts_take_facts(struct host_asked *hosts, unsigned host_count)
             .is_stalled = number_or_zero(host, FIGURE_BATCH_AGE_US) > STALLED_S * UINT64_C(1000000),
             .quota_bytes = number_or_zero(host, FIGURE_QUOTA_BYTES),
             .shares_fragments = host_number(host, FIGURE_INDEX_BYTES, &index_bytes),
-            .has_transfers = host_figure(host, FIGURE_TRANSFERS, &transfers),
+            .used_bytes = number_or_zero(host, FIGURE_USED_BYTES),
+            .is_unrestored = !host_figure(host, FIGURE_RESTORED_SHARDS, &shards) || shards.text_bytes == strlen("[]"),
             .is_settled = number_or_zero(host, FIGURE_UPTIME_S) >= UNHEARD_MS / 1000,
         };
         host->facts.has_free_bytes = host_free_bytes(host, &host->facts.free_bytes);
         host->facts.checks_data = host_figure(host, FIGURE_REPAIR_SHARDS, &shards);
         if (host->facts.checks_data)
             host->facts.lacking_shards = shards;
+        take_transfers(host);
         host_take_fence(host);
         take_unheard(hosts, host_count, host);
     }

@@ -12,31 +12,32 @@ enum health findings_worst_health(const struct cluster_view *view)
     return worst;
 }
 
-/* The configurations of all shards, two for each; NULL if a shard lacks this one. */
-static const struct config *config_at(const struct cluster_view *view, unsigned index)
+static void add_findings(struct host_findings *findings, const struct shard *shard, const struct config *config,
+                         const struct host_asked *host)
 {
-    const struct shard *shard = &view->shards.at[index / 2];
-    if (index % 2 == 0)
-        return shard->has_current ? &shard->current : NULL;
-    return shard->has_pending ? &shard->pending : NULL;
+    const int position = config_member_index(config, &host->id);
+    if (position < 0)
+        return;
+    const enum member_state state = member_state(config, (unsigned)position, host);
+    findings->state = state > findings->state ? state : findings->state;
+    if (!shard->is_selected)
+        return;
+    findings->is_member = true;
+    findings->is_full |= health_is_full(config->code, (unsigned)position, host);
+    findings->needed_bytes =
+        u64_max(findings->needed_bytes, health_needed_bytes(config->code, (unsigned)position, host));
 }
 
 struct host_findings findings_of_host(const struct cluster_view *view, const struct host_asked *host)
 {
     struct host_findings findings = {.state = host->is_up ? MEMBER_UP : MEMBER_DOWN};
-    for (unsigned i = 0; i < 2 * view->shards.count; i++) {
-        const struct config *config = config_at(view, i);
-        const int position = config ? config_member_index(config, &host->id) : -1;
-        if (position < 0)
-            continue;
-        const enum member_state state = member_state(config, (unsigned)position, host);
-        findings.state = state > findings.state ? state : findings.state;
-        if (!view->shards.at[i / 2].is_selected)
-            continue;
-        findings.is_member = true;
-        findings.is_full |= health_is_full(config->code, (unsigned)position, host);
-        findings.needed_bytes =
-            u64_max(findings.needed_bytes, health_needed_bytes(config->code, (unsigned)position, host));
+    if (host->is_up && host->membership_count == 0 && !host_is_there(host))
+        findings.state = MEMBER_STRANGER;
+    for (const struct shard *shard = NULL; (shard = shards_next_of(&view->shards, shard, host));) {
+        if (shard->has_current)
+            add_findings(&findings, shard, &shard->current, host);
+        if (shard->has_pending)
+            add_findings(&findings, shard, &shard->pending, host);
     }
     return findings;
 }
@@ -72,8 +73,9 @@ struct lack findings_lack(const struct cluster_view *view, const struct host_ask
 /* A member needs the others of its configuration, and a new member also needs the old ones. */
 static bool needs(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to)
 {
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        if (!shard->is_selected || !shard->has_current)
+    for (const struct shard *shard = NULL; (shard = shards_next_of(&view->shards, shard, from));) {
+        const size_t position = (size_t)(shard - view->shards.at);
+        if (to->apart[position / 64] >> position % 64 & 1 || !shard->is_selected || !shard->has_current)
             continue;
         const bool is_to_old = serves(&shard->current, to);
         if (is_to_old && serves(&shard->current, from))

@@ -4,9 +4,6 @@
 #include "codec/codec.h"
 #include "core/minmax.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 /* A member that holds no values stores only where they are. */
 enum { RECORD_BYTES = 4096 };
 /* However small its quota is, a host needs room for a whole queue. */
@@ -145,15 +142,13 @@ static bool count_config(struct shard_health *health, struct code code, struct c
 
 static enum change_state reported_change(const struct host_asked *host, const struct config *pending)
 {
-    char path[sizeof FIGURE_TRANSFERS + 32];
-    snprintf(path, sizeof path, FIGURE_TRANSFERS ".%" PRIu32 "/c%" PRIu32, pending->shard, pending->index);
     if (!host->facts.has_transfers)
         return CHANGE_UNKNOWN;
-    if (host_says(host, path, "moving"))
+    if (host_transfer_is(host, pending, "moving"))
         return CHANGE_MOVING;
-    if (host_says(host, path, "paused"))
+    if (host_transfer_is(host, pending, "paused"))
         return CHANGE_PAUSED;
-    return host_says(host, path, "stuck") ? CHANGE_STUCK : CHANGE_IDLE;
+    return host_transfer_is(host, pending, "stuck") ? CHANGE_STUCK : CHANGE_IDLE;
 }
 
 /* Whether some new member reaches no quorum of the old ones, from which it has to read its share of the registers. */

@@ -334,7 +334,7 @@ static bool lists_shard(const struct host_asked *host, const char *figure, uint3
 
 bool host_is_restored(const struct host_asked *host, const struct config *config)
 {
-    return lists_shard(host, FIGURE_RESTORED_SHARDS, config->shard);
+    return !host->facts.is_unrestored && lists_shard(host, FIGURE_RESTORED_SHARDS, config->shard);
 }
 
 bool host_keeps_data(const struct host_asked *host, const struct config *current)

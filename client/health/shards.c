@@ -31,6 +31,11 @@ unsigned shards_position(const struct shards *shards, uint32_t number)
     return (unsigned)(shard - shards->at);
 }
 
+const struct map *shards_founded_map(const struct shards *shards)
+{
+    return shards->map && shards->map->serial > 0 ? shards->map : NULL;
+}
+
 /* ---------------------------------------------------------------- reading configurations */
 
 /* The engine delivers only descriptors that can be decoded. */
@@ -232,13 +237,42 @@ unsigned shard_count_memberships(const struct shard *shard, const struct host_id
                       (shard->has_pending && config_member_index(&shard->pending, id) >= 0));
 }
 
+static void count_members(const struct config *config, unsigned position, struct host_asked *hosts, unsigned host_count)
+{
+    for (unsigned i = 0; i < config->member_count; i++) {
+        const struct host_asked *found = hosts_find(hosts, host_count, &config->members[i].id);
+        if (!found)
+            continue;
+        struct host_asked *host = &hosts[found - hosts];
+        host->membership_count++;
+        host->apart[position / 64] &= ~(UINT64_C(1) << position % 64);
+    }
+}
+
 void shards_count_memberships(const struct shards *shards, struct host_asked *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++) {
         hosts[i].membership_count = 0;
-        for (unsigned j = 0; j < shards->count; j++)
-            hosts[i].membership_count += shard_count_memberships(&shards->at[j], &hosts[i].id);
+        memset(hosts[i].apart, 0xFF, sizeof hosts[i].apart);
     }
+    for (unsigned i = 0; i < shards->count; i++) {
+        if (shards->at[i].has_current)
+            count_members(&shards->at[i].current, i, hosts, host_count);
+        if (shards->at[i].has_pending)
+            count_members(&shards->at[i].pending, i, hosts, host_count);
+    }
+}
+
+const struct shard *shards_next_of(const struct shards *shards, const struct shard *after,
+                                   const struct host_asked *host)
+{
+    for (unsigned i = after ? (unsigned)(after - shards->at) + 1 : 0; i < shards->count; i = (i / 64 + 1) * 64) {
+        const uint64_t bits = ~host->apart[i / 64] >> i % 64;
+        const unsigned position = bits ? i + (unsigned)__builtin_ctzll(bits) : UINT32_MAX;
+        if (position < shards->count)
+            return &shards->at[position];
+    }
+    return NULL;
 }
 
 double shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count, const char *path)

@@ -30,6 +30,9 @@ struct shard *shards_find(const struct shards *shards, uint32_t number);
 /** The position in `at` of a shard that is there. */
 unsigned shards_position(const struct shards *shards, uint32_t number);
 
+/** The map of the shards; NULL until it is founded. */
+const struct map *shards_founded_map(const struct shards *shards);
+
 /** Update the shard from a completed operation. Takes the descriptors out of `done`. */
 void shard_take(struct shard *shard, struct client_done *done);
 /** Take note of a link that one host has shown. Returns whether it leads beyond what was known. */
@@ -55,8 +58,11 @@ enum areg_error shards_ask_hosts(struct inquiry *inquiry, const struct shards *s
 
 /** In how many of the shard's configurations the host is a member: 0, 1 or 2. */
 unsigned shard_count_memberships(const struct shard *shard, const struct host_id *id);
-/** Set each host's `membership_count`: its current and pending configurations in all shards. */
+/** Set each host's `membership_count`, its current and pending configurations in all shards, and its `apart`. */
 void shards_count_memberships(const struct shards *shards, struct host_asked *hosts, unsigned host_count);
+/** The next shard after `after` (NULL: the first) in which the host is not known to be `apart`; NULL: there is none. */
+const struct shard *shards_next_of(const struct shards *shards, const struct shard *after,
+                                   const struct host_asked *host);
 /**
  * Estimate one shard's part of a figure that hosts report only in total, such as the number of registers. Each holder's
  * figure is divided by its memberships, and the smallest result is taken. 0 if it is unknown.

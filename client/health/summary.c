@@ -1,5 +1,6 @@
 #include "client/health/summary.h"
 
+#include "client/health/balance.h"
 #include "client/health/census.h"
 #include "client/health/findings.h"
 
@@ -63,22 +64,37 @@ static void add_shard(struct pool_summary *pool, struct shard_health shard)
     if (shard.write_spare_count < pool->write_spare_count)
         pool->write_spare_count = shard.write_spare_count;
     pool->change_counts[shard.change]++;
+    pool->health_counts[shard.health]++;
+}
+
+struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first)
+{
+    const struct shard *const end = view->shards.at + view->shards.count;
+    struct pool_summary pool = {
+        .pool = *first->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX};
+    for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++)
+        add_shard(&pool, shard_health(shard, view->hosts, view->host_count, NULL, 0));
+    return pool;
 }
 
 void health_summarize(const struct cluster_view *view, struct health_summary *summary)
 {
     struct census census;
+    struct rebalancing rebalancing;
+    const struct capacity capacity = capacity_of(view);
     census_take(view, &census);
-    *summary = (struct health_summary){
-        .health = findings_worst_health(view), .lost_count = census.lost.count, .lacking_count = census.lacking.count};
+    rebalancing_take(view, &rebalancing);
+    *summary = (struct health_summary){.health = findings_worst_health(view),
+                                       .lost_count = census.lost.count,
+                                       .lacking_count = census.lacking.count,
+                                       .waiting_count = rebalancing.waiting_count,
+                                       .held_count = rebalancing.held_count,
+                                       .fullness = capacity.fullness,
+                                       .shortfall_bytes = capacity.shortfall_bytes};
     summary->has_scrub_age = census_scrub_age(view, &summary->scrub_age_s);
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard == view->shards.at || shard->pool != shard[-1].pool)
-            summary->pools[summary->pool_count++] = (struct pool_summary){
-                .pool = *shard->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX};
-        add_shard(&summary->pools[summary->pool_count - 1],
-                  shard_health(shard, view->hosts, view->host_count, NULL, 0));
-    }
+            summary->pools[summary->pool_count++] = pool_summarize(view, shard);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (findings_of_host(view, host).is_member)
             summary->members[summary->member_count++] = summarize_member(view, host);

@@ -38,7 +38,10 @@ struct pool_summary {
     int read_spare_count;
     int write_spare_count;
     unsigned change_counts[CHANGE_STATE_COUNT]; /* of shards */
+    unsigned health_counts[HEALTH_STOPPED + 1];
 };
+/** Sum up the pool whose first shard this is. */
+struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first);
 
 struct health_summary {
     enum health health;
@@ -46,6 +49,10 @@ struct health_summary {
     uint64_t lacking_count;
     bool has_scrub_age;
     uint64_t scrub_age_s;
+    unsigned waiting_count; /* as in struct rebalancing */
+    unsigned held_count;
+    double fullness; /* as in struct capacity */
+    uint64_t shortfall_bytes;
     unsigned pool_count;
     struct pool_summary pools[POOL_COUNT_MAX + 1]; /* in the order of their shards, with the map's own pool */
     unsigned member_count;

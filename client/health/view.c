@@ -34,7 +34,7 @@ bool view_has_list_of(const struct host_id *id, const void *arg)
 /* ---------------------------------------------------------------- asking */
 
 /* A host of the map that is no member may still be a client's seed. */
-static bool add_other_hosts(const struct map *map, struct cluster_view *view)
+static bool add_other_hosts(const struct map *map, enum direct_wait wait, struct cluster_view *view)
 {
     struct host_asked *hosts = realloc(view->hosts, (view->host_count + map->host_count) * sizeof *hosts);
     if (!hosts)
@@ -42,7 +42,8 @@ static bool add_other_hosts(const struct map *map, struct cluster_view *view)
     view->hosts = hosts;
     for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
         if (!hosts_find(hosts, view->host_count, &host->id))
-            hosts[view->host_count++] = host_query(&host->id, host->address, DIRECT_OPTIONAL);
+            hosts[view->host_count++] = host_query(&host->id, host->address, wait);
+    shards_count_memberships(&view->shards, hosts, view->host_count);
     return true;
 }
 
@@ -71,8 +72,10 @@ static enum areg_error ask(struct inquiry *inquiry, enum view_kind kind, struct 
     if (!shards_list_hosts(&view->shards, &view->hosts, &view->host_count))
         return AREG_ENOMEM;
     const unsigned member_count = view->host_count;
-    const bool seeks_data = kind == VIEW_MEMBERS_LIST && view->shards.unknown_count > 0;
-    if ((kind >= VIEW_ALL_LIST || seeks_data) && !add_other_hosts(inquiry->map, view))
+    const bool is_founded = shards_founded_map(&view->shards) != NULL;
+    const bool seeks_data = kind == VIEW_MEMBERS_LIST && view->shards.unknown_count > 0 && !is_founded;
+    if ((kind >= VIEW_ALL_LIST || seeks_data || is_founded) &&
+        !add_other_hosts(inquiry->map, is_founded ? DIRECT_USUAL : DIRECT_OPTIONAL, view))
         return AREG_ENOMEM;
     for (unsigned i = 0; i < view->host_count; i++) {
         view->hosts[i].asks_list = kind != VIEW_MEMBERS;
@@ -145,7 +148,7 @@ static bool has_data_at(struct inquiry *inquiry, const struct shards *shards, co
 static const char *find_new_address(struct inquiry *inquiry, const struct shards *shards, const struct host_asked *host)
 {
     const struct client *engine = inquiry->client->engine;
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count && host_is_there(host); shard++)
+    for (const struct shard *shard = NULL; host_is_there(host) && (shard = shards_next_of(shards, shard, host));)
         if (shard->is_selected && is_elsewhere_in(&shard->current, host))
             return client_address_of(engine, &host->id, NULL);
     for (unsigned i = 0; i < client_peer_count(engine) && !host_is_there(host); i++) {
@@ -199,7 +202,11 @@ static enum areg_error find_at_unnamed_seeds(struct inquiry *inquiry, struct clu
 enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
-    const enum areg_error error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
+    enum areg_error error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
+    if (!error && inquiry_update_map(inquiry)) { /* The seed's copy was behind. */
+        shards_fini(&view->shards);
+        error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
+    }
     return error ? error : view_ask(inquiry, kind, view);
 }
 

@@ -15,6 +15,7 @@ struct cluster_view {
     char *stuck_keys; /* may be NULL */
 };
 
+/** Every kind also queries the hosts of a founded map that are no members yet. */
 enum view_kind {
     VIEW_MEMBERS,      /* wait for the status of every member that may be running */
     VIEW_MEMBERS_LIST, /* also read the members' allow-lists */

@@ -77,11 +77,12 @@ enum exit_code view_check_list(const struct admin *admin, const struct cluster_v
 
 enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
 {
+    const struct map *map = shards_founded_map(&view->shards);
     const char *names[HOST_COUNT_MAX + 1] = {0};
     for (unsigned i = 0; i < view->host_count && i < HOST_COUNT_MAX; i++)
         names[i] = view->hosts[i].id.text;
     for (unsigned i = 0; i < admin->call->word_count; i++) {
-        if (shards_have_host(&view->shards, &ids[i]))
+        if (shards_have_host(&view->shards, &ids[i]) || (map && map_host_index(map, &ids[i]) >= 0))
             continue;
         const char *near = text_suggest(ids[i].text, names);
         return call_fail(admin->call, EXIT_CODE_NOT_FOUND,

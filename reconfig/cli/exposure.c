@@ -70,20 +70,22 @@ void exposure_print_json(enum exposure exposure)
 
 /* ---------------------------------------------------------------- lists that differ */
 
-bool host_is_adrift(const struct host_asked *hosts, unsigned host_count, const struct host_asked *host)
+void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool is_adrift[DEALER_COUNT_MAX])
 {
-    char own[2 * DIGEST_BYTES + 1];
-    char other[sizeof own];
-    unsigned same_count = 0;
+    char digests[DEALER_COUNT_MAX][2 * DIGEST_BYTES + 1];
     unsigned known_count = 0;
-    if (!host_text(host, FIGURE_SECURITY_LIST, own, sizeof own))
-        return false;
-    for (unsigned i = 0; i < host_count; i++)
-        if (host_text(&hosts[i], FIGURE_SECURITY_LIST, other, sizeof other)) {
-            known_count++;
-            same_count += strcmp(own, other) == 0;
-        }
-    return same_count < quorum_majority(known_count) || host_says(host, FIGURE_SECURITY_IS_CONFIRMED, "false");
+    for (unsigned i = 0; i < host_count; i++) {
+        if (!host_text(&hosts[i], FIGURE_SECURITY_LIST, digests[i], sizeof digests[i]))
+            digests[i][0] = 0;
+        known_count += digests[i][0] != 0;
+    }
+    for (unsigned i = 0; i < host_count; i++) {
+        unsigned same_count = 0;
+        for (unsigned j = 0; j < host_count; j++)
+            same_count += strcmp(digests[i], digests[j]) == 0;
+        is_adrift[i] = digests[i][0] && (same_count < quorum_majority(known_count) ||
+                                         host_says(&hosts[i], FIGURE_SECURITY_IS_CONFIRMED, "false"));
+    }
 }
 
 /* ---------------------------------------------------------------- open callers */

@@ -32,7 +32,7 @@ const char *exposure_sentence(enum exposure exposure);
 void exposure_print_json(enum exposure exposure);
 
 /** Whether the host's allow-list is unconfirmed, or is not the one that most hosts have. */
-bool host_is_adrift(const struct host_asked *hosts, unsigned host_count, const struct host_asked *host);
+void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool is_adrift[DEALER_COUNT_MAX]);
 
 /** The addresses with open connections, summed up over all hosts and sorted; for free(). NULL: out of memory. */
 struct open_caller *open_callers_collect(const struct host_asked *hosts, unsigned host_count, unsigned *caller_count);

@@ -1,5 +1,6 @@
 #include "reconfig/cli/health_text.h"
 
+#include "client/health/balance.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print.h"
@@ -254,6 +255,9 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
         }
         if (findings.is_full)
             warn_of_fullness(to, host, findings.needed_bytes);
+        else if (host_is_nearly_full(host))
+            fprintf(to, "warning: %s is %.0f %% full; delete values, give it more space, or add a host\n",
+                    host->id.text, 100 * host_fullness(host));
         warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
         if (host->facts.damaged_count > 0 && !host->facts.checks_data)
             fprintf(to,

@@ -1,5 +1,6 @@
 #include "reconfig/cli/next_step.h"
 
+#include "client/health/balance.h"
 #include "client/health/health.h"
 
 /* ---------------------------------------------------------------- the facts of a shard */
@@ -54,10 +55,10 @@ static bool has_restored_survivor(const struct cluster_view *view, const struct 
 /* No member links to that successor before it is finalized, so only its workers show that it exists. */
 static bool is_successor_stuck(const struct cluster_view *view, const struct config *pending)
 {
-    char path[sizeof FIGURE_TRANSFERS + 32];
-    snprintf(path, sizeof path, FIGURE_TRANSFERS ".%u/c%u", pending->shard, pending->index + 1);
-    for (unsigned i = 0; i < view->host_count; i++)
-        if (host_says(&view->hosts[i], path, "stuck"))
+    struct config successor = *pending;
+    successor.index++;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host->facts.has_stuck_transfer && host_transfer_is(host, &successor, "stuck"))
             return true;
     return false;
 }
@@ -95,9 +96,7 @@ static struct remedy mend_of(const struct cluster_view *view, const struct shard
 {
     struct remedy mend = {.step = REMEDY_ACCEPT_DATA};
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_says(host, figure, "true") &&
-            (config_member_index(&shard->current, &host->id) >= 0 ||
-             (shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0)))
+        if (host->facts.is_fenced && shard_count_memberships(shard, &host->id) > 0 && host_says(host, figure, "true"))
             add_to_accept(&mend, host);
     return mend;
 }
@@ -124,6 +123,36 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
     return revive.host_count > 0 ? revive : remedy;
 }
 
+static bool is_wanted(const struct config *wanted, const struct config *last, const struct host_id *id)
+{
+    const int position = config_member_index(wanted, id);
+    const int before = config_member_index(last, id);
+    return position >= 0 && (before < 0 || last->members[before].incarnation == 0 ||
+                             wanted->members[position].incarnation == last->members[before].incarnation);
+}
+
+/* While a shard has its quorum, the rebalancer completes its change, and replaces the members that the map drops. */
+static struct remedy leave_to_rebalancer(const struct cluster_view *view, const struct shard *shard,
+                                         struct remedy remedy)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    const bool is_about_hosts = remedy.step == REMEDY_START_HOSTS || remedy.step == REMEDY_REPLACE_HOSTS;
+    struct config wanted;
+    if (!map || (!is_about_hosts && remedy.step != REMEDY_RESUME) || !map_wanted_config(map, shard->shard, &wanted))
+        return remedy;
+    const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+    if (health.health == HEALTH_STOPPED || health.change == CHANGE_BLOCKED)
+        return remedy;
+    unsigned count = 0;
+    for (unsigned i = 0; i < remedy.host_count; i++)
+        if (is_wanted(&wanted, shard->has_pending ? &shard->pending : &shard->current, &remedy.hosts[i].id))
+            remedy.hosts[count++] = remedy.hosts[i];
+    remedy.host_count = count;
+    if (count == 0)
+        remedy.step = map->is_paused || health.change == CHANGE_PAUSED ? REMEDY_RESUME : REMEDY_WAIT_FOR_TRANSFER;
+    return remedy;
+}
+
 /* Commands act on all selected shards, so a step waits while its command would fail in another shard. */
 static unsigned rank_of(const struct remedy *remedy, bool is_pending)
 {
@@ -137,13 +166,14 @@ static unsigned rank_of(const struct remedy *remedy, bool is_pending)
 static struct remedy choose(const struct cluster_view *view, bool is_pending, enum standing if_down)
 {
     const struct shard *const end = view->shards.at + view->shards.count;
+    const bool must_wait = is_pending && !shards_founded_map(&view->shards); /* A map can be edited at any time. */
     struct remedy chosen = {.step = REMEDY_NONE};
     for (const struct shard *shard = view->shards.at; shard < end; shard++) {
         if (!is_judged(shard))
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, if_down);
-        const struct remedy remedy = remedy_with_all_data(view, shard, &facts);
-        if (rank_of(&remedy, is_pending) > rank_of(&chosen, is_pending))
+        const struct remedy remedy = leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts));
+        if (rank_of(&remedy, must_wait) > rank_of(&chosen, must_wait))
             chosen = remedy;
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)
             remedy_add(&chosen, &remedy);
@@ -216,10 +246,32 @@ static bool has_command(const struct next_step *next, const struct remedy *remed
            (remedy->step == REMEDY_REPLACE_LOST && next->is_pending);
 }
 
+/* Whether the other hosts of the map can take the slots of all hosts that are to be replaced by new ones. */
+static bool is_removal(const struct next_step *next, const struct remedy *remedy)
+{
+    const struct map *map = shards_founded_map(&next->view->shards);
+    struct host_set lost = {0};
+    if (!map || remedy->step != REMEDY_REPLACE_HOSTS)
+        return false;
+    for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++) {
+        const int position = map_host_index(map, &host->id);
+        if (host->successor != SUCCESSOR_OTHER || position < 0)
+            return false;
+        host_set_add(&lost, (unsigned)position);
+    }
+    return map_can_spare(map, &lost);
+}
+
 /* Ids of hosts and names of pools need no quotes, in a shell or in JSON. */
 static void print_command(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
     const bool is_change = remedy->step == REMEDY_REPLACE_HOSTS;
+    if (is_removal(next, remedy)) {
+        fputs("areg-reconfig host remove", to);
+        for (unsigned i = 0; i < remedy->host_count; i++)
+            fprintf(to, " %s", remedy->hosts[i].id.text);
+        return;
+    }
     fputs(remedy->needs_rescue ? "areg-reconfig rescue"
           : is_change          ? "areg-reconfig apply"
                                : "areg-reconfig resume",
@@ -270,7 +322,7 @@ static void print_hosts(FILE *to, const char *before, const struct remedy *remed
 /* The command, after what the admin must do on the hosts. */
 static void print_preparation_and_command(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
-    const unsigned new_count = count_with(remedy, SUCCESSOR_OTHER);
+    const unsigned new_count = is_removal(next, remedy) ? 0 : count_with(remedy, SUCCESSOR_OTHER);
     for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++)
         if (host->successor == SUCCESSOR_EMPTIED)
             fprintf(to, "stop %s, move its data directory aside, start it, ", host->id.text);

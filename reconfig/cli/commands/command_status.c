@@ -1,4 +1,5 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
+#include "client/health/balance.h"
 #include "client/health/census.h"
 #include "client/health/findings.h"
 #include "client/health/health.h"
@@ -13,6 +14,7 @@
 #include "reconfig/cli/exposure.h"
 #include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
+#include "reconfig/cli/pool_text.h"
 #include "reconfig/cli/print.h"
 
 #include <inttypes.h>
@@ -23,9 +25,15 @@
 #define DRIFT_NS UINT64_C(3000000000)
 #define DRIFT_LOOK_NS UINT64_C(200000000)
 
-static struct shard_health health_of(const struct cluster_view *view, const struct shard *shard)
+/* Of more hosts, the table has only those with a problem. */
+enum { SHOWN_HOST_COUNT_MAX = 32 };
+
+/* NULL also until the map is founded. */
+static const struct map_host *find_in_map(const struct cluster_view *view, const struct host_asked *host)
 {
-    return shard_health(shard, view->hosts, view->host_count, NULL, 0);
+    const struct map *map = shards_founded_map(&view->shards);
+    const int position = map ? map_host_index(map, &host->id) : -1;
+    return position < 0 ? NULL : &map->hosts[position];
 }
 
 /* ---------------------------------------------------------------- security */
@@ -38,9 +46,11 @@ struct drift {
 
 static void note_drift(const struct host_asked *hosts, unsigned host_count, struct drift *drift)
 {
+    bool is_adrift[DEALER_COUNT_MAX];
+    hosts_find_adrift(hosts, host_count, is_adrift);
     drift->count = 0;
     for (unsigned i = 0; i < host_count && drift->count < HOST_COUNT_MAX; i++)
-        if (host_is_adrift(hosts, host_count, &hosts[i]))
+        if (is_adrift[i])
             drift->ids[drift->count++] = hosts[i].id;
 }
 
@@ -69,7 +79,10 @@ static bool is_spare_host(const struct cluster_view *view, unsigned index)
         if (!records[i].is_removed && records[i].grant.role == ROLE_HOST &&
             strcmp(records[i].name, records[index].name) == 0)
             return false;
-    return host_id_parse(records[index].name, &id) && !shards_have_host(&view->shards, &id);
+    if (!host_id_parse(records[index].name, &id))
+        return false;
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, &id);
+    return !host || (host->membership_count == 0 && !find_in_map(view, host));
 }
 
 static void print_security(const struct cluster_view *view, const struct drift *drift)
@@ -107,7 +120,10 @@ struct host_row {
     char address[ADDRESS_BYTES_MAX + 1];
     char used[UNITS_TEXT_BYTES];
     char free[UNITS_TEXT_BYTES];
-    char state[STATE_TEXT_BYTES + 48];
+    char rack[HOST_ID_BYTES_MAX + 1];
+    char slots[UNITS_TEXT_BYTES];
+    char state[STATE_TEXT_BYTES + 64];
+    bool is_notable;
 };
 
 static const char *state_text_of(enum member_state state, const struct host_asked *host, const struct next_step *next,
@@ -126,99 +142,83 @@ static void fill_row(const struct cluster_view *view, const struct next_step *ne
 {
     const struct host_findings findings = findings_of_host(view, host);
     const bool is_red = (findings.state != MEMBER_UP || findings.is_full) && stream_is_lively(stdout);
+    const struct map_host *mapped = find_in_map(view, host);
+    const struct host_slots slots = host_slots_of(view, host);
+    const bool is_leaving = shards_founded_map(&view->shards) && (!mapped || mapped->is_leaving);
+    const bool is_catching_up = findings_lack(view, host).is_catching_up;
     char state_text[STATE_TEXT_BYTES];
     uint64_t bytes;
-    *row = (struct host_row){0};
+    *row = (struct host_row){.is_notable = findings.state != MEMBER_UP || findings.is_full || is_catching_up ||
+                                           is_leaving || host_is_nearly_full(host)};
+    snprintf(row->rack, sizeof row->rack, "%s", mapped && mapped->rack[0] ? mapped->rack : "-");
+    snprintf(row->slots, sizeof row->slots, slots.count == slots.wanted_count ? "%u" : "%u -> %u", slots.count,
+             slots.wanted_count);
     snprintf(row->id, sizeof row->id, "%s", host->id.text);
     snprintf(row->address, sizeof row->address, "%s", host->address);
     if (host_number(host, FIGURE_USED_BYTES, &bytes))
         units_print_bytes(bytes, row->used);
     if (host->facts.has_free_bytes)
         units_print_bytes(host->facts.free_bytes, row->free);
-    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s", is_red ? "\033[31m" : "",
+    snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s%s", is_red ? "\033[31m" : "",
              state_text_of(findings.state, host, next, state_text), findings.is_full ? ", full" : "",
-             findings_lack(view, host).is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "",
+             is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "", is_leaving ? ", leaving" : "",
              host_says(host, FIGURE_SYNC, "none") ? ", sync none" : "");
 }
 
-static void print_hosts(const struct cluster_view *view, const struct next_step *next)
+/* The members of the selected shards, and the other hosts of the map unless a pool is selected. */
+static bool is_shown(const struct admin *admin, const struct cluster_view *view, const struct host_asked *host)
 {
-    struct column columns[] = {
-        {"host", -4, offsetof(struct host_row, id)},     {"address", -7, offsetof(struct host_row, address)},
-        {"used", -10, offsetof(struct host_row, used)},  {"free", -10, offsetof(struct host_row, free)},
-        {"state", -5, offsetof(struct host_row, state)}, {0}};
+    return findings_of_host(view, host).is_member || (!admin->pool_name && find_in_map(view, host));
+}
+
+static void print_hosts(const struct admin *admin, const struct cluster_view *view, const struct next_step *next)
+{
+    const struct column state = {"state", -5, offsetof(struct host_row, state)};
+    struct column columns[] = {{"host", -4, offsetof(struct host_row, id)},
+                               {"address", -7, offsetof(struct host_row, address)},
+                               {"used", -10, offsetof(struct host_row, used)},
+                               {"free", -10, offsetof(struct host_row, free)},
+                               {"rack", -4, offsetof(struct host_row, rack)},
+                               {"slots", -5, offsetof(struct host_row, slots)},
+                               state,
+                               {0}};
+    if (!shards_founded_map(&view->shards)) {
+        columns[4] = state;
+        columns[5] = (struct column){0};
+    }
+    const bool shows_all = admin->call->flags.verbose || view->host_count <= SHOWN_HOST_COUNT_MAX;
+    unsigned hidden_count = 0;
     struct host_row row;
     for (unsigned i = 0; i < view->host_count; i++) {
         fill_row(view, next, &view->hosts[i], &row);
         table_fit(columns, &row);
     }
     table_print(columns, NULL, stdout);
-    for (unsigned i = 0; i < view->host_count; i++) {
-        if (!findings_of_host(view, &view->hosts[i]).is_member)
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (!is_shown(admin, view, host))
             continue;
-        fill_row(view, next, &view->hosts[i], &row);
-        table_print(columns, &row, stdout);
-    }
-}
-
-static bool are_members_alike(struct config_health a, struct config_health b)
-{
-    return a.up.bits == b.up.bits && a.lacking.bits == b.lacking.bits && a.silent.bits == b.silent.bits &&
-           !a.losing.bits == !b.losing.bits;
-}
-
-/* Whether two shards would be printed alike, apart from their numbers. */
-static bool reads_the_same(const struct cluster_view *view, const struct shard *a, const struct shard *b)
-{
-    if (a->pool != b->pool || !a->has_current || !b->has_current || a->has_pending || b->has_pending ||
-        a->error != b->error || strcmp(a->detail, b->detail) != 0)
-        return false;
-    return configs_are_alike(&a->current, &b->current) &&
-           are_members_alike(health_of(view, a).current, health_of(view, b).current);
-}
-
-static void print_shards(const struct cluster_view *view, const struct next_step *next, unsigned first, unsigned last)
-{
-    const struct shard *shard = &view->shards.at[first];
-    const struct shard_health health = health_of(view, shard);
-    print_shard_range(stdout, shard->pool->name, shard->shard, view->shards.at[last].shard);
-    fputs(": ", stdout);
-    if (!shard->has_current) {
-        printf("unavailable: %s\n", shard->detail[0] ? shard->detail : areg_strerror(shard->error));
-        return;
-    }
-    print_config(stdout, &shard->current);
-    printf(", delta %u\n  ", shard->current.delta);
-    findings_print_shard(stdout, shard, &health);
-    putchar('\n');
-    if (shard->has_pending) {
-        fputs("  pending: ", stdout);
-        print_config(stdout, &shard->pending);
-        const bool is_resume_next = !next->moves_hosts && next->remedy.step == REMEDY_RESUME;
-        if (!is_resume_next && (health.change == CHANGE_IDLE || health.change == CHANGE_PAUSED))
-            puts(health.change == CHANGE_IDLE ? "; no host is moving registers" : "; paused");
+        fill_row(view, next, host, &row);
+        if (shows_all || row.is_notable)
+            table_print(columns, &row, stdout);
         else
-            printf("; %s\n", findings_change_sentence(health.change));
+            hidden_count++;
     }
+    if (hidden_count > 0)
+        printf("(%u host%s up without a problem; to see all, add --verbose)\n", hidden_count,
+               hidden_count == 1 ? " is" : "s are");
 }
 
 static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
     struct next_step step;
     next_step_take(view, admin->pool_name, &step);
-    print_hosts(view, &step);
+    print_hosts(admin, view, &step);
     putchar('\n');
-    unsigned next;
-    for (unsigned i = 0; i < view->shards.count; i = next) {
-        next = i + 1;
-        if (!view->shards.at[i].is_selected)
-            continue;
-        while (next < view->shards.count && reads_the_same(view, &view->shards.at[i], &view->shards.at[next]))
-            next++;
-        print_shards(view, &step, i, next - 1);
-    }
+    pools_print(stdout, &step, admin->call->flags.verbose);
+    rebalancing_print(stdout, view);
     putchar('\n');
     findings_print_warnings(stdout, admin->inquiry->cluster, view);
+    capacity_print_warning(stdout, view);
     struct census census;
     census_take(view, &census);
     census_print(stdout, view, &census, admin->call->flags.verbose);
@@ -264,6 +264,10 @@ static void print_host_json(const struct cluster_view *view, const struct host_a
     printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",", host->id.text,
            host->address, names[findings.state], host->round_trip_us);
     print_facts_json(view, host, &findings);
+    const struct map_host *mapped = find_in_map(view, host);
+    const struct host_slots slots = host_slots_of(view, host);
+    printf(",\"nearly_full\":%s,\"rack\":\"%s\",\"slots\":%u,\"wanted_slots\":%u",
+           host_is_nearly_full(host) ? "true" : "false", mapped ? mapped->rack : "", slots.count, slots.wanted_count);
     /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
     const size_t bytes = host->text ? strlen(host->text) : 0;
     const bool is_object =
@@ -273,7 +277,7 @@ static void print_host_json(const struct cluster_view *view, const struct host_a
 
 static void print_shard_json(const struct cluster_view *view, const struct shard *shard)
 {
-    const struct shard_health health = health_of(view, shard);
+    const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
     printf("{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"health\":\"%s\",\"up\":%u,\"tolerance_now\":%d,\"config\":",
            shard->shard, shard->pool->name, health_json_name(health.health), voters_count(health.current.up),
            health.spare_count);
@@ -288,22 +292,37 @@ static void print_shard_json(const struct cluster_view *view, const struct shard
     putchar('}');
 }
 
+static void print_map_json(const struct cluster_view *view)
+{
+    const struct shard *shard = shards_find(&view->shards, MAP_SHARD);
+    if (!shard) {
+        fputs("\"map\":null,", stdout);
+        return;
+    }
+    printf("\"map\":{\"serial\":%" PRIu64 ",\"shard\":", view->shards.map->serial);
+    print_shard_json(view, shard);
+    fputs("},", stdout);
+}
+
 static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
     printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->inquiry->cluster->name,
            health_json_name(findings_worst_health(view)));
     for (unsigned i = 0, count = 0; i < view->host_count; i++)
-        if (findings_of_host(view, &view->hosts[i]).is_member) {
+        if (is_shown(admin, view, &view->hosts[i])) {
             fputs(count++ ? "," : "", stdout);
             print_host_json(view, &view->hosts[i]);
         }
     fputs("],\"shards\":[", stdout);
     for (unsigned i = 0, count = 0; i < view->shards.count; i++)
-        if (view->shards.at[i].is_selected) {
+        if (view->shards.at[i].is_selected && view->shards.at[i].shard != MAP_SHARD) {
             fputs(count++ ? "," : "", stdout);
             print_shard_json(view, &view->shards.at[i]);
         }
     fputs("],", stdout);
+    print_map_json(view);
+    pools_print_json(stdout, view);
+    putchar(',');
     struct census census;
     census_take(view, &census);
     census_print_json(stdout, view, &census);
@@ -353,10 +372,12 @@ static enum exit_code run_status(struct call *call)
 const struct command command_status = {
     .name = "status",
     .synopsis = "status [FLAG...] [POOL]",
-    .summary = "show hosts, configurations, and how many more hosts may fail",
+    .summary = "show hosts, pools, and how many more hosts may fail",
     .text =
-        "Show every host and, for each shard, its current configuration, a pending change, which members are up, and\n"
-        "how many more may fail, for reads and for writes. Full and fenced hosts count, hosts that cannot reach each\n"
+        "Show the hosts, the rebalancing, and for each pool how many more hosts may fail. Shards that are not healthy\n"
+        "are shown with their configurations and members; with --verbose, all are. Hosts from 80 % on get a warning,\n"
+        "and so does a cluster that has no room to repair the loss of its largest host.\n\n"
+        "Full and fenced hosts count, hosts that cannot reach each\n"
         "other, and fragments that hosts have found to be damaged or missing. Also show lost values (with --verbose\n"
         "also others that lack fragments), the last scrub, and whether the cluster is open to everybody. If\n"
         "something needs an admin, the line \"next\" names the step that keeps the most data.\n\n"

@@ -57,9 +57,12 @@ static void a_host_is_adrift_if_its_list_is_unconfirmed_or_in_the_minority(void 
         member_with("{\"security\":{\"state\":\"off\"}}"),
         member_with(NULL),
     };
+    bool is_adrift[DEALER_COUNT_MAX];
+    hosts_find_adrift(hosts, 5, is_adrift);
     for (unsigned i = 0; i < 5; i++)
-        assert_int_equal(host_is_adrift(hosts, 5, &hosts[i]), i == 1 || i == 2);
-    assert_true(host_is_adrift(hosts, 2, &hosts[0]));
+        assert_int_equal(is_adrift[i], i == 1 || i == 2);
+    hosts_find_adrift(hosts, 2, is_adrift);
+    assert_true(is_adrift[0]);
     hosts_fini(hosts, 5);
 }
 
