@@ -59,7 +59,7 @@ struct slice access_prefix(const struct sim *sim, uint32_t client_index)
 void access_forge(struct sim *sim, uint32_t client_index, uint32_t host_index, enum message_kind kind)
 {
     static uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
-    const struct config *current = &sim->sequence.configs[sim->sequence.numbers[sim->sequence.base]]->config;
+    const struct config *current = &sim->configs[sim->sequence->numbers[sim->sequence->base]]->config;
     struct config forged = *current;
     forged.index++;
     forged.parent = current->id;
@@ -130,7 +130,7 @@ static void strike_mislead(struct sim *sim)
     const uint32_t other_index = (uint32_t)random_below(&sim->random, sim->host_count);
     const uint64_t hosts = random_next(&sim->random);
     for (uint32_t i = 0; i < sim->host_count && whom != PROCESS_NONE; i++) {
-        if (!(hosts >> i & 1) || i == other_index || !link_of(sim, whom, i)->is_connected)
+        if (!(hosts >> i % 64 & 1) || i == other_index || !link_of(sim, whom, i)->is_connected)
             continue;
         access_mislead(sim, whom, i, other_index);
         disconnect_after(sim, whom, i, draw_scale(sim, 1 * MS, 200 * MS));
@@ -305,9 +305,9 @@ void access_watch_read(struct sim *sim, const struct client_done *done)
                         .value_digest = checksum_value_pieces(done->pieces, done->piece_count),
                         .value_bytes = done->value_bytes};
     /* The outcome does not name its register, but no tag is used in two. Registers of logs are not found. */
-    while (op.key_index < sim->options.key_count && !names_find(&sim->names, op.key_index, op.tag))
+    while (op.key_index < sim->key_count && !names_find(&sim->names, op.key_index, op.tag))
         op.key_index++;
-    if (op.key_index == sim->options.key_count)
+    if (op.key_index == sim->key_count)
         return;
     decisions_ended(sim, &op);
     watch_end(sim, &op);

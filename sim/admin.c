@@ -89,19 +89,19 @@ static enum standing find_standing(struct sim *sim, const struct config *config,
     return heartbeats_serves(sim, host_index) ? STANDING_SERVES : STANDING_STARTING;
 }
 
-static enum transfer_fact find_transfer(const struct sim_host *host, uint32_t number)
+static enum transfer_fact find_transfer(const struct sim *sim, uint32_t host_index, uint32_t number)
 {
-    const struct transfer_progress *progress = &host->configs[number].transfer;
+    const struct transfer_progress *progress = &shadow_of(sim, host_index, number)->transfer;
     if ((progress->parts_given & ~progress->parts_moved) == 0)
         return TRANSFER_FACT_IDLE;
     return progress->stuck_count > 0 ? TRANSFER_FACT_STUCK : TRANSFER_FACT_MOVING;
 }
 
-static bool is_successor_stuck(const struct sim *sim, const struct sim_host *host, uint32_t pending)
+static bool is_successor_stuck(const struct sim *sim, uint32_t host_index, uint32_t pending)
 {
-    for (uint32_t number = 0; number < host->config_room && pending != CONFIG_NONE; number++)
-        if (host->configs[number].slot && find_transfer(host, number) == TRANSFER_FACT_STUCK &&
-            sim->sequence.configs[number]->config.index == sim->sequence.configs[pending]->config.index + 1)
+    for (uint32_t number = 0; number < sim->config_count && pending != CONFIG_NONE; number++)
+        if (shadow_of(sim, host_index, number)->slot && find_transfer(sim, host_index, number) == TRANSFER_FACT_STUCK &&
+            sim->configs[number]->config.index == sim->configs[pending]->config.index + 1)
             return true;
     return false;
 }
@@ -123,7 +123,7 @@ static void ask_members(struct admin *admin, uint32_t number, struct config_fact
     struct sim *sim = admin->sim;
     if (number == CONFIG_NONE)
         return;
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     facts->config = &config->config;
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const struct sim_host *host = &sim->hosts[config->hosts[i]];
@@ -131,7 +131,7 @@ static void ask_members(struct admin *admin, uint32_t number, struct config_fact
         if (voters_has(remedy_survivors(facts), i))
             admin->facts.is_restored |= is_restored(sim, config->hosts[i]);
         if (facts->standings[i] != STANDING_DOWN && facts->standings[i] != STANDING_GONE)
-            admin->facts.is_successor_stuck |= is_successor_stuck(sim, host, admin->view.pending);
+            admin->facts.is_successor_stuck |= is_successor_stuck(sim, config->hosts[i], admin->view.pending);
         if (facts->standings[i] != STANDING_SERVES)
             continue;
         status = (struct task_status){0};
@@ -141,8 +141,8 @@ static void ask_members(struct admin *admin, uint32_t number, struct config_fact
         if (host_stats(host).is_full)
             voters_add(&facts->full, i);
         admin->facts.has_lost |= status.shard_count > 0 && status.shards[0].counts[LACK_LOST] > 0;
-        if (number == admin->view.pending && find_transfer(host, number) > admin->facts.transfer)
-            admin->facts.transfer = find_transfer(host, number);
+        if (number == admin->view.pending && find_transfer(sim, config->hosts[i], number) > admin->facts.transfer)
+            admin->facts.transfer = find_transfer(sim, config->hosts[i], number);
     }
 }
 
@@ -220,7 +220,7 @@ static void await_change(struct sim *sim, const struct sim_change *change, uint6
 static void hide_successor(const struct admin *admin, uint32_t change_index)
 {
     struct sim *sim = admin->sim;
-    const struct sim_config *config = sim->sequence.configs[admin->view.current];
+    const struct sim_config *config = sim->configs[admin->view.current];
     const uint32_t host_index = config->hosts[random_below(&sim->random, config->config.member_count)];
     disaster_await_step(sim, change_index, RECONFIGURE_INSTALLING);
     disaster_cut_link(sim, admin->process, host_index, 1);
@@ -239,7 +239,7 @@ static bool is_stuck(const struct sim *sim, const struct sim_change *change)
 /* Force may also finish another admin's change, whose registers were moved without it. */
 static bool is_made_by_force(const struct sim *sim, uint32_t number)
 {
-    return strncmp(sim->sequence.configs[number]->config.reason, REASON_FORCED, strlen(REASON_FORCED)) == 0;
+    return strncmp(sim->configs[number]->config.reason, REASON_FORCED, strlen(REASON_FORCED)) == 0;
 }
 
 /* One reconfiguration of the running command. AREG_ECANCELED: the command has died. */
@@ -265,7 +265,7 @@ static enum areg_error reconfigure(struct admin *admin, struct change_request re
         process_crash(sim, admin->process);
     if (change->is_forced && change->error == AREG_OK && change->pending == CONFIG_NONE &&
         is_made_by_force(sim, change->current))
-        sim->disaster.forced_count = sim->sequence.configs[change->current]->config.index + 1;
+        sim->disaster.forced_count = sim->configs[change->current]->config.index + 1;
     if (change->has_ended && change->current != CONFIG_NONE)
         admin->view = (struct sim_view){change->current, change->pending};
     return change->has_ended ? change->error : AREG_ECANCELED;
@@ -314,7 +314,7 @@ static uint32_t choose_successor(struct sim *sim, const struct wish *wish, uint3
 static struct wish plan(struct admin *admin, uint32_t number, const struct remedy *remedy)
 {
     struct sim *sim = admin->sim;
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     struct wish wish = reconfigurer_wish_of(sim, number);
     for (unsigned i = 0; i < remedy->host_count; i++) {
         const uint32_t host_index = host_of(sim, &remedy->hosts[i].id);
@@ -352,7 +352,7 @@ static enum areg_error change(struct admin *admin, const struct remedy *remedy, 
 /* Whether the last configuration still has one of the remedy's hosts as a member that does not serve. */
 static bool has_casualty(struct admin *admin, const struct remedy *remedy)
 {
-    const struct config *config = &admin->sim->sequence.configs[admin->view.current]->config;
+    const struct config *config = &admin->sim->configs[admin->view.current]->config;
     for (unsigned i = 0; i < remedy->host_count; i++) {
         const int position = config_member_index(config, &remedy->hosts[i].id);
         if (position >= 0 && find_standing(admin->sim, config, (unsigned)position) != STANDING_SERVES)
@@ -393,7 +393,7 @@ static void run_rescue(struct admin *admin, const struct remedy *remedy, enum on
     sim->report->disasters.with_on_lost += on_lost != ON_LOST_KEEP;
     enum areg_error error = finish(admin, &rescue);
     /* The transfer of an interrupted rescue was forced from its start. */
-    if (sim->sequence.configs[admin->view.current]->config.index >= index && is_made_by_force(sim, admin->view.current))
+    if (sim->configs[admin->view.current]->config.index >= index && is_made_by_force(sim, admin->view.current))
         rescue.must_force = false;
     const bool must_renew =
         rescue.must_force || (on_lost != ON_LOST_KEEP && admin->facts.has_lost && !admin->facts.pending.config);
@@ -559,7 +559,7 @@ static bool has_recorded(const struct sim *sim, uint32_t host_index, int member_
     const struct sim_host *host = &sim->hosts[host_index];
     uint64_t incarnations[MEMBER_COUNT_MAX];
     struct store_txn *txn = host_begin(host, STORE_READ);
-    CHECK(store_incarnations_get(txn, host->configs[0].slot, incarnations) == AREG_OK);
+    CHECK(store_incarnations_get(txn, shadow_of(sim, host_index, 0)->slot, incarnations) == AREG_OK);
     store_abort(txn);
     return incarnations[member_index] != 0;
 }
@@ -567,12 +567,11 @@ static bool has_recorded(const struct sim *sim, uint32_t host_index, int member_
 /* Whether the host will greet a survivor: a member that its disk lists beside it, and that has been one since. */
 static bool meets_survivor(const struct sim *sim, uint32_t host_index)
 {
-    const struct sim_host *host = &sim->hosts[host_index];
-    for (uint32_t number = 0; number < host->config_room; number++) {
-        const struct sim_config *config = sim->sequence.configs[number];
-        if (!host->configs[number].slot || host->configs[number].link == LINK_FINALIZED ||
+    for (uint32_t number = 0; number < sim->config_count; number++) {
+        const struct sim_config *config = sim->configs[number];
+        if (!shadow_of(sim, host_index, number)->slot || shadow_of(sim, host_index, number)->link == LINK_FINALIZED ||
             config->config.index + 2 != sim->disaster.forced_count ||
-            sim->sequence.numbers[config->config.index] != number)
+            sim->sequence->numbers[config->config.index] != number)
             continue;
         if (sequence_has_forgotten(sim, number, (unsigned)sequence_member(config, host_index)))
             continue;

@@ -67,7 +67,7 @@ static struct allow_sync *sync_of(const struct sim *sim, uint32_t host_index)
 
 static uint32_t base_of(const struct sim *sim)
 {
-    return sim->sequence.numbers[sim->sequence.base];
+    return sim->sequence->numbers[sim->sequence->base];
 }
 
 static uint64_t sum_incarnations(const struct sim *sim)
@@ -82,7 +82,7 @@ static uint64_t sum_incarnations(const struct sim *sim)
 static bool binds(const struct sim *sim, const struct removal *removal, uint32_t host_index)
 {
     const struct contact_group *final = shard_table_find(&sync_of(sim, host_index)->contacts->final, 0);
-    return final && final->has_self && config_id_equal(final->id, sim->sequence.configs[removal->config]->config.id) &&
+    return final && final->has_self && config_id_equal(final->id, sim->configs[removal->config]->config.id) &&
            removal->incarnations == sum_incarnations(sim);
 }
 
@@ -124,14 +124,16 @@ void allow_lists_remove(struct sim *sim, uint32_t host_index)
     if (lists->done_count == REMOVAL_COUNT_MAX)
         return;
     struct removal *removal = &lists->removals[lists->done_count];
-    const struct sim_config *config = sim->sequence.configs[base_of(sim)];
-    if (removal->stored == 0)
+    const struct sim_config *config = sim->configs[base_of(sim)];
+    if (!removal->is_stored)
         removal->incarnations = sum_incarnations(sim);
-    if (push(sim, host_index, CHIEF, admin_record(lists->done_count, VERSION_REMOVED)) == VERSION_REMOVED)
-        removal->stored |= UINT64_C(1) << host_index;
+    if (push(sim, host_index, CHIEF, admin_record(lists->done_count, VERSION_REMOVED)) == VERSION_REMOVED) {
+        host_set_add(&removal->stored, host_index);
+        removal->is_stored = true;
+    }
     unsigned count = 0;
     for (unsigned i = 0; i < config->config.member_count; i++)
-        count += removal->stored >> config->hosts[i] & 1U;
+        count += host_set_has(&removal->stored, config->hosts[i]);
     if (count < quorum_majority(config->config.member_count))
         return;
     removal->config = base_of(sim);
@@ -189,7 +191,7 @@ static const struct sim_host *find_dissenter(const struct sim *sim)
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct sim_host *host = &sim->hosts[i];
         const struct allow_sync *sync = sync_of(sim, i);
-        if (!sync || base >= host->config_room || !host->configs[base].slot)
+        if (!sync || !shadow_of(sim, i, base)->slot)
             continue;
         first = first ? first : sync->list;
         if (!sync->is_confirmed || memcmp(first->digest, sync->stored->digest, DIGEST_BYTES) != 0)

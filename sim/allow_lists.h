@@ -6,6 +6,7 @@
 #define SIM_ALLOW_LISTS_H
 
 #include "core/allow.h"
+#include "core/map.h"
 #include "sim/sim.h"
 
 struct sim;
@@ -14,7 +15,8 @@ enum { REMOVAL_COUNT_MAX = 32 };
 
 /** The removal of one admin. */
 struct removal {
-    uint64_t stored;                      /* bitmap of the hosts whose reply has shown it */
+    struct host_set stored;               /* the hosts whose reply has shown it */
+    bool is_stored;                       /* there is one */
     uint32_t config;                      /* the finalized one, when it was done */
     uint64_t incarnations;                /* the sum over all hosts, when it began: it changes when a disk is lost */
     uint64_t done_local_ns[SIM_HOST_MAX]; /* by each host's clock */

@@ -275,14 +275,17 @@ static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_ind
     return true;
 }
 
-static bool is_decided(struct sim *sim)
+static bool are_decided(struct sim *sim)
 {
-    return sim->calls && decisions_apply(sim, sim->sequence.numbers[sim->sequence.base]);
+    bool is_decided = sim->calls != NULL;
+    for (uint32_t shard = 0; shard < sim->cluster.shard_count && is_decided; shard++)
+        is_decided = decisions_apply(sim, sequence_base(sequence_from(sim, shard)));
+    return is_decided;
 }
 
 bool calls_try_next(struct sim *sim, uint32_t client_index)
 {
-    if (!is_decided(sim) || sim->clients[client_index].access.grant.prefix_count > 0 || call_of(sim, client_index) ||
+    if (!are_decided(sim) || sim->clients[client_index].access.grant.prefix_count > 0 || call_of(sim, client_index) ||
         random_below(&sim->random, 4) == 0)
         return false;
     return begin_call(sim, client_index, (unsigned)random_below(&sim->random, sim->calls->used_count), false);
@@ -290,7 +293,7 @@ bool calls_try_next(struct sim *sim, uint32_t client_index)
 
 bool calls_read_next(struct sim *sim)
 {
-    if (!is_decided(sim) || sim->calls->read_count == sim->calls->used_count)
+    if (!are_decided(sim) || sim->calls->read_count == sim->calls->used_count)
         return false;
     begin_call(sim, 0, sim->calls->read_count++, true);
     return true;

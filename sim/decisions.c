@@ -6,12 +6,12 @@
 
 bool decisions_apply(const struct sim *sim, uint32_t number)
 {
-    return number != CONFIG_NONE && sim->sequence.configs[number]->config.is_decided;
+    return number != CONFIG_NONE && sim->configs[number]->config.is_decided;
 }
 
 struct tag decisions_chosen(const struct sim *sim, uint32_t number, uint32_t key_index)
 {
-    return sim->sequence.configs[number]->chosen_versions[key_index];
+    return sim->configs[number]->chosen_versions[sim->keys[key_index].place];
 }
 
 /* Lent until the next watch_name(). NULL if no client has sent the tag. */
@@ -273,7 +273,7 @@ void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uin
 {
     if (key_index == UINT32_MAX || !decisions_apply(sim, number))
         return;
-    struct sim_config *config = sim->sequence.configs[number];
+    struct sim_config *config = sim->configs[number];
     struct tag_facts *facts = facts_of(sim, key_index, tag);
     if (!facts || facts->number != number) {
         broken(sim, "D1", "host %s stores tag " TAG_FORMAT " in c%u, where no client has claimed it",
@@ -288,7 +288,8 @@ void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uin
     facts->is_chosen = true;
     if (facts->is_dead)
         accuse(sim, "I7", key_index, facts->version, "has reached a quorum under a tag that a host dropped as dead");
-    config->chosen_versions[key_index] = tag_max(config->chosen_versions[key_index], facts->version);
+    config->chosen_versions[sim->keys[key_index].place] =
+        tag_max(config->chosen_versions[sim->keys[key_index].place], facts->version);
     struct tag_facts *version = facts_of(sim, key_index, facts->version);
     while (!version->has_effect && !sim->is_broken && sim->losses.lapse == LAPSE_NONE)
         take_effect(sim, key_index, oldest_open(sim, key_index, version));
@@ -300,7 +301,7 @@ void decisions_begin_anew(struct sim *sim, struct sim_op *put)
     chain->count = 0;
     if (!put->is_decided)
         return;
-    sim->sequence.configs[sim->sequence.numbers[sim->sequence.base]]->chosen_versions[put->key_index] = put->tag;
+    sim->configs[sim->sequence->numbers[sim->sequence->base]]->chosen_versions[put->key_index] = put->tag;
     take_effect(sim, put->key_index, facts_of(sim, put->key_index, put->tag));
 }
 

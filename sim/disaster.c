@@ -36,9 +36,8 @@ bool disaster_is_named(const struct sim *sim, const struct rescue *rescue, uint3
 static uint32_t find_successor(const struct sim *sim, uint32_t number, uint64_t hosts)
 {
     for (uint32_t i = 0; i < sim->host_count; i++) {
-        const struct sim_host *host = &sim->hosts[i];
-        if (hosts >> i & 1 && number < host->config_room && host->configs[number].link == LINK_PENDING)
-            return host->configs[number].next;
+        if (hosts >> i & 1 && shadow_of(sim, i, number)->link == LINK_PENDING)
+            return shadow_of(sim, i, number)->next;
     }
     return CONFIG_NONE;
 }
@@ -47,9 +46,9 @@ struct sim_view disaster_view_of(const struct sim *sim, uint64_t hosts)
 {
     struct sim_view view = {0};
     for (uint32_t i = 0; i < sim->host_count; i++) {
-        const uint32_t final = sim->hosts[i].final;
+        const uint32_t final = sim->sequence->hosts[i].final;
         if (hosts >> i & 1 && final != CONFIG_NONE &&
-            sim->sequence.configs[final]->config.index > sim->sequence.configs[view.current]->config.index)
+            sim->configs[final]->config.index > sim->configs[view.current]->config.index)
             view.current = final;
     }
     view.pending = find_successor(sim, view.current, hosts);
@@ -71,7 +70,7 @@ static uint64_t draw_members(struct sim *sim, const struct sim_config *config, u
 /* The last finalized configuration, or its pending successor. */
 static uint32_t draw_config(struct sim *sim)
 {
-    return sim->sequence.numbers[draw_between(sim, sim->sequence.base, sim->sequence.count - 1)];
+    return sim->sequence->numbers[draw_between(sim, sim->sequence->base, sim->sequence->count - 1)];
 }
 
 /* ---------------------------------------------------------------- lost hosts */
@@ -149,7 +148,7 @@ static void lose_host(struct sim *sim, uint32_t host_index, bool is_cut_off)
 /* Often just so many that a rescue needs no force. One member is left. */
 static void lose_hosts(struct sim *sim, bool may_be_few)
 {
-    const struct sim_config *config = sim->sequence.configs[draw_config(sim)];
+    const struct sim_config *config = sim->configs[draw_config(sim)];
     const struct code code = config->config.code;
     const unsigned too_many = code_tolerance(code) + 1;
     if (too_many >= code.n)
@@ -179,7 +178,7 @@ static void end_commits(struct sim *sim, uint32_t host_index)
 static void note_damage(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, const char *what)
 {
     trace_note(sim, "%s of %s on %s in c%u", what, sim->keys[key_index].text, host_name(sim, host_index),
-               sim->sequence.configs[number]->config.index);
+               sim->configs[number]->config.index);
     sim->losses.has_struck = sim->losses.remnants[key_index].is_damaged = true;
 }
 
@@ -193,8 +192,8 @@ bool disaster_damage_fragments(struct sim *sim, uint32_t host_index, uint32_t nu
         return false;
     bool is_damaged = false;
     for (uint32_t i = 0; i < found.entry_count; i++)
-        is_damaged |= store_memory_rot(host->store, host->configs[number].slot, key, found.entries[i].entry.tag,
-                                       random_next(&sim->random)) == AREG_OK;
+        is_damaged |= store_memory_rot(host->store, shadow_of(sim, host_index, number)->slot, key,
+                                       found.entries[i].entry.tag, random_next(&sim->random)) == AREG_OK;
     if (is_damaged)
         note_damage(sim, host_index, number, key_index, "damaged fragments");
     return is_damaged;
@@ -208,7 +207,7 @@ bool disaster_corrupt_record(struct sim *sim, uint32_t host_index, uint32_t numb
     end_commits(sim, host_index);
     if (!host_register(sim, host_index, number, key_index, &found))
         return false;
-    struct config_shadow *shadow = &host->configs[number];
+    struct config_shadow *shadow = shadow_of(sim, host_index, number);
     CHECK(store_memory_rot_record(host->store, shadow->slot, key, random_next(&sim->random)) == AREG_OK);
     shadow->registers[key_index] = (struct shadow){.was_corrupt = true};
     note_damage(sim, host_index, number, key_index, "corrupt record");
@@ -217,7 +216,7 @@ bool disaster_corrupt_record(struct sim *sim, uint32_t host_index, uint32_t numb
 
 static void damage_register(struct sim *sim, uint32_t number, uint32_t key_index)
 {
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     const struct code code = config->config.code;
     const unsigned count_max = random_below(&sim->random, 2) ? code_tolerance(code) + 1 : code.n;
     const uint64_t hosts = draw_members(sim, config, 1, count_max);
@@ -325,7 +324,7 @@ static void begin_change(struct sim *sim)
 /* Last writes that miss one member, and whose client dies before it confirms them. So hosts keep the older values. */
 static void leave_writes(struct sim *sim)
 {
-    const struct sim_config *config = sim->sequence.configs[draw_config(sim)];
+    const struct sim_config *config = sim->configs[draw_config(sim)];
     const uint32_t missed = config->hosts[random_below(&sim->random, config->config.member_count)];
     const uint64_t until_ns = sim->now_ns + SECOND;
     process_crash(sim, 0);
@@ -373,7 +372,7 @@ void disaster_strike(struct sim *sim)
     const uint64_t copied = harms & HARM_RESTORE ? copy_disks(sim) : 0;
     workload_allow(sim, sim->options.op_count / 8);
     const uint64_t moment = random_below(&sim->random, 4);
-    if (moment == 0 && sim->sequence.config_count < CONFIG_COUNT_MAX / 2)
+    if (moment == 0 && sim->config_count < CONFIG_COUNT_MAX / 2)
         begin_change(sim);
     else if (moment < 3)
         leave_writes(sim);
@@ -383,9 +382,9 @@ void disaster_strike(struct sim *sim)
         return;
     sim->losses.has_struck = true;
     sim->report->disasters.runs = 1;
-    const uint32_t last = sim->sequence.numbers[sim->sequence.count - 1];
-    const bool is_filled = sim->sequence.configs[last]->parts_moved == UINT32_MAX;
-    const uint32_t filled = is_filled ? last : sim->sequence.numbers[sim->sequence.base];
+    const uint32_t last = sim->sequence->numbers[sim->sequence->count - 1];
+    const bool is_filled = sim->configs[last]->parts_moved == UINT32_MAX;
+    const uint32_t filled = is_filled ? last : sim->sequence->numbers[sim->sequence->base];
     /* A FINALIZE that is in flight would retire the copies, which cannot happen after a real restore. */
     const bool is_unreal = (harms & HARM_RESTORE) && is_filled && sim->changes.open_count > 0;
     if (random_below(&sim->random, 2))

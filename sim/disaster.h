@@ -24,6 +24,12 @@ struct disaster {
     uint32_t forced_count; /* configurations up to the one that the last forced rescue has finalized; 0: none */
 };
 
+/** A host in such a set. Runs with more hosts have no disaster. */
+static inline uint64_t disaster_bit(uint32_t host_index)
+{
+    return host_index < SIM_DISASTER_HOST_MAX ? UINT64_C(1) << host_index : 0;
+}
+
 /** Whether the nemesis may inject a fault of this class now. */
 bool disaster_allows(const struct sim *sim, enum fault fault);
 /** Turn a write of a resting register into a read. */

@@ -224,7 +224,8 @@ void heartbeats_deliver(struct sim *sim, struct transit *transit)
     transit_free(transit);
     if (!is_connected || !state->fence)
         return;
-    state->answered |= (uint64_t)has_numbers << from_index;
+    if (has_numbers)
+        host_set_add(&state->answered, from_index);
     if (has_numbers && exposes && fence_state(state->fence) != FENCE_WENT_BACK)
         broken(sim, "fence", "the old copy of %s has heard from %s, which knows a later commit, and is not fenced",
                sim->hosts[to_index].id.text, sim->hosts[from_index].id.text);
@@ -398,7 +399,7 @@ static void greet_as(struct sim *sim, uint32_t host_index, struct heartbeat *cop
         struct request hello = {.kind = MESSAGE_HELLO, .op = 1};
         fence_greet(copy->fence, contact, &hello);
         fence_answer(state_of(sim, other)->fence, local_now(sim, other), ROLE_HOST, &hello, &reply);
-        state_of(sim, other)->answered |= UINT64_C(1) << host_index;
+        host_set_add(&state_of(sim, other)->answered, host_index);
         heartbeats_take_turn(sim, other);
     }
 }

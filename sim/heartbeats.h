@@ -9,6 +9,7 @@
 #ifndef SIM_HEARTBEATS_H
 #define SIM_HEARTBEATS_H
 
+#include "core/map.h"
 #include "server/replica/heartbeat.h"
 
 struct caller;
@@ -27,13 +28,13 @@ struct sim_heartbeat {
     bool has_lost_note; /* of its worker, since the last reload */
 
     /* For the checks. */
-    uint64_t started_ns;   /* by its own clock */
-    uint64_t serving_ns;   /* since when it serves; 0: it does not */
-    uint64_t answered;     /* bitmap of hosts, since the start */
-    uint64_t unjudged[2];  /* bitmap of the configurations that it has started with, until it may vote there */
-    uint64_t probe_count;  /* a count that the other members must store soon; 0: none */
-    uint64_t probe_ns;     /* when that was committed */
-    uint32_t probe_config; /* the last finalized one at that time */
+    uint64_t started_ns;      /* by its own clock */
+    uint64_t serving_ns;      /* since when it serves; 0: it does not */
+    struct host_set answered; /* since the start */
+    uint32_t unjudged_count;  /* configurations that have it among their `unjudged` */
+    uint64_t probe_count;     /* a count that the other members must store soon; 0: none */
+    uint64_t probe_ns;        /* when that was committed */
+    uint32_t probe_config;    /* the last finalized one at that time */
 
     struct store *copy;      /* of the disk; NULL: none */
     uint64_t copy_count;     /* its commit count when it was made */

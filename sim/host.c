@@ -22,6 +22,13 @@ const char *host_name(const struct sim *sim, uint32_t host_index)
     return sim->hosts[host_index].id.text;
 }
 
+uint32_t host_of_id(const struct sim *sim, const struct host_id *id)
+{
+    const uint32_t host_index = (uint32_t)strtoul(id->text + 1, NULL, 10) - 1;
+    CHECK(host_index < sim->host_count && host_id_equal(&sim->hosts[host_index].id, id));
+    return host_index;
+}
+
 uint64_t host_now(const struct sim *sim, uint32_t host_index)
 {
     return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
@@ -58,7 +65,7 @@ bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32
     const struct sim_key *key = &sim->keys[key_index];
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     uint32_t slot;
-    enum areg_error error = store_config_find(txn, sim->sequence.configs[number]->config.id, &slot);
+    enum areg_error error = store_config_find(txn, sim->configs[number]->config.id, &slot);
     if (error == AREG_OK)
         error = store_register_get(txn, slot, slice_borrow(key->text, key->text_bytes), found);
     CHECK(error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT);
@@ -83,8 +90,7 @@ enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t num
 
 static bool is_key(const struct sim *sim, uint32_t index, struct slice key)
 {
-    return index < sim->options.key_count &&
-           slice_equal(key, slice_borrow(sim->keys[index].text, sim->keys[index].text_bytes));
+    return index < sim->key_count && slice_equal(key, slice_borrow(sim->keys[index].text, sim->keys[index].text_bytes));
 }
 
 uint32_t host_key_index(const struct sim *sim, struct slice key)
@@ -95,7 +101,7 @@ uint32_t host_key_index(const struct sim *sim, struct slice key)
         number = 10 * number + key.at[i] - '0';
     if (is_key(sim, number, key))
         return number;
-    for (uint32_t i = 0; i < sim->options.key_count; i++)
+    for (uint32_t i = 0; i < sim->key_count; i++)
         if (is_key(sim, i, key))
             return i;
     return UINT32_MAX;
@@ -258,6 +264,7 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
     const enum message_kind kind = item->request.kind;
     item->status = reply->status;
     item->is_granted = false;
+    watch_touch(sim, host_index, &item->request);
     const uint32_t key_index = message_has_key(kind) ? host_key_index(sim, item->request.key) : UINT32_MAX;
     if (key_index != UINT32_MAX)
         sim->hosts[host_index].touched[key_index / 64] |= UINT64_C(1) << key_index % 64;
@@ -615,21 +622,24 @@ static void open_disk(struct sim_host *host)
     CHECK(store_memory_open(&host->store, &options) == AREG_OK);
 }
 
-void host_forget(struct sim_host *host)
+void host_forget(struct sim *sim, uint32_t host_index)
 {
-    for (uint32_t i = 0; i < host->config_room; i++)
-        free(host->configs[i].registers);
-    free(host->configs);
-    host->configs = NULL;
-    host->config_room = 0;
+    struct sim_host *host = &sim->hosts[host_index];
+    for (uint32_t i = 0; i < host->config_count; i++) {
+        struct config_shadow *shadow = shadow_of(sim, host_index, host->configs[i]);
+        free(shadow->registers);
+        *shadow = (struct config_shadow){.next = CONFIG_NONE};
+    }
+    for (uint32_t i = 0; i < host->sequence_count; i++)
+        host->sequences[i]->hosts[host_index].final = CONFIG_NONE;
+    host->config_count = 0;
     host->slot_max = 0;
-    host->final = CONFIG_NONE;
 }
 
-static void close_disk(struct sim_host *host)
+static void close_disk(struct sim *sim, uint32_t host_index)
 {
-    store_close(host->store);
-    host_forget(host);
+    store_close(sim->hosts[host_index].store);
+    host_forget(sim, host_index);
 }
 
 void host_renew(struct sim *sim, uint32_t host_index)
@@ -637,13 +647,13 @@ void host_renew(struct sim *sim, uint32_t host_index)
     struct sim_host *host = &sim->hosts[host_index];
     CHECK(host->is_lost && !host_is_up(sim, host_index));
     heartbeats_drop_disk(sim, host_index);
-    close_disk(host);
+    close_disk(sim, host_index);
     open_disk(host);
     host->is_lost = false;
     host->incarnation += SIM_HOST_MAX;
-    sim->disaster.off &= ~(UINT64_C(1) << host_index);
+    sim->disaster.off &= ~(disaster_bit(host_index));
     sim->disaster.accepted_slots[host_index] = 0;
-    sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
+    sim->losses.abandoned &= ~(disaster_bit(host_index));
     host_start(sim, host_index);
 }
 
@@ -652,9 +662,9 @@ void host_init(struct sim *sim, uint32_t host_index)
     struct sim_host *host = &sim->hosts[host_index];
     open_disk(host);
     snprintf(host->id.text, sizeof host->id.text, "s%u", host_index + 1);
-    snprintf(host->address, sizeof host->address, "tcp://10.0.0.%u:7600", host_index + 1);
+    snprintf(host->address, sizeof host->address, "tcp://10.0.%u.%u:7600", (host_index + 1) / 256,
+             (host_index + 1) % 256);
     host->incarnation = host_first_incarnation(host_index);
-    host->final = CONFIG_NONE;
     host->finalizer = PROCESS_NONE;
     host->wake_ns = UINT64_MAX;
     host->disk_min_ns = 50 * US;
@@ -670,5 +680,7 @@ void host_fini(struct sim *sim, uint32_t host_index)
     jobs_free(host->first_job);
     end_process(sim, host);
     heartbeats_drop_disk(sim, host_index);
-    close_disk(host);
+    close_disk(sim, host_index);
+    free(host->configs);
+    free(host->sequences);
 }

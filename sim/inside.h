@@ -24,6 +24,7 @@
  *   invariants.c    invariants of registers and operations
  *   decisions.c     invariants of decided registers
  *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them
+ *   configs.c       the tables of shards and configurations
  *   sequence.c      the configurations found on the disks, and their invariants
  *   trace.c         the digest and the log of events
  *
@@ -40,6 +41,7 @@
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/random.h"
+#include "core/shard_table.h"
 #include "core/timer_heap.h"
 #include "net/link/link.h"
 #include "net/wire/packet.h"
@@ -295,7 +297,7 @@ struct config_shadow {
     uint64_t vote_count; /* of the commit that has last changed these two */
     struct transfer_progress transfer;
     bool is_empty;            /* without registers */
-    struct shadow *registers; /* by key */
+    struct shadow *registers; /* by the key's place */
 };
 
 struct sim_host {
@@ -322,14 +324,17 @@ struct sim_host {
     uint64_t disk_min_ns;
     uint64_t disk_max_ns;
     struct nic nic;
-    uint64_t busy_until_ns;        /* when its processor becomes free */
-    struct config_shadow *configs; /* indexed by configuration number; `config_room` entries */
-    uint32_t config_room;
+    uint64_t busy_until_ns; /* when its processor becomes free */
+    uint32_t *configs;      /* the numbers of those on its disk, ascending */
+    uint32_t config_count;
+    size_t config_room;
+    struct sequence **sequences; /* the shards of which it may store anything */
+    uint32_t sequence_count;
+    size_t sequence_room;
     uint32_t slot_max;  /* the largest slot seen on its disk */
     uint32_t finalizer; /* the process that sent the last FINALIZE, or PROCESS_NONE */
     uint32_t finalizer_life;
     uint64_t touched[SIM_KEY_MAX / 64]; /* bitmap of registers that requests may have changed since the last check */
-    uint32_t final;                     /* the last configuration that it has recorded as finalized, or CONFIG_NONE */
     struct tasks *tasks;                /* NULL: the host is down, or the run has no agents */
     struct scrub_pace scrub_pace;
     struct sim_heartbeat heartbeat;
@@ -346,6 +351,7 @@ void host_init(struct sim *sim, uint32_t host_index);
 void host_fini(struct sim *sim, uint32_t host_index);
 bool host_is_up(const struct sim *sim, uint32_t host_index);
 const char *host_name(const struct sim *sim, uint32_t host_index);
+uint32_t host_of_id(const struct sim *sim, const struct host_id *id);
 /** The time by the host's own clock. */
 uint64_t host_now(const struct sim *sim, uint32_t host_index);
 /** Begin a transaction on the host's disk. */
@@ -370,7 +376,7 @@ bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32
 enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                               struct tag tag);
 /** Forget what the checks have seen on the host's disk. */
-void host_forget(struct sim_host *host);
+void host_forget(struct sim *sim, uint32_t host_index);
 
 /* ---------------------------------------------------------------- clients */
 
@@ -378,8 +384,9 @@ struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
     struct sim_access access;
     uint32_t life;
-    bool has_links;       /* see struct sim_host */
-    uint32_t doomed_life; /* a reconfigurer: in this life it sends nothing more, and soon dies */
+    bool has_links;        /* see struct sim_host */
+    uint32_t doomed_life;  /* a reconfigurer: in this life it sends nothing more, and soon dies */
+    uint32_t doomed_shard; /* for which it was proposing */
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns;
@@ -443,8 +450,8 @@ struct sim_change {
     bool is_lost;         /* its process died */
     uint32_t begun_count; /* changes that had begun when it ended or was lost */
     struct config wanted;
-    uint64_t wanted_hosts; /* bitmap */
-    uint32_t floor;        /* largest finalized index that any reconfiguration had returned when this one began */
+    struct host_set wanted_hosts;
+    uint32_t floor; /* largest finalized index that any reconfiguration had returned when this one began */
     enum areg_error error;
     uint32_t current; /* result: the last finalized configuration, or CONFIG_NONE */
     uint32_t pending; /* result: its pending successor, or CONFIG_NONE */
@@ -467,7 +474,7 @@ struct change_request {
     enum reconfigure_goal goal;
     const struct wish *wish;     /* CHANGE */
     const char *reason;          /* CHANGE; NULL: generated */
-    uint32_t expected;           /* CHANGE: number of the configuration that the plan is based on */
+    uint32_t expected;           /* number of the configuration that a plan is based on; it gives the shard */
     uint64_t timeout_ns;         /* UINT64_MAX: none */
     const struct rescue *rescue; /* NULL: none */
 };
@@ -477,7 +484,6 @@ struct changes {
     uint32_t count;
     size_t room;
     uint32_t open_count;
-    uint32_t floor;
 };
 
 /** The author recorded in configurations: "r1.3" is the first reconfigurer in its third life. */
@@ -496,7 +502,7 @@ bool reconfigurer_sends(struct sim *sim, uint32_t client_index, const struct req
 /** It dies now, if it is still in this life, and its admin runs a finish. */
 void reconfigurer_resume(struct sim *sim, uint32_t client_index, uint32_t life);
 /** Restart a reconfigurer and let it finish any pending change. Returns the index of the change. */
-uint32_t reconfigurer_finish(struct sim *sim);
+uint32_t reconfigurer_finish(struct sim *sim, const struct sequence *sequence);
 /** Start a random change that uses only running hosts. Returns the index of the change. */
 uint32_t reconfigurer_change(struct sim *sim);
 void reconfigurer_cancel(struct sim *sim, struct sim_change *change);
@@ -536,9 +542,14 @@ struct sim_op {
     uint32_t rounds;
 };
 
+/** The registers of each pool that is created during a run. */
+enum { POOL_KEY_COUNT = 4 };
+
 struct sim_key {
-    char text[16];
+    char text[16]; /* unique, also among pools */
     uint32_t text_bytes;
+    struct sequence *sequence;
+    uint32_t place;       /* among the registers of its shard */
     struct tag completed; /* the largest tag of an operation that has completed */
     uint64_t value_count;
     uint64_t sized_count[8]; /* values generated for each size below 8 bytes, where distinct values can run out */
@@ -691,7 +702,13 @@ struct sim {
     struct disaster disaster;
     struct losses losses;
     struct cluster cluster;
-    struct sequence sequence;
+    struct shard_table sequences;
+    struct sequence *sequence;   /* of shard 0, the only one of a study or a disaster */
+    struct sim_config **configs; /* by number */
+    uint32_t config_count;
+    size_t config_room;
+    uint32_t configs_by_id[CONFIG_BUCKET_COUNT]; /* a number plus 1, or 0 */
+    uint32_t configs_by_bytes[CONFIG_BUCKET_COUNT];
     uint32_t host_count;          /* hosts of genesis plus spare hosts */
     struct scrub_pace scrub_pace; /* of hosts that start; zero: drawn for each */
     unsigned queue_max;
@@ -703,6 +720,7 @@ struct sim {
     struct changes changes;
     struct sim_link *links; /* by process, then host */
     struct sim_key keys[SIM_KEY_MAX];
+    uint32_t key_count; /* options.key_count in the genesis pools, and then those of later pools */
     struct sim_op *ops;
     uint32_t op_count;
     size_t op_room;

@@ -92,7 +92,7 @@ struct named *watch_name(struct sim *sim, uint32_t key_index, const struct entry
 static void watch_piece(struct sim *sim, uint32_t host_index, uint32_t number, struct named *named,
                         const struct stored_entry *stored)
 {
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     const int position = sequence_member(config, host_index);
     /* A directory stores the value's location instead of a fragment. */
     if (stored->fragment_bytes == 0 || position < 0 ||
@@ -136,7 +136,7 @@ static bool lists(const struct stored_register *found, struct tag tag)
 /* Whether the code keeps only the newest entry. Its storage cost then does not grow with concurrent writes. */
 static bool keeps_one_entry(const struct sim *sim, uint32_t number)
 {
-    const struct code_costs costs = code_costs(sim->sequence.configs[number]->config.code, 1);
+    const struct code_costs costs = code_costs(sim->configs[number]->config.code, 1);
     return costs.stored_max == costs.sent;
 }
 
@@ -158,8 +158,7 @@ struct register_place {
 static void accuse(struct sim *sim, const char *name, const char *what, struct register_place place, struct tag tag)
 {
     broken(sim, name, "host %s, c%u, %s: tag " TAG_FORMAT " %s", sim->hosts[place.host_index].id.text,
-           sim->sequence.configs[place.number]->config.index, sim->keys[place.key_index].text, TAG_ARGUMENTS(tag),
-           what);
+           sim->configs[place.number]->config.index, sim->keys[place.key_index].text, TAG_ARGUMENTS(tag), what);
 }
 
 static void watch_confirmed(struct sim *sim, struct register_place place, struct tag confirmed)
@@ -198,7 +197,8 @@ static void watch_dropped(struct sim *sim, struct register_place place, const st
 /* A register may disappear only after the host has recorded its configuration as retired. */
 static void watch_gone(struct sim *sim, struct register_place place, struct shadow *shadow)
 {
-    const enum link_status link = sim->hosts[place.host_index].configs[place.number].link;
+    const bool is_dropped = sim->configs[place.number]->sequence->is_dropped;
+    const enum link_status link = is_dropped ? LINK_FINALIZED : shadow_of(sim, place.host_index, place.number)->link;
     if (shadow->entry_count > 0 && link != LINK_FINALIZED)
         accuse(sim, link == LINK_NONE ? "I8" : "I10", "was committed, but the register is gone", place,
                shadow->tags[0]);
@@ -222,7 +222,7 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
                     const struct stored_register *found)
 {
     const struct register_place place = {.host_index = host_index, .number = number, .key_index = key_index};
-    struct shadow *shadow = &sim->hosts[host_index].configs[number].registers[key_index];
+    struct shadow *shadow = &shadow_of(sim, host_index, number)->registers[sim->keys[key_index].place];
     if (!found) {
         watch_gone(sim, place, shadow);
         return;
@@ -250,8 +250,7 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
 
 static bool is_retired_on(const struct sim *sim, uint32_t host_index, uint32_t number)
 {
-    const struct sim_host *host = &sim->hosts[host_index];
-    return number < host->config_room && host->configs[number].link == LINK_FINALIZED;
+    return sim->configs[number]->sequence->is_dropped || shadow_of(sim, host_index, number)->link == LINK_FINALIZED;
 }
 
 void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag)
@@ -282,7 +281,7 @@ static void check_order(struct sim *sim, const struct sim_op *op)
 struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag)
 {
     static struct stored_register found;
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     struct voters holders = {0};
     for (unsigned i = 0; i < config->config.member_count; i++) {
         const uint32_t host_index = config->hosts[i];
@@ -300,7 +299,7 @@ static bool has_quorum(struct sim *sim, uint32_t number, uint32_t key_index, str
 {
     if (decisions_apply(sim, number))
         return tag_compare(decisions_chosen(sim, number, key_index), tag) >= 0;
-    const struct code code = sim->sequence.configs[number]->config.code;
+    const struct code code = sim->configs[number]->config.code;
     const struct voters holders = watch_holders(sim, number, key_index, tag);
     struct voters others = voters_minus(voters_all(code.n), holders);
     for (unsigned i = 0, count = 1; i < code.n && count < code.k; i++) {
@@ -315,7 +314,7 @@ static bool has_quorum(struct sim *sim, uint32_t number, uint32_t key_index, str
 bool watch_has_arrived(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag)
 {
     static struct stored_register found;
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     if (has_quorum(sim, number, key_index, tag))
         return true;
     for (unsigned i = 0; i < config->config.member_count; i++) {
@@ -341,13 +340,14 @@ bool watch_has_arrived(struct sim *sim, uint32_t number, uint32_t key_index, str
  */
 static void check_quorum(struct sim *sim, const struct sim_op *op)
 {
-    const struct sequence *sequence = &sim->sequence;
+    const struct sequence *sequence = sim->keys[op->key_index].sequence;
     const uint32_t base = sequence->numbers[sequence->base];
     const uint32_t last = sequence->numbers[sequence->count - 1];
-    if (tag_compare(op->tag, sim->keys[op->key_index].completed) < 0 || has_quorum(sim, base, op->key_index, op->tag))
+    if (sequence->is_dropped || tag_compare(op->tag, sim->keys[op->key_index].completed) < 0 ||
+        has_quorum(sim, base, op->key_index, op->tag))
         return;
     if (last != base && has_quorum(sim, last, op->key_index, op->tag)) {
-        watch_propagated(sim, sequence->count - 1);
+        watch_propagated(sim, sequence, sequence->count - 1);
         return;
     }
     if (op->base_index < sequence->base && watch_has_arrived(sim, base, op->key_index, op->tag))
@@ -357,7 +357,7 @@ static void check_quorum(struct sim *sim, const struct sim_op *op)
            " completed without a quorum: %u hosts of c%u have the tag (smallest quorum: %u)",
            sim->keys[op->key_index].text, op_is_write(op->kind) ? "write" : "read", TAG_ARGUMENTS(op->tag),
            voters_count(watch_holders(sim, last, op->key_index, op->tag)), sequence->count - 1,
-           code_quorum(sequence->configs[last]->config.code));
+           code_quorum(sim->configs[last]->config.code));
 }
 
 static void check_value(struct sim *sim, const struct sim_op *op)

@@ -36,7 +36,7 @@ bool losses_may_be_lost(const struct sim *sim, uint32_t key_index)
 
 bool losses_is_abandoned(const struct sim *sim, uint32_t host_index)
 {
-    return sim->losses.abandoned >> host_index & 1;
+    return sim->losses.abandoned & disaster_bit(host_index);
 }
 
 static void begin_lapse(struct sim *sim, enum lapse lapse)
@@ -89,7 +89,7 @@ static bool has_disk(const struct sim *sim, uint32_t number, unsigned member_ind
 static struct holding find_holding(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag,
                                    uint64_t absent)
 {
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     struct holding holding = {0};
     for (unsigned i = 0; i < config->config.member_count; i++) {
         if (!has_disk(sim, number, i) || absent >> config->hosts[i] & 1)
@@ -106,7 +106,7 @@ static struct holding find_holding(struct sim *sim, uint32_t number, uint32_t ke
 /* Restored hosts serve before the admin acts, and clients may then replace a value that too few of the copies have. */
 static bool must_survive(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag, uint64_t absent)
 {
-    const struct code code = sim->sequence.configs[number]->config.code;
+    const struct code code = sim->configs[number]->config.code;
     const struct named *named = names_find(&sim->names, key_index, tag);
     const struct holding holding = find_holding(sim, number, key_index, tag, absent);
     if (!named || !(named->is_completed || named->facts.is_chosen) ||
@@ -127,7 +127,7 @@ struct finding {
 static struct finding find_in(struct sim *sim, uint32_t number, uint32_t key_index, uint64_t absent)
 {
     static struct stored_register found;
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     struct finding finding = {0};
     struct tag confirmed = TAG_ZERO;
     struct voters silent = voters_minus(voters_all(config->config.code.n), code_deciders(config->config.code));
@@ -165,7 +165,7 @@ static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view vi
     bool has_newer = !tag_equal(finding.newest, finding.kept);
     if (view.pending != CONFIG_NONE) {
         const struct finding moved = find_in(sim, view.pending, key_index, absent);
-        if (!tag_is_zero(moved.kept) || remnant->is_damaged || sim->sequence.configs[view.pending]->rotted) {
+        if (!tag_is_zero(moved.kept) || remnant->is_damaged || sim->configs[view.pending]->rotted.bits) {
             has_newer =
                 !tag_equal(moved.newest, moved.kept) || tag_compare(finding.newest_version, moved.kept_version) > 0;
             finding = moved;
@@ -218,8 +218,8 @@ void losses_watch_request(struct sim *sim, const struct request *request)
 
 void losses_watch_source(struct sim *sim, uint32_t number)
 {
-    const struct config *target = &sim->sequence.configs[number]->config;
-    const struct sim_config *source = sim->sequence.configs[sequence_find(sim, target->parent)];
+    const struct config *target = &sim->configs[number]->config;
+    const struct sim_config *source = sim->configs[sequence_find(sim, target->parent)];
     const struct code code = source->config.code;
     if (source->gone.bits && code_counts(code) && !code_is_quorum(code, QUORUM_READ, source->linked) &&
         voters_count(voters_union(source->linked, source->gone)) < code.n)
@@ -302,7 +302,7 @@ void losses_check_survival(struct sim *sim, const struct sim_op *read)
                TAG_ARGUMENTS(remnant->version), read->error == AREG_OK ? "an older value" : "nothing",
                TAG_ARGUMENTS(read->tag));
     const uint32_t forced_count = sim->disaster.forced_count;
-    if (forced_count > 0 && decisions_apply(sim, sim->sequence.numbers[forced_count - 1]) &&
+    if (forced_count > 0 && decisions_apply(sim, sim->sequence->numbers[forced_count - 1]) &&
         tag_compare(read->tag, remnant->forced) <= 0)
         broken(sim, "force", "%s has the version " TAG_FORMAT " after a forced rescue, and had " TAG_FORMAT " before",
                key, TAG_ARGUMENTS(read->tag), TAG_ARGUMENTS(remnant->forced));

@@ -26,7 +26,7 @@ bool fault_is_on(const struct sim *sim, enum fault fault)
 
 static const struct sim_config *config_of(const struct sim *sim, uint32_t number)
 {
-    return sim->sequence.configs[number];
+    return sim->configs[number];
 }
 
 /* The tolerance of the first configuration. */
@@ -156,7 +156,7 @@ static struct voters members_up(const struct sim *sim, uint32_t number)
 static bool may_go_down(const struct sim *sim, uint32_t host_index)
 {
     const struct nemesis *nemesis = &sim->nemesis;
-    for (uint32_t i = 0; i < sim->sequence.config_count && !sim->losses.has_struck; i++) {
+    for (uint32_t i = 0; i < sim->config_count && !sim->losses.has_struck; i++) {
         const struct sim_config *config = config_of(sim, i);
         if (sequence_member(config, host_index) < 0 || !sequence_is_live(sim, i))
             continue;
@@ -181,8 +181,14 @@ static void strike_crash(struct sim *sim, enum fault fault)
 
 static void revive(struct sim *sim, uint32_t host_index)
 {
-    if (!host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost && !(sim->disaster.off >> host_index & 1))
+    if (!host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost &&
+        !(sim->disaster.off & disaster_bit(host_index)))
         host_start(sim, host_index);
+}
+
+static bool has_rotted(const struct sim_config *config, uint32_t host_index)
+{
+    return voters_has(config->rotted, (unsigned)sequence_member(config, host_index));
 }
 
 /* Members without bit rot or a lost disk. */
@@ -191,21 +197,21 @@ static struct voters members_sound(const struct sim *sim, uint32_t number)
     const struct sim_config *config = config_of(sim, number);
     struct voters sound = {0};
     for (unsigned i = 0; i < config->config.member_count; i++)
-        if (!sequence_has_forgotten(sim, number, i) && !(config->rotted >> config->hosts[i] & 1))
+        if (!sequence_has_forgotten(sim, number, i) && !voters_has(config->rotted, i))
             voters_add(&sound, i);
     return sound;
 }
 
-bool nemesis_has_begun(const struct sim *sim)
+static bool has_registered(const struct sim *sim, uint32_t number)
 {
-    const struct sim_config *genesis = config_of(sim, 0);
+    const struct sim_config *genesis = config_of(sim, number);
     bool has_begun = true;
     for (unsigned i = 0; i < genesis->config.member_count; i++) {
         const uint32_t host_index = genesis->hosts[i];
         uint64_t incarnations[MEMBER_COUNT_MAX];
-        if (agent_of_host(sim, host_index) == PROCESS_NONE || sequence_has_forgotten(sim, 0, i))
+        if (agent_of_host(sim, host_index) == PROCESS_NONE || sequence_has_forgotten(sim, number, i))
             continue;
-        const struct config_shadow *shadow = &sim->hosts[host_index].configs[0];
+        const struct config_shadow *shadow = shadow_of(sim, host_index, number);
         if (shadow->link == LINK_FINALIZED || shadow->slot == 0)
             continue;
         struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
@@ -216,11 +222,21 @@ bool nemesis_has_begun(const struct sim *sim)
     return has_begun;
 }
 
+bool nemesis_has_begun(const struct sim *sim)
+{
+    for (uint32_t number = 0; number < sim->cluster.shard_count; number++)
+        if (!has_registered(sim, number))
+            return false;
+    return true;
+}
+
 /* Whether the configuration may still be needed. Late clients may contact even a retired configuration. */
 static bool is_needed(const struct sim *sim, uint32_t number)
 {
-    return sim->nemesis.keeps_retired || config_of(sim, number)->config.index > sim->sequence.base ||
-           sequence_is_live(sim, number);
+    const struct sim_config *config = config_of(sim, number);
+    const struct sequence *sequence = config->sequence;
+    return !sequence->is_dropped && (sim->nemesis.keeps_retired || config->config.index > sequence->base ||
+                                     sequence->count == 0 || sequence_is_live(sim, number));
 }
 
 static unsigned forgotten_count(const struct sim *sim, uint32_t number)
@@ -234,16 +250,17 @@ static unsigned forgotten_count(const struct sim *sim, uint32_t number)
 /* Whether another member of genesis may lose its disk. Only these members record each other's incarnations, even after
  * genesis is retired. If too many lose their disks before learning of the retirement, they would start a new
  * cluster. */
-static bool may_be_forgotten(const struct sim *sim)
+static bool may_be_forgotten(const struct sim *sim, uint32_t number)
 {
-    const struct sim_config *genesis = config_of(sim, 0);
+    const struct sim_config *genesis = config_of(sim, number);
     const unsigned tolerance = code_tolerance(genesis->config.code);
     unsigned unaware_count = 0;
     for (unsigned i = 0; i < genesis->config.member_count; i++) {
         /* `final` describes the lost disk until the host is renewed. An empty host then takes genesis as final. */
         const struct sim_host *host = &sim->hosts[genesis->hosts[i]];
-        const bool knows_retirement = !host->is_lost && host->final != CONFIG_NONE && host->final != 0;
-        unaware_count += sequence_has_forgotten(sim, 0, i) && !knows_retirement;
+        const uint32_t final = genesis->sequence->hosts[genesis->hosts[i]].final;
+        const bool knows_retirement = !host->is_lost && final != CONFIG_NONE && final != number;
+        unaware_count += sequence_has_forgotten(sim, number, i) && !knows_retirement;
     }
     return genesis->config.member_count > 1 && unaware_count < (tolerance > 1 ? tolerance : 1);
 }
@@ -262,18 +279,18 @@ bool nemesis_may_renew(const struct sim *sim, uint32_t host_index)
 /* Whether every configuration tolerates the loss of this host's disk. */
 static bool may_go_bad(const struct sim *sim, uint32_t host_index)
 {
-    for (uint32_t i = 0; i < sim->sequence.config_count; i++) {
+    for (uint32_t i = 0; i < sim->config_count; i++) {
         const struct sim_config *config = config_of(sim, i);
         if (sequence_member(config, host_index) < 0)
             continue;
-        if (i == 0 && !may_be_forgotten(sim))
+        if (i < sim->cluster.shard_count && !may_be_forgotten(sim, i))
             return false;
         if (!is_needed(sim, i))
             continue;
         /* Enough members, of any role, must keep their records of the others' incarnations. */
         if (forgotten_count(sim, i) >= code_tolerance(config->config.code))
             return false;
-        if (!(config->rotted >> host_index & 1) && code_spare_count(config->config.code, members_sound(sim, i)) <= 0)
+        if (!has_rotted(config, host_index) && code_spare_count(config->config.code, members_sound(sim, i)) <= 0)
             return false;
     }
     return true;
@@ -394,9 +411,9 @@ static bool is_cut(const struct sim *sim, uint32_t number, uint32_t client_index
     const uint64_t hosts = random_next(&random);
     const uint64_t clients = random_next(&random);
     const uint64_t bridge = random_below(&random, sim->host_count);
-    const bool host_side = hosts >> host_index & 1;
+    const bool host_side = hosts >> host_index % 64 & 1;
     const bool client_side =
-        role == ROLE_AGENT ? hosts >> agent_host(sim, client_index) & 1 : clients >> client_index % 64 & 1;
+        role == ROLE_AGENT ? hosts >> agent_host(sim, client_index) % 64 & 1 : clients >> client_index % 64 & 1;
     if (one_way == (to_host ? 0 : 1))
         return false;
     if (shape == 0)
@@ -526,22 +543,22 @@ static bool names_place(struct sim *sim, uint32_t host_index, uint32_t number, u
 static bool rot(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                 const struct stored_entry *entry)
 {
-    const struct sequence *sequence = &sim->sequence;
     const struct sim_key *key = &sim->keys[key_index];
+    const struct sequence *sequence = key->sequence;
     const struct sim_host *host = &sim->hosts[host_index];
     for (unsigned is_tolerated = 0; is_tolerated <= 1; is_tolerated++) {
-        if (is_tolerated &&
-            store_memory_rot(host->store, host->configs[number].slot, slice_borrow(key->text, key->text_bytes),
-                             entry->entry.tag, random_next(&sim->random)) != AREG_OK)
+        if (is_tolerated && store_memory_rot(host->store, shadow_of(sim, host_index, number)->slot,
+                                             slice_borrow(key->text, key->text_bytes), entry->entry.tag,
+                                             random_next(&sim->random)) != AREG_OK)
             return false;
         for (uint32_t i = sequence->base; i < sequence->count; i++) {
             const uint32_t other = sequence->numbers[i];
-            struct sim_config *config = sequence->configs[other];
+            struct sim_config *config = sim->configs[other];
             if (other != number && !names_place(sim, host_index, other, key_index, entry->place))
                 continue;
             if (is_tolerated)
-                config->rotted |= UINT64_C(1) << host_index;
-            else if (!(config->rotted >> host_index & 1) &&
+                voters_add(&config->rotted, (unsigned)sequence_member(config, host_index));
+            else if (!has_rotted(config, host_index) &&
                      code_spare_count(config->config.code, members_sound(sim, other)) <= 0)
                 return false;
         }
@@ -554,15 +571,18 @@ static bool strike_rot(struct sim *sim)
 {
     static struct stored_register found;
     const struct nemesis *nemesis = &sim->nemesis;
-    const struct sequence *sequence = &sim->sequence;
     if (nemesis->rot_max == 0)
+        return true;
+    const struct sequence *sequence =
+        sim->sequences.count > 1 ? sim->keys[random_below(&sim->random, sim->key_count)].sequence : sim->sequence;
+    if (sequence->count == 0)
         return true;
     const uint64_t index = sequence->count == 1 ? 0 : draw_between(sim, sequence->base, sequence->count - 1);
     const uint32_t number = sequence->numbers[index];
-    const struct sim_config *config = sequence->configs[number];
+    const struct sim_config *config = sim->configs[number];
     const uint64_t place = nemesis->victim + random_below(&sim->random, nemesis->rot_max);
     const uint32_t whom = config->hosts[place % config->config.member_count];
-    const uint32_t key_index = (uint32_t)random_below(&sim->random, sim->options.key_count);
+    const uint32_t key_index = sequence->keys[random_below(&sim->random, sequence->key_count)];
     struct sim_host *host = &sim->hosts[whom];
     if (host->txn)
         return false;
@@ -671,7 +691,7 @@ static bool is_possible(const struct sim *sim, uint32_t number)
 /* Whether the host belongs to a configuration that may still be needed. */
 static bool is_member(const struct sim *sim, uint32_t host_index)
 {
-    for (uint32_t i = 0; i < sim->sequence.config_count; i++)
+    for (uint32_t i = 0; i < sim->config_count; i++)
         if (is_needed(sim, i) && sequence_member(config_of(sim, i), host_index) >= 0)
             return true;
     return false;
@@ -679,17 +699,17 @@ static bool is_member(const struct sim *sim, uint32_t host_index)
 
 /* Whether the host may stay down permanently, in addition to `others`. If the run has late clients, retired
  * configurations also need enough members to redirect them. */
-static bool may_stay_down(const struct sim *sim, uint32_t host_index, uint64_t others)
+static bool may_stay_down(const struct sim *sim, uint32_t host_index, const struct host_set *others)
 {
     bool is_wanted = false;
-    for (uint32_t i = 0; i < sim->sequence.config_count; i++) {
+    for (uint32_t i = 0; i < sim->config_count; i++) {
         const struct sim_config *config = config_of(sim, i);
         struct voters left = members_sound(sim, i);
         if (sequence_member(config, host_index) < 0 || !is_needed(sim, i) || !is_possible(sim, i))
             continue;
         is_wanted = true;
         for (unsigned j = 0; j < config->config.member_count; j++)
-            if (others >> config->hosts[j] & 1)
+            if (host_set_has(others, config->hosts[j]))
                 voters_remove(&left, j);
         if (code_spare_count(config->config.code, left) <= 0)
             return false;
@@ -707,7 +727,7 @@ void nemesis_heal(struct sim *sim)
     unsigned spared_count = (unsigned)draw_between(sim, 0, tolerance(sim));
     if (sim->options.has_disaster || !nemesis_has_begun(sim))
         spared_count = 0;
-    uint64_t spared = 0;
+    struct host_set spared = {0};
     const bool discards = !nemesis->keeps_retired && random_below(&sim->random, 2);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         struct sim_host *host = &sim->hosts[i];
@@ -724,9 +744,9 @@ void nemesis_heal(struct sim *sim)
         }
         if (host_is_up(sim, i) || host->is_lost)
             continue;
-        if (spared_count > 0 && may_stay_down(sim, i, spared)) {
+        if (spared_count > 0 && may_stay_down(sim, i, &spared)) {
             spared_count--;
-            spared |= UINT64_C(1) << i;
+            host_set_add(&spared, i);
         } else {
             revive(sim, i);
         }

@@ -6,14 +6,10 @@
 #include "server/replica/numbers.h"
 #include "sim/inside.h"
 
-#include <string.h>
-
 /* Faults under which a number may take any time to reach another disk. */
 #define FAULTS_SLOW                                                                                                    \
     (1u << FAULT_LOSS | 1u << FAULT_CORRUPT | 1u << FAULT_PARTITION | 1u << FAULT_CLOG | 1u << FAULT_PAUSE |           \
      1u << FAULT_CLOCK | 1u << FAULT_DISK | 1u << FAULT_FULL)
-
-_Static_assert(CONFIG_COUNT_MAX <= 2 * 64, "configurations must fit the bitmap of a host");
 
 uint32_t numbers_calm_faults(uint32_t faults)
 {
@@ -58,29 +54,49 @@ bool numbers_expose(struct sim *sim, uint32_t from_index, uint32_t to_index)
     return is_lacking(to, heard.latest) || is_lacking(to, heard.replaced);
 }
 
+static bool is_unjudged(const struct sim *sim, uint32_t host_index, uint32_t number)
+{
+    const struct sim_config *config = sim->configs[number];
+    const int member_index = config->unjudged.bits ? sequence_member(config, host_index) : -1;
+    return member_index >= 0 && voters_has(config->unjudged, (unsigned)member_index);
+}
+
+static void take_unjudged(struct sim *sim, uint32_t host_index, uint32_t number)
+{
+    if (!is_unjudged(sim, host_index, number))
+        return;
+    voters_remove(&sim->configs[number]->unjudged, (unsigned)sequence_member(sim->configs[number], host_index));
+    sim->hosts[host_index].heartbeat.unjudged_count--;
+}
+
 void numbers_watch_start(struct sim *sim, uint32_t host_index, struct store_txn *txn, bool is_new)
 {
     struct sim_heartbeat *state = &sim->hosts[host_index].heartbeat;
     struct slice descriptor;
     struct link link;
     state->started_ns = host_now(sim, host_index);
-    state->answered = UINT64_C(1) << host_index;
-    memset(state->unjudged, 0, sizeof state->unjudged);
+    state->answered = (struct host_set){0};
+    host_set_add(&state->answered, host_index);
+    for (uint32_t number = 0; number < sim->config_count && state->unjudged_count > 0; number++)
+        take_unjudged(sim, host_index, number);
     for (uint32_t slot = 1; !is_new && store_config_next(txn, &slot, &descriptor) == AREG_OK; slot++) {
         const uint32_t number = sequence_number(sim, descriptor);
         CHECK(store_link_get(txn, slot, &link) == AREG_OK);
-        state->unjudged[number / 64] |= (uint64_t)(link.status != LINK_FINALIZED) << number % 64;
+        if (link.status == LINK_FINALIZED)
+            continue;
+        voters_add(&sim->configs[number]->unjudged, (unsigned)sequence_member(sim->configs[number], host_index));
+        state->unjudged_count++;
     }
 }
 
 void numbers_note_roll_call(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const uint32_t number = sequence_find(sim, request->config);
-    struct sim_config *config = sim->sequence.configs[number];
+    struct sim_config *config = sim->configs[number];
     config->gone.bits |= request->roll_call.gone;
     for (unsigned i = 0; i < config->config.member_count; i++)
         if (request->roll_call.gone >> i & 1)
-            sim->hosts[host_index].heartbeat.answered |= UINT64_C(1) << config->hosts[i];
+            host_set_add(&sim->hosts[host_index].heartbeat.answered, config->hosts[i]);
 }
 
 static bool is_judged(const struct sim *sim, uint32_t host_index, const struct sim_config *config)
@@ -88,16 +104,17 @@ static bool is_judged(const struct sim *sim, uint32_t host_index, const struct s
     const struct sim_host *host = &sim->hosts[host_index];
     struct voters answered = {0};
     for (unsigned i = 0; i < config->config.member_count; i++)
-        if (host->heartbeat.answered >> config->hosts[i] & 1)
+        if (host_set_has(&host->heartbeat.answered, config->hosts[i]))
             voters_add(&answered, i);
     const bool has_waited = host_now(sim, host_index) >= host->heartbeat.started_ns + 2 * SECOND;
     return voters_count(answered) == config->config.member_count ||
            (has_waited && code_is_quorum(config->config.code, QUORUM_READ, answered));
 }
 
-static bool has_retired(const struct sim_host *host, uint32_t number)
+static bool has_retired(const struct sim *sim, uint32_t host_index, uint32_t number)
 {
-    return !host->heartbeat.copy_life && host->configs[number].link == LINK_FINALIZED;
+    const struct config_shadow *shadow = shadow_of(sim, host_index, number);
+    return !sim->hosts[host_index].heartbeat.copy_life && (shadow->link == LINK_FINALIZED || !shadow->slot);
 }
 
 void numbers_watch_fence(struct sim *sim, uint32_t host_index)
@@ -107,18 +124,18 @@ void numbers_watch_fence(struct sim *sim, uint32_t host_index)
     const bool is_fenced = fence_state(state->fence) == FENCE_WENT_BACK;
     if (losses_is_abandoned(sim, host_index))
         return;
-    if (is_fenced && !state->copy_life && !((sim->losses.set_back | sim->losses.named) >> host_index & 1))
+    if (is_fenced && !state->copy_life && !((sim->losses.set_back | sim->losses.named) & disaster_bit(host_index)))
         broken(sim, "fence", "host %s is fenced, although its disk has never gone back", host->id.text);
     if (!is_fenced && state->has_stored_verdict)
         broken(sim, "fence", "the old copy of %s was fenced, and no longer is", host->id.text);
-    for (uint32_t number = 0; number < sim->sequence.config_count && (state->unjudged[0] || state->unjudged[1]);
-         number++) {
-        const struct sim_config *config = sim->sequence.configs[number];
-        const struct request vote = {.kind = MESSAGE_PUT_DATA, .config = config->config.id};
-        if (!(state->unjudged[number / 64] >> number % 64 & 1) || !fence_admits(state->fence, &vote))
+    for (uint32_t number = 0; number < sim->config_count && state->unjudged_count > 0; number++) {
+        const struct sim_config *config = sim->configs[number];
+        const struct request vote = {
+            .kind = MESSAGE_PUT_DATA, .shard = config->config.shard, .config = config->config.id};
+        if (!is_unjudged(sim, host_index, number) || !fence_admits(state->fence, &vote))
             continue;
-        state->unjudged[number / 64] &= ~(UINT64_C(1) << number % 64);
-        if (!is_judged(sim, host_index, config) && !has_retired(host, number))
+        take_unjudged(sim, host_index, number);
+        if (!is_judged(sim, host_index, config) && !has_retired(sim, host_index, number))
             broken(sim, "fence", "host %s votes in c%u before enough members have answered", host->id.text,
                    config->config.index);
     }
@@ -145,8 +162,8 @@ static bool has_ballot(struct ballot stored, struct ballot ballot)
 void numbers_watch_vote(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     const uint32_t number = sequence_find(sim, request->config);
-    const struct sim_config *config = sim->sequence.configs[number];
-    const struct config_shadow *shadow = &sim->hosts[host_index].configs[number];
+    const struct sim_config *config = sim->configs[number];
+    const struct config_shadow *shadow = shadow_of(sim, host_index, number);
     const bool is_committed = request->kind == MESSAGE_PREPARE ? has_ballot(shadow->promised, request->prepare.ballot)
                                                                : has_ballot(shadow->accepted, request->accept.ballot);
     struct voters knowing = {0};
@@ -179,10 +196,9 @@ static uint64_t telling_ns(const struct sim *sim)
 static bool has_served(const struct sim *sim, uint32_t host_index, const struct sim_heartbeat *prober)
 {
     const struct sim_host *host = &sim->hosts[host_index];
-    const uint32_t number = prober->probe_config;
+    const struct config_shadow *shadow = shadow_of(sim, host_index, prober->probe_config);
     return host->heartbeat.fence && !host->heartbeat.copy_life && host->heartbeat.serving_ns != 0 &&
-           host->heartbeat.serving_ns <= prober->probe_ns && number < host->config_room && host->configs[number].slot &&
-           host->configs[number].link != LINK_FINALIZED;
+           host->heartbeat.serving_ns <= prober->probe_ns && shadow->slot && shadow->link != LINK_FINALIZED;
 }
 
 void numbers_watch_telling(struct sim *sim, uint32_t host_index, bool has_committed)
@@ -193,11 +209,13 @@ void numbers_watch_telling(struct sim *sim, uint32_t host_index, bool has_commit
         state->probe_count = numbers_own_count(txn);
         store_abort(txn);
         state->probe_ns = sim->now_ns;
-        state->probe_config = sim->sequence.numbers[sim->sequence.base];
+        const struct sim_host *host = &sim->hosts[host_index];
+        const struct sequence *sequence = host->sequences[state->probe_count % host->sequence_count];
+        state->probe_config = sequence_base(sequence->count > 0 && !sequence->is_dropped ? sequence : sim->sequence);
     }
     if (state->probe_count == 0 || sim->now_ns < state->probe_ns + telling_ns(sim))
         return;
-    const struct sim_config *config = sim->sequence.configs[state->probe_config];
+    const struct sim_config *config = sim->configs[state->probe_config];
     for (unsigned i = 0; i < config->config.member_count && has_served(sim, host_index, state); i++) {
         const uint32_t other = config->hosts[i];
         if (other != host_index && has_served(sim, other, state) &&

@@ -292,20 +292,27 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
 static unsigned seeds_of_genesis(struct sim *sim, const char *seeds[SIM_HOST_MAX])
 {
     const uint32_t first = (uint32_t)random_below(&sim->random, sim->options.host_count);
-    const unsigned seed_count = sim->options.code.n - code_quorum(sim->options.code) + 1u;
+    const unsigned seed_count = sim->cluster.pool_count > 1 ? sim->options.host_count
+                                                            : sim->options.code.n - code_quorum(sim->options.code) + 1u;
     for (unsigned i = 0; i < seed_count; i++)
         seeds[i] = sim->hosts[(first + i) % sim->options.host_count].address;
     return seed_count;
 }
 
-/* Use all members of the last finalized configuration, since a majority of them has recorded it as finalized. */
+/* Use all members of the last finalized configurations, since a majority of each has recorded it as finalized. */
 static unsigned seeds_of_today(const struct sim *sim, const char *seeds[SIM_HOST_MAX])
 {
-    const struct sequence *sequence = &sim->sequence;
-    const struct sim_config *config = sequence->configs[sequence->numbers[sequence->base]];
-    for (unsigned i = 0; i < config->config.member_count; i++)
-        seeds[i] = sim->hosts[config->hosts[i]].address;
-    return config->config.member_count;
+    struct host_set seen = {0};
+    unsigned seed_count = 0;
+    for (uint32_t shard = 0; shard < sim->cluster.shard_count; shard++) {
+        const struct sim_config *config = sim->configs[sequence_base(sequence_from(sim, shard))];
+        for (unsigned i = 0; i < config->config.member_count; i++) {
+            if (!host_set_has(&seen, config->hosts[i]))
+                seeds[seed_count++] = sim->hosts[config->hosts[i]].address;
+            host_set_add(&seen, config->hosts[i]);
+        }
+    }
+    return seed_count;
 }
 
 /* A disaster may leave any host as the only one. */
@@ -316,7 +323,8 @@ static unsigned draw_seeds(struct sim *sim, const char *seeds[SIM_HOST_MAX])
             seeds[i] = sim->hosts[i].address;
         return sim->host_count;
     }
-    const bool is_of_today = sim->sequence.base > 0 && (!sim->nemesis.keeps_retired || random_below(&sim->random, 2));
+    const bool is_of_today =
+        sim->report->reconfigurations.finalized > 0 && (!sim->nemesis.keeps_retired || random_below(&sim->random, 2));
     return is_of_today ? seeds_of_today(sim, seeds) : seeds_of_genesis(sim, seeds);
 }
 

@@ -124,7 +124,7 @@ void reconfigurer_fit_code(struct wish *wish)
 
 struct wish reconfigurer_wish_of(const struct sim *sim, uint32_t number)
 {
-    const struct sim_config *from = sim->sequence.configs[number];
+    const struct sim_config *from = sim->configs[number];
     struct wish wish = {.code = from->config.code, .delta = from->config.delta, .count = from->config.member_count};
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = from->hosts[i];
@@ -168,7 +168,7 @@ static void spell_out(const struct sim *sim, const struct wish *wish, uint32_t c
         const struct sim_host *host = &sim->hosts[wish->hosts[i]];
         wanted->members[i].id = host->id;
         snprintf(wanted->members[i].address, sizeof wanted->members[i].address, "%s", host->address);
-        change->wanted_hosts |= UINT64_C(1) << wish->hosts[i];
+        host_set_add(&change->wanted_hosts, wish->hosts[i]);
         used += snprintf(wanted->reason + used, sizeof wanted->reason - (size_t)used, " %s", host->id.text);
     }
 }
@@ -184,7 +184,6 @@ static struct sim_change *add_change(struct sim *sim, uint32_t client_index, enu
     *change = (struct sim_change){.client_index = client_index,
                                   .client_life = sim->clients[client_index].life,
                                   .goal = goal,
-                                  .floor = changes->floor,
                                   .current = CONFIG_NONE,
                                   .pending = CONFIG_NONE,
                                   .start_ns = sim->now_ns};
@@ -203,15 +202,17 @@ static void submit(struct sim *sim, struct sim_change *change, uint32_t expected
                    uint64_t timeout_ns, const struct rescue *rescue)
 {
     change->expected = expected;
+    change->floor = sim->configs[expected]->sequence->floor;
     change->is_rescue = rescue != NULL;
     const uint32_t client_index = change->client_index;
     const uint32_t change_index = sim->changes.count - 1;
     const uint64_t now_ns = process_now(sim, client_index);
     const struct client_op op = {
         .kind = CLIENT_RECONFIGURE,
+        .shard = sim->configs[expected]->config.shard,
         .goal = change->goal,
         .wanted = change->goal == RECONFIGURE_CHANGE ? &change->wanted : NULL,
-        .expected = sim->sequence.configs[expected]->config.id,
+        .expected = sim->configs[expected]->config.id,
         .bytes_per_s = bytes_per_s,
         .rescue = rescue,
         .deadline_ns = timeout_ns == UINT64_MAX ? UINT64_MAX : now_ns + timeout_ns,
@@ -241,10 +242,11 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
     return change_index;
 }
 
-/* The number of the last configuration in the sequence. */
-static uint32_t last_number(const struct sim *sim)
+/* A genesis shard. Runs with one shard draw no number. */
+static const struct sequence *draw_sequence(struct sim *sim)
 {
-    return sim->sequence.numbers[sim->sequence.count - 1];
+    const uint32_t count = sim->cluster.shard_count;
+    return sequence_from(sim, count > 1 ? (uint32_t)random_below(&sim->random, count) : 0);
 }
 
 static uint32_t draw_reconfigurer(struct sim *sim)
@@ -262,8 +264,9 @@ void reconfigurer_strike(struct sim *sim)
 {
     const uint32_t client_index = draw_reconfigurer(sim);
     const uint64_t dice = random_below(&sim->random, 10);
+    const struct sequence *sequence = draw_sequence(sim);
     if (sim->clients[client_index].outstanding_count >= 2 || sim->clients[client_index].paused_until_ns > sim->now_ns ||
-        sim->sequence.config_count + sim->changes.open_count + 4 > CONFIG_COUNT_MAX)
+        sequence->config_count + sim->changes.open_count + 4 > CONFIG_COUNT_MAX)
         return;
     sim->report->fault_counts[FAULT_RECONFIG]++;
     struct sim_change *change = add_change(sim, client_index,
@@ -271,9 +274,9 @@ void reconfigurer_strike(struct sim *sim)
                                            : dice == 1 ? RECONFIGURE_FINISH
                                                        : RECONFIGURE_CHANGE);
     /* Now and then the plan is stale already. */
-    uint32_t expected = last_number(sim);
+    uint32_t expected = sequence_last(sequence);
     if (random_below(&sim->random, 8) == 0)
-        expected = sim->sequence.numbers[random_below(&sim->random, sim->sequence.count)];
+        expected = sequence->numbers[random_below(&sim->random, sequence->count)];
     if (change->goal == RECONFIGURE_CHANGE) {
         const struct wish wish = draw_wish(sim, expected);
         spell_out(sim, &wish, client_index, change);
@@ -292,6 +295,7 @@ bool reconfigurer_sends(struct sim *sim, uint32_t client_index, const struct req
         return false;
     if (request->kind == MESSAGE_ACCEPT && fault_is_on(sim, FAULT_CLIENT) && random_below(&sim->random, 4) == 0) {
         client->doomed_life = client->life;
+        client->doomed_shard = request->shard;
         sim_push(sim, sim->now_ns + draw_scale(sim, 1 * MS, 100 * MS),
                  (struct event){.kind = EVENT_REPAIR, .a = FAULT_CLIENT, .b = client_index, .c = client->life});
     }
@@ -302,18 +306,19 @@ void reconfigurer_resume(struct sim *sim, uint32_t client_index, uint32_t life)
 {
     if (sim->clients[client_index].life != life)
         return;
+    const struct sequence *sequence = sequence_from(sim, sim->clients[client_index].doomed_shard);
     sim->report->fault_counts[FAULT_CLIENT]++;
     process_crash(sim, client_index);
     struct sim_change *change = add_change(sim, client_index, RECONFIGURE_FINISH);
-    submit(sim, change, last_number(sim), 0, draw_timeout(sim), NULL);
+    submit(sim, change, sequence_last(sequence), 0, draw_timeout(sim), NULL);
 }
 
-uint32_t reconfigurer_finish(struct sim *sim)
+uint32_t reconfigurer_finish(struct sim *sim, const struct sequence *sequence)
 {
     const uint32_t client_index = draw_reconfigurer(sim);
     process_crash(sim, client_index);
     struct sim_change *change = add_change(sim, client_index, RECONFIGURE_FINISH);
-    submit(sim, change, last_number(sim), draw_pace(sim), UINT64_MAX, NULL);
+    submit(sim, change, sequence_last(sequence), draw_pace(sim), UINT64_MAX, NULL);
     return sim->changes.count - 1;
 }
 
@@ -329,7 +334,7 @@ static void leave_out_the_gone(const struct sim *sim, struct wish *wish)
 uint32_t reconfigurer_change(struct sim *sim)
 {
     const uint32_t client_index = draw_reconfigurer(sim);
-    const uint32_t expected = last_number(sim);
+    const uint32_t expected = sequence_last(draw_sequence(sim));
     struct wish wish;
     do {
         wish = draw_wish(sim, expected);
@@ -380,7 +385,7 @@ static void check_error(struct sim *sim, const struct sim_change *change)
 /* The returned configurations must be in the sequence (I3), and at least as new as earlier results (I2). */
 static void check_end(struct sim *sim, struct sim_change *change, const struct client_done *done)
 {
-    const struct sequence *sequence = &sim->sequence;
+    struct sequence *sequence = sim->configs[change->expected]->sequence;
     const uint32_t current = done->current.bytes ? sequence_number(sim, done->current) : CONFIG_NONE;
     const uint32_t pending = done->pending.bytes ? sequence_number(sim, done->pending) : CONFIG_NONE;
     change->current = current;
@@ -392,7 +397,7 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
     /* Without a deadline, the outcome may be unknown only if the sequence has advanced by three or more. */
     if (done->error == AREG_EMAYBE && !change->is_limited &&
         (current == CONFIG_NONE ||
-         sequence->configs[current]->config.index < sequence->configs[change->expected]->config.index + 3))
+         sim->configs[current]->config.index < sim->configs[change->expected]->config.index + 3))
         broken(sim, "outcome", "\"%s\" ended with an unknown outcome, without a cause", change->wanted.reason);
     const bool is_said_undone =
         done->error == AREG_ESTALE || done->error == AREG_EUNAVAIL || done->error == AREG_ECANCELED;
@@ -407,7 +412,7 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
                current == CONFIG_NONE ? "no configuration" : "a pending configuration");
         return;
     }
-    const struct config *found = &sequence->configs[current]->config;
+    const struct config *found = &sim->configs[current]->config;
     /* A look asks the members of a pending configuration, but does not wait for their replies. */
     if (found->index < change->floor && pending == CONFIG_NONE)
         broken(sim, "I2", "a reconfiguration returned c%u, but c%u was finalized before it began", found->index,
@@ -417,8 +422,8 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
     /* A rescue stores no empty vote, since its own proposal follows. */
     if (change->goal == RECONFIGURE_FINISH && !change->is_rescue)
         watch_finished(sim, current, (uint32_t)(uintptr_t)done->context);
-    if (found->index > sim->changes.floor)
-        sim->changes.floor = found->index;
+    if (found->index > sequence->floor)
+        sequence->floor = found->index;
 }
 
 void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
@@ -466,17 +471,22 @@ void reconfigurer_cancel(struct sim *sim, struct sim_change *change)
     process_drain(sim, change->client_index);
 }
 
+static bool wants_the_gone(const struct sim *sim, const struct sim_change *change)
+{
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (host_set_has(&change->wanted_hosts, i) && !is_well(sim, i))
+            return true;
+    return false;
+}
+
 void reconfigurer_heal(struct sim *sim)
 {
-    uint64_t down = 0;
-    for (uint32_t i = 0; i < sim->host_count; i++)
-        down |= (uint64_t)!is_well(sim, i) << i;
     for (uint32_t i = 0; i < sim->process_count; i++)
         if (process_role(sim, i) == ROLE_RECONFIGURER && sim->clients[i].doomed_life == sim->clients[i].life)
             process_crash(sim, i);
     for (uint32_t i = 0; i < sim->changes.count; i++) {
         struct sim_change *change = sim->changes.items[i];
-        if (!change->has_ended && !change->is_lost && (change->wanted_hosts & down))
+        if (!change->has_ended && !change->is_lost && wants_the_gone(sim, change))
             reconfigurer_cancel(sim, change);
     }
 }

@@ -23,8 +23,8 @@ static bool has_fragment(struct sim *sim, uint32_t host_index, uint32_t number, 
     static struct stored_register found;
     const struct sim_key *key = &sim->keys[key_index];
     const struct slice name = slice_borrow(key->text, key->text_bytes);
-    const uint32_t slot = sim->hosts[host_index].configs[number].slot;
-    const struct code code = sim->sequence.configs[number]->config.code;
+    const uint32_t slot = shadow_of(sim, host_index, number)->slot;
+    const struct code code = sim->configs[number]->config.code;
     bool has = false;
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     const enum areg_error error = store_register_get(txn, slot, name, &found);
@@ -41,7 +41,7 @@ static bool has_fragment(struct sim *sim, uint32_t host_index, uint32_t number, 
 /* The members that serve, and lack this tag. */
 static struct voters lacking(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag)
 {
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     struct voters members = {0};
     for (unsigned i = 0; i < config->config.member_count; i++)
         if (host_is_up(sim, config->hosts[i]) && !sequence_has_forgotten(sim, number, i) &&
@@ -54,7 +54,7 @@ static struct voters lacking(struct sim *sim, uint32_t number, uint32_t key_inde
 static bool is_whole(struct sim *sim, uint32_t number, uint32_t key_index, unsigned *member)
 {
     static struct stored_register found;
-    const struct sim_config *config = sim->sequence.configs[number];
+    const struct sim_config *config = sim->configs[number];
     const struct tag completed = sim->keys[key_index].completed;
     for (unsigned i = 0; i < config->config.member_count && !tag_is_zero(completed); i++) {
         if (!host_register(sim, config->hosts[i], number, key_index, &found))
@@ -81,15 +81,15 @@ void repairs_await(struct sim *sim)
     const uint64_t until_ns = sim->now_ns + WHOLE_NS;
     uint64_t next_ns = sim->now_ns;
     unsigned member = 0;
-    for (uint32_t i = 0; i < sim->options.key_count && sim->options.repairs == SIM_REPAIRS_ON && !sim->is_broken;) {
-        const uint32_t number = sim->sequence.numbers[sim->sequence.base];
-        if (is_whole(sim, number, i, &member)) {
+    for (uint32_t i = 0; i < sim->key_count && sim->options.repairs == SIM_REPAIRS_ON && !sim->is_broken;) {
+        const uint32_t number = sequence_base(sim->keys[i].sequence);
+        if (sim->keys[i].sequence->is_dropped || is_whole(sim, number, i, &member)) {
             i++;
             continue;
         }
         if (next_ns >= until_ns)
             broken(sim, "repair", "%s: host %s still lacks its fragment %llu s after the faults ended",
-                   sim->keys[i].text, sim->sequence.configs[number]->config.members[member].id.text,
+                   sim->keys[i].text, sim->configs[number]->config.members[member].id.text,
                    (unsigned long long)(WHOLE_NS / SECOND));
         next_ns += SECOND;
         while (!sim->is_broken && sim_step(sim, next_ns))

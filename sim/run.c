@@ -112,10 +112,15 @@ static void finish_configurations(struct sim *sim)
 {
     if (sim->options.reconfigurer_count == 0 || sim->is_broken)
         return;
-    reconfigurer_finish(sim);
-    await_ends(sim, "finishing a pending change");
-    if (!sim->is_broken && sim->sequence.base + 1 < sim->sequence.count)
-        broken(sim, "liveness", "c%u is still pending after a reconfigurer finished it", sim->sequence.count - 1);
+    FOR_EACH_SEQUENCE (sequence, sim) {
+        reconfigurer_finish(sim, sequence);
+        await_ends(sim, "finishing a pending change");
+        if (sequence->base + 1 < sequence->count)
+            broken(sim, "liveness", "%s is still pending after a reconfigurer finished it",
+                   sequence_describe(sim, sequence_last(sequence)).text);
+        if (sim->is_broken)
+            return;
+    }
     if (sim->is_broken || random_below(&sim->random, 2))
         return;
     const uint32_t change_index = reconfigurer_change(sim);
@@ -133,9 +138,10 @@ static void finish_configurations(struct sim *sim)
 /* A configuration that a lapse has cut off may have any index. A later change retires it. */
 static bool is_retired(const struct sim *sim, uint32_t number)
 {
+    const struct sequence *sequence = sim->configs[number]->sequence;
     if (sim->losses.first_op > 0)
-        return sim->sequence.configs[number]->config.index < sim->sequence.base;
-    return number != sim->sequence.numbers[sim->sequence.base];
+        return sim->configs[number]->config.index < sequence->base;
+    return sequence->is_dropped || number != sequence_base(sequence);
 }
 
 /* A running host that still stores registers of a retired configuration, or PROCESS_NONE. */
@@ -143,9 +149,11 @@ static uint32_t find_keeper(const struct sim *sim, uint32_t *number)
 {
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct sim_host *host = &sim->hosts[i];
-        for (*number = 0; *number < host->config_room && host_is_up(sim, i); (*number)++)
-            if (host->configs[*number].slot && is_retired(sim, *number) && !host->configs[*number].is_empty)
+        for (uint32_t j = 0; j < host->config_count && host_is_up(sim, i); j++) {
+            *number = host->configs[j];
+            if (is_retired(sim, *number) && !shadow_of(sim, i, *number)->is_empty)
                 return i;
+        }
     }
     return PROCESS_NONE;
 }
@@ -154,16 +162,23 @@ static void check_emptiness(struct sim *sim)
 {
     const uint64_t until_ns = sim->now_ns + EMPTY_NS;
     uint32_t number;
-    while (!sim->is_broken && find_keeper(sim, &number) != PROCESS_NONE && sim_step(sim, until_ns))
-        ;
-    /* With many keys, only a check of the whole disk finds that a configuration is empty. */
-    for (uint32_t i = 0; i < sim->host_count && find_keeper(sim, &number) != PROCESS_NONE; i++)
-        if (host_is_up(sim, i))
-            watch_disk(sim, i);
+    while (!sim->is_broken && sim->now_ns < until_ns && find_keeper(sim, &number) != PROCESS_NONE) {
+        const uint64_t look_ns = sim->now_ns + SECOND;
+        while (sim->sequences.count == 1 && !sim->is_broken && find_keeper(sim, &number) != PROCESS_NONE &&
+               sim_step(sim, look_ns))
+            ;
+        if (find_keeper(sim, &number) == PROCESS_NONE)
+            return;
+        sim_pass(sim, look_ns - sim->now_ns);
+        /* With many keys or shards, only a check of the whole disk finds that a configuration is empty. */
+        for (uint32_t i = 0; i < sim->host_count; i++)
+            if (host_is_up(sim, i))
+                watch_disk(sim, i);
+    }
     const uint32_t keeper = find_keeper(sim, &number);
     if (keeper != PROCESS_NONE)
-        broken(sim, "I10", "host %s still stores registers of c%u, which has been retired for %llu s",
-               sim->hosts[keeper].id.text, sim->sequence.configs[number]->config.index,
+        broken(sim, "I10", "host %s still stores registers of %s, which has been retired for %llu s",
+               sim->hosts[keeper].id.text, sequence_describe(sim, number).text,
                (unsigned long long)(EMPTY_NS / SECOND));
 }
 

@@ -47,7 +47,9 @@ const char *fault_name(enum fault fault);
 /* ---------------------------------------------------------------- a run */
 
 enum {
-    SIM_HOST_MAX = 64,
+    SIM_HOST_MAX = HOST_COUNT_MAX,
+    SIM_DISASTER_HOST_MAX = 64, /* also of scenarios and studies */
+    SIM_POOL_MAX = 8,
     SIM_CLIENT_MAX = 256,
     SIM_RECONFIGURER_MAX = 8,
     SIM_KEY_MAX = 1024,
@@ -88,6 +90,12 @@ enum sim_call_use {
     SIM_CALLS_ANY, /* the seed chooses */
 };
 
+enum sim_shards {
+    SIM_SHARDS_GIVEN, /* `shard_count` and `pool_count` are 1 unless they are set */
+    SIM_SHARDS_MANY,  /* the seed chooses those that are not set */
+    SIM_SHARDS_ANY,   /* the seed chooses one of the above */
+};
+
 /** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
@@ -96,8 +104,11 @@ struct sim_options {
     enum sim_repairs repairs;
     enum sim_restores restores;
     enum sim_call_use calls;
-    bool has_disaster; /* one fault beyond the fault model, and an admin who recovers from it */
-    struct code code;
+    bool has_disaster; /* one fault beyond the fault model, and an admin who recovers from it; needs one shard */
+    enum sim_shards shards;
+    unsigned pool_count;  /* in genesis */
+    unsigned shard_count; /* of the first pool; the others have at most as many */
+    struct code code;     /* of the first pool */
     unsigned host_count;  /* hosts in genesis; at least code.n */
     unsigned spare_count; /* additional hosts that start outside all configurations */
     bool has_spares;      /* use `spare_count` even if it is 0 */

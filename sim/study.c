@@ -12,7 +12,7 @@
  * its directories hold no fragments. */
 #define LISTS_ALONE (1u << ABLATION_CONFIRM | 1u << ABLATION_TWO_STEP_GET_DATA)
 
-_Static_assert((int)STUDY_HOST_MAX == SIM_HOST_MAX && (int)STUDY_CLIENT_MAX == SIM_CLIENT_MAX &&
+_Static_assert((int)STUDY_HOST_MAX <= SIM_HOST_MAX && (int)STUDY_CLIENT_MAX == SIM_CLIENT_MAX &&
                    (int)STUDY_KEY_MAX == SIM_KEY_MAX && (int)STUDY_DEPTH_MAX == SIM_DEPTH_MAX,
                "the limits of a study must equal those of the simulator");
 
@@ -435,8 +435,8 @@ static void refuse(struct study_outcome *outcome, enum areg_error error, const c
 static void reconfigure(struct study *study, unsigned event_index, struct study_outcome *outcome)
 {
     struct sim *sim = study->sim;
-    const uint32_t number = sim->sequence.numbers[sim->sequence.count - 1];
-    const struct config *base = &sim->sequence.configs[number]->config;
+    const uint32_t number = sim->sequence->numbers[sim->sequence->count - 1];
+    const struct config *base = &sim->configs[number]->config;
     struct change change;
     struct config wanted;
     struct voters renewed;
@@ -703,7 +703,7 @@ static void conclude(struct study *study)
     report->moved_bytes = changes->bytes_moved;
     report->moved_count = changes->registers_moved;
     report->admin_bytes = study->sim_report.admin_payload_bytes;
-    report->configuration = sim->sequence.base;
+    report->configuration = sim->sequence->base;
 }
 
 void study_run(const struct study_options *options, struct study_report *report)

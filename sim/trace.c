@@ -101,11 +101,10 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
         fprintf(log, "up       %s, life %" PRIu64 "\n", process_name(sim, (uint32_t)a, name), b);
         break;
     case TRACE_DECIDED:
-        fprintf(log, "decided  c%" PRIu64 " (%s)\n", a, sim->sequence.configs[b]->config.reason);
+        fprintf(log, "decided  %s\n", sequence_describe(sim, (uint32_t)b).text);
         break;
     case TRACE_FINALIZED:
-        fprintf(log, "final    c%" PRIu64 " (%s), recorded by %s\n", a, sim->sequence.configs[b]->config.reason,
-                sim->hosts[c].id.text);
+        fprintf(log, "final    %s, recorded by %s\n", sequence_describe(sim, (uint32_t)b).text, sim->hosts[c].id.text);
         break;
     case TRACE_CHANGE:
         fprintf(log, "begin    %s  change %" PRIu64 "  %s\n", process_name(sim, (uint32_t)a, name), b,
@@ -118,8 +117,8 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
                 error_name((enum areg_error)c));
         break;
     case TRACE_MOVED:
-        fprintf(log, "moved    %s  c%u  slices %08" PRIx64 "\n", sim->hosts[a].id.text,
-                sim->sequence.configs[b]->config.index, c);
+        fprintf(log, "moved    %s  %s  slices %08" PRIx64 "\n", sim->hosts[a].id.text,
+                sequence_describe(sim, (uint32_t)b).text, c);
         break;
     case TRACE_CALL_BEGIN:
     case TRACE_CALL_DONE:

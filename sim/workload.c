@@ -71,7 +71,7 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
                           .has_after = request->has_after,
                           .base = request->base,
                           .floor = key->completed,
-                          .base_index = sim->sequence.base,
+                          .base_index = key->sequence->base,
                           .value_digest = op_is_write(request->kind) ? checksum_value(value) : 0,
                           .value_bytes = (uint32_t)value.bytes,
                           .start_ns = sim->now_ns};
@@ -89,6 +89,7 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
         .is_conditional = request->has_base,
         .expected_tag = request->base,
         .deadline_ns = op->deadline_ns,
+        .shard = key->sequence->shard,
         .after = request->has_after ? slice_borrow(key->text, key->text_bytes) : (struct slice){0},
         .key_count_max = request->key_count_max ? request->key_count_max : KEY_PAGE_COUNT_MAX,
         .context = (void *)(uintptr_t)op_index,
@@ -232,15 +233,19 @@ static void check_listing(struct sim *sim, const struct sim_op *op, const struct
     struct bytes_reader reader = bytes_reader_on(done->page.at, done->page.bytes);
     struct listed_key found;
     const struct slice prefix = access_prefix(sim, op->client_index);
-    while (key_page_get(&reader, &found) == AREG_OK)
-        for (uint32_t i = 0; i < sim->options.key_count; i++)
-            if (slice_equal(found.key, slice_borrow(sim->keys[i].text, sim->keys[i].text_bytes)))
-                listed[i / 64] |= UINT64_C(1) << i % 64;
-    for (uint32_t i = 0; i < sim->options.key_count && !done->has_more && !op->has_after; i++)
+    const struct sequence *sequence = sim->keys[op->key_index].sequence;
+    while (key_page_get(&reader, &found) == AREG_OK) {
+        const uint32_t i = host_key_index(sim, found.key);
+        if (i != UINT32_MAX)
+            listed[i / 64] |= UINT64_C(1) << i % 64;
+    }
+    for (uint32_t place = 0; place < sequence->key_count && !done->has_more && !op->has_after; place++) {
+        const uint32_t i = sequence->keys[place];
         if (key_has_prefix(slice_borrow(sim->keys[i].text, sim->keys[i].text_bytes), prefix) &&
             sim->keys[i].written_ns < op->start_ns && !sim->keys[i].was_deleted && !(listed[i / 64] >> i % 64 & 1))
             broken(sim, "listing", "%s is missing from a listing, although it was written and never deleted",
                    sim->keys[i].text);
+    }
 }
 
 static void note_decided(struct sim *sim, const struct sim_op *op)
@@ -265,8 +270,9 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
     op->error = done->error;
     op->tag = done->tag;
     op->rounds = done->rounds;
+    const struct sequence *sequence = sim->keys[op->key_index].sequence;
     op->is_decided =
-        done->configuration < sim->sequence.count && decisions_apply(sim, sim->sequence.numbers[done->configuration]);
+        done->configuration < sequence->count && decisions_apply(sim, sequence->numbers[done->configuration]);
     client->outstanding_count--;
     sim->open_op_count--;
     if (op->kind == CLIENT_GET && done->error == AREG_OK) {

@@ -249,16 +249,31 @@ static uint32_t draw_restores(const struct sim_options *options, uint32_t faults
     return (random_below(&random, 2) ? numbers_calm_faults(faults) : faults) | UINT32_C(1) << FAULT_RESTORE;
 }
 
+static void draw_shards(struct sim_options *options)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x736861726473)};
+    if (options->shards == SIM_SHARDS_ANY)
+        options->shards = random_below(&random, 4) == 0 ? SIM_SHARDS_MANY : SIM_SHARDS_GIVEN;
+    const bool is_many = options->shards == SIM_SHARDS_MANY;
+    if (options->pool_count == 0)
+        options->pool_count = is_many && random_below(&random, 2) ? 2 + (unsigned)random_below(&random, 2) : 1;
+    if (options->shard_count == 0)
+        options->shard_count = is_many ? 1 + (options->pool_count == 1) + (unsigned)random_below(&random, 3) : 1;
+    CHECK(options->pool_count <= SIM_POOL_MAX);
+    CHECK(!options->has_disaster || (options->pool_count == 1 && options->shard_count == 1));
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
     options->pool = draw_pool(options);
     options->roles = draw_roles(options);
+    draw_shards(options);
     options->repairs = options->has_disaster ? SIM_REPAIRS_ON : draw_repairs(options);
     while (options->code.n == 0 || (options->pool == SIM_POOL_DECIDED && !code_can_decide(options->code)))
         options->code = draw_code(sim);
     if (options->host_count == 0)
-        options->host_count = options->code.n;
+        options->host_count = options->code.n + (options->pool_count > 1 ? (unsigned)draw_between(sim, 0, 2) : 0);
     if (!options->has_delta)
         options->delta = (unsigned)draw_between(sim, 0, 8);
     if (options->client_count == 0)
@@ -266,7 +281,7 @@ static void draw_options(struct sim *sim)
     if (options->depth == 0)
         options->depth = (unsigned)draw_scale(sim, 1, 4);
     if (options->key_count == 0)
-        options->key_count = (unsigned)draw_scale(sim, 1, 8);
+        options->key_count = (unsigned)draw_scale(sim, 1, 8) + (options->pool_count * options->shard_count > 1 ? 4 : 0);
     if (options->op_count == 0)
         options->op_count = (uint32_t)draw_scale(sim, 100, 2000);
     if (options->value_bytes_max == 0)
@@ -280,7 +295,8 @@ static void draw_options(struct sim *sim)
     if (!(options->faults >> FAULT_RECONFIG & 1)) {
         options->reconfigurer_count = 0;
     } else {
-        const unsigned spare_max = SIM_HOST_MAX - options->host_count < 4 ? SIM_HOST_MAX - options->host_count : 4;
+        const unsigned host_max = options->has_disaster ? SIM_DISASTER_HOST_MAX : SIM_HOST_MAX;
+        const unsigned spare_max = host_max - options->host_count < 4 ? host_max - options->host_count : 4;
         if (options->reconfigurer_count == 0)
             options->reconfigurer_count = (unsigned)draw_between(sim, 1, 3);
         if (!options->has_spares && options->spare_count == 0)
@@ -291,6 +307,40 @@ static void draw_options(struct sim *sim)
     CHECK(options->reconfigurer_count <= SIM_RECONFIGURER_MAX);
 }
 
+/* A further pool has its own prefix, code and hosts. */
+static void draw_pool_after(struct sim *sim, unsigned position)
+{
+    const struct sim_options *options = &sim->options;
+    struct cluster *cluster = &sim->cluster;
+    struct pool *pool = &cluster->pools[position];
+    const uint64_t first = random_below(&sim->random, options->host_count);
+    const unsigned count_max = (SHARD_COUNT_MAX - options->shard_count) / (options->pool_count - 1);
+    snprintf(pool->name, sizeof pool->name, "g%u", position);
+    snprintf(pool->prefix, sizeof pool->prefix, "g%u/", position);
+    pool->code = draw_code(sim);
+    pool->is_decided = options->pool != SIM_POOL_PLAIN && random_below(&sim->random, 4) > 0;
+    if (pool->code.n > options->host_count)
+        pool->code = options->code;
+    if (pool->is_decided && !code_can_decide(pool->code))
+        pool->code = code_plain(pool->code.n, 1);
+    pool->delta = (uint16_t)draw_between(sim, 0, 8);
+    pool->shard_count = (uint16_t)draw_between(sim, 1, u64_min(options->shard_count, count_max));
+    for (unsigned i = 0; i < pool->code.n; i++)
+        pool->member_hosts[i] = (uint8_t)((first + i) % options->host_count);
+}
+
+static void name_keys(struct sim *sim)
+{
+    for (; sim->key_count < sim->options.key_count; sim->key_count++) {
+        struct sim_key *key = &sim->keys[sim->key_count];
+        const unsigned pool = sim->key_count % sim->cluster.pool_count;
+        const int used = pool ? snprintf(key->text, sizeof key->text, "g%u/", pool) : 0;
+        key->text_bytes =
+            (uint32_t)(used + snprintf(key->text + used, sizeof key->text - (size_t)used, "k%u", sim->key_count));
+        key->written_ns = UINT64_MAX;
+    }
+}
+
 static void found_cluster(struct sim *sim)
 {
     struct cluster *cluster = &sim->cluster;
@@ -299,11 +349,11 @@ static void found_cluster(struct sim *sim)
     snprintf(cluster->name, sizeof cluster->name, "sim");
     snprintf(pool->name, sizeof pool->name, "default");
     cluster->host_count = (uint16_t)sim->options.host_count;
-    cluster->pool_count = 1;
+    cluster->pool_count = (uint16_t)sim->options.pool_count;
     pool->code = sim->options.code;
     pool->delta = (uint16_t)sim->options.delta;
     pool->is_decided = sim->options.pool == SIM_POOL_DECIDED;
-    pool->shard_count = 1;
+    pool->shard_count = (uint16_t)sim->options.shard_count;
     for (unsigned i = 0; i < sim->options.host_count; i++) {
         struct cluster_host *host = &cluster->hosts[i];
         host->id = sim->hosts[i].id;
@@ -311,6 +361,8 @@ static void found_cluster(struct sim *sim)
         if (i < sim->options.code.n)
             pool->member_hosts[i] = (uint8_t)i;
     }
+    for (unsigned i = 1; i < cluster->pool_count; i++)
+        draw_pool_after(sim, i);
     CHECK(cluster_settle(cluster, why) == AREG_OK);
 }
 
@@ -346,11 +398,6 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     CHECK(sim->links != NULL);
     for (unsigned i = 0; i < sim->process_count * sim->host_count; i++)
         sim->links[i].slowness = 16;
-    for (uint32_t i = 0; i < sim->options.key_count; i++) {
-        struct sim_key *key = &sim->keys[i];
-        key->text_bytes = (uint32_t)snprintf(key->text, sizeof key->text, "k%u", i);
-        key->written_ns = UINT64_MAX;
-    }
     sim->reply_writer = packet_writer_create();
     sim->fence_writer = packet_writer_create();
     CHECK(sim->reply_writer != NULL && sim->fence_writer != NULL);
@@ -360,6 +407,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
         host_init(sim, i);
     }
     found_cluster(sim);
+    name_keys(sim);
     sequence_init(sim);
     nemesis_init(sim);
     access_init(sim);
@@ -397,10 +445,10 @@ void sim_destroy(struct sim *sim)
     packet_writer_destroy(sim->reply_writer);
     packet_writer_destroy(sim->fence_writer);
     allow_unref(sim->allow_lists.file);
-    for (uint32_t i = 0; i < sim->options.key_count; i++)
+    for (uint32_t i = 0; i < sim->key_count; i++)
         free(sim->keys[i].chain.versions);
     names_fini(&sim->names);
-    sequence_fini(&sim->sequence);
+    sequence_fini(sim);
     free(sim->links);
     free(sim->ops);
     free(sim);

@@ -24,6 +24,8 @@ struct sim_flags {
     uint64_t seed; /* UINT64_MAX: not given */
     uint64_t op_count;
     uint64_t host_count;
+    uint64_t shard_count;
+    uint64_t pool_count;
     const char *code;
     uint64_t delta; /* UINT64_MAX: not given */
     uint64_t client_count;
@@ -96,6 +98,8 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
 {
     *options = (struct sim_options){.seed = flags->seed != UINT64_MAX ? flags->seed : 1,
                                     .host_count = (unsigned)flags->host_count,
+                                    .shard_count = (unsigned)flags->shard_count,
+                                    .pool_count = (unsigned)flags->pool_count,
                                     .has_delta = flags->delta != UINT64_MAX,
                                     .delta = flags->delta != UINT64_MAX ? (unsigned)flags->delta : 0,
                                     .client_count = (unsigned)flags->client_count,
@@ -134,6 +138,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
     options->repairs = flags->has_repairs ? SIM_REPAIRS_ON : is_narrowed ? SIM_REPAIRS_OFF : SIM_REPAIRS_ANY;
+    options->shards = is_narrowed || flags->shard_count || flags->pool_count ? SIM_SHARDS_GIVEN : SIM_SHARDS_ANY;
     options->has_disaster = flags->has_disaster;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     return true;
@@ -146,13 +151,10 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
     const struct {
         const char *name;
         uint64_t value;
-    } counts[] = {{"ops", flags->op_count},
-                  {"hosts", flags->host_count},
-                  {"clients", flags->client_count},
-                  {"depth", flags->depth},
-                  {"keys", flags->key_count},
-                  {"value", flags->value_bytes},
-                  {"reconfigurers", flags->reconfigurer_count}};
+    } counts[] = {
+        {"ops", flags->op_count},     {"hosts", flags->host_count},     {"shards", flags->shard_count},
+        {"pools", flags->pool_count}, {"clients", flags->client_count}, {"depth", flags->depth},
+        {"keys", flags->key_count},   {"value", flags->value_bytes},    {"reconfigurers", flags->reconfigurer_count}};
     const struct {
         const char *name;
         const char *value;
@@ -302,6 +304,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.seed_count = flags->seed_count ? flags->seed_count : PLANT_SEED_COUNT;
     campaign.sim.pool = pool_for(plant);
     campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
+    campaign.sim.shards = SIM_SHARDS_GIVEN;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
@@ -426,9 +429,9 @@ static void limit_time(uint64_t timeout_ms)
 /* Whether any flag for random runs is set. These flags do not apply to a scenario. */
 static bool has_flags_of_runs(const struct sim_flags *flags)
 {
-    return flags->seed != UINT64_MAX || flags->op_count || flags->code || flags->host_count ||
-           flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count || flags->depth ||
-           flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
+    return flags->seed != UINT64_MAX || flags->op_count || flags->code || flags->host_count || flags->shard_count ||
+           flags->pool_count || flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count ||
+           flags->depth || flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
            flags->is_decided || flags->has_restores || flags->has_roles || flags->has_repairs || flags->has_disaster;
 }
@@ -451,6 +454,9 @@ static int settle_and_run(struct sim_flags *flags)
     if (plant_info(plant)->needs_calls)
         options.calls = SIM_CALLS_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
+    if (options.has_disaster &&
+        (flags->shard_count > 1 || flags->pool_count > 1 || flags->host_count > SIM_DISASTER_HOST_MAX))
+        return program_fail_usage("a run with a disaster has one shard, and at most %d hosts", SIM_DISASTER_HOST_MAX);
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
         return program_fail_usage("--log, --diff and --history are for a single run");
@@ -486,6 +492,9 @@ static enum exit_code run_sim(struct call *call)
          "add a fault beyond the fault model, and an admin who follows status", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
          "number of hosts; requires --code (default: as many as the code needs)", 1, SIM_HOST_MAX},
+        {"shards", 0, FLAG_COUNT, &flags.shard_count, "N",
+         "shards of the first pool; further pools have at most as many", 1, SHARD_COUNT_MAX - SIM_POOL_MAX},
+        {"pools", 0, FLAG_COUNT, &flags.pool_count, "N", "number of pools in the cluster file", 1, SIM_POOL_MAX},
         {"delta", 0, FLAG_COUNT, &flags.delta, "N", "number of superseded values that a host keeps for each register",
          0, DELTA_MAX},
         {"clients", 0, FLAG_COUNT, &flags.client_count, "N", "number of clients", 1, SIM_CLIENT_MAX},

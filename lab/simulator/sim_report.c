@@ -21,6 +21,10 @@ static void sim_report_setting(const struct sim_options *drawn, FILE *to)
     fprintf(to, "settings  %s on %u hosts, delta %u; %u clients with depth %u, %u keys, values up to %s", code,
             drawn->host_count, drawn->delta, drawn->client_count, drawn->depth, drawn->key_count,
             units_print_bytes(drawn->value_bytes_max, bytes));
+    if (drawn->shard_count > 1)
+        fprintf(to, "; %u shards", drawn->shard_count);
+    if (drawn->pool_count > 1)
+        fprintf(to, "; %u pools", drawn->pool_count);
     if (drawn->reconfigurer_count)
         fprintf(to, "; %u reconfigurers, %u spare hosts", drawn->reconfigurer_count, drawn->spare_count);
     if (drawn->pool != SIM_POOL_PLAIN)

@@ -58,7 +58,7 @@ static const char *config_name(const struct stage *stage, uint32_t number)
 {
     if (number == CONFIG_NONE)
         return "nothing";
-    return number == 0 ? "c0" : stage->sim->sequence.configs[number]->config.reason;
+    return number == 0 ? "c0" : stage->sim->configs[number]->config.reason;
 }
 
 const char *stage_describe_end(const struct stage *stage, unsigned op, char *text, size_t text_bytes)
@@ -234,8 +234,7 @@ static bool expect_next(struct stage *stage, const struct step *step, unsigned h
     if (!find_config(stage, step->config, &number))
         return false;
     struct store_txn *txn = host_begin(&stage->sim->hosts[host], STORE_READ);
-    const struct sequence *sequence = &stage->sim->sequence;
-    const enum areg_error error = store_config_find(txn, sequence->configs[number]->config.id, &slot);
+    const enum areg_error error = store_config_find(txn, stage->sim->configs[number]->config.id, &slot);
     if (error == AREG_OK) {
         CHECK(store_link_get(txn, slot, &link) == AREG_OK);
         CHECK(store_acceptor_get(txn, slot, &acceptor) == AREG_OK);
@@ -255,7 +254,7 @@ static bool expect_next(struct stage *stage, const struct step *step, unsigned h
 
 static bool expect_final(struct stage *stage, const struct step *step, unsigned host)
 {
-    const uint32_t known = stage->sim->hosts[host].final;
+    const uint32_t known = stage->sim->sequence->hosts[host].final;
     const uint32_t wanted = stage_config(stage, step->config);
     return (known == wanted && known != CONFIG_NONE) ||
            stage_fail(stage, "the last finalized configuration on %s is %s", host_name(stage->sim, host),

@@ -122,13 +122,13 @@ bool stage_tag(const struct stage *stage, unsigned op, struct tag *tag)
 
 uint32_t stage_config(const struct stage *stage, int config)
 {
-    const struct sequence *sequence = &stage->sim->sequence;
+    const struct sequence *sequence = stage->sim->sequence;
     if (config == CONFIG_GENESIS)
         return 0;
     if (config == CONFIG_LAST)
         return sequence->numbers[sequence->count - 1];
-    for (uint32_t i = sequence->config_count; i-- > 1;)
-        if (strcmp(sequence->configs[i]->config.reason, stage->script->ops[config].name) == 0)
+    for (uint32_t i = stage->sim->config_count; i-- > 1;)
+        if (strcmp(stage->sim->configs[i]->config.reason, stage->script->ops[config].name) == 0)
             return i;
     return CONFIG_NONE;
 }
@@ -180,7 +180,7 @@ static struct message_name stage_message(const struct stage *stage, size_t held_
 static bool is_about(const struct stage *stage, const struct message_name *name, int config)
 {
     const uint32_t number = stage_config(stage, config);
-    return number != CONFIG_NONE && config_id_equal(stage->sim->sequence.configs[number]->config.id, name->config);
+    return number != CONFIG_NONE && config_id_equal(stage->sim->configs[number]->config.id, name->config);
 }
 
 bool stage_matches(const struct stage *stage, size_t held_index, const struct message_pattern *pattern, bool is_reply)

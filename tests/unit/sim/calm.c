@@ -112,9 +112,9 @@ uint32_t calm_begin_over(struct calm *calm, uint32_t client_index, uint32_t key_
 
 uint32_t calm_begin_change(struct calm *calm, uint32_t client_index, struct code code, const uint32_t *hosts)
 {
-    const struct sequence *sequence = &calm->sim->sequence;
+    const struct sequence *sequence = calm->sim->sequence;
     const uint32_t expected = sequence->numbers[sequence->count - 1];
-    const struct config *last = &sequence->configs[expected]->config;
+    const struct config *last = &calm->sim->configs[expected]->config;
     struct wish wish = {.is_decided = last->is_decided, .code = code, .delta = last->delta, .count = code.n};
     memcpy(wish.hosts, hosts, code.n * sizeof hosts[0]);
     const struct change_request request = {

@@ -136,11 +136,10 @@ static void false_outcomes_and_replies_are_noticed(void **state)
     op.error = AREG_EMAYBE;
     decisions_ended(calm.sim, &op);
     assert_broken(&calm, "outcome");
-    const struct host_job_item item = {.request = {.kind = MESSAGE_PUT_DATA,
-                                                   .config = calm.sim->sequence.configs[0]->config.id,
-                                                   .key = slice_borrow("k0", 2)},
-                                       .status = REPLY_OK,
-                                       .promised = {.z = 1000}};
+    const struct host_job_item item = {
+        .request = {.kind = MESSAGE_PUT_DATA, .config = calm.sim->configs[0]->config.id, .key = slice_borrow("k0", 2)},
+        .status = REPLY_OK,
+        .promised = {.z = 1000}};
     decisions_handled(calm.sim, 0, &item, (struct promise_state){.is_watched = true, .is_closed = true});
     assert_broken(&calm, "D4");
     decisions_promised(calm.sim, 0, &item);

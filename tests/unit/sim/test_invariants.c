@@ -107,7 +107,7 @@ static void end_broken(struct calm *calm, const char *name)
 
 static uint32_t slot(const struct calm *calm)
 {
-    return calm->sim->hosts[0].configs[0].slot;
+    return shadow_of(calm->sim, 0, 0)->slot;
 }
 
 typedef void hands_fn(struct stored_register *found);
@@ -236,7 +236,7 @@ static void what_goes_back_breaks_I7(void **state)
         struct calm calm;
         begin(&calm, "rs:5,3");
         change(&calm, keep_all);
-        struct shadow *shadow = &calm.sim->hosts[0].configs[0].registers[0];
+        struct shadow *shadow = &shadow_of(calm.sim, 0, 0)->registers[0];
         *(i == 0 ? &shadow->trimmed : &shadow->confirmed) = calm.sim->keys[0].completed;
         watch_disk(calm.sim, 0);
         end_broken(&calm, "I7");

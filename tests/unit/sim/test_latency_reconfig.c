@@ -97,7 +97,7 @@ static void note_request(struct run *run, const struct transit *transit)
         return;
     walk->config_count++;
     walk->last = number;
-    walk->has_directories |= sim->sequence.configs[number]->config.code.shape > 0;
+    walk->has_directories |= sim->configs[number]->config.code.shape > 0;
 }
 
 static bool watch(const struct transit *transit, void *arg)
@@ -113,7 +113,7 @@ static bool watch(const struct transit *transit, void *arg)
 
 static void note_visible(struct run *run)
 {
-    const struct sequence *sequence = &run->calm.sim->sequence;
+    const struct sequence *sequence = run->calm.sim->sequence;
     while (run->visible_count < sequence->count)
         run->visible_ns[run->visible_count++] = run->calm.sim->now_ns;
 }
@@ -204,7 +204,7 @@ static void change_all_the_time(struct run *run, uint32_t config_count)
     const unsigned reconfigurer_count = sim->options.reconfigurer_count;
     for (uint32_t i = 0; i < reconfigurer_count; i++)
         changes[i] = change(run, i);
-    while (sim->sequence.count < config_count && sim->sequence.config_count + reconfigurer_count < CONFIG_COUNT_MAX) {
+    while (sim->sequence->count < config_count && sim->config_count + reconfigurer_count < CONFIG_COUNT_MAX) {
         keep_clients_busy(run);
         for (uint32_t i = 0; i < reconfigurer_count; i++)
             if (sim->changes.items[changes[i]]->has_ended)
@@ -363,11 +363,11 @@ enum { CHANGE_ROUNDS = 6 + 2 + 1 + 2 };
 /* Run until all registers are moved into the next configuration, and return that time. */
 static uint64_t await_moved(struct run *run)
 {
-    const struct sequence *sequence = &run->calm.sim->sequence;
+    const struct sequence *sequence = run->calm.sim->sequence;
     const uint32_t count = sequence->count;
     while (sequence->count == count)
         step(run);
-    while (sequence->configs[sequence->numbers[count]]->parts_moved != UINT32_MAX)
+    while (run->calm.sim->configs[sequence->numbers[count]]->parts_moved != UINT32_MAX)
         step(run);
     return run->calm.sim->now_ns;
 }
@@ -382,7 +382,7 @@ static void check_change(struct run *run)
     /* The terms: the rest of the install, a poll and assigning the parts; listing keys, including a put-config; a
      * get-data with a fetch; a put-data, which takes two rounds with directories. */
     const uint64_t visible_ns = run->visible_ns[run->visible_count - 1];
-    const struct code code = sim->sequence.configs[sim->sequence.numbers[run->visible_count - 1]]->config.code;
+    const struct code code = sim->configs[sim->sequence->numbers[run->visible_count - 1]]->config.code;
     assert_in_range(moved_ns - visible_ns, 0, (5 + 6 + 4 + (code.shape ? 4 : 2)) * max_ns);
     while (!done->has_ended)
         step(run);
@@ -457,7 +457,7 @@ static void check_chase(const struct run *run, uint64_t period_ns)
         const uint32_t first = known[op->client_index] > 0 ? known[op->client_index] - 1 : 0;
         const unsigned behind_count = last > first ? last - first : 0;
         assert_in_range(walk->config_count - 1, 0, lambda_max(run, op, *walk, behind_count, period_ns));
-        known[op->client_index] = sim->sequence.configs[walk->last]->config.index;
+        known[op->client_index] = sim->configs[walk->last]->config.index;
     }
 }
 

@@ -97,7 +97,7 @@ static void rot_strikes_as_many_hosts_as_may_be_down(void **state)
         calm_idle(&calm, SECOND);
         for (unsigned i = 0; i < 40; i++)
             nemesis_strike(calm.sim, FAULT_ROT);
-        const unsigned count = (unsigned)__builtin_popcountll(calm.sim->sequence.configs[0]->rotted);
+        const unsigned count = voters_count(calm.sim->configs[0]->rotted);
         assert_in_range(count, 1, 2);
         most_count = count > most_count ? count : most_count;
         assert_int_equal(calm_do(&calm, 0, CLIENT_GET, 0, 0)->error, AREG_OK);
@@ -148,7 +148,7 @@ static void links_of_as_many_hosts_as_there_can_be_are_cut(void **state)
 {
     (void)state;
     struct sim_options options = {
-        .host_count = SIM_HOST_MAX, .has_faults = true, .faults = UINT32_C(1) << FAULT_PARTITION, .op_count = 1000};
+        .host_count = 64, .has_faults = true, .faults = UINT32_C(1) << FAULT_PARTITION, .op_count = 1000};
     assert_int_equal(code_parse("rs:5,3", &options.code), AREG_OK);
     for (options.seed = 1; options.seed <= 3; options.seed++)
         run(&options);

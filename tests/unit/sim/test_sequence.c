@@ -44,7 +44,7 @@ static void begin(struct hands *hands)
     calm_init(calm, &(struct calm_options){.code = "repl:3", .key_count = 2});
     calm_do(calm, 0, CLIENT_PUT, 0, 100);
     calm_idle(calm, SECOND);
-    const struct config *genesis = &calm->sim->sequence.configs[0]->config;
+    const struct config *genesis = &calm->sim->configs[0]->config;
     make_config(hands, 0, genesis, "the first");
     make_config(hands, 1, genesis, "a rival");
     make_config(hands, 2, &hands->configs[0], "the second");
@@ -81,7 +81,7 @@ static uint32_t slot_of(struct store_txn *txn, struct config_id id)
 
 static struct config_id genesis_id(const struct hands *hands)
 {
-    return hands->calm.sim->sequence.configs[0]->config.id;
+    return hands->calm.sim->configs[0]->config.id;
 }
 
 static void join(struct hands *hands, uint32_t host_index, unsigned which)
@@ -211,7 +211,7 @@ static void what_a_reconfiguration_leaves_on_disks_breaks_nothing(void **state)
     (void)state;
     static struct hands hands;
     prepare_moved(&hands);
-    const struct sequence *sequence = &hands.calm.sim->sequence;
+    const struct sequence *sequence = hands.calm.sim->sequence;
     assert_int_equal(sequence->count, 2);
     assert_int_equal(sequence->base, 0);
     assert_true(sequence_is_live(hands.calm.sim, 0));
@@ -269,7 +269,7 @@ static void what_goes_back_breaks_I2(void **state)
     end(&hands, "I2");
     prepare_moved(&hands);
     finalize(&hands, 0);
-    know_final(&hands, 0, hands.calm.sim->sequence.configs[0]->descriptor);
+    know_final(&hands, 0, hands.calm.sim->configs[0]->descriptor);
     end(&hands, "I2");
     prepare_moved(&hands);
     move_parts(&hands, 0, 0, 1);
@@ -290,7 +290,7 @@ static void a_configuration_that_is_finalized_too_early_breaks_I4(void **state)
     end(&hands, "I4");
     /* A part was not moved. */
     prepare_moved(&hands);
-    hands.calm.sim->sequence.configs[hands.calm.sim->sequence.numbers[1]]->parts_moved &= ~UINT32_C(1);
+    hands.calm.sim->configs[hands.calm.sim->sequence->numbers[1]]->parts_moved &= ~UINT32_C(1);
     finalize(&hands, 0);
     end(&hands, "I4");
     /* Only one host stores the successor. */
@@ -374,7 +374,7 @@ static void who_is_no_member_breaks_member(void **state)
     static struct hands hands;
     begin(&hands);
     hands.configs[0].members[1].incarnation++;
-    make_config(&hands, 0, &hands.calm.sim->sequence.configs[0]->config, "the first");
+    make_config(&hands, 0, &hands.calm.sim->configs[0]->config, "the first");
     hands.configs[0].members[1].incarnation++;
     const size_t bytes = config_encode(&hands.configs[0], hands.encoded[0], sizeof hands.encoded[0]);
     hands.descriptors[0] = slice_borrow(hands.encoded[0], bytes);
