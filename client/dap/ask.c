@@ -379,6 +379,8 @@ enum message_kind ask_message_kind(enum ask_kind kind)
         [ASK_TRANSFER] = MESSAGE_TRANSFER,
         [ASK_REGISTER] = MESSAGE_REGISTER,
         [ASK_ROLL_CALL] = MESSAGE_RESCUE,
+        [ASK_READ_MAP] = MESSAGE_READ_MAP,
+        [ASK_WRITE_MAP] = MESSAGE_WRITE_MAP,
     };
     return kinds[kind];
 }

@@ -34,6 +34,8 @@ enum ask_kind {
     ASK_TRANSFER,
     ASK_REGISTER,
     ASK_ROLL_CALL,
+    ASK_READ_MAP,
+    ASK_WRITE_MAP,
 };
 
 /*

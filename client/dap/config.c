@@ -3,6 +3,7 @@
 #include "client/dap/excuse.h"
 #include "core/check.h"
 #include "core/digest.h"
+#include "core/map.h"
 #include "core/minmax.h"
 #include "core/plant.h"
 
@@ -16,6 +17,13 @@ int ballot_compare(struct ballot a, struct ballot b)
     if (a.round != b.round)
         return a.round < b.round ? -1 : 1;
     return a.proposer == b.proposer ? 0 : a.proposer < b.proposer ? -1 : 1;
+}
+
+bool config_is_founding(const struct config *config, struct slice descriptor)
+{
+    struct config first;
+    return config->shard == 0 && config_decode(descriptor, &first) == AREG_OK && first.shard == MAP_SHARD &&
+           first.index == 0 && first.is_decided && config_id_equal(first.cluster, config->cluster);
 }
 
 /* ---------------------------------------------------------------- beginning and requests */
@@ -91,6 +99,8 @@ static enum areg_error question_begin(struct ask *ask, uint64_t now_ns)
 static enum areg_error question_request(struct ask *ask, unsigned member_index, struct request *request)
 {
     const struct config_question *question = ask->question;
+    request->knows_maps = ask->kind == ASK_JOIN || ask->kind == ASK_PREPARE || ask->kind == ASK_ACCEPT;
+    request->map_serial = question->map_serial;
     switch (ask->kind) {
     case ASK_WRITE_CONFIG:
     case ASK_JOIN:
@@ -108,7 +118,7 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
         request->accept.ballot = question->ballot;
         break;
     case ASK_GREET:
-        request->hello.wants_cluster = true;
+        request->hello.wants_cluster = !question->trusts_cluster;
         request->hello.numbers = (struct slice){0};
         break;
     case ASK_REGISTER:
@@ -130,6 +140,10 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
     case ASK_ROLL_CALL:
         request->roll_call = question->roll_call;
         break;
+    case ASK_WRITE_MAP:
+        request->payload = question->map;
+        digest_of(question->map, request->write_map.digest);
+        break;
     default:
         break;
     }
@@ -148,6 +162,9 @@ static void note_consensus(struct ask *ask, unsigned member_index, const struct 
             ask_fail(ask, AREG_EBUSY); /* Another proposer has a larger ballot. */
         return;
     }
+    /* An older release does not store the serial number, so its promise would not keep old plans out. */
+    if (ask->kind == ASK_PREPARE && question->map_serial > 0 && !consensus->can_vote_empty)
+        return;
     voters_add(&ask->replied, member_index);
     if (ask->kind != ASK_PREPARE)
         return;
@@ -184,7 +201,7 @@ static bool is_expected(const struct ask *ask, unsigned member_index, const stru
     struct config_id cluster;
     digest_of(reply->payload, cluster.bytes);
     return host_id_equal(&reply->hello.host, &ask->config->members[member_index].id) && reply->hello.incarnation != 0 &&
-           config_id_equal(cluster, ask->question->cluster);
+           (ask->question->trusts_cluster || config_id_equal(cluster, ask->question->cluster));
 }
 
 static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned member_index,
@@ -200,6 +217,13 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
         if (!is_expected(ask, member_index, reply))
             return AREG_OK;
         ask->question->incarnations[member_index] = reply->hello.incarnation;
+        ask->question->hello = reply->hello;
+        ask->question->hello.numbers = (struct slice){0};
+        if (ask->question->needs_maps && !reply->hello.knows_maps)
+            ask_fail(ask, AREG_EVERSION);
+        break;
+    case ASK_READ_MAP:
+        *ask->question->copy = slice_ref(reply->payload);
         break;
     case ASK_TRANSFER:
         note_progress(ask, now_ns, member_index, &reply->transfer);
@@ -344,6 +368,7 @@ static enum areg_error question_decide(struct ask *ask, uint64_t now_ns)
         return AREG_OK;
     case ASK_JOIN:
     case ASK_GREET:
+    case ASK_WRITE_MAP:
         for (unsigned i = 0; i < ask->config->member_count && ask->state == ASK_WAITING; i++)
             if (!voters_has(ask->replied, i) && ask->members[i].status == REPLY_INVALID)
                 ask_fail(ask, AREG_EINVAL);

@@ -14,6 +14,7 @@ struct config_question {
     struct slice descriptor;
     struct config_id config; /* FINALIZE: its id */
     struct ballot ballot;    /* PREPARE, ACCEPT */
+    uint64_t map_serial;     /* JOIN, PREPARE, ACCEPT, READ_MAP */
 
     /* PREPARE, ACCEPT: results. */
     struct ballot promised;                                /* the largest that some member has promised */
@@ -27,6 +28,11 @@ struct config_question {
 
     struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */
     uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */
+    bool trusts_cluster;                     /* GREET: `cluster` is not compared */
+    bool needs_maps;                         /* GREET: older releases fail with AREG_EVERSION */
+    struct hello_reply hello;                /* GREET: of the last member, without commit numbers */
+    struct slice map;                        /* WRITE_MAP: counted, borrowed */
+    struct slice *copy;                      /* READ_MAP: gets a reference to the payload */
     struct registration registration;        /* REGISTER */
 
     struct voters named;        /* ROLL_CALL: members that need not answer */
@@ -65,6 +71,9 @@ enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *opti
 
 /** The combined progress of all workers. */
 struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count);
+
+/** Whether a descriptor is c0 of the map's shard, and `config` is one of shard 0, where that is voted on. */
+bool config_is_founding(const struct config *config, struct slice descriptor);
 
 int ballot_compare(struct ballot a, struct ballot b);
 

@@ -149,9 +149,10 @@ static struct operation *find(const struct client *client, uint64_t id)
 static enum areg_error validate(const struct client *client, const struct client_op *op)
 {
     const bool is_list = op->kind == CLIENT_LIST;
-    if (op->source.bytes > 0 && !client->cluster)
+    if ((op->source.bytes > 0 || op_is_errand(op->kind)) && !client->cluster)
         return AREG_EUNAVAIL;
-    if (op->kind == CLIENT_RECONFIGURE || op->kind == CLIENT_REGISTER || op->kind == CLIENT_FIND_POOL)
+    if (op->kind == CLIENT_RECONFIGURE || op->kind == CLIENT_REGISTER || op->kind == CLIENT_FIND_POOL ||
+        op_is_errand(op->kind))
         return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
     if (is_list ? op->key.bytes > AREG_KEY_BYTES_MAX : !key_is_valid(op->key))
         return AREG_EINVAL;
@@ -182,7 +183,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->detail[0] = 0;
     outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
     outcome->has_more = outcome->needs_force = outcome->is_forced = false;
-    outcome->moved_count = outcome->moved_bytes = 0;
+    outcome->moved_count = outcome->moved_bytes = outcome->later_serial = 0;
 }
 
 struct code client_code(const struct client *client, struct slice key)
@@ -238,6 +239,8 @@ static enum areg_error submit_kind(struct client *client, struct operation *oper
         error = submit_list(operation, op);
     else if (op->kind == CLIENT_RECONFIGURE)
         error = reconfigure_submit(operation, op, now_ns);
+    else if (op_is_errand(op->kind))
+        error = errand_submit(client, operation, op);
     if (error == AREG_OK && op->source.bytes > 0)
         error = move_submit(client, operation, op);
     return error;
@@ -257,8 +260,8 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->kind = op->kind;
     operation->key = key;
     operation->shard = op->shard;
-    operation->has_shard =
-        op->is_in_shard || op->source.bytes > 0 || op->kind == CLIENT_LIST || op->kind == CLIENT_RECONFIGURE;
+    operation->has_shard = op->is_in_shard || op->source.bytes > 0 || op->kind == CLIENT_LIST ||
+                           op->kind == CLIENT_RECONFIGURE || op_is_errand(op->kind);
     operation->deadline_ns = op->deadline_ns;
     operation->entered_ns = now_ns;
     operation->phase = 0;

@@ -68,6 +68,10 @@ enum client_op_kind {
     CLIENT_REBUILD,     /* find a register's value in `source`, and compute a member's fragment (a host's mender) */
     CLIENT_RECONFIGURE, /* read a shard's configurations, finish a pending change, or make a new one (an admin) */
     CLIENT_FIND_POOL,   /* only wait until the name of client_use_pool() is bound */
+    /* For the jobs on the map (client/map/job.h). They need client_cluster(), or fail with AREG_EUNAVAIL. */
+    CLIENT_VISIT,    /* greet `host`; with `map`, bring the older of that map and the host's copy up to date */
+    CLIENT_JOIN,     /* make all members join `wanted`, which is c0 of a new shard; AREG_ESTALE: it has another c0 */
+    CLIENT_FINALIZE, /* finalize `target`; if that is empty, the known configuration of `shard` */
 };
 
 enum reconfigure_goal {
@@ -75,6 +79,9 @@ enum reconfigure_goal {
     RECONFIGURE_FINISH, /* also finish a pending change; afterwards, no earlier proposal can take effect */
     RECONFIGURE_CHANGE, /* also make `wanted` the next configuration */
     RECONFIGURE_LINK, /* make a deciding quorum store the successor of `config_index`; AREG_ENOTFOUND: none is shown */
+    /* In shard 0: like FINISH, but propose `target` (counted; may be empty) as c0 of the map's shard. The one that is
+     * decided is the outcome's `pending`. */
+    RECONFIGURE_FOUND,
 };
 
 /**
@@ -124,6 +131,8 @@ struct client_op {
     const struct rescue_order *order; /* MOVE, LIST by a worker: copied; NULL: the transfer is no rescue */
     struct registration registration; /* this host, for its tasks; a worker does not count its bytes as traffic */
     bool wants_fragment;              /* REBUILD: otherwise only the entry is found */
+    const struct member *host;        /* VISIT: its id and address; copied */
+    const struct map *map;            /* VISIT: sealed, or NULL; its encoding is referenced while needed */
     /* RECONFIGURE. */
     enum reconfigure_goal goal;
     const struct config *wanted; /* CHANGE: copied. Members (without incarnations), code, delta, author, reason, time;
@@ -262,6 +271,9 @@ struct client_done {
     bool is_decided;        /* the operation has reached a decided configuration */
     enum denial denial;     /* why access was denied, if that has ended the operation */
     char detail[256];       /* hosts that did not answer */
+    /* VISIT: the host's greeting, with the number of its copy afterwards. A later copy is in `page`. */
+    struct hello_reply hello;
+    enum fence_state fence;
     /* FIND_POOL. */
     uint32_t shard_first;
     uint32_t shard_count;

@@ -117,6 +117,9 @@ static const char *name_of(const struct operation *operation)
         [CLIENT_REBUILD] = "repair",
         [CLIENT_RECONFIGURE] = "configuration request",
         [CLIENT_FIND_POOL] = "search for the pool",
+        [CLIENT_VISIT] = "exchange of maps",
+        [CLIENT_JOIN] = "configuration request",
+        [CLIENT_FINALIZE] = "configuration request",
     };
     return names[operation->kind];
 }

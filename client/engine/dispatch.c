@@ -75,6 +75,8 @@ static void begin(struct client *client, struct operation *operation, uint64_t n
         operation_settle(client, operation);
     else if (operation->kind == CLIENT_RECONFIGURE)
         reconfigure_begin(client, operation, now_ns);
+    else if (op_is_errand(operation->kind))
+        errand_begin(client, operation, now_ns);
     else if (operation->source)
         move_begin(client, operation, now_ns);
     else
@@ -128,6 +130,8 @@ static void proceed(struct client *client, struct operation *operation, enum are
     }
     if (operation->kind == CLIENT_RECONFIGURE)
         reconfigure_proceed(client, operation, now_ns);
+    else if (op_is_errand(operation->kind))
+        errand_proceed(client, operation, now_ns);
     else if (operation->source)
         move_proceed(client, operation, now_ns);
     else
@@ -167,7 +171,9 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
         dispatch_begin(client, operation, now_ns);
         return;
     }
-    if (now_ns >= operation->hint_ns)
+    if (op_is_errand(operation->kind))
+        operation->hint_ns = UINT64_MAX;
+    else if (now_ns >= operation->hint_ns)
         locate_stalled(client, operation, now_ns);
     if (operation->ask.config && gives_up_on_absent(&operation->ask))
         operation->ask.absent = operation_absent(client, operation, now_ns);
@@ -181,8 +187,8 @@ void dispatch_finalized(struct client *client, struct operation *operation, stru
         return;
     }
     /* Operations of workers check for this by themselves when their timers go off. */
-    if (!operation_is_asking(operation) || operation->source || operation->shard != view->config.shard ||
-        operation->view->config.index >= view->config.index)
+    if (!operation_is_asking(operation) || operation->source || op_is_errand(operation->kind) ||
+        operation->shard != view->config.shard || operation->view->config.index >= view->config.index)
         return;
     if (operation->kind == CLIENT_RECONFIGURE)
         reconfigure_jump(client, operation, view, now_ns);
@@ -217,6 +223,13 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
         return;
     }
     peer_note_reply(client, peer_index, &operation->ask, (unsigned)member_index, reply->payload.bytes, now_ns);
+    if (reply->status == REPLY_OLD_MAP && (operation->kind == CLIENT_RECONFIGURE || operation->kind == CLIENT_JOIN)) {
+        operation->outcome.later_serial = reply->map_serial;
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "this change was planned without the present map of the cluster");
+        dispatch_give_up(client, operation, AREG_ESTALE, now_ns);
+        return;
+    }
     count_moved(operation, (unsigned)member_index, reply->payload);
     proceed(client, operation, ask_receive(&operation->ask, now_ns, (unsigned)member_index, reply), now_ns);
     if (reply->status == REPLY_DENIED)

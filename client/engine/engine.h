@@ -8,6 +8,7 @@
  *     phases.c       reads, writes and listings, across configurations
  *     reconfigure.c  a change of a shard's configuration, from proposal to finalization; reconfigure_end.c
  *     move.c         a worker's move of one register from a configuration to its successor
+ *     errand.c       greets one host and exchanges maps with it; joins and finalizes c0 of a new shard
  *   salvage.c      what a move takes from the survivors during a rescue, and what replaces a lost value
  *   rebuild.c      computes a member's fragment of the value that a repair has found
  *   decide.c       reads, writes and moves inside one decided configuration
@@ -158,6 +159,7 @@ struct pool_search {
  *   any phase --> DECIDING ----------------> ENDED    a read, write or move that has reached a decided configuration
  *   WAITING --> LISTING -------------------> ENDED
  *   WAITING --> RECONFIGURING -------------> ENDED
+ *   WAITING --> ON_ERRAND -----------------> ENDED
  *   WAITING --> REGISTERING ---------------> ENDED
  *   any but ENDED -------------------------> ENDED    deadline, cancellation, failure
  *
@@ -178,6 +180,7 @@ enum operation_state {
     OP_SETTLING,
     OP_READING_NEXT, /* one more round before the first phase and after the last: see read_next() in phases.c */
     OP_RECONFIGURING,
+    OP_ON_ERRAND,
     OP_REGISTERING,
     OP_ENDED, /* until the driver takes the outcome */
 };
@@ -270,8 +273,8 @@ struct operation {
     struct voters corrupt;        /* members that the last get phase did without; a put replaces their records, */
     uint32_t corrupt_index;       /* if it goes to the configuration with this index */
     enum operation_state resumed; /* LINKING, SETTLING, READING_NEXT: the phase to continue with */
-    struct slice next;            /* LINKING, SETTLING: the encoded successor, counted */
-    struct config_question *question; /* LINKING, REGISTERING; reused between phases */
+    struct slice next;            /* LINKING, SETTLING: the encoded successor; VISIT: the map; counted */
+    struct config_question *question; /* LINKING, ON_ERRAND, REGISTERING; reused between phases */
 
     /* MOVE, REGISTER, LIST by a worker: the configuration that it is about, and its successor; one reference each. */
     struct view *source;
@@ -554,6 +557,11 @@ static inline bool operation_is_write(const struct operation *operation)
     return operation->kind == CLIENT_PUT || operation->kind == CLIENT_DEL;
 }
 
+static inline bool op_is_errand(enum client_op_kind kind)
+{
+    return kind == CLIENT_VISIT || kind == CLIENT_JOIN || kind == CLIENT_FINALIZE;
+}
+
 static inline bool operation_is_measuring(const struct operation *operation)
 {
     return operation_is_write(operation) && operation->write.is_measuring;
@@ -675,6 +683,14 @@ void reconfigure_release(struct operation *operation);
 void reconfigure_progress(const struct operation *operation, struct reconfigure_progress *progress);
 /** Continue an operation that was held before its proposal. */
 void reconfigure_propose(struct client *client, struct operation *operation, uint64_t now_ns);
+/** Write the detail for a failed GREET or JOIN. */
+void reconfigure_describe_refusal(struct operation *operation);
+/** Whether a member of operation->view is fenced, with a detail. It joins nothing, and waiting does not change that. */
+bool reconfigure_meets_fence(const struct client *client, struct operation *operation);
+
+enum areg_error errand_submit(struct client *client, struct operation *operation, const struct client_op *op) MUST_USE;
+void errand_begin(struct client *client, struct operation *operation, uint64_t now_ns);
+void errand_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
 
 /* dispatch.c */
 /** Start the operation, if the cluster map is known and no earlier write to the same key is running. */

@@ -19,7 +19,7 @@ static void change_state(struct operation *operation, enum operation_state to)
     static const uint16_t allowed[] = {
         [OP_FREE] = 1 << OP_WAITING,
         [OP_WAITING] = 1 << OP_GETTING_TAG | 1 << OP_GETTING_DATA | 1 << OP_LISTING | 1 << OP_RECONFIGURING |
-                       1 << OP_REGISTERING | 1 << OP_READING_NEXT | 1 << OP_PUTTING,
+                       1 << OP_ON_ERRAND | 1 << OP_REGISTERING | 1 << OP_READING_NEXT | 1 << OP_PUTTING,
         [OP_GETTING_TAG] = 1 << OP_PUTTING | 1 << OP_GETTING_DATA | 1 << OP_LINKING | 1 << OP_SETTLING,
         [OP_GETTING_DATA] =
             1 << OP_GETTING_TAG | 1 << OP_PUTTING | 1 << OP_LINKING | 1 << OP_SETTLING | 1 << OP_READING_NEXT,

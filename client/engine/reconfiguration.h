@@ -29,6 +29,8 @@ struct reconfiguration {
     struct config wanted;
     struct config_id expected;
     uint32_t config_index;
+    uint64_t map_serial;
+    struct slice founding; /* FOUND: c0 of the map's shard, to be proposed; counted; empty: none */
     uint64_t bytes_per_s;
     uint64_t patience_ns; /* timeout without progress; UINT64_MAX: none */
     struct view *current; /* the last configuration that is known to be finalized; one reference */
@@ -58,6 +60,8 @@ static inline bool is_own(const struct reconfiguration *reconfiguration)
 /** End the operation. Its outcome always names the end of the sequence, as far as it is known. */
 void reconfigure_end(struct client *client, struct operation *operation, enum areg_error error);
 void reconfigure_end_stale(struct client *client, struct operation *operation);
+/** Consensus has chosen the founding in `question.descriptor`. */
+void reconfigure_end_founded(struct client *client, struct operation *operation);
 /**
  * AREG_OK: our change has taken effect, though another admin may have finished it, and more changes may have followed.
  * AREG_ESTALE: it has not taken effect. AREG_EMAYBE: the outcome can no longer be determined.

@@ -11,6 +11,7 @@
  * A finish that finds no proposal ends after PREPARE, or after VOTE_EMPTY in the place of ACCEPT.
  * A rescue has a ROLL_CALL and an EXCUSE before LOOK, and again after it has installed another admin's change
  * (docs/internals/protocol.md, "Rescue"). If that one has lost its quorum, it goes on with GREET, JOIN and TRANSFER.
+ * A founding goes from LOOK to PREPARE, and ends after ACCEPT (docs/internals/map.md, "Founding").
  * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
  */
 #include "client/engine/reconfiguration.h"
@@ -77,6 +78,8 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
         made->rescue = *op->rescue;
     made->expected = op->expected;
     made->config_index = op->config_index;
+    made->map_serial = op->map_serial;
+    made->founding = op->goal == RECONFIGURE_FOUND ? slice_ref(op->target) : (struct slice){0};
     made->is_held = op->is_held;
     made->bytes_per_s = op->bytes_per_s;
     made->patience_ns = op->deadline_ns == UINT64_MAX ? UINT64_MAX : op->deadline_ns - now_ns;
@@ -93,6 +96,7 @@ void reconfigure_release(struct operation *operation)
     view_unref(reconfiguration->own);
     view_unref(reconfiguration->earlier);
     slice_unref(&reconfiguration->encoded_order);
+    slice_unref(&reconfiguration->founding);
     free(reconfiguration);
     operation->reconfiguration = NULL;
 }
@@ -143,6 +147,8 @@ static void begin(struct client *client, struct operation *operation, enum step 
     /* A retry after a conflict with another proposer is not progress. */
     if (steps[step].shown != RECONFIGURE_PROPOSING || reconfiguration->refusal_count == 0)
         extend(operation, now_ns);
+    reconfiguration->question.map_serial = reconfiguration->map_serial;
+    reconfiguration->question.needs_maps = reconfiguration->map_serial > 0;
     const enum areg_error error =
         config_ask_begin(&operation->ask, &options, steps[step].question, &reconfiguration->question, now_ns);
     /* The successor to be linked may be stored by a single member, which need not be among the first to answer. */
@@ -338,11 +344,16 @@ static void propose(struct client *client, struct operation *operation, uint64_t
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     struct config_question *question = &reconfiguration->question;
-    if (question->accepted_bytes == 0 && !reconfiguration->own) {
+    /* With a map, the founding is over, and its vote counts as an empty one. Force does not depend on its members. */
+    if ((reconfiguration->map_serial > 0 || reconfiguration->order.is_forced || PLANTED(PLANT_FOUND_IGNORED)) &&
+        config_is_founding(&reconfiguration->current->config,
+                           slice_borrow(question->accepted_descriptor, question->accepted_bytes)))
+        question->accepted_bytes = 0;
+    if (question->accepted_bytes == 0 && !reconfiguration->own && reconfiguration->founding.bytes == 0) {
         vote_empty(client, operation, now_ns);
         return;
     }
-    question->descriptor = reconfiguration->own ? reconfiguration->own->descriptor : (struct slice){0};
+    question->descriptor = reconfiguration->own ? reconfiguration->own->descriptor : reconfiguration->founding;
     if (question->accepted_bytes > 0 && !(PLANTED(PLANT_TWO_DECIDERS) && reconfiguration->own))
         question->descriptor = slice_borrow(question->accepted_descriptor, question->accepted_bytes);
     reconfiguration->is_proposed |= question->accepted_bytes == 0;
@@ -375,8 +386,11 @@ static void install_accepted(struct client *client, struct operation *operation,
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     const bool installs_own = PLANTED(PLANT_INSTALLS_OWN) && reconfiguration->own;
-    install(client, operation, installs_own ? reconfiguration->own->descriptor : reconfiguration->question.descriptor,
-            now_ns);
+    if (config_is_founding(&reconfiguration->current->config, reconfiguration->question.descriptor))
+        reconfigure_end_founded(client, operation);
+    else
+        install(client, operation,
+                installs_own ? reconfiguration->own->descriptor : reconfiguration->question.descriptor, now_ns);
 }
 
 /* False: out of memory. */
@@ -550,7 +564,7 @@ static void after_look(struct client *client, struct operation *operation, uint6
         reconfigure_end(client, operation, AREG_ENOTFOUND);
     else if (effect != AREG_ESTALE)
         reconfigure_end(client, operation, effect);
-    else if (reconfiguration->goal == RECONFIGURE_FINISH)
+    else if (reconfiguration->goal == RECONFIGURE_FINISH || reconfiguration->goal == RECONFIGURE_FOUND)
         prepare(client, operation, now_ns);
     else if (config_id_equal(current->id, reconfiguration->expected))
         greet(client, operation, now_ns);
@@ -610,13 +624,7 @@ static void after_failure(struct client *client, struct operation *operation, ui
         propose_again(client, operation, now_ns);
         return;
     }
-    if (error == AREG_EINVAL)
-        snprintf(
-            operation->outcome.detail, sizeof operation->outcome.detail,
-            step == STEP_GREET
-                ? "the host at a member's address has another id or belongs to another cluster; check the addresses"
-                : "a host refuses to join: its id or incarnation has changed, or its release does not support this "
-                  "code");
+    reconfigure_describe_refusal(operation);
     if (error == AREG_EACCES || operation->reconfiguration->goal == RECONFIGURE_LINK)
         reconfigure_give_up(client, operation, error);
     else
@@ -654,25 +662,6 @@ static bool look_again_if_retired(struct client *client, struct operation *opera
     return is_late;
 }
 
-/* A fenced host joins nothing, and waiting does not change that. Returns whether the operation has ended. */
-static bool end_if_fenced(struct client *client, struct operation *operation)
-{
-    const struct view *target = operation->view;
-    for (unsigned i = 0; i < target->config.member_count; i++) {
-        const enum fence_state fence = client->peers[target->peers[i]].fence;
-        const char *id = target->config.members[i].id.text;
-        if ((fence != FENCE_WENT_BACK && fence != FENCE_DAMAGED) || peer_is_other(client, target, i))
-            continue;
-        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-                 "%s is fenced, and cannot be a member with its present data. Stop it, move its data directory away, "
-                 "start it again, and then run: areg-reconfig apply replace %s %s",
-                 id, id, id);
-        reconfigure_end(client, operation, AREG_EINVAL);
-        return true;
-    }
-    return false;
-}
-
 void reconfigure_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -688,8 +677,11 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
     if (look_again_if_retired(client, operation, now_ns) ||
         (ask->next.bytes > 0 && follow_next(client, operation, now_ns)))
         return;
-    if ((reconfiguration->step == STEP_GREET || reconfiguration->step == STEP_JOIN) && end_if_fenced(client, operation))
+    if ((reconfiguration->step == STEP_GREET || reconfiguration->step == STEP_JOIN) &&
+        reconfigure_meets_fence(client, operation)) {
+        reconfigure_end(client, operation, AREG_EINVAL);
         return;
+    }
     if (ask->state == ASK_WAITING) {
         if (reconfiguration->step == STEP_TRANSFER)
             extend_while_heard(operation);

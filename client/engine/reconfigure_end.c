@@ -58,3 +58,50 @@ void reconfigure_give_up(struct client *client, struct operation *operation, enu
     }
     reconfigure_end(client, operation, error);
 }
+
+void reconfigure_end_founded(struct client *client, struct operation *operation)
+{
+    struct client_done *outcome = &operation->outcome;
+    if (operation->reconfiguration->goal == RECONFIGURE_FOUND) {
+        outcome->pending = slice_copy(operation->reconfiguration->question.descriptor);
+        reconfigure_end(client, operation, outcome->pending.owner ? AREG_OK : AREG_ENOMEM);
+        return;
+    }
+    outcome->later_serial = 1;
+    snprintf(outcome->detail, sizeof outcome->detail, "another admin has begun to found the map");
+    reconfigure_end(client, operation, AREG_ESTALE);
+}
+
+void reconfigure_describe_refusal(struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
+    char *detail = operation->outcome.detail;
+    const size_t room_bytes = sizeof operation->outcome.detail;
+    if (ask->error == AREG_EVERSION && ask->kind == ASK_GREET && ask->question->hello.incarnation != 0 &&
+        !ask->question->hello.knows_maps && ask->question->needs_maps)
+        snprintf(detail, room_bytes, "%s runs a release before 0.2.0; upgrade it", ask->question->hello.host.text);
+    else if (ask->error == AREG_EINVAL && ask->kind == ASK_GREET)
+        snprintf(detail, room_bytes,
+                 "the host at a member's address has another id or belongs to another cluster; check the addresses");
+    else if (ask->error == AREG_EINVAL && ask->kind == ASK_JOIN)
+        snprintf(
+            detail, room_bytes,
+            "a host refuses to join: its id or incarnation has changed, or its release does not support this code");
+}
+
+bool reconfigure_meets_fence(const struct client *client, struct operation *operation)
+{
+    const struct view *target = operation->view;
+    for (unsigned i = 0; i < target->config.member_count; i++) {
+        const enum fence_state fence = client->peers[target->peers[i]].fence;
+        const char *id = target->config.members[i].id.text;
+        if ((fence != FENCE_WENT_BACK && fence != FENCE_DAMAGED) || peer_is_other(client, target, i))
+            continue;
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "%s is fenced, and cannot be a member with its present data. Stop it, move its data directory away, "
+                 "start it again, and then run: areg-reconfig apply replace %s %s",
+                 id, id, id);
+        return true;
+    }
+    return false;
+}

@@ -29,6 +29,7 @@ struct ticket {
     struct slice key;  /* of a GET whose value is to be decrypted; counted */
     bool is_stat;      /* the caller wants only tag and size, also if the engine runs a GET */
     bool is_as_stored; /* the value is neither encrypted nor decrypted */
+    bool is_shared;    /* not one of the handle's: the context of operations that are submitted to the engine */
     bool is_kept;      /* the operation has ended, and its outcome waits for areg_next() */
     uint32_t generation;
     uint32_t next; /* number of the next ticket in the free list or the kept list */

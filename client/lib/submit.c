@@ -141,10 +141,13 @@ static void tell_outcome(struct areg_client *client, struct ticket *ticket, stru
 
 void ticket_end(struct areg_client *client, struct client_done *done)
 {
+    struct ticket *ticket = done->context;
     if (client->direct)
         client->direct(client, done, client->direct_arg);
+    else if (ticket->is_shared)
+        ticket->outcome(client, done, ticket->arg);
     else
-        tell_outcome(client, done->context, done);
+        tell_outcome(client, ticket, done);
     outcome_drop(done);
 }
 

@@ -18,6 +18,9 @@
 
 struct map_job;
 
+/** So many earlier maps are kept. Their keys depend on it. */
+enum { MAP_EARLIER_COUNT = 128 };
+
 enum map_goal {
     /*
      * Read the register. Before the founding, the result is map 0. With `may_write`: if the register is behind `serial`
@@ -30,6 +33,7 @@ enum map_goal {
      * Found the map, or complete a founding; nothing happens if map_is_founded() holds for the register. `edited` is
      * map 0 with the present hosts (racks, weights, incarnations), and with the map's own pool and its members. These
      * must be up. Hosts that only the configurations name are added. AREG_EVERSION: a member has an older release.
+     * Without `edited`, only a founding that has begun is completed; AREG_ENOTFOUND: there is none.
      */
     MAP_FOUND,
     /*

@@ -2,7 +2,9 @@
 
 #include "client/dap/config.h"
 #include "core/check.h"
+#include "core/map.h"
 #include "core/plant.h"
+#include "server/dap/serial.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -65,17 +67,49 @@ enum areg_error config_retire(const struct seat *seat, struct slice final)
     return store_link_put(seat->txn, seat->slot, &link);
 }
 
+/* ---------------------------------------------------------------- the map */
+
+static void refuse_old_map(struct reply *reply, uint64_t serial)
+{
+    reply->status = REPLY_OLD_MAP;
+    reply->map_serial = serial;
+}
+
+/* Store the proposer's serial number with the vote, or refuse a proposer whose map is old (P3). */
+static enum areg_error check_serial(struct store_txn *txn, const struct request *request, struct reply *reply)
+{
+    uint64_t serial;
+    const enum areg_error error = serial_get(txn, &serial);
+    /* With the planted bug, foundings stay safe, so that it is found for its own reason. */
+    if (error == AREG_OK && request->map_serial < serial && !(PLANTED(PLANT_CHANGE_OLD_MAP) && request->map_serial > 0))
+        refuse_old_map(reply, serial);
+    return error ? error : serial_raise(txn, request->map_serial);
+}
+
+/* The same for an acceptor. An older release would take a founding for a successor. */
+static enum areg_error admit_proposer(const struct seat *seat, const struct request *request, struct reply *reply,
+                                      struct acceptor *acceptor)
+{
+    reply->consensus = (struct consensus_reply){0};
+    enum areg_error error = check_serial(seat->txn, request, reply);
+    if (error == AREG_OK)
+        error = store_link_get(seat->txn, seat->slot, &reply->next);
+    if (error == AREG_OK)
+        error = store_acceptor_get(seat->txn, seat->slot, acceptor);
+    if (error == AREG_OK && reply->status == REPLY_OK && !request->knows_maps &&
+        config_is_founding(seat->config, acceptor->descriptor))
+        refuse_old_map(reply, 1);
+    return error;
+}
+
 /* ---------------------------------------------------------------- consensus */
 
 enum areg_error config_answer_prepare(const struct seat *seat, const struct request *request, struct reply *reply)
 {
     const struct ballot ballot = request->prepare.ballot;
     struct acceptor acceptor;
-    reply->consensus = (struct consensus_reply){0};
-    enum areg_error error = store_link_get(seat->txn, seat->slot, &reply->next);
-    if (error == AREG_OK)
-        error = store_acceptor_get(seat->txn, seat->slot, &acceptor);
-    if (error != AREG_OK)
+    enum areg_error error = admit_proposer(seat, request, reply, &acceptor);
+    if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     if (is_none(ballot)) {
         reply->status = REPLY_INVALID;
@@ -116,16 +150,15 @@ enum areg_error config_answer_accept(const struct seat *seat, const struct reque
 {
     const struct ballot ballot = request->accept.ballot;
     struct acceptor acceptor;
-    reply->consensus = (struct consensus_reply){0};
-    enum areg_error error = store_link_get(seat->txn, seat->slot, &reply->next);
-    if (error == AREG_OK)
-        error = store_acceptor_get(seat->txn, seat->slot, &acceptor);
-    if (error != AREG_OK)
+    const enum areg_error error = admit_proposer(seat, request, reply, &acceptor);
+    if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     const bool is_empty = is_empty_vote(seat, request);
     const struct acceptor accepting = {
         .promised = ballot, .accepted = ballot, .descriptor = is_empty ? (struct slice){0} : request->descriptor};
-    if (!(is_empty || is_successor(seat->config, request->descriptor)) || !is_acceptable(&acceptor, &accepting)) {
+    const bool is_founding = request->map_serial == 0 && config_is_founding(seat->config, request->descriptor);
+    if (!(is_empty || is_founding || is_successor(seat->config, request->descriptor)) ||
+        !is_acceptable(&acceptor, &accepting)) {
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
@@ -240,7 +273,12 @@ enum areg_error config_validate_join(struct store_txn *txn, const struct joiner 
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
-    enum areg_error error = store_config_find(txn, joined->id, &slot);
+    /* A new pool is checked against the map when it is set ready, so other edits need not disturb its creation. */
+    const bool is_new_pool = joined->index == 0 && joined->shard > MAP_SHARD;
+    enum areg_error error = is_new_pool ? serial_raise(txn, request->map_serial) : check_serial(txn, request, reply);
+    if (error != AREG_OK || reply->status != REPLY_OK)
+        return error;
+    error = store_config_find(txn, joined->id, &slot);
     if (error == AREG_OK)
         return config_answer_next(&(struct seat){.txn = txn, .slot = slot, .config = joined}, reply);
     if (error != AREG_ENOTFOUND)

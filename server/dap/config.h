@@ -35,7 +35,8 @@ enum areg_error config_answer_next(const struct seat *seat, struct reply *reply)
 enum areg_error config_answer_write(const struct seat *seat, const struct request *request, struct reply *reply,
                                     struct config_effect *effect) MUST_USE;
 
-/** Single-decree Paxos for the successor. Once a successor is stored, nothing is granted, and `next` shows it. */
+/** Single-decree Paxos for the successor. Once a successor is stored, nothing is granted, and `next` shows it. These
+ * and JOIN answer OLD_MAP to a proposer whose map is older than one that the host has seen. */
 enum areg_error config_answer_prepare(const struct seat *seat, const struct request *request,
                                       struct reply *reply) MUST_USE;
 enum areg_error config_answer_accept(const struct seat *seat, const struct request *request,

@@ -1,0 +1,69 @@
+#include "client/lib/map_jobs.h"
+
+#include "core/minmax.h"
+#include "core/os/clock.h"
+
+static void take_outcome(struct areg_client *client, struct client_done *done, void *arg)
+{
+    (void)client;
+    struct map_job **job = arg;
+    if (*job)
+        map_job_take(*job, done);
+}
+
+/* Returns when the next step is due; 0: the job is over, or was interrupted and destroyed. */
+static uint64_t step(struct areg_client *client, struct map_job **job, uint64_t patience_ns)
+{
+    hub_lock(client);
+    const uint64_t now_ns = clock_now_ns();
+    if (hub_is_interrupted(client)) {
+        map_job_destroy(*job, client->engine, now_ns);
+        *job = NULL;
+    } else {
+        hub_note_deadline(client, now_ns, now_ns + patience_ns);
+        map_job_step(*job, client->engine, now_ns);
+    }
+    hub_unlock(client);
+    return !*job || map_job_result(*job) ? 0 : u64_min(map_job_wake_ns(*job), now_ns + patience_ns);
+}
+
+enum areg_error map_run(struct areg_client *client, const struct map_job_options *options, struct map_job **job)
+{
+    struct ticket shared = {.is_shared = true, .outcome = take_outcome, .arg = job};
+    struct map_job_options own = *options;
+    own.context = &shared;
+    if (own.patience_ns == 0)
+        own.patience_ns = client->timeout_ms * UINT64_C(1000000);
+    own.patience_ns = u64_min(own.patience_ns, UINT64_MAX / 2);
+    *job = map_job_create(&own);
+    if (!*job)
+        return AREG_ENOMEM;
+    for (uint64_t wake_ns; (wake_ns = step(client, job, own.patience_ns)) != 0;)
+        handle_run(client, wake_ns);
+    handle_turn(client); /* The outcomes of canceled operations point to `shared`. */
+    return *job ? map_job_result(*job)->error : AREG_ECANCELED;
+}
+
+enum areg_error map_update(struct areg_client *client, enum map_goal goal, map_edit_fn *edit, void *arg,
+                           struct map_job **job)
+{
+    enum areg_error error = map_run(client, &(struct map_job_options){.goal = MAP_READ, .may_write = true}, job);
+    /* Each conflict is another admin's success. */
+    for (bool is_due = error == AREG_OK; is_due;) {
+        struct map_job *last = *job;
+        struct map *base = map_job_result(last)->map;
+        struct map *edited = NULL;
+        error = edit(base, &edited, arg);
+        if (error == AREG_OK && !edited && map_job_result(last)->error == AREG_OK)
+            return AREG_OK;
+        *job = NULL;
+        if (error == AREG_OK)
+            error = map_run(client,
+                            &(struct map_job_options){.goal = edited ? goal : MAP_READ, .base = base, .edited = edited},
+                            job);
+        is_due = *job && error == AREG_ESTALE && !map_job_result(*job)->is_written && map_job_result(*job)->map;
+        map_unref(edited);
+        map_job_destroy(last, NULL, 0);
+    }
+    return error;
+}
