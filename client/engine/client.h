@@ -141,7 +141,9 @@ struct client_op {
                                     current by now */
     bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
     uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
-    uint32_t config_index;       /* LINK */
+    bool sets_pace;              /* CHANGE, FINISH: also without a limit, workers take that rate, and `is_paused` */
+    bool is_paused;
+    uint32_t config_index; /* LINK */
     uint64_t map_serial; /* CHANGE, FINISH: of the map that it was planned from; 0: there is none. See `later_serial` */
     /*
      * CHANGE, FINISH: copied; NULL: none. Named members that do not serve are not waited for; all others must answer.

@@ -81,7 +81,7 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
     made->map_serial = op->map_serial;
     made->founding = op->goal == RECONFIGURE_FOUND ? slice_ref(op->target) : (struct slice){0};
     made->is_held = op->is_held;
-    made->bytes_per_s = op->bytes_per_s;
+    made->pace = (struct transfer){0, op->sets_pace || op->bytes_per_s > 0, op->is_paused, op->bytes_per_s};
     made->patience_ns = op->deadline_ns == UINT64_MAX ? UINT64_MAX : op->deadline_ns - now_ns;
     return AREG_OK;
 }
@@ -419,8 +419,9 @@ static void transfer(struct client *client, struct operation *operation, uint64_
         .order = reconfiguration->encoded_order,
         .descriptor = reconfiguration->current->descriptor,
         .preferred = move_receivers(&reconfiguration->current->config, &reconfiguration->target->config),
-        .sets_pace = reconfiguration->bytes_per_s > 0,
-        .bytes_per_s = reconfiguration->bytes_per_s,
+        .sets_pace = reconfiguration->pace.sets_pace,
+        .is_paused = reconfiguration->pace.is_paused,
+        .bytes_per_s = reconfiguration->pace.bytes_per_s,
     };
     begin(client, operation, STEP_TRANSFER, now_ns);
 }

@@ -54,6 +54,7 @@ struct metrics {
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
     const char *metrics_address;
     const char *security_state, *key, *cipher, *list_digest;
+    const char *held_up;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
 
@@ -234,6 +235,13 @@ static const struct metric METRICS[] = {
         "after the first 16"),
     JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
         "`key_base64`, and `state`; empty for the roles `read` and `write`"),
+    GAUGE("rebalancer.is_active", "", repair.rebalancer.is_active,
+        "`true`: this host brings the shards to the hosts that the map wants; since 0.2.0"),
+    GAUGE("rebalancer.serial", "", repair.rebalancer.serial, "number of the map that it follows"),
+    GAUGE("rebalancer.left", "", repair.rebalancer.left_count, "shards that it has yet to check or to change"),
+    GAUGE("rebalancer.moving", "", repair.rebalancer.moving_count, "those of them whose change has begun"),
+    GAUGE("rebalancer.waiting", "", repair.rebalancer.waiting_count, "those of them that are held up"),
+    TEXT("rebalancer.held_up", held_up, "what holds the work up, with the next step; empty: nothing"),
     TEXT(FIGURE_SECURITY_STATE, security_state, "`off`: the host has no key; `open`: it has one, and also serves "
         "connections without a key; `closed`: only listed keys get in", .states = "off open closed"),
     TEXT(FIGURE_SECURITY_KEY, key, "the host's public key"),

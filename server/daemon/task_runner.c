@@ -177,6 +177,10 @@ static bool take_effect(const struct task_effect *effect, void *arg)
     case TASK_EFFECT_LOG:
         log_write(host->log, LOG_ERROR, "%s", effect->text);
         break;
+    case TASK_EFFECT_WARNING:
+    case TASK_EFFECT_INFO:
+        log_write(host->log, effect->kind == TASK_EFFECT_INFO ? LOG_INFO : LOG_WARN, "%s", effect->text);
+        break;
     case TASK_EFFECT_ASK:
         task_runner_ask(runner, effect->asked);
         break;

@@ -18,6 +18,7 @@
     ROW(TASK_WRITE_BACK, write_back_task)                                                                              \
     ROW(TASK_REGISTRATION, registration_task)                                                                          \
     ROW(TASK_TRANSFER, transfer_task)                                                                                  \
+    ROW(TASK_REBALANCER, rebalancer_task)                                                                              \
     ROW(TASK_REPAIR, repair_task)                                                                                      \
     ROW(TASK_SCRUB, scrub_task)
 
@@ -65,6 +66,8 @@ enum task_effect_kind {
     TASK_EFFECT_NOTE,      /* hand `note` to the host's writer */
     TASK_EFFECT_REPLY,     /* answer a request of tasks_request() */
     TASK_EFFECT_LOG,       /* log `text` as an error */
+    TASK_EFFECT_WARNING,   /* the same as a warning */
+    TASK_EFFECT_INFO,      /* the same as information */
     TASK_EFFECT_ASK,       /* call tasks_ask() for `asked`, on that task's lane */
     TASK_EFFECT_DATA_LOST, /* the members of a configuration have recorded another incarnation of this host */
     TASK_EFFECT_REPAIRED,  /* log `repaired`, unless that repeats itself */

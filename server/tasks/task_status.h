@@ -86,10 +86,22 @@ struct mender_counters {
     uint64_t fragment_bytes;
 };
 
+/* ---------------------------------------------------------------- the rebalancer */
+
+struct rebalancer_status {
+    bool is_active;         /* this host does the work; otherwise all is zero */
+    uint64_t serial;        /* of the map that it follows */
+    uint64_t left_count;    /* shards that are not known to be as that map wants them */
+    uint64_t moving_count;  /* of these, those whose change has begun, */
+    uint64_t waiting_count; /* and those that are held up */
+    char held_up[512];      /* the first reason, with the next step; "": nothing is held up */
+};
+
 /* ---------------------------------------------------------------- all tasks */
 
 struct task_status {
     struct scrub_state scrub;
+    struct rebalancer_status rebalancer;
     /* The repair. */
     bool is_asked; /* the surveys of tasks_ask(), or their repairs, are under way */
     struct mender_counters counters;
