@@ -25,6 +25,7 @@ struct host_asked {
     struct host_id id;         /* used by the caller only */
     unsigned membership_count; /* used by the caller only: current and pending configurations with this host */
     uint64_t address_ns;       /* used by the caller only: the time of the configuration that has `address` */
+    unsigned map_count;        /* of these, those of the map's own shard, which take no room */
     uint64_t apart[MAP_SHARD_COUNT_MAX / 64 + 1]; /* the same: a bit for the position of each shard without this host */
     char address[ADDRESS_BYTES_MAX + 1];
     struct request request;

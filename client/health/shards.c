@@ -245,6 +245,7 @@ static void count_members(const struct config *config, unsigned position, struct
             continue;
         struct host_asked *host = &hosts[found - hosts];
         host->membership_count++;
+        host->map_count += config->shard == MAP_SHARD;
         host->apart[position / 64] &= ~(UINT64_C(1) << position % 64);
     }
 }
@@ -252,7 +253,7 @@ static void count_members(const struct config *config, unsigned position, struct
 void shards_count_memberships(const struct shards *shards, struct host_asked *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++) {
-        hosts[i].membership_count = 0;
+        hosts[i].membership_count = hosts[i].map_count = 0;
         memset(hosts[i].apart, 0xFF, sizeof hosts[i].apart);
     }
     for (unsigned i = 0; i < shards->count; i++) {
@@ -281,10 +282,10 @@ double shard_share(const struct shard *shard, const struct host_asked *hosts, un
     for (unsigned i = 0; i < shard->current.member_count && shard->has_current; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &shard->current.members[i].id);
         uint64_t number;
-        if (!voters_has(code_holders(shard->current.code), i) || !host || host->membership_count == 0 ||
+        if (!voters_has(code_holders(shard->current.code), i) || !host || host->membership_count == host->map_count ||
             !host_number(host, path, &number))
             continue;
-        const double share = (double)number / host->membership_count;
+        const double share = (double)number / (host->membership_count - host->map_count);
         least = least < 0 || share < least ? share : least;
     }
     return least < 0 ? 0 : least;

@@ -1,6 +1,7 @@
 #include "reconfig/cli/proposal.h"
 
 #include "core/address.h"
+#include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/moves.h"
@@ -13,21 +14,35 @@
 
 /* ---------------------------------------------------------------- plans */
 
+enum exit_code shard_check_settled(const struct admin *admin, const struct shard *shard)
+{
+    if (shard->error || !shard->has_current)
+        return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
+                               "pool %s, shard %u: cannot read its configuration: %s%s%s; for the next step, run: "
+                               "areg-reconfig status",
+                               shard->pool->name, shard->shard, areg_strerror(shard->error),
+                               shard->detail[0] ? ": " : "", shard->detail);
+    if (shard->has_pending)
+        return call_fail(admin->call, EXIT_CODE_CONFLICT,
+                         "pool %s, shard %u: the change to c%u is pending; complete it first: areg-reconfig resume",
+                         shard->pool->name, shard->shard, shard->pending.index);
+    return EXIT_CODE_OK;
+}
+
+enum exit_code shards_check_settled(const struct admin *admin, const struct shards *shards)
+{
+    enum exit_code code = EXIT_CODE_OK;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count && !code; shard++)
+        code = shard->is_selected ? shard_check_settled(admin, shard) : EXIT_CODE_OK;
+    return code;
+}
+
 /* Check that the selected shards can be changed, and make room for their plans. */
 static enum exit_code begin(const struct admin *admin, const struct shards *shards, struct proposal *proposal)
 {
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
-        if (shard->is_selected && (shard->error || !shard->has_current))
-            return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
-                                   "pool %s, shard %u: cannot read its configuration: %s%s%s; for the next step, run: "
-                                   "areg-reconfig status",
-                                   shard->pool->name, shard->shard, areg_strerror(shard->error),
-                                   shard->detail[0] ? ": " : "", shard->detail);
-        if (shard->is_selected && shard->has_pending)
-            return call_fail(admin->call, EXIT_CODE_CONFLICT,
-                             "pool %s, shard %u: the change to c%u is pending; complete it first: areg-reconfig resume",
-                             shard->pool->name, shard->shard, shard->pending.index);
-    }
+    const enum exit_code code = shards_check_settled(admin, shards);
+    if (code)
+        return code;
     proposal->plans = calloc(shards->count, sizeof *proposal->plans);
     return proposal->plans ? EXIT_CODE_OK : admin_fail(admin, AREG_ENOMEM);
 }
@@ -51,10 +66,7 @@ static void warn_of_local(const struct admin *admin, const struct plan *plan)
 {
     const struct member *local = find_local(&plan->wanted);
     if (local && !find_local(&plan->base))
-        call_say(admin->call,
-                 "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that "
-                 "machine, give its address or name in the network",
-                 local->id.text, local->address);
+        call_say(admin->call, PROPOSAL_LOCAL_FORMAT, local->id.text, local->address);
 }
 
 /* Whether this removal or replacement is for other shards, which may have made it already. A host that no selected
@@ -82,11 +94,6 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
                              struct proposal *proposal)
 {
     *proposal = (struct proposal){.is_forced = change->is_forced};
-    if (change->is_decided && !admin->inquiry->pool && admin->inquiry->cluster->pool_count > 1)
-        return call_fail_usage(
-            admin->call,
-            "the switch to a decided pool cannot be undone, and the cluster has %u pools: name one with --pool",
-            admin->inquiry->cluster->pool_count);
     char why[CHANGE_WHY_BYTES];
     if (change_repeats_host(change, why))
         return call_fail(admin->call, EXIT_CODE_REFUSED, "%s", why);
@@ -122,6 +129,48 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
     if (proposal->plan_count == 0)
         return call_fail(admin->call, EXIT_CODE_REFUSED, "nothing changes: %s", first_why);
     warn_of_local(admin, &proposal->plans[0]);
+    plan_id_print(proposal->plans, proposal->plan_count, proposal->id);
+    return EXIT_CODE_OK;
+}
+
+/* The members of the current configuration that come back empty. A c0 names no incarnations, but the map does. */
+static struct voters find_renewed(const struct plan *plan, const struct map *before)
+{
+    struct voters renewed = {0};
+    for (unsigned i = 0; i < plan->wanted.member_count; i++) {
+        const struct member *member = &plan->wanted.members[i];
+        const int old = config_member_index(&plan->base, &member->id);
+        const int known = map_host_index(before, &member->id);
+        if (old < 0 || known < 0 || member->incarnation == 0)
+            continue;
+        const uint64_t named = plan->base.members[old].incarnation;
+        if (member->incarnation != (named ? named : before->hosts[known].incarnation))
+            voters_add(&renewed, i);
+    }
+    return renewed;
+}
+
+enum exit_code proposal_of_map(const struct admin *admin, const struct shards *shards, const struct map *before,
+                               const struct map *after, struct proposal *proposal)
+{
+    *proposal = (struct proposal){.plans = calloc(shards->count, sizeof *proposal->plans)};
+    if (!proposal->plans)
+        return admin_fail(admin, AREG_ENOMEM);
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        struct plan *plan = &proposal->plans[proposal->plan_count];
+        if (!shard->is_selected || shard->shard == MAP_SHARD)
+            continue;
+        if (shard->error || !shard->has_current)
+            return shard_check_settled(admin, shard);
+        if (map_is_content_with(after, &shard->current) || !map_wanted_config(after, shard->shard, &plan->wanted))
+            continue;
+        plan->base = shard->current;
+        plan->wanted.index = plan->base.index + 1;
+        plan->wanted.parent = plan->base.id;
+        plan->renewed = find_renewed(plan, before);
+        plan_settle(plan);
+        proposal->plan_count++;
+    }
     plan_id_print(proposal->plans, proposal->plan_count, proposal->id);
     return EXIT_CODE_OK;
 }
@@ -219,6 +268,33 @@ enum exit_code problems_fail(const struct admin *admin, const struct problems *p
     return call_fail(admin->call, problems->code, "%s; %s", problems->texts[0], consequence);
 }
 
+void problems_print(const struct problems *problems, const char *plan_id, bool is_kept)
+{
+    for (unsigned i = 0; i < problems->count; i++)
+        printf("problem: %s\n", problems->texts[i]);
+    if (is_kept)
+        printf("plan %s; carry it out with: areg-reconfig apply %s\n", plan_id, plan_id);
+    else if (plan_id)
+        printf("plan %s\n", plan_id);
+}
+
+void problems_print_texts_json(const struct problems *problems, FILE *to)
+{
+    fputc('[', to);
+    for (unsigned i = 0; i < problems->count; i++) {
+        fputs(i > 0 ? "," : "", to);
+        json_print_string(to, problems->texts[i], strlen(problems->texts[i]));
+    }
+    fputc(']', to);
+}
+
+void problems_print_json(const struct problems *problems)
+{
+    fputs("\"problems\":", stdout);
+    problems_print_texts_json(problems, stdout);
+    puts("}");
+}
+
 /* Check that the other hosts would admit a member, and we can connect to it. `list` is NULL if we may not read it. */
 static bool check_access(const struct host_asked *host, const struct allow_list *list, struct problems *problems)
 {
@@ -243,6 +319,39 @@ static bool check_access(const struct host_asked *host, const struct allow_list 
     return false;
 }
 
+/* Check that the host that has answered is the expected one. */
+static bool check_identity(const struct host_asked *host, struct config_id cluster, struct problems *problems)
+{
+    if (!host_is_there(host))
+        problems_add(problems, EXIT_CODE_UNAVAILABLE, "the host at %s is %s, not %s", host->address,
+                     host->hello.host.text, host->id.text);
+    else if (host_is_foreign(host, cluster))
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s was started from another cluster file: check its address, %s. If no other cluster uses it, "
+                     "start it with an empty directory and this cluster's file, or --join",
+                     host->id.text, host->address);
+    else
+        return true;
+    return false;
+}
+
+void problems_check_newcomer(struct problems *problems, const struct host_asked *host, const struct allow_list *list,
+                             struct config_id cluster)
+{
+    const char *id = host->id.text;
+    if (!check_access(host, list, problems) || (host->is_up && !check_identity(host, cluster, problems)))
+        return;
+    if (!host->is_up)
+        problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s does not answer at %s: start it there, with --join", id,
+                     host->address);
+    else if (!host->hello.knows_maps)
+        problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_NO_MAP_FORMAT, id);
+    else if (host->facts.is_fenced)
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s is fenced, and cannot be a member: start it with an empty directory, and repeat the command",
+                     id);
+}
+
 #define RESCUE_ADVICE "if too many hosts are lost, use areg-reconfig rescue (status shows the command)"
 
 /* Check that a host can be a member of the new configuration. Adds at most one problem, and returns false then. */
@@ -256,14 +365,8 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
     if (!host->is_up) {
         problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s does not answer at %s: all members must be up%s",
                      member->id.text, member->address, before >= 0 ? if_down : "");
-    } else if (!host_id_equal(&host->hello.host, &member->id)) {
-        problems_add(problems, EXIT_CODE_UNAVAILABLE, "the host at %s is %s, not %s", member->address,
-                     host->hello.host.text, member->id.text);
-    } else if (host_is_foreign(host, plan->base.cluster)) {
-        problems_add(problems, EXIT_CODE_REFUSED,
-                     "%s was started from another cluster file: check its address, %s. If no other cluster uses it, "
-                     "start it with an empty directory and this cluster's file, or --join",
-                     member->id.text, member->address);
+    } else if (!check_identity(host, plan->base.cluster, problems)) {
+        return false;
     } else if (host->facts.is_fenced && problems->needs_rescue) {
         problems_add(problems, EXIT_CODE_REFUSED, "%s is fenced; for the next step, run: areg-reconfig status",
                      member->id.text);
@@ -537,7 +640,7 @@ struct voters proposal_discarded(const struct shards *shards, const struct propo
         for (unsigned j = 0; j < shards->count && voters_has(discarded, i); j++) {
             const struct shard *shard = &shards->at[j];
             const struct config *after = shard->has_current ? &shard->current : NULL;
-            if (next < proposal->plan_count && proposal->plans[next].wanted.shard == j)
+            if (next < proposal->plan_count && proposal->plans[next].wanted.shard == shard->shard)
                 after = &proposal->plans[next++].wanted;
             const bool is_pending = shard->has_pending && config_member_index(&shard->pending, id) >= 0;
             if (!after || config_member_index(after, id) >= 0 || is_pending)

@@ -33,8 +33,16 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
 /** Plan the reversal of the last change of the selected shards. */
 enum exit_code proposal_undo(const struct admin *admin, const struct past *past, bool is_forced,
                              struct proposal *proposal) MUST_USE;
+/** Plan the selected shards that are not as `after` wants them. `before` is the map that it was made from. */
+enum exit_code proposal_of_map(const struct admin *admin, const struct shards *shards, const struct map *before,
+                               const struct map *after, struct proposal *proposal) MUST_USE;
 /** Call it also after these functions have failed. */
 void proposal_fini(struct proposal *proposal);
+
+/** Fail unless the shard's configuration is known, and no change of it is pending. */
+enum exit_code shard_check_settled(const struct admin *admin, const struct shard *shard) MUST_USE;
+/** The same for the selected shards. */
+enum exit_code shards_check_settled(const struct admin *admin, const struct shards *shards) MUST_USE;
 
 /** Record the author, the reason and the time in all new configurations. */
 void proposal_sign(struct proposal *proposal, const char *author, const char *reason, uint64_t time_ns);
@@ -56,6 +64,21 @@ void problems_add(struct problems *problems, enum exit_code code, const char *fo
 /** Print the problems, and fail, if there are any. `consequence` ends the message. */
 enum exit_code problems_fail(const struct admin *admin, const struct problems *problems, const char *consequence);
 
+/** The end of `plan`: a line for each problem, and one for the plan's id, unless that is NULL. */
+void problems_print(const struct problems *problems, const char *plan_id, bool is_kept);
+/** The same with --json: the last member of the document. */
+void problems_print_json(const struct problems *problems);
+/** `["...","..."]`. */
+void problems_print_texts_json(const struct problems *problems, FILE *to);
+
+/** Check a host that is to enter the map, or to be rebuilt. `list` is the hosts' allow-list, or NULL. */
+void problems_check_newcomer(struct problems *problems, const struct host_asked *host, const struct allow_list *list,
+                             struct config_id cluster);
+
+#define PROPOSAL_LOCAL_FORMAT                                                                                          \
+    "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that machine, "    \
+    "give its address or name in the network"
+#define PROPOSAL_NO_MAP_FORMAT "%s runs an older release, which has no map: upgrade it, and keep its directory"
 #define PROPOSAL_OLDER_FORMAT "%s runs an older release, which has no rescue: upgrade it, and keep its directory"
 
 /** Query the hosts and fill in `problems`. Only a failure of the query itself is an error. */

@@ -279,6 +279,15 @@ static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns
     return true;
 }
 
+bool runs_find_cause(const struct runs *runs, struct run *run)
+{
+    struct stall stall;
+    const bool has_cause = is_stalled(runs, run, 0, &stall);
+    if (has_cause)
+        snprintf(run->detail, sizeof run->detail, "%s", stall.text);
+    return has_cause;
+}
+
 /* Give up a run whose steps are answered but make no progress. The engine itself times out steps that get no answer. */
 static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
 {

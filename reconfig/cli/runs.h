@@ -66,6 +66,8 @@ void run_skip(struct run *run);
  * with AREG_EUNAVAIL.
  */
 void runs_run(struct runs *runs);
+/** For a transfer that hosts run by themselves: whether a cause of its halt is found, which `run->detail` then has. */
+bool runs_find_cause(const struct runs *runs, struct run *run);
 
 enum {
     /* Kept small, because the transfers of different shards mostly use the same hosts. */

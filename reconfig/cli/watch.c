@@ -19,16 +19,6 @@
 #define LINE_NS UINT64_C(1000000000)
 enum { BAR_COLUMNS = 24 };
 
-struct watch {
-    struct admin *admin;
-    double register_count;
-    int signal_fd;
-    bool has_bar;      /* show a progress bar instead of lines */
-    bool is_bar_shown; /* the bar is on the screen now */
-    uint64_t begun_ns;
-    uint64_t told_ns; /* when progress was last printed */
-};
-
 /* ---------------------------------------------------------------- progress */
 
 struct sum {
@@ -125,6 +115,30 @@ static void tell_progress(struct watch *watch, const struct runs *runs)
     watch->is_bar_shown = true;
 }
 
+void watch_open(struct watch *watch, struct admin *admin, double register_count)
+{
+    *watch = (struct watch){
+        .admin = admin,
+        .register_count = register_count,
+        .signal_fd = signals_open(),
+        .has_bar = stream_is_lively(stderr),
+        .begun_ns = clock_now_ns(),
+        .told_ns = clock_now_ns(),
+    };
+}
+
+bool watch_show(struct watch *watch, const struct runs *runs)
+{
+    tell_progress(watch, runs);
+    return !signals_take(watch->signal_fd);
+}
+
+void watch_close(struct watch *watch)
+{
+    hide_bar(watch);
+    signals_close(watch->signal_fd);
+}
+
 /* ---------------------------------------------------------------- events */
 
 void watch_tell_event(const struct shard *shard, const char *event, const struct config *config)
@@ -170,8 +184,7 @@ static bool watch_turn(struct runs *runs, void *arg)
                 tell_event(watch, run, "finalized", &run->shard->current);
         }
     }
-    tell_progress(watch, runs);
-    return !signals_take(watch->signal_fd);
+    return watch_show(watch, runs);
 }
 
 /* ---------------------------------------------------------------- results */
@@ -216,14 +229,8 @@ static unsigned print_discarded(const struct shards *shards, const struct runs *
     return count;
 }
 
-/* Print all of the document except its last member. */
-static void begin_json(const struct runs *runs, const struct proposal *proposal)
+static void print_results_json(const struct runs *runs)
 {
-    fputs("{\"v\":1,", stdout);
-    if (proposal) {
-        proposal_print_json(proposal, stdout);
-        putchar(',');
-    }
     fputs("\"results\":[", stdout);
     for (unsigned i = 0; i < runs->count; i++) {
         const struct run *run = &runs->at[i];
@@ -241,24 +248,9 @@ static void begin_json(const struct runs *runs, const struct proposal *proposal)
     fputs("],", stdout);
 }
 
-static void print_results(const struct shards *shards, const struct runs *runs, const struct proposal *proposal,
-                          const struct lost_keys *lost)
+void watch_advise_keys(const struct admin *admin)
 {
-    const struct admin *admin = runs->admin;
-    const bool is_json = admin->call->flags.json;
-    if (is_json) {
-        begin_json(runs, proposal);
-        fputs("\"lost\":", stdout);
-        lost_keys_print_json(stdout, lost);
-        printf(",\"more_lost\":%s,\"discard\":[", lost->has_more ? "true" : "false");
-    } else {
-        lost_keys_print(stdout, lost);
-    }
-    const unsigned discarded_count = print_discarded(shards, runs, is_json);
-    if (is_json)
-        puts("]}");
-    fflush(stdout);
-    if (discarded_count > 0 && admin->inquiry->client->keyring)
+    if (admin->inquiry->client->keyring)
         call_say(admin->call,
                  "a removed host keeps full access until you remove its key: areg-reconfig allow del HOST");
 }
@@ -311,45 +303,64 @@ static void say_lost(const struct admin *admin, const struct run *stuck, const s
                   remedy_for_lost(stuck));
 }
 
+void watch_print_results(const struct runs *runs)
+{
+    const struct run *stuck = NULL;
+    struct lost_keys lost = {0};
+    for (const struct run *run = runs->at; run < runs->at + runs->count; run++)
+        stuck = run_is_stuck(run) ? run : stuck;
+    if (stuck)
+        ask_for_lost(runs, &lost);
+    if (runs->admin->call->flags.json) {
+        print_results_json(runs);
+        fputs("\"lost\":", stdout);
+        lost_keys_print_json(stdout, &lost);
+        printf(",\"more_lost\":%s,\"discard\":[", lost.has_more ? "true" : "false");
+    } else {
+        lost_keys_print(stdout, &lost);
+        fflush(stdout);
+    }
+    if (stuck)
+        say_lost(runs->admin, stuck, &lost);
+    lost_keys_fini(&lost);
+}
+
 enum exit_code watch_report(const struct shards *shards, const struct runs *runs, const struct proposal *proposal)
 {
     const struct admin *admin = runs->admin;
-    const struct run *stuck = NULL;
-    struct lost_keys lost = {0};
+    const bool is_json = admin->call->flags.json;
     enum exit_code code = EXIT_CODE_OK;
     for (const struct run *run = runs->at; run < runs->at + runs->count; run++) {
         const enum exit_code run_code = verdict_of(run).code;
         code = worst_code(code, run_code);
         if (run_code)
             watch_say_failure(admin, run);
-        stuck = run_is_stuck(run) ? run : stuck;
     }
-    if (stuck)
-        ask_for_lost(runs, &lost);
-    print_results(shards, runs, proposal, &lost);
-    if (stuck)
-        say_lost(admin, stuck, &lost);
-    lost_keys_fini(&lost);
+    if (is_json)
+        fputs("{\"v\":1,", stdout);
+    if (is_json && proposal) {
+        proposal_print_json(proposal, stdout);
+        putchar(',');
+    }
+    watch_print_results(runs);
+    const unsigned discarded_count = print_discarded(shards, runs, is_json);
+    if (is_json)
+        puts("]}");
+    fflush(stdout);
+    if (discarded_count > 0)
+        watch_advise_keys(admin);
     kept_configs_add(admin, shards);
     return code;
 }
 
 void watch_carry_out(struct runs *runs, double register_count)
 {
-    struct admin *admin = runs->admin;
-    struct watch watch = {
-        .admin = admin,
-        .register_count = register_count,
-        .signal_fd = signals_open(),
-        .has_bar = stream_is_lively(stderr),
-        .begun_ns = clock_now_ns(),
-        .told_ns = clock_now_ns(),
-    };
+    struct watch watch;
+    watch_open(&watch, runs->admin, register_count);
     runs->watch = watch_turn;
     runs->arg = &watch;
     runs_run(runs);
-    hide_bar(&watch);
-    signals_close(watch.signal_fd);
+    watch_close(&watch);
     runs->watch = NULL;
     runs->arg = NULL;
 }

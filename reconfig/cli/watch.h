@@ -20,6 +20,27 @@ void watch_carry_out(struct runs *runs, double register_count);
 /** The second half: failures, lost registers, the JSON document and the exit code. */
 enum exit_code watch_report(const struct shards *shards, const struct runs *runs, const struct proposal *proposal);
 
+/** The progress display, for those who drive the runs themselves. Its fields are private. */
+struct watch {
+    struct admin *admin;
+    double register_count;
+    int signal_fd;
+    bool has_bar;      /* show a progress bar instead of lines */
+    bool is_bar_shown; /* the bar is on the screen now */
+    uint64_t begun_ns;
+    uint64_t told_ns; /* when progress was last printed */
+};
+
+/** Signals are held back until watch_close(). */
+void watch_open(struct watch *watch, struct admin *admin, double register_count);
+/** Show the progress, if that is due. Returns false if a signal has arrived. */
+bool watch_show(struct watch *watch, const struct runs *runs);
+void watch_close(struct watch *watch);
+/** Print the lost registers; with --json, the members from "results" to the opening bracket of "discard". */
+void watch_print_results(const struct runs *runs);
+/** After hosts have left a cluster with keys, tell the admin to remove theirs. */
+void watch_advise_keys(const struct admin *admin);
+
 /** "finalized: pool default, shard 0: c1 rs:5,3 on ..." */
 void watch_tell_event(const struct shard *shard, const char *event, const struct config *config);
 /** Print why a run has failed, and what to do next. */

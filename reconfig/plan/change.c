@@ -126,8 +126,7 @@ static enum areg_error read_moves(struct reading *reading)
     if (!word)
         return AREG_EINVAL;
     if (strcmp(word, "move") != 0)
-        return bad(reading, "unknown command \"host %s\"; available: host move. To add or remove hosts, use apply",
-                   word);
+        return bad(reading, "\"host %s\" is no part of a change; run it alone: areg-reconfig host %s", word, word);
     if (change->move_count > 0)
         return bad(reading, "host move can be given only once; it takes several hosts");
     change->moves = reading->words;

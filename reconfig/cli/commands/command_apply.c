@@ -1,9 +1,10 @@
 /* areg-reconfig apply and undo: plan a change, check it, and carry it out until it is finalized. */
 #include "core/os/clock.h"
-#include "core/text/json.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/map_apply.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/watch.h"
@@ -14,10 +15,7 @@
 struct apply {
     struct admin *admin;
     bool is_undo;
-    bool is_forced;
-    const char *reason;
-    const char *rate;
-    uint64_t bytes_per_s;
+    struct edit_flags *flags;
     const char *plan_id; /* NULL: the change was described on the command line */
     struct kept_plan kept;
     const char *host_words[1 + ADMIN_WORD_COUNT_MAX]; /* "host", and the words of that command */
@@ -25,16 +23,6 @@ struct apply {
 };
 
 /* ---------------------------------------------------------------- arguments */
-
-static enum exit_code validate_flags(struct apply *apply)
-{
-    const struct call *call = apply->admin->call;
-    if (strlen(apply->reason) > REASON_BYTES_MAX)
-        return call_fail_usage(call, "--message takes up to %d bytes", REASON_BYTES_MAX);
-    if (!json_is_utf8(apply->reason, strlen(apply->reason)))
-        return call_fail_usage(call, "--message takes UTF-8");
-    return admin_parse_rate(apply->admin, "--rate", apply->rate, &apply->bytes_per_s);
-}
 
 /* Parse the change from the arguments, or from the saved plan if the only argument is a plan id. */
 static enum exit_code read_words(struct apply *apply)
@@ -55,7 +43,7 @@ static enum exit_code read_words(struct apply *apply)
         if (error)
             return call_fail(admin->call, EXIT_CODE_ERROR, "%s", why);
         apply->plan_id = words[0];
-        apply->is_forced |= apply->kept.is_forced;
+        apply->flags->is_forced |= apply->kept.is_forced;
         words = apply->kept.words;
         word_count = apply->kept.word_count;
         if (admin->pool_name && strcmp(admin->pool_name, apply->kept.pool) != 0)
@@ -66,7 +54,7 @@ static enum exit_code read_words(struct apply *apply)
     char change_why[CHANGE_WHY_BYTES];
     if (change_parse(words, word_count, &apply->change, change_why) != AREG_OK)
         return call_fail_usage(admin->call, "%s", change_why);
-    apply->change.is_forced = apply->is_forced;
+    apply->change.is_forced = apply->flags->is_forced;
     return EXIT_CODE_OK;
 }
 
@@ -114,11 +102,11 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
         return code;
     char author[HOST_ID_BYTES_MAX + 1];
     admin_name_author(author);
-    proposal_sign(proposal, author, apply->reason, clock_wall_ns());
+    proposal_sign(proposal, author, apply->flags->reason, clock_wall_ns());
     if (!apply->admin->call->flags.quiet && !apply->admin->call->flags.json)
         proposal_print(shards, proposal, stderr);
     proposal_hand_over_history(apply->admin, shards, proposal);
-    runs.bytes_per_s = apply->bytes_per_s;
+    runs.bytes_per_s = apply->flags->bytes_per_s;
     for (unsigned i = 0; i < proposal->plan_count; i++)
         runs_add(&runs, shards_find(shards, proposal->plans[i].base.shard), &proposal->plans[i]);
     code = watch_runs(shards, &runs, proposal, proposal->register_count);
@@ -140,7 +128,7 @@ static enum exit_code propose(const struct apply *apply, struct shards *shards, 
     struct past past;
     code = past_gather(&past, apply->admin, shards);
     if (!code)
-        code = proposal_undo(apply->admin, &past, apply->is_forced, proposal);
+        code = proposal_undo(apply->admin, &past, apply->flags->is_forced, proposal);
     past_fini(&past);
     return code;
 }
@@ -151,39 +139,56 @@ static enum exit_code tell_nothing_left(const struct call *call)
     return EXIT_CODE_OK;
 }
 
-static enum exit_code run_either(struct call *call)
+static enum exit_code change_configs(struct apply *apply, struct shards *shards)
 {
-    const bool is_undo = call->command == &command_undo;
-    struct apply apply = {.admin = call->own, .is_undo = is_undo, .reason = is_undo ? "undo" : ""};
-    if (call->command == &command_host)
-        apply.reason = "host move";
-    const struct flag flags[] = {
-        {"message", 'm', FLAG_TEXT, &apply.reason, "WHY", "a note for areg-reconfig history", 0, 0},
-        {"rate", 0, FLAG_TEXT, &apply.rate, "RATE",
-         "limit each host's transfer rate, as in \"20 MiB/s\" (default: no limit)", 0, 0},
-        {"force", 0, FLAG_SWITCH, &apply.is_forced, NULL,
-         "allow a code that tolerates no failure, and hosts without enough free space", 0, 0},
-        {0}};
-    struct shards shards = {0};
     struct proposal proposal = {0};
-    enum exit_code code;
-    if (!call_parse(call, flags, &code))
-        return code;
-    code = validate_flags(&apply);
-    if (!code && !is_undo)
+    enum exit_code code = propose(apply, shards, &proposal);
+    if (code)
+        moves_advise(apply->admin, &apply->change, code);
+    else
+        code = proposal.plan_count > 0 ? carry_out(apply, shards, &proposal) : tell_nothing_left(apply->admin->call);
+    proposal_fini(&proposal);
+    return code;
+}
+
+static enum exit_code change_map(struct apply *apply, const struct shards *shards)
+{
+    struct edit edit = {.admin = apply->admin, .flags = apply->flags, .is_once = apply->plan_id != NULL};
+    enum exit_code code = check_kept(apply, shards);
+    if (!code)
+        code = apply->is_undo ? map_undo(&edit) : map_apply(&edit, &apply->change);
+    moves_advise(apply->admin, &apply->change, code);
+    return code;
+}
+
+enum exit_code apply_run(struct admin *admin, struct edit_flags *flags)
+{
+    const struct command *command = admin->call->command;
+    struct apply apply = {.admin = admin, .is_undo = command == &command_undo, .flags = flags};
+    struct shards shards = {0};
+    if (!flags->reason)
+        flags->reason = apply.is_undo ? "undo" : command == &command_host ? "host move" : "";
+    enum exit_code code = edit_flags_check(admin, EDIT_APPLY, flags);
+    if (!code && !apply.is_undo)
         code = read_words(&apply);
     if (!code)
-        code = moves_look(apply.admin, &apply.change, &shards);
-    if (!code)
-        code = propose(&apply, &shards, &proposal);
+        code = moves_look(admin, &apply.change, &shards);
     if (code && shards.count > 0)
-        moves_advise(apply.admin, &apply.change, code);
+        moves_advise(admin, &apply.change, code);
     if (!code)
-        code = proposal.plan_count > 0 ? carry_out(&apply, &shards, &proposal) : tell_nothing_left(call);
-    proposal_fini(&proposal);
+        code = change_check_scope(admin, &apply.change, flags);
+    if (!code)
+        code = admin_has_map(admin) ? change_map(&apply, &shards) : change_configs(&apply, &shards);
     shards_fini(&shards);
     kept_plan_fini(&apply.kept);
     return code;
+}
+
+static enum exit_code run_either(struct call *call)
+{
+    struct edit_flags flags;
+    enum exit_code code;
+    return edit_flags_parse(call, EDIT_APPLY, &flags, &code) ? apply_run(call->own, &flags) : code;
 }
 
 const struct command command_apply = {
@@ -195,7 +200,8 @@ const struct command command_apply = {
         "writing. Prints when the change is decided, the progress of the transfer, when the change is finalized, and\n"
         "which hosts can be decommissioned.\n\n"
         "A decided change stays decided: if this program or its terminal dies, no data is lost, hosts go on moving\n"
-        "the registers assigned to them, and any admin can complete the change with areg-reconfig resume.\n\n"
+        "the registers assigned to them, and any admin can complete the change with areg-reconfig resume. With a\n"
+        "map, hosts complete it by themselves, and there is one line for each pool.\n\n"
         "Exit code: 0 finalized, 3 no such plan, 4 hosts do not answer (nothing was changed), 5 conflict (the\n"
         "configuration changed after the plan was made), 6 interrupted (the change is decided, or may be), 7 no "
         "admin's\n"
@@ -203,24 +209,6 @@ const struct command command_apply = {
     .examples = "  areg-reconfig apply replace s2 s6@tcp://10.0.0.6:7600 -m \"s2 has a bad disk\"\n"
                 "  areg-reconfig apply p-4f2a91c0de --rate \"50 MiB/s\"\n"
                 "  areg-reconfig apply --pool meta recode repl:5 add s4 add s5\n",
-    .word_count_min = 1,
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
-    .timeout_ms = TIMEOUT_MS_LONG,
-    .run = run_either,
-};
-
-const struct command command_host = {
-    .name = "host",
-    .synopsis = "host move [FLAG...] HOST@ADDRESS... [CHANGE...]",
-    .summary = "give hosts new addresses",
-    .text =
-        "Store new addresses of hosts in all configurations. The hosts must already run there, with their data, which\n"
-        "they keep. If the other hosts are no quorum, first restart every host with the setting moved.\n\n"
-        "The command completes pending changes first. After an interruption, repeat it. If a member is down for good,\n"
-        "remove or replace it in the same command (see areg-reconfig plan --help).\n\n"
-        "Exit code: as for apply; 0 also if the addresses were already stored; 3 a host is not a member.",
-    .examples = "  areg-reconfig host move s4@tcp://10.0.1.4:7600\n"
-                "  areg-reconfig host move s1@tcp://h1:7600 s2@tcp://h2:7600 replace s3 s6@tcp://h6:7600\n",
     .word_count_min = 1,
     .word_count_max = ADMIN_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,

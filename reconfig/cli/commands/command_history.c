@@ -2,6 +2,8 @@
 #include "core/minmax.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/map_history.h"
 #include "reconfig/cli/past.h"
 #include "reconfig/cli/print.h"
 
@@ -130,7 +132,7 @@ static void print_history_json(const struct admin *admin, const struct past *pas
     const char *separator = "";
     fputs("{\"v\":1,\"configs\":[", stdout);
     for (unsigned i = 0; i < past->shards->count; i++) {
-        if (!past->shards->at[i].is_selected)
+        if (!past->shards->at[i].is_selected || past->shards->at[i].shard == MAP_SHARD)
             continue;
         list_shard(admin, past, i, listing);
         for (unsigned j = 0; j < listing->count; j++, separator = ",") {
@@ -140,7 +142,7 @@ static void print_history_json(const struct admin *admin, const struct past *pas
             printf(",\"missing_before\":%" PRIu32 "}", count_missing_before(listing, j));
         }
     }
-    puts("]}");
+    fputs(admin_has_map(admin) ? "]," : "]}\n", stdout);
 }
 
 static enum exit_code show(const struct admin *admin, const struct past *past)
@@ -158,9 +160,10 @@ static enum exit_code show(const struct admin *admin, const struct past *past)
     else
         print_history(admin, past, &first, &other);
     free(configs);
+    const enum exit_code code = admin_has_map(admin) ? map_history_print(admin) : EXIT_CODE_OK;
     const unsigned unknown_count = past->shards->unknown_count;
     if (unknown_count == 0)
-        return EXIT_CODE_OK;
+        return code;
     call_say(admin->call, "%u shard%s without a quorum: the current configuration is unknown there", unknown_count,
              unknown_count == 1 ? "" : "s");
     return EXIT_CODE_UNAVAILABLE;
@@ -179,10 +182,11 @@ static enum exit_code run_history(struct call *call)
     code = admin_look(admin, &shards);
     if (!code)
         code = shards_check_access(admin, &shards);
-    if (!code)
+    const bool is_brief = !code && admin_has_map(admin) && !call->flags.json && !call->flags.verbose;
+    if (!code && !is_brief)
         code = past_gather(&past, admin, &shards);
     if (!code)
-        code = show(admin, &past);
+        code = is_brief ? map_history_print(admin) : show(admin, &past);
     past_fini(&past);
     shards_fini(&shards);
     return code;
@@ -194,7 +198,8 @@ const struct command command_history = {
     .summary = "list past configurations: who changed them, when and why",
     .text = "List the configurations of each shard. Hosts keep the first one and the latest 128. Older ones, and those "
             "that\n"
-            "hosts of release 0.0.1 have not kept, are listed if the change was made from this machine.",
+            "hosts of release 0.0.1 have not kept, are listed if the change was made from this machine.\n\n"
+            "With a map, list its latest 128 edits; --verbose adds the configurations that the hosts still have.",
     .examples = "  areg-reconfig history\n"
                 "  areg-reconfig history meta --json\n",
     .word_count_max = 1,

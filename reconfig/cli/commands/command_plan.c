@@ -1,9 +1,10 @@
 /* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
-#include "core/text/json.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/forecast.h"
 #include "reconfig/cli/kept.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/map_apply.h"
 #include "reconfig/cli/moves.h"
 
 #include <stdlib.h>
@@ -16,7 +17,7 @@ static bool keep(const struct admin *admin, const struct proposal *proposal)
         .is_forced = proposal->is_forced,
         .word_count = admin->call->word_count,
         .base_count = proposal->plan_count,
-        .bases = calloc(proposal->plan_count, sizeof *kept.bases),
+        .bases = calloc(proposal->plan_count + 1, sizeof *kept.bases),
     };
     if (admin->inquiry->pool)
         snprintf(kept.pool, sizeof kept.pool, "%s", admin->inquiry->pool->name);
@@ -33,30 +34,6 @@ static bool keep(const struct admin *admin, const struct proposal *proposal)
     return is_kept;
 }
 
-static void print_json(const struct proposal *proposal, const struct problems *problems)
-{
-    fputs("{\"v\":1,", stdout);
-    proposal_print_json(proposal, stdout);
-    fputs(",\"problems\":[", stdout);
-    for (unsigned i = 0; i < problems->count; i++) {
-        fputs(i > 0 ? "," : "", stdout);
-        json_print_string(stdout, problems->texts[i], strlen(problems->texts[i]));
-    }
-    puts("]}");
-}
-
-static void print_text(const struct shards *shards, const struct proposal *proposal, const struct problems *problems,
-                       bool is_kept)
-{
-    proposal_print(shards, proposal, stdout);
-    for (unsigned i = 0; i < problems->count; i++)
-        printf("problem: %s\n", problems->texts[i]);
-    if (is_kept)
-        printf("plan %s; carry it out with: areg-reconfig apply %s\n", proposal->id, proposal->id);
-    else
-        printf("plan %s\n", proposal->id);
-}
-
 /* A plan is shown with its problems. It is saved unless it is unsafe: hosts that are down may come back. */
 static enum exit_code show(struct admin *admin, const struct shards *shards, struct proposal *proposal, bool is_admin)
 {
@@ -69,10 +46,15 @@ static enum exit_code show(struct admin *admin, const struct shards *shards, str
     const bool is_kept = problems.code != EXIT_CODE_REFUSED && keep(admin, proposal);
     if (!is_admin)
         problems_add(&problems, EXIT_CODE_DENIED, "apply needs an admin's key");
-    if (admin->call->flags.json)
-        print_json(proposal, &problems);
-    else
-        print_text(shards, proposal, &problems, is_kept);
+    if (admin->call->flags.json) {
+        fputs("{\"v\":1,", stdout);
+        proposal_print_json(proposal, stdout);
+        putchar(',');
+        problems_print_json(&problems);
+    } else {
+        proposal_print(shards, proposal, stdout);
+        problems_print(&problems, proposal->id, is_kept);
+    }
     return problems.code;
 }
 
@@ -87,45 +69,65 @@ static bool may_apply(const struct admin *admin, const struct shards *shards)
     return shards_check_admin(&applying, shards) == EXIT_CODE_OK;
 }
 
-static enum exit_code run_plan(struct call *call)
+static enum exit_code plan_configs(struct admin *admin, const struct shards *shards, const struct change *change)
 {
-    struct admin *admin = call->own;
-    bool is_forced = false;
-    const struct flag flags[] = {{"force", 0, FLAG_SWITCH, &is_forced, NULL,
-                                  "allow a code that tolerates no failure, and hosts without enough free space", 0, 0},
-                                 {0}};
-    enum exit_code code;
+    struct proposal proposal = {0};
+    const bool is_denied = !may_apply(admin, shards);
+    enum exit_code code = proposal_make(admin, shards, change, &proposal);
+    if (!code && proposal.plan_count == 0)
+        code = call_fail(admin->call, EXIT_CODE_REFUSED,
+                         "nothing changes: the configurations already have these addresses");
+    if (!code)
+        code = show(admin, shards, &proposal, !is_denied);
+    proposal_fini(&proposal);
+    return is_denied ? EXIT_CODE_DENIED : code;
+}
+
+static enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
+{
     struct change change;
     char why[CHANGE_WHY_BYTES];
-    if (!call_parse(call, flags, &code))
+    enum exit_code code = edit_flags_check(admin, EDIT_APPLY, flags);
+    if (code)
         return code;
     if (change_parse(admin->call->words, admin->call->word_count, &change, why) != AREG_OK)
-        return call_fail_usage(call, "%s", why);
-    change.is_forced = is_forced;
+        return call_fail_usage(admin->call, "%s", why);
+    change.is_forced = flags->is_forced;
     struct shards shards;
-    struct proposal proposal = {0};
+    struct edit edit = {.admin = admin, .flags = flags, .is_plan = true, .keep = keep};
     code = moves_look(admin, &change, &shards);
-    const bool is_denied = !code && !may_apply(admin, &shards);
     if (!code)
-        code = proposal_make(admin, &shards, &change, &proposal);
-    if (!code && proposal.plan_count == 0)
-        code = call_fail(call, EXIT_CODE_REFUSED, "nothing changes: the configurations already have these addresses");
+        code = change_check_scope(admin, &change, flags);
     if (!code)
-        code = show(admin, &shards, &proposal, !is_denied);
-    proposal_fini(&proposal);
+        code = admin_has_map(admin) ? map_apply(&edit, &change) : plan_configs(admin, &shards, &change);
     shards_fini(&shards);
-    return is_denied ? EXIT_CODE_DENIED : code;
+    return code;
+}
+
+static enum exit_code run_plan(struct call *call)
+{
+    struct edit_flags flags;
+    enum exit_code code;
+    if (!edit_flags_parse(call, EDIT_HOST | EDIT_POOL, &flags, &code))
+        return code;
+    const char *const *rest = call->words + 1;
+    const unsigned rest_count = call->word_count - 1;
+    if (strcmp(call->words[0], command_pool.name) == 0)
+        return pool_words_run(call->own, rest, rest_count, &flags);
+    if (strcmp(call->words[0], command_host.name) == 0 && (rest_count == 0 || strcmp(rest[0], "move") != 0))
+        return host_words_run(call->own, rest, rest_count, &flags);
+    return plan_change(call->own, &flags);
 }
 
 const struct command command_plan = {
     .name = "plan",
-    .synopsis = "plan [FLAG...] CHANGE...",
+    .synopsis = "plan [FLAG...] host ... | pool ... | CHANGE...",
     .summary = "show what a change would do, without changing anything",
     .text =
-        "Show which hosts a change adds, keeps and removes, how much it sends over the network, how much the new\n"
-        "configuration stores and how many failures it tolerates. Also check that all hosts it needs are up and have\n"
-        "enough free space. The plan gets an id: \"apply PLAN-ID\" carries it out, unless the configuration has\n"
-        "changed since.\n\n"
+        "Before a host or pool command, with its flags: show the slots and bytes that would move, the fullest host\n"
+        "afterwards, and the time. A change that fills a host above 90 % is refused, unless it replaces a lost one.\n\n"
+        "Before a CHANGE: show what apply would do, and check that all hosts it needs are up and have enough free\n"
+        "space. The plan gets an id: \"apply PLAN-ID\" carries it out, unless the configuration has changed since.\n\n"
         "All CHANGE words together describe one new configuration, in any order:\n"
         "  add HOST@ADDRESS           add a member; n grows, unless recode is given\n"
         "  remove HOST                remove a member\n"
@@ -135,11 +137,14 @@ const struct command command_plan = {
         "  delta NUMBER               superseded values that hosts keep for reads still in progress\n"
         "  decided                    switch to a decided pool, for compare-and-set; this cannot be undone\n"
         "Hosts in the cluster file need no address. Without --pool, the change is for all pools; a pool ignores\n"
-        "\"remove\" and \"replace\" of hosts that only other pools have.\n\n"
+        "\"remove\" and \"replace\" of hosts that only other pools have. In a pool that spreads over more than n "
+        "hosts,\n"
+        "only recode changes n.\n\n"
         "Exit code: what apply would give now: 0 possible, 4 hosts do not answer or cannot reach each other, 5 "
         "another\n"
         "change is pending, 7 no admin's key (the plan is still shown) or a host denies access, 9 refused as unsafe.",
-    .examples = "  areg-reconfig plan replace s2 s6@tcp://10.0.0.6:7600\n"
+    .examples = "  areg-reconfig plan host add s6@tcp://10.0.0.6:7600 --rack r3\n"
+                "  areg-reconfig plan replace s2 s6@tcp://10.0.0.6:7600\n"
                 "  areg-reconfig plan --pool default recode rs:9,5 add s6@tcp://h6:7600 add s7@tcp://h7:7600 \\\n"
                 "                     add s8@tcp://h8:7600 add s9@tcp://h9:7600\n"
                 "  areg-reconfig plan replace s3 s3\n"

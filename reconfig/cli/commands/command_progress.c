@@ -3,6 +3,8 @@
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/kept.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/map_progress.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
@@ -130,8 +132,11 @@ static void print_progress_json(const struct shard *shard, const struct workers 
 static enum exit_code show_progress(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
     (void)pace;
+    const bool has_map = admin_has_map(admin);
     const enum exit_code code = check_unknown(admin, shards);
     unsigned printed_count = 0;
+    if (has_map && !admin->call->flags.json && !admin->call->flags.verbose)
+        return map_progress_print(admin, shards) ? EXIT_CODE_ERROR : code;
     if (admin->call->flags.json)
         fputs("{\"v\":1,\"pending\":[", stdout);
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
@@ -145,8 +150,10 @@ static enum exit_code show_progress(struct admin *admin, struct shards *shards, 
         printed_count++;
     }
     if (admin->call->flags.json)
-        puts("]}");
-    else if (printed_count == 0 && code == EXIT_CODE_OK)
+        fputs(has_map ? "]," : "]}\n", stdout);
+    if (has_map)
+        return map_progress_print(admin, shards) ? EXIT_CODE_ERROR : code;
+    if (!admin->call->flags.json && printed_count == 0 && code == EXIT_CODE_OK)
         puts("nothing is pending");
     return code;
 }
@@ -161,8 +168,10 @@ const struct command command_progress = {
     .name = "progress",
     .synopsis = "progress [FLAG...]",
     .summary = "show the progress of pending changes",
-    .text = "Show what each host has moved for a pending change: slices of the registers (32 in all), registers, and\n"
-            "bytes over the network.",
+    .text =
+        "Show what each host has moved for a pending change: slices of the registers (32 in all), registers, and\n"
+        "bytes over the network. With a map, show one line for each pool, and what holds it up; --verbose adds the\n"
+        "shards that move now.",
     .examples = "  areg-reconfig progress\n"
                 "  areg-reconfig progress --pool default --json\n",
     .timeout_ms = TIMEOUT_MS_QUICK,
@@ -194,6 +203,8 @@ static enum exit_code set_pace(const struct admin *admin, const struct shards *s
 
 static enum exit_code change_pace(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
+    if (admin_has_map(admin))
+        return map_change_pace(admin, shards, pace);
     enum exit_code code = check_unknown(admin, shards);
     const unsigned pending_count = count_pending(shards);
     const enum exit_code pace_code = set_pace(admin, shards, pace);
@@ -221,7 +232,8 @@ const struct command command_pause = {
     .summary = "pause the transfers of pending changes",
     .text =
         "Pause the transfers of pending changes until areg-reconfig resume. Hosts that restart stay paused. Clients\n"
-        "go on reading and writing, and use both configurations meanwhile.\n\n"
+        "go on reading and writing, and use both configurations meanwhile. With a map, the pause is for all pools,\n"
+        "and also holds back later changes, so that several of them move the data only once.\n\n"
         "Exit code: 0, or 4 if some hosts did not answer: they are named, and not paused.",
     .examples = "  areg-reconfig pause\n",
     .timeout_ms = TIMEOUT_MS_QUICK,
@@ -243,7 +255,8 @@ const struct command command_throttle = {
     .synopsis = "throttle [FLAG...] RATE",
     .summary = "limit the transfer rate of pending changes",
     .text =
-        "Limit the transfer rate of each host in pending changes, for example \"20 MiB/s\"; none removes the limit.",
+        "Limit the transfer rate of each host in pending changes, for example \"20 MiB/s\"; none removes the limit.\n"
+        "With a map, the limit is for all pools, and stays for later changes.",
     .examples = "  areg-reconfig throttle \"20 MiB/s\"\n"
                 "  areg-reconfig throttle none\n",
     .word_count_min = 1,
@@ -320,6 +333,8 @@ static enum exit_code settle(struct admin *admin, struct shards *shards, unsigne
 
 static enum exit_code resume(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
+    if (admin_has_map(admin))
+        return map_resume(admin, shards, pace);
     enum exit_code code = check_unknown(admin, shards);
     unsigned settled_count = 0;
     kept_configs_add(admin, shards);
@@ -356,7 +371,8 @@ const struct command command_resume = {
     .synopsis = "resume [FLAG...]",
     .summary = "complete pending changes",
     .text = "Complete all pending changes, including those of other admins. Paused transfers continue. An "
-            "interrupted proposal is completed or canceled.\n\n"
+            "interrupted proposal is completed or canceled.\n"
+            "With a map, hosts do this by themselves: the command ends a pause, and waits for them.\n\n"
             "Exit code: 0 finalized, or nothing was pending; 6 interrupted (the change is still pending), or the "
             "outcome is unknown.",
     .examples = "  areg-reconfig resume\n"

@@ -1,17 +1,29 @@
 /* areg-reconfig: the admin's program. It contains no protocol code; the client engine carries out all changes. */
 #include "reconfig/cli/commands/commands.h"
 
-static const struct command *const commands[] = {&command_init,       &command_status,
-                                                 &command_top,        &command_plan,
-                                                 &command_advise,     &command_apply,
-                                                 &command_progress,   &command_resume,
-                                                 &command_pause,      &command_throttle,
-                                                 &command_ok_to_stop, &command_scrub,
-                                                 &command_repair,     &command_rescue,
-                                                 &command_history,    &command_undo,
-                                                 &command_host,       &command_keygen,
-                                                 &command_allow,      &command_secure,
-                                                 &command_seeds,      NULL};
+static const struct command *const commands[] = {&command_init,
+                                                 &command_status,
+                                                 &command_top,
+                                                 &command_plan,
+                                                 &command_advise,
+                                                 &command_apply,
+                                                 &command_progress,
+                                                 &command_resume,
+                                                 &command_pause,
+                                                 &command_throttle,
+                                                 &command_ok_to_stop,
+                                                 &command_scrub,
+                                                 &command_repair,
+                                                 &command_rescue,
+                                                 &command_history,
+                                                 &command_undo,
+                                                 &command_host,
+                                                 &command_pool,
+                                                 &command_keygen,
+                                                 &command_allow,
+                                                 &command_secure,
+                                                 &command_seeds,
+                                                 NULL};
 static const char *const unsupported_commands[] = {NULL};
 
 static const struct program program = {
@@ -28,7 +40,7 @@ static const struct program program = {
         "examples:\n"
         "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
         "  areg-reconfig status\n"
-        "  areg-reconfig plan replace s2 s6@tcp://127.0.0.1:7606\n"
+        "  areg-reconfig plan host add s6@tcp://127.0.0.1:7606\n"
         "  areg-reconfig apply recode rs:5,3 -m \"half of the disks\"\n"
         "  areg-reconfig ok-to-stop s3 && systemctl restart aregd\n",
     .timeout_help = "give up after TIME without progress: 5s, or milliseconds",

@@ -1,0 +1,228 @@
+/* areg-reconfig host: adds, removes, changes and lists the hosts of the map. "host move" is a form of apply. */
+#include "core/cli/table.h"
+#include "core/text/suggest.h"
+#include "core/text/units.h"
+#include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/edit.h"
+#include "reconfig/cli/founding.h"
+#include "reconfig/plan/map_change.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* ---------------------------------------------------------------- add, remove, set */
+
+struct host_words {
+    enum edit_verb verb;
+    unsigned count;
+    struct host_id ids[ADMIN_WORD_COUNT_MAX];
+};
+
+static bool set_host(struct edit *edit, const struct host_id *id)
+{
+    const struct edit_flags *flags = edit->flags;
+    return (!flags->rack || map_edit_set_rack(&edit->made, id, flags->rack)) &&
+           (flags->weight == NOT_GIVEN || map_edit_set_weight(&edit->made, id, (uint32_t)flags->weight));
+}
+
+/* A second host with the id of one that serves is more likely a mistake than a move. */
+static enum exit_code add_host(struct edit *edit, const struct map_host *host)
+{
+    const int position = map_host_index(edit->base, &host->id);
+    const struct map_host *known = position >= 0 ? &edit->base->hosts[position] : NULL;
+    const char *id = host->id.text;
+    if (known && !known->is_leaving && strcmp(known->address, host->address) != 0)
+        return call_fail(edit->admin->call, EXIT_CODE_REFUSED,
+                         "the cluster has %s at %s. If it has moved with its data, run: areg-reconfig host move %s@%s; "
+                         "without its data: areg-reconfig apply replace %s %s@%s",
+                         id, known->address, id, host->address, id, id, host->address);
+    const bool is_same = known && known->weight > 0 && known->incarnation == host->incarnation;
+    return edit_verdict(edit, (is_same || map_edit_add_host(&edit->made, host)) && set_host(edit, &host->id));
+}
+
+static enum exit_code make(struct edit *edit)
+{
+    const struct host_words *words = edit->arg;
+    enum exit_code code = EXIT_CODE_OK;
+    for (unsigned i = 0; i < words->count && !code; i++) {
+        const struct host_id *id = &words->ids[i];
+        if (words->verb == EDIT_HOST_ADD) {
+            code = add_host(edit, &edit->newcomers[i]);
+        } else if (words->verb == EDIT_HOST_SET ? !set_host(edit, id) : !map_edit_remove_host(&edit->made, id)) {
+            code = map_host_index(edit->base, id) < 0 ? EXIT_CODE_NOT_FOUND : EXIT_CODE_REFUSED;
+            call_fail(edit->admin->call, code, "%s", edit->made.why);
+        }
+    }
+    return code;
+}
+
+static enum exit_code read_hosts(struct edit *edit, const char *const *texts, struct host_words *words)
+{
+    const struct call *call = edit->admin->call;
+    char why[CHANGE_WHY_BYTES];
+    if (words->count == 0)
+        return call_fail_usage(call, "a host is missing; usage: areg-reconfig %s", command_host.synopsis);
+    if (words->verb == EDIT_HOST_SET && !edit->flags->rack && edit->flags->weight == NOT_GIVEN)
+        return call_fail_usage(call, "host set needs --rack or --weight");
+    if (words->verb == EDIT_HOST_ADD && edit->flags->weight == 0)
+        return call_fail_usage(call, "host add needs a --weight above 0");
+    for (unsigned i = 0; i < words->count; i++) {
+        if (words->verb != EDIT_HOST_ADD && !host_id_parse(texts[i], &words->ids[i]))
+            return call_fail_usage(call, "\"%s\" is not the id of a host, like s2", texts[i]);
+        if (words->verb == EDIT_HOST_ADD && !map_host_parse(texts[i], &edit->named[i], why))
+            return call_fail_usage(call, "%s", why);
+        if (words->verb == EDIT_HOST_ADD)
+            words->ids[i] = edit->named[edit->newcomer_count++].id;
+        for (unsigned j = 0; j < i; j++)
+            if (host_id_equal(&words->ids[i], &words->ids[j]))
+                return call_fail_usage(call, "%s is named twice", words->ids[i].text);
+    }
+    return EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- list */
+
+struct host_row {
+    char id[HOST_ID_BYTES_MAX + 1];
+    char address[ADDRESS_BYTES_MAX + 1];
+    char rack[HOST_ID_BYTES_MAX + 1];
+    char weight[16];
+    char slots[16];
+    char used[UNITS_TEXT_BYTES];
+    char capacity[UNITS_TEXT_BYTES];
+    char state[16];
+};
+
+/* With --json, print the host at once. */
+static void describe(const struct call *call, const struct map_host *host, const struct cluster_view *view,
+                     unsigned slot_count, struct host_row *row)
+{
+    const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
+    const bool is_up = asked && host_is_there(asked);
+    const uint64_t all_bytes = capacity_bytes(asked);
+    uint64_t used_bytes = 0;
+    *row = (struct host_row){.rack = "-", .used = "-", .capacity = "-"};
+    memcpy(row->id, host->id.text, sizeof row->id);
+    memcpy(row->address, host->address, sizeof row->address);
+    if (host->rack[0])
+        memcpy(row->rack, host->rack, sizeof row->rack);
+    snprintf(row->weight, sizeof row->weight, "%" PRIu32, host->weight);
+    snprintf(row->slots, sizeof row->slots, "%u", slot_count);
+    snprintf(row->state, sizeof row->state, "%s%s", is_up ? "up" : "down", host->is_leaving ? ", leaving" : "");
+    if (all_bytes > 0 && host_number(asked, FIGURE_USED_BYTES, &used_bytes)) {
+        units_print_bytes(used_bytes, row->used);
+        units_print_bytes(all_bytes, row->capacity);
+    }
+    if (!call->flags.json)
+        return;
+    printf("{\"id\":\"%s\",\"address\":\"%s\",\"rack\":\"%s\",\"weight\":%s,\"slots\":%u,\"up\":%s,\"leaving\":%s,",
+           row->id, row->address, host->rack, row->weight, slot_count, is_up ? "true" : "false",
+           host->is_leaving ? "true" : "false");
+    if (all_bytes > 0)
+        printf("\"used_bytes\":%" PRIu64 ",\"capacity_bytes\":%" PRIu64 "}", used_bytes, all_bytes);
+    else
+        fputs("\"used_bytes\":null,\"capacity_bytes\":null}", stdout);
+}
+
+static void print_hosts(const struct call *call, const struct map *map, const struct cluster_view *view)
+{
+    struct column columns[] = {{"host", -1, offsetof(struct host_row, id)},
+                               {"address", -1, offsetof(struct host_row, address)},
+                               {"rack", -1, offsetof(struct host_row, rack)},
+                               {"weight", 1, offsetof(struct host_row, weight)},
+                               {"slots", 1, offsetof(struct host_row, slots)},
+                               {"used", 1, offsetof(struct host_row, used)},
+                               {"capacity", 1, offsetof(struct host_row, capacity)},
+                               {"state", -1, offsetof(struct host_row, state)},
+                               {0}};
+    struct host_row rows[HOST_COUNT_MAX];
+    struct map_cost cost;
+    map_cost(map, map, NULL, NULL, &cost);
+    if (call->flags.json)
+        printf("{\"v\":1,\"serial\":%" PRIu64 ",\"hosts\":[", map->serial);
+    table_fit(columns, NULL);
+    for (unsigned i = 0; i < map->host_count; i++) {
+        fputs(call->flags.json && i > 0 ? "," : "", stdout);
+        describe(call, &map->hosts[i], view, cost.hosts[i].slot_count, &rows[i]);
+        table_fit(columns, &rows[i]);
+    }
+    if (call->flags.json) {
+        puts("]}");
+        return;
+    }
+    table_print(columns, NULL, stdout);
+    for (unsigned i = 0; i < map->host_count; i++)
+        table_print(columns, &rows[i], stdout);
+}
+
+static enum exit_code list_hosts(struct admin *admin)
+{
+    struct map *map;
+    struct cluster_view view;
+    const enum exit_code code = admin_survey(admin, &map, &view);
+    if (!code)
+        print_hosts(admin->call, map, &view);
+    view_drop(&view);
+    map_unref(map);
+    return code;
+}
+
+/* ---------------------------------------------------------------- the command */
+
+enum exit_code host_words_run(struct admin *admin, const char *const *words, unsigned count, struct edit_flags *flags)
+{
+    static const char *const names[] = {"add", "remove", "set", "list", "move", NULL};
+    static const enum edit_verb verbs[] = {EDIT_HOST_ADD, EDIT_HOST_REMOVE, EDIT_HOST_SET, EDIT_LIST};
+    const int found = count > 0 ? text_find(words[0], names) : -1;
+    const bool is_plan = admin->call->command == &command_plan;
+    if (found < 0)
+        return call_fail_usage(admin->call, "unknown command \"host %s\"%s; available: %s", count > 0 ? words[0] : "",
+                               count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
+    struct host_words parsed = {.verb = verbs[found], .count = count - 1};
+    struct edit edit = {.admin = admin, .flags = flags, .is_plan = is_plan, .make = make, .arg = &parsed};
+    enum exit_code code = edit_flags_check(admin, parsed.verb, flags);
+    if (!code && parsed.verb == EDIT_LIST)
+        return count > 1 ? call_fail_usage(admin->call, "unexpected argument \"%s\"", words[1]) : list_hosts(admin);
+    if (!code)
+        code = read_hosts(&edit, words + 1, &parsed);
+    return code ? code : edit_run(&edit);
+}
+
+static enum exit_code run_host(struct call *call)
+{
+    struct edit_flags flags;
+    enum exit_code code;
+    if (!edit_flags_parse(call, EDIT_HOST, &flags, &code))
+        return code;
+    return strcmp(call->words[0], "move") == 0 ? apply_run(call->own, &flags)
+                                               : host_words_run(call->own, call->words, call->word_count, &flags);
+}
+
+const struct command command_host = {
+    .name = "host",
+    .synopsis = "host add HOST@ADDRESS... | remove HOST... | set HOST... | move HOST@ADDRESS... | list",
+    .summary = "add, remove, change, move and list hosts",
+    .text =
+        "  add     spread the pools over more hosts, or rebuild a host that has lost its disk; the hosts must run\n"
+        "  remove  move the data of these hosts, which may be down, to the others\n"
+        "  set     give hosts another --rack (\"\": none) or --weight (0: no data)\n"
+        "  move    store new addresses of hosts that already run there, with their data. If the other hosts are no\n"
+        "          quorum, first restart every host with the setting moved. Words of plan may follow, for a member\n"
+        "          that is gone\n"
+        "  list    show racks, weights, slots and space\n\n"
+        "Clients go on reading and writing, and the codes stay. Put \"plan\" before a command to see what it would "
+        "do.\n"
+        "The first add, remove or set founds the map. With a map, hosts complete the work also after Ctrl-C. Every\n"
+        "command can be repeated.\n\n"
+        "Exit code: 0 done, 3 no such host, 4 hosts do not answer (nothing was changed), 5 conflict, 6 interrupted, "
+        "or\n"
+        "no progress (the change stays), 7 no admin's key, 9 refused as unsafe.",
+    .examples = "  areg-reconfig host add s6@tcp://10.0.0.6:7600 s7@tcp://10.0.0.7:7600 --rack r3\n"
+                "  areg-reconfig host remove s3 -m \"s3 has a bad disk\"\n"
+                "  areg-reconfig host set s4 --weight 2000 --no-wait\n"
+                "  areg-reconfig host move s1@tcp://h1:7600 s2@tcp://h2:7600 replace s3 s6@tcp://h6:7600\n",
+    .word_count_min = 1,
+    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_host,
+};

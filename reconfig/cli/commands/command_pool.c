@@ -1,0 +1,241 @@
+/* areg-reconfig pool: creates, changes, lists and deletes the pools of the map. */
+#include "core/cli/cluster_file.h"
+#include "core/cli/table.h"
+#include "core/text/suggest.h"
+#include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/edit.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/map_print.h"
+#include "reconfig/cli/print.h"
+#include "reconfig/plan/map_change.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+enum { SHARD_COUNT_DEFAULT = 64 };
+
+/* ---------------------------------------------------------------- create, set, delete */
+
+struct pool_words {
+    enum edit_verb verb;
+    struct pool pool;
+    unsigned host_count; /* of --on; 0: all */
+    struct host_id hosts[HOST_COUNT_MAX];
+};
+
+static enum exit_code make(struct edit *edit)
+{
+    const struct pool_words *words = edit->arg;
+    const char *name = words->pool.name;
+    const struct map_pool *known = map_pool_named(edit->base, name);
+    struct map_edit *made = &edit->made;
+    const bool creates = words->verb == EDIT_POOL_CREATE;
+    /* A reservation that was there from the start is that of an interrupted command, or else the later one wins. */
+    if (creates && known && known->state == POOL_CREATING && edit->has_conflicted)
+        return call_fail(edit->admin->call, EXIT_CODE_CONFLICT, "another command is creating pool %s", name);
+    if (words->verb == EDIT_POOL_SET && known && known->state == POOL_CREATING)
+        return call_fail(edit->admin->call, EXIT_CODE_CONFLICT, "pool %s is not ready: repeat its pool create", name);
+    bool is_made = true;
+    if (creates)
+        is_made = map_edit_create_pool(made, &words->pool);
+    else if (words->verb == EDIT_POOL_DELETE)
+        is_made = map_edit_delete_pool(made, name);
+    else if (edit->flags->code)
+        is_made = map_edit_set_code(made, name, words->pool.code);
+    if (is_made && edit->flags->on)
+        is_made = map_edit_set_hosts(made, name, words->hosts, words->host_count);
+    if (is_made || (creates ? !known || known->state == POOL_CREATING : known != NULL))
+        return edit_verdict(edit, is_made);
+    return call_fail(edit->admin->call, creates ? EXIT_CODE_CONFLICT : EXIT_CODE_NOT_FOUND, "%s", made->why);
+}
+
+static bool read_hosts(const char *text, struct pool_words *words)
+{
+    for (const char *at = text; strcmp(text, "all") != 0; at++) {
+        char id[HOST_ID_BYTES_MAX + 2];
+        const size_t bytes = strcspn(at, ",");
+        snprintf(id, sizeof id, "%.*s", (int)bytes, at);
+        if (words->host_count == HOST_COUNT_MAX || !host_id_parse(id, &words->hosts[words->host_count++]))
+            return false;
+        at += bytes;
+        if (!*at)
+            break;
+    }
+    return true;
+}
+
+static enum exit_code read_pool(const struct edit *edit, struct pool_words *words)
+{
+    const struct call *call = edit->admin->call;
+    const struct edit_flags *flags = edit->flags;
+    const bool creates = words->verb == EDIT_POOL_CREATE;
+    if (!name_is_valid(edit->pool_name, POOL_NAME_BYTES_MAX))
+        return call_fail_usage(call, "the name of a pool has up to %d letters, digits, '-', '_' and '.', not \"%s\"",
+                               POOL_NAME_BYTES_MAX, edit->pool_name);
+    snprintf(words->pool.name, sizeof words->pool.name, "%s", edit->pool_name);
+    words->pool.delta = DELTA_DEFAULT;
+    words->pool.is_decided = flags->is_decided;
+    words->pool.shard_count = flags->shard_count == NOT_GIVEN ? SHARD_COUNT_DEFAULT : (uint16_t)flags->shard_count;
+    if (flags->code && code_parse(flags->code, &words->pool.code) != AREG_OK)
+        return call_fail_usage(call, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
+                               flags->code);
+    if (flags->on && !read_hosts(flags->on, words))
+        return call_fail_usage(call, "--on takes hosts like s1,s2,s3, or all, not \"%s\"", flags->on);
+    if (creates && !flags->code)
+        return call_fail_usage(call, "pool create needs a --code, such as rs:5,3 or repl:3");
+    if (creates && flags->is_plain == flags->is_decided)
+        return call_fail_usage(call, "pool create needs either --plain (the last write wins) or --decided (for "
+                                     "compare-and-set, locks and logs)");
+    if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on)
+        return call_fail_usage(call, "pool set needs --code or --on");
+    if (words->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !edit->is_plan)
+        return call_fail(call, EXIT_CODE_REFUSED, "this deletes all values of pool %s for good; to do so, add --yes",
+                         edit->pool_name);
+    return EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- list */
+
+struct pool_row {
+    char name[POOL_NAME_BYTES_MAX + 1];
+    char code[CODE_TEXT_BYTES];
+    char kind[8];
+    char shards[8];
+    char hosts[16];
+    char state[16];
+    char keys[POOL_PREFIX_BYTES_MAX + 16];
+};
+
+static const char *state_name(enum pool_state state)
+{
+    return state == POOL_READY ? "ready" : state == POOL_CREATING ? "creating" : "deleting";
+}
+
+static void describe(const struct map *map, const struct map_pool *pool, struct pool_row *row)
+{
+    const struct host_set hosts = map_pool_hosts(map, pool);
+    memcpy(row->name, pool->pool.name, sizeof row->name);
+    code_print(pool->pool.code, row->code);
+    snprintf(row->kind, sizeof row->kind, "%s", pool->pool.is_decided ? "decided" : "plain");
+    snprintf(row->shards, sizeof row->shards, "%u", pool->pool.shard_count);
+    snprintf(row->hosts, sizeof row->hosts, "%s%u", pool->is_on_all ? "all " : "", host_set_count(&hosts));
+    snprintf(row->state, sizeof row->state, "%s", state_name(pool->state));
+    snprintf(row->keys, sizeof row->keys, shard_is_genesis(pool->pool.shard_first) ? "prefix \"%s\"" : "name",
+             pool->pool.prefix);
+    make_printable(row->keys);
+}
+
+static void print_pools(const struct map *map)
+{
+    struct column columns[] = {
+        {"pool", -1, offsetof(struct pool_row, name)},       {"code", -1, offsetof(struct pool_row, code)},
+        {"kind", -1, offsetof(struct pool_row, kind)},       {"shards", 1, offsetof(struct pool_row, shards)},
+        {"hosts", 1, offsetof(struct pool_row, hosts)},      {"state", -1, offsetof(struct pool_row, state)},
+        {"reached by", -1, offsetof(struct pool_row, keys)}, {0}};
+    struct pool_row rows[POOL_COUNT_MAX + 1];
+    unsigned count = 0;
+    table_fit(columns, NULL);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->pool.shard_first != MAP_SHARD) {
+            describe(map, pool, &rows[count]);
+            table_fit(columns, &rows[count++]);
+        }
+    table_print(columns, NULL, stdout);
+    for (unsigned i = 0; i < count; i++)
+        table_print(columns, &rows[i], stdout);
+}
+
+static void print_pools_json(const struct map *map)
+{
+    printf("{\"v\":1,\"serial\":%" PRIu64 ",\"pools\":[", map->serial);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        if (pool->pool.shard_first == MAP_SHARD)
+            continue;
+        fputs(pool > map->pools ? ",{" : "{", stdout);
+        map_print_pool_json(stdout, map, pool);
+        printf(",\"state\":\"%s\"}", state_name(pool->state));
+    }
+    puts("]}");
+}
+
+/* Before the founding, only the configurations show the present codes and hosts. */
+static enum exit_code list_pools(struct admin *admin)
+{
+    struct map *map;
+    struct cluster_view view = {0};
+    enum exit_code code = admin_read_map(admin, &map);
+    if (!code && !map_is_founded(map)) {
+        map_unref(map);
+        code = admin_survey(admin, &map, &view);
+    }
+    if (!code)
+        (admin->call->flags.json ? print_pools_json : print_pools)(map);
+    view_drop(&view);
+    map_unref(map);
+    return code;
+}
+
+/* ---------------------------------------------------------------- the command */
+
+enum exit_code pool_words_run(struct admin *admin, const char *const *words, unsigned count, struct edit_flags *flags)
+{
+    static const char *const names[] = {"create", "set", "delete", "list", NULL};
+    static const enum edit_verb verbs[] = {EDIT_POOL_CREATE, EDIT_POOL_SET, EDIT_POOL_DELETE, EDIT_LIST};
+    const struct call *call = admin->call;
+    const int found = count > 0 ? text_find(words[0], names) : -1;
+    if (found < 0)
+        return call_fail_usage(call, "unknown command \"pool %s\"%s; available: %s", count > 0 ? words[0] : "",
+                               count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
+    struct pool_words parsed = {.verb = verbs[found]};
+    if (count != (parsed.verb == EDIT_LIST ? 1 : 2))
+        return call_fail_usage(call, "usage: areg-reconfig %s", command_pool.synopsis);
+    enum exit_code code = edit_flags_check(admin, parsed.verb, flags);
+    if (code || parsed.verb == EDIT_LIST)
+        return code ? code : list_pools(admin);
+    struct edit edit = {.admin = admin,
+                        .flags = flags,
+                        .is_plan = call->command == &command_plan,
+                        .pool_name = words[1],
+                        .make = make,
+                        .arg = &parsed};
+    code = read_pool(&edit, &parsed);
+    if (!code)
+        code = edit_run(&edit);
+    if (!code && parsed.verb == EDIT_POOL_CREATE && !edit.is_plan && !call->flags.json)
+        printf("created: pool %s\n", edit.pool_name);
+    return code;
+}
+
+static enum exit_code run_pool(struct call *call)
+{
+    struct edit_flags flags;
+    enum exit_code code;
+    return edit_flags_parse(call, EDIT_POOL, &flags, &code)
+               ? pool_words_run(call->own, call->words, call->word_count, &flags)
+               : code;
+}
+
+const struct command command_pool = {
+    .name = "pool",
+    .synopsis = "pool create NAME | set NAME | delete NAME | list",
+    .summary = "create, change, delete and list pools",
+    .text =
+        "  create  make an empty pool, with a --code, and --plain or --decided. Clients reach it by name, as in\n"
+        "          areg put --pool NAME. Choose --shards as 20 x hosts / n, for the largest cluster that you expect\n"
+        "  set     change a pool's --code, or the hosts that it is --on, while clients go on reading and writing\n"
+        "  delete  delete a pool and its values, with --yes. Pools of the cluster file cannot be deleted\n"
+        "  list    show codes, shards and hosts\n\n"
+        "Put \"plan\" before a command to see what it would do. The first create or set founds the map. Hosts "
+        "complete\n"
+        "a set or a delete also after Ctrl-C; repeat an interrupted create.\n\n"
+        "Exit code: 0 done, 3 no such pool, 4 hosts do not answer, 5 the pool exists, 6 interrupted, or no progress\n"
+        "(the change stays), 7 no admin's key, 9 refused as unsafe.",
+    .examples = "  areg-reconfig pool create videos --code rs:9,5 --plain\n"
+                "  areg-reconfig pool create locks --code repl:3 --decided --shards 8 --on s1,s2,s3\n"
+                "  areg-reconfig pool set videos --code rs:12,8\n"
+                "  areg-reconfig pool delete videos --yes\n",
+    .word_count_min = 1,
+    .word_count_max = 2,
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_pool,
+};

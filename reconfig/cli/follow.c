@@ -1,0 +1,381 @@
+#include "reconfig/cli/follow.h"
+
+#include "core/minmax.h"
+#include "core/os/clock.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/map_print.h"
+#include "reconfig/cli/watch.h"
+#include "reconfig/plan/map_change.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* For one poll, which delays Ctrl-C. */
+#define POLL_PATIENCE_NS UINT64_C(2000000000)
+#define POLL_PAUSE_NS_MAX UINT64_C(1000000000)
+/* Time enough for another host to take the place of a silent rebalancer. */
+#define STILL_NS_MIN UINT64_C(15000000000)
+
+/* ---------------------------------------------------------------- what is left */
+
+static bool is_settled(const struct map *map, const struct shard *shard)
+{
+    return map_has_dropped(map, shard->shard) ||
+           (!shard->error && shard->has_current && !shard->has_pending && map_is_content_with(map, &shard->current));
+}
+
+/* The host in the latest map, if it is awaited and has not left yet. */
+static const struct map_host *find_leaving(const struct follow *follow, const struct map_host *host)
+{
+    const int position = follow->awaits_hosts && host->is_leaving ? map_host_index(follow->latest, &host->id) : -1;
+    return position >= 0 ? &follow->latest->hosts[position] : NULL;
+}
+
+static const struct map_pool *find_deleted(const struct follow *follow)
+{
+    const struct map_pool *pool = follow->pool_name ? map_pool_named(follow->map, follow->pool_name) : NULL;
+    return pool && pool->state == POOL_DELETING ? pool : NULL;
+}
+
+static bool is_deleting(const struct follow *follow)
+{
+    return find_deleted(follow) && map_pool_of_shard(follow->latest, find_deleted(follow)->pool.shard_first);
+}
+
+bool follow_is_done(const struct follow *follow)
+{
+    for (unsigned i = 0; i < follow->shards->count; i++)
+        if (follow->shards->at[i].is_selected)
+            return false;
+    for (unsigned i = 0; i < follow->map->host_count; i++) {
+        const struct map_host *host = find_leaving(follow, &follow->map->hosts[i]);
+        if (host && host->is_leaving)
+            return false;
+    }
+    return !is_deleting(follow);
+}
+
+struct pool_progress follow_sum_up(const struct follow *follow, const struct map_pool *pool)
+{
+    struct pool_progress sum = {0};
+    for (const struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++) {
+        if (run->shard->pool->shard_first != pool->pool.shard_first)
+            continue;
+        sum.count++;
+        sum.ended_count += run->state == RUN_ENDED;
+        sum.moving_count += run->state == RUN_UNDER_WAY;
+        sum.bytes += run->state == RUN_UNDER_WAY ? run->progress.bytes : 0;
+    }
+    return sum;
+}
+
+/* ---------------------------------------------------------------- polling */
+
+static unsigned add_worker(struct direct *direct, const char *address)
+{
+    for (unsigned i = 0; i < direct->host_count; i++)
+        if (strcmp(direct->hosts[i].address, address) == 0)
+            return i;
+    direct_add_host(direct, address, DIRECT_OPTIONAL);
+    return direct->host_count - 1;
+}
+
+/* Ask the workers of all pending changes at once. A worker that is late only makes the figures lag. */
+static void ask_workers(struct follow *follow)
+{
+    struct direct direct = {.client = follow->admin->inquiry->client};
+    for (struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++) {
+        const struct config *pending = &run->progress.target;
+        const struct request request = {.kind = MESSAGE_TRANSFER, .shard = pending->shard, .config = pending->id};
+        for (unsigned i = 0; run->state == RUN_UNDER_WAY && i < pending->member_count; i++)
+            direct_add(&direct, add_worker(&direct, pending->members[i].address), &request, run);
+    }
+    const bool is_asked = direct_run(&direct, clock_now_ns() + POLL_PATIENCE_NS) == AREG_OK;
+    struct transfer_progress sum = {0};
+    for (unsigned i = 0; is_asked && i < direct.request_count; i++) {
+        const struct direct_request *asked = &direct.requests[i];
+        struct run *run = asked->context;
+        if (!asked->error && asked->reply.status == REPLY_OK) {
+            sum.register_count += asked->reply.transfer.register_count;
+            sum.bytes += asked->reply.transfer.bytes;
+            sum.stuck_count += asked->reply.transfer.stuck_count;
+        }
+        if (i + 1 < direct.request_count && asked[1].context == run)
+            continue;
+        if (sum.register_count > run->progress.register_count)
+            run->changed_ns = clock_now_ns();
+        if (sum.bytes > run->progress.bytes)
+            follow->runs.changed_ns = clock_now_ns();
+        run->progress.register_count = u64_max(run->progress.register_count, sum.register_count);
+        run->progress.bytes = u64_max(run->progress.bytes, sum.bytes);
+        run->progress.stuck_count = sum.stuck_count;
+        sum = (struct transfer_progress){0};
+    }
+    direct_fini(&direct);
+}
+
+/* Workers forget a finished transfer, so the estimate stands in for what they have moved since the last poll. */
+static void update_run(const struct follow *follow, struct run *run)
+{
+    const struct shard *shard = run->shard;
+    const enum run_state state = !shard->is_selected ? RUN_ENDED : shard->has_pending ? RUN_UNDER_WAY : RUN_WAITING;
+    struct reconfigure_progress *progress = &run->progress;
+    if (state != run->state)
+        run->changed_ns = clock_now_ns();
+    run->state = state;
+    run->error = state == RUN_ENDED ? AREG_OK : AREG_EUNAVAIL;
+    run->is_decided = true; /* The map has it. */
+    if (state == RUN_UNDER_WAY && !config_id_equal(progress->target.id, shard->pending.id))
+        *progress = (struct reconfigure_progress){.step = RECONFIGURE_TRANSFERRING, .target = shard->pending};
+    if (state == RUN_ENDED) {
+        progress->register_count =
+            u64_max(progress->register_count, (uint64_t)(follow->register_count / follow->runs.count));
+        progress->bytes = u64_max(progress->bytes, (uint64_t)(follow->sent_bytes / follow->runs.count));
+    }
+}
+
+static void update(struct follow *follow)
+{
+    for (struct shard *shard = follow->shards->at; shard < follow->shards->at + follow->shards->count; shard++)
+        shard->is_selected = shard->is_selected && !is_settled(follow->latest, shard);
+    for (unsigned i = 0; i < follow->runs.count; i++)
+        update_run(follow, &follow->runs.at[i]);
+    ask_workers(follow);
+}
+
+/* Errors show as a lack of progress. */
+static void poll_once(struct follow *follow)
+{
+    struct inquiry *inquiry = follow->admin->inquiry;
+    const struct map_outcome read =
+        map_access(follow->admin, (struct map_job_options){.goal = MAP_READ, .patience_ns = POLL_PATIENCE_NS});
+    if (!read.error && read.map->serial > follow->latest->serial) {
+        map_unref(follow->latest);
+        follow->latest = map_ref(read.map);
+    }
+    map_unref(read.map);
+    inquiry_renew(inquiry);
+    if (shards_look_again(inquiry, POLL_PATIENCE_NS, follow->shards) == AREG_OK)
+        update(follow);
+}
+
+enum exit_code follow_init(struct follow *follow)
+{
+    struct shards *shards = follow->shards;
+    const enum exit_code code = runs_init(&follow->runs, follow->admin, shards->count);
+    follow->latest = map_ref(follow->map);
+    for (struct shard *shard = shards->at; shard < shards->at + shards->count && !code; shard++) {
+        const struct map_pool *pool = map_pool_of_shard(follow->map, shard->shard);
+        const bool is_chosen = pool && map_pool_is_chosen(pool, follow->pool_name);
+        shard->is_selected =
+            (is_chosen || (shard->shard == MAP_SHARD && follow->awaits_hosts)) && !is_settled(follow->map, shard);
+        if (is_chosen && shard->is_selected)
+            runs_add(&follow->runs, shard, NULL);
+    }
+    if (!code)
+        update(follow);
+    return code;
+}
+
+void follow_fini(struct follow *follow)
+{
+    runs_fini(&follow->runs);
+    map_unref(follow->latest);
+}
+
+/* ---------------------------------------------------------------- obstacles */
+
+bool host_is_obstacle(const struct map *map, unsigned position, const struct host_asked *asked,
+                      char why[PROPOSAL_PROBLEM_BYTES])
+{
+    const struct map_host *host = &map->hosts[position];
+    const char *id = host->id.text;
+    const size_t room_bytes = PROPOSAL_PROBLEM_BYTES;
+    if (asked && asked->denial)
+        snprintf(why, room_bytes, "%s denies access: %s", id, denial_sentence(asked->denial));
+    else if (!asked || !host_is_there(asked))
+        snprintf(why, room_bytes, "%s does not answer: start it, or run: areg-reconfig host remove %s", id, id);
+    else if (!asked->hello.knows_maps)
+        snprintf(why, room_bytes, PROPOSAL_NO_MAP_FORMAT, id);
+    else if (asked->facts.is_fenced || host_is_foreign(asked, map->cluster))
+        snprintf(why, room_bytes, "%s does not serve; for the next step, run: areg-reconfig status", id);
+    else if (host->incarnation ? host->incarnation != asked->hello.incarnation
+                               : host_says(asked, FIGURE_HAS_LOST_DATA, "true"))
+        snprintf(why, room_bytes, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s", id, id);
+    else
+        return false;
+    return true;
+}
+
+static unsigned count_waiting(const struct follow *follow, unsigned position)
+{
+    unsigned count = 0;
+    for (const struct shard *shard = follow->shards->at; shard < follow->shards->at + follow->shards->count; shard++) {
+        const struct map_shard *wanted = shard->is_selected ? map_shard(follow->latest, shard->shard) : NULL;
+        count += wanted && memchr(wanted->members, (int)position,
+                                  map_pool_of_shard(follow->latest, shard->shard)->pool.code.n) != NULL;
+    }
+    return count;
+}
+
+static void find_host_obstacles(struct follow *follow)
+{
+    const struct map *map = follow->latest;
+    struct inquiry *inquiry = follow->admin->inquiry;
+    struct host_asked *hosts = calloc(map->host_count, sizeof *hosts);
+    if (!hosts)
+        return;
+    for (unsigned i = 0; i < map->host_count; i++)
+        hosts[i] = host_query(&map->hosts[i].id, map->hosts[i].address, DIRECT_USUAL);
+    const bool is_asked = hosts_ask(inquiry, hosts, map->host_count, inquiry_answer_ns(inquiry)) == AREG_OK;
+    for (unsigned i = 0; i < map->host_count && is_asked; i++) {
+        char why[PROPOSAL_PROBLEM_BYTES];
+        const unsigned count = count_waiting(follow, i);
+        if ((count > 0 || is_deleting(follow)) && host_is_obstacle(map, i, &hosts[i], why))
+            problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "%s", why);
+        else if (count > 0 && host_says(&hosts[i], FIGURE_IS_FULL, "true"))
+            problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "%s is full: delete values, or raise its quota",
+                         hosts[i].id.text);
+    }
+    hosts_free(hosts, map->host_count);
+}
+
+/* One shard of each kind of trouble stands for all. */
+void follow_find_obstacles(struct follow *follow)
+{
+    struct problems *obstacles = &follow->obstacles;
+    *obstacles = (struct problems){0};
+    if (follow->latest->is_paused)
+        problems_add(obstacles, EXIT_CODE_UNAVAILABLE, "the rebalancing is paused: run \"areg-reconfig resume\"");
+    find_host_obstacles(follow);
+    for (const struct shard *shard = follow->shards->at; shard < follow->shards->at + follow->shards->count; shard++)
+        if (shard->is_selected && shard->error) {
+            problems_add(obstacles, EXIT_CODE_UNAVAILABLE,
+                         "pool %s, shard %u has no quorum; for the next step, run: areg-reconfig status",
+                         shard->pool->name, shard->shard);
+            break;
+        }
+    bool has_stuck = false;
+    for (struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++) {
+        run->end = run->state == RUN_UNDER_WAY && run->progress.stuck_count > 0 ? RUN_END_STUCK : RUN_END_OWN;
+        if (run->end == RUN_END_STUCK && !has_stuck)
+            problems_add(obstacles, EXIT_CODE_UNAVAILABLE,
+                         "pool %s, shard %u: some registers cannot be moved; see: areg-reconfig progress -v",
+                         run->shard->pool->name, run->shard->shard);
+        has_stuck |= run->end == RUN_END_STUCK;
+    }
+}
+
+/* Whether to give up. Workers that wait for their rate limit report only bytes, also when they have lost a quorum. */
+static bool is_stalled(struct follow *follow, uint64_t now_ns)
+{
+    struct runs *runs = &follow->runs;
+    follow_find_obstacles(follow);
+    struct run *run = runs->at;
+    while (run < runs->at + runs->count && run->state != RUN_UNDER_WAY)
+        run++;
+    if (follow->obstacles.count == 0 && run < runs->at + runs->count && runs_find_cause(runs, run))
+        problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: %s", run->shard->pool->name,
+                     run->shard->shard, run->detail);
+    const struct shard *own = shards_find(follow->shards, MAP_SHARD);
+    if (follow->obstacles.count == 0 && now_ns >= runs->changed_ns + STILL_NS_MIN)
+        problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "see the log of %s, which rebalances",
+                     own && own->has_current ? own->current.members[0].id.text : "the host");
+    return follow->obstacles.count > 0;
+}
+
+void follow_wait(struct follow *follow)
+{
+    struct runs *runs = &follow->runs;
+    struct inquiry *inquiry = follow->admin->inquiry;
+    struct watch watch;
+    watch_open(&watch, follow->admin, follow->register_count);
+    uint64_t since_ns = runs->changed_ns = clock_now_ns();
+    uint64_t pause_ns = 0;
+    while (!follow_is_done(follow)) {
+        runs->was_interrupted = !watch_show(&watch, runs);
+        if (runs->was_interrupted)
+            break;
+        inquiry_pause(inquiry, u64_min(u64_max(pause_ns, WATCH_MS * UINT64_C(1000000)), POLL_PAUSE_NS_MAX));
+        const uint64_t begun_ns = clock_now_ns();
+        poll_once(follow);
+        const uint64_t now_ns = clock_now_ns();
+        pause_ns = 4 * (now_ns - begun_ns);
+        for (unsigned i = 0; i < runs->count; i++) {
+            since_ns = u64_max(since_ns, runs->at[i].changed_ns);
+            runs->changed_ns = u64_max(runs->changed_ns, runs->at[i].changed_ns);
+        }
+        if (follow_is_done(follow) || (now_ns < since_ns + inquiry->timeout_ns && !follow->map->is_paused))
+            continue;
+        if (is_stalled(follow, now_ns) || (follow->map->is_paused && follow->latest->is_paused))
+            break;
+        since_ns = now_ns;
+    }
+    watch_close(&watch);
+}
+
+/* ---------------------------------------------------------------- the report */
+
+static void print_pools(const struct follow *follow)
+{
+    for (const struct map_pool *pool = follow->latest->pools; pool < follow->latest->pools + follow->latest->pool_count;
+         pool++) {
+        const struct pool_progress sum = follow_sum_up(follow, pool);
+        if (sum.count == 0 || pool->state != POOL_READY)
+            continue;
+        fputs(sum.ended_count == sum.count ? "finalized: " : "pending: ", stdout);
+        map_print_pool(stdout, follow->latest, pool);
+        printf("; %u of %u shard%s changed\n", sum.ended_count, sum.count, sum.count == 1 ? "" : "s");
+    }
+    if (find_deleted(follow))
+        printf("%s: pool %s\n", is_deleting(follow) ? "pending" : "deleted", follow->pool_name);
+}
+
+/* Only a host that has left the map can be in no later configuration. */
+static void print_discarded(const struct follow *follow)
+{
+    const bool is_json = follow->admin->call->flags.json;
+    unsigned count = 0;
+    for (const struct map_host *host = follow->map->hosts; host < follow->map->hosts + follow->map->host_count;
+         host++) {
+        if (!follow->awaits_hosts || !host->is_leaving || find_leaving(follow, host))
+            continue;
+        if (is_json)
+            printf("%s\"%s\"", count > 0 ? "," : "", host->id.text);
+        else
+            printf("%s %s", count > 0 ? "" : "can be decommissioned:", host->id.text);
+        count++;
+    }
+    if (is_json || count > 0)
+        puts(is_json ? "]}" : "");
+    fflush(stdout);
+    if (count > 0)
+        watch_advise_keys(follow->admin);
+}
+
+enum exit_code follow_report(const struct follow *follow)
+{
+    const struct call *call = follow->admin->call;
+    if (call->flags.json)
+        printf("\"outcome\":\"%s\",", follow_is_done(follow) ? "finalized" : "pending");
+    else
+        print_pools(follow);
+    watch_print_results(&follow->runs);
+    print_discarded(follow);
+    for (unsigned i = 0; i < follow->obstacles.count; i++)
+        call_warn(call, "%s%s", follow->latest->is_paused ? "" : "no progress: ", follow->obstacles.texts[i]);
+    if (follow->obstacles.count > 0 || follow->runs.was_interrupted) {
+        call_warn(call,
+                  "%sthe change is in the map, and hosts continue it%s (no data is lost); to wait again, run: "
+                  "areg-reconfig resume",
+                  follow->runs.was_interrupted ? "interrupted; " : "",
+                  follow->runs.was_interrupted ? "" : " when they can");
+        return EXIT_CODE_UNKNOWN_OUTCOME;
+    }
+    for (const struct map_host *host = follow->map->hosts; host < follow->map->hosts + follow->map->host_count; host++)
+        if (find_leaving(follow, host) && !find_leaving(follow, host)->is_leaving) {
+            call_warn(call, "%s stays, because another command has added it again", host->id.text);
+            return EXIT_CODE_CONFLICT;
+        }
+    return EXIT_CODE_OK;
+}

@@ -1,0 +1,54 @@
+/* Follows the hosts while they bring the shards to what the map wants. The command itself changes nothing. */
+#ifndef RECONFIG_CLI_FOLLOW_H
+#define RECONFIG_CLI_FOLLOW_H
+
+#include "reconfig/cli/proposal.h"
+#include "reconfig/cli/runs.h"
+
+/** The caller sets the first seven fields, and zeroes the others. */
+struct follow {
+    struct admin *admin;
+    struct shards *shards; /* their `is_selected` is overwritten */
+    struct map *map;       /* borrowed; its pools and leaving hosts are awaited */
+    const char *pool_name; /* only this pool, also until it is deleted; NULL: all that are ready */
+    bool awaits_hosts;
+    double register_count; /* estimates of the whole work; 0: unknown */
+    double sent_bytes;
+
+    struct runs runs; /* one for each shard that is not as the map wants it */
+    struct map *latest;
+    struct problems obstacles; /* why follow_wait() has given up */
+};
+
+/** Find the shards that have to change, and ask their workers. Call follow_fini() in any case. */
+enum exit_code follow_init(struct follow *follow) MUST_USE;
+void follow_fini(struct follow *follow);
+bool follow_is_done(const struct follow *follow);
+
+/** Show the progress until all is done, a signal arrives, or there is no progress within the timeout. */
+void follow_wait(struct follow *follow);
+/** Fill in `obstacles` from the hosts' status. */
+void follow_find_obstacles(struct follow *follow);
+/**
+ * Print one line for each pool, and the hosts that can be decommissioned; with --json, the last members of a document.
+ * Work that is left is an error only after follow_wait().
+ */
+enum exit_code follow_report(const struct follow *follow);
+
+/** The runs of one pool. */
+struct pool_progress {
+    unsigned count;
+    unsigned ended_count;
+    unsigned moving_count;
+    uint64_t bytes; /* of the moving ones */
+};
+struct pool_progress follow_sum_up(const struct follow *follow, const struct map_pool *pool);
+
+/**
+ * Why a host of the map cannot take part in a change now, and what to do; false if it can. `asked` may be NULL.
+ * "s3 does not answer: start it, or run: ..."
+ */
+bool host_is_obstacle(const struct map *map, unsigned position, const struct host_asked *asked,
+                      char why[PROPOSAL_PROBLEM_BYTES]);
+
+#endif

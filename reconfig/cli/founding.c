@@ -1,0 +1,203 @@
+#include "reconfig/cli/founding.h"
+
+#include "client/health/health.h"
+#include "core/minmax.h"
+#include "reconfig/cli/follow.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/plan/map_change.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+uint64_t capacity_bytes(const struct host_asked *host)
+{
+    uint64_t used_bytes;
+    uint64_t free_bytes;
+    const bool is_known = host && host_is_there(host) && host_number(host, FIGURE_USED_BYTES, &used_bytes) &&
+                          host_free_bytes(host, &free_bytes);
+    return is_known ? used_bytes + free_bytes : 0;
+}
+
+uint32_t default_weight(const struct map *map, const struct host_asked *host)
+{
+    uint64_t sum = 0;
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++) {
+        sum += map->hosts[i].weight;
+        count += map->hosts[i].weight > 0;
+    }
+    const uint64_t bytes = capacity_bytes(host);
+    const uint64_t weight = bytes > 0 ? (bytes + (1 << 29)) >> 30 : sum / u64_max(count, 1);
+    return (uint32_t)u64_min(u64_max(weight, 1), HOST_WEIGHT_MAX);
+}
+
+/* ---------------------------------------------------------------- the forecast */
+
+/* NULL: the map is full. */
+static struct map_host *take_host(struct map *map, const struct cluster *cluster, const struct host_asked *asked)
+{
+    const int known = map_host_index(map, &asked->id);
+    const int first = cluster_host_index(cluster, &asked->id);
+    if (known >= 0 || map->host_count == HOST_COUNT_MAX)
+        return known >= 0 ? &map->hosts[known] : NULL;
+    struct map_host *host = &map->hosts[map->host_count++];
+    *host = (struct map_host){.id = asked->id, .weight = capacity_bytes(asked) > 0 ? default_weight(map, asked) : 0};
+    memcpy(host->address, asked->address, sizeof host->address);
+    if (first >= 0)
+        memcpy(host->rack, cluster->hosts[first].rack, sizeof host->rack);
+    return host;
+}
+
+/* A host of the cluster file that is no member was either removed, or has never had a pool. */
+static void take_spares(struct map *map, const struct cluster *cluster, const struct cluster_view *view)
+{
+    struct host_set first_members = {0};
+    for (const struct pool *pool = cluster->pools; pool < cluster->pools + cluster->pool_count; pool++)
+        for (unsigned i = 0; i < pool->code.n; i++)
+            host_set_add(&first_members, pool->member_hosts[i]);
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &cluster->hosts[i].id);
+        const bool is_spare = asked && asked->membership_count == 0 && !host_set_has(&first_members, i);
+        struct map_host *host = is_spare ? take_host(map, cluster, asked) : NULL;
+        if (host && host_is_there(asked))
+            host->incarnation = asked->hello.incarnation;
+    }
+}
+
+/* A c0 names no incarnations. That of the host counts only if it serves, for it may have lost its disk. */
+static bool take_member(struct map *map, const struct cluster *cluster, const struct cluster_view *view,
+                        const struct config *config, unsigned position)
+{
+    const struct member *member = &config->members[position];
+    const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &member->id);
+    struct map_host *host = take_host(map, cluster, asked);
+    if (!host)
+        return false;
+    if (member_state(config, position, asked) == MEMBER_UP)
+        host->incarnation = asked->hello.incarnation;
+    else if (host->incarnation == 0)
+        host->incarnation = member->incarnation;
+    return true;
+}
+
+static bool take_pool(struct map *map, const struct cluster *cluster, const struct cluster_view *view,
+                      struct map_pool *pool)
+{
+    const struct shard *first = shards_find(&view->shards, pool->pool.shard_first);
+    pool->pool.code = first->current.code;
+    pool->pool.delta = first->current.delta;
+    pool->on = (struct host_set){0};
+    pool->shards = calloc(pool->pool.shard_count, sizeof *pool->shards);
+    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++) {
+        const struct config *config = &first[i].current;
+        pool->pool.is_decided |= config->is_decided;
+        for (unsigned j = 0; j < config->member_count; j++) {
+            if (!take_member(map, cluster, view, config, j))
+                return false;
+            pool->shards[i].members[j] = (uint8_t)map_host_index(map, &config->members[j].id);
+            host_set_add(&pool->on, pool->shards[i].members[j]);
+        }
+    }
+    return pool->shards != NULL;
+}
+
+static bool take_configs(struct map *map, const struct cluster *cluster, const struct cluster_view *view)
+{
+    map->host_count = 0;
+    for (unsigned i = 0; i < map->pool_count; i++)
+        if (!take_pool(map, cluster, view, &map->pools[i]))
+            return false;
+    take_spares(map, cluster, view);
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (map->hosts[i].weight == 0)
+            map->hosts[i].weight = default_weight(map, NULL);
+    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        pool->is_on_all = host_set_count(&pool->on) == map->host_count;
+        if (pool->is_on_all)
+            pool->on = (struct host_set){0};
+    }
+    return true;
+}
+
+static enum exit_code check_configs(const struct admin *admin, const struct shards *shards)
+{
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        const enum exit_code code = shard_is_genesis(shard->shard) ? shard_check_settled(admin, shard) : EXIT_CODE_OK;
+        if (code)
+            return code;
+        if (shard->shard > shard->pool->shard_first && !code_equal(shard->current.code, shard[-1].current.code))
+            return call_fail(admin->call, EXIT_CODE_CONFLICT,
+                             "the shards of pool %s have different codes; repeat the change that was interrupted",
+                             shard->pool->name);
+    }
+    return EXIT_CODE_OK;
+}
+
+enum exit_code founding_forecast(const struct admin *admin, const struct cluster_view *view, struct map **map)
+{
+    enum exit_code code = check_configs(admin, &view->shards);
+    if (code)
+        return code;
+    struct map *genesis = map_of_genesis(admin->inquiry->cluster);
+    struct map *present = genesis ? map_copy(genesis) : NULL;
+    map_unref(genesis);
+    if (!present || !take_configs(present, admin->inquiry->cluster, view)) {
+        map_unref(present);
+        return admin_fail(admin, AREG_ENOMEM);
+    }
+    struct host_set up = {0};
+    for (unsigned i = 0; i < present->host_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &present->hosts[i].id);
+        char why[PROPOSAL_PROBLEM_BYTES];
+        if (present->hosts[i].incarnation != 0 && !host_is_obstacle(present, i, host, why))
+            host_set_add(&up, i);
+    }
+    struct map_edit edit;
+    if (map_edit_begin(&edit, present) && map_edit_add_own_pool(&edit, &up) && map_edit_finish(&edit))
+        *map = map_ref(edit.map);
+    else
+        code = call_fail(admin->call, EXIT_CODE_REFUSED, "the map cannot be founded: %s", edit.why);
+    map_edit_fini(&edit);
+    map_unref(present);
+    return code;
+}
+
+/* ---------------------------------------------------------------- carrying it out */
+
+void founding_check(const struct cluster_view *view, struct problems *problems)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host->membership_count > 0 && host_is_there(host) && !host->hello.knows_maps)
+            problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_NO_MAP_FORMAT, host->id.text);
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard_is_genesis(shard->shard) &&
+            shard_health(shard, view->hosts, view->host_count, NULL, 0).spare_count < 0) {
+            problems_add(problems, EXIT_CODE_UNAVAILABLE,
+                         "pool %s, shard %u has no quorum; for the next step, run: areg-reconfig status",
+                         shard->pool->name, shard->shard);
+            return;
+        }
+}
+
+enum exit_code founding_run(const struct admin *admin, const struct map *forecast)
+{
+    struct map *draft = map_copy(forecast);
+    if (!draft)
+        return admin_fail(admin, AREG_ENOMEM);
+    for (struct map_pool *pool = draft->pools; shard_is_genesis(pool->pool.shard_first); pool++) {
+        free(pool->shards);
+        pool->shards = NULL;
+    }
+    map_sign(draft, "");
+    const struct map_outcome found = map_access(admin, (struct map_job_options){.goal = MAP_FOUND, .edited = draft});
+    map_unref(draft);
+    map_unref(found.map);
+    if (found.error)
+        return call_fail_error(admin->call, found.error,
+                               "the map was not founded, or only in part: %s; no data was moved; repeat the command",
+                               found.detail);
+    if (found.is_written)
+        call_say(admin->call, "the cluster has a map now; upgrade areg-reconfig everywhere, because older ones can "
+                              "change nothing, and see only the pools of the cluster file");
+    return EXIT_CODE_OK;
+}

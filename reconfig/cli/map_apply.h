@@ -1,0 +1,15 @@
+/* `apply`, its `plan`, and `undo` in a cluster with a map: they edit the map, and wait for the hosts. */
+#ifndef RECONFIG_CLI_MAP_APPLY_H
+#define RECONFIG_CLI_MAP_APPLY_H
+
+#include "reconfig/cli/edit.h"
+
+/** Check, with or without a map, that the change and the flags fit the cluster. */
+enum exit_code change_check_scope(const struct admin *admin, const struct change *change,
+                                  const struct edit_flags *flags) MUST_USE;
+
+/** Of `edit`, the caller sets `admin` and `flags`, and may set `is_plan`, `is_once` and `keep`. */
+enum exit_code map_apply(struct edit *edit, const struct change *change) MUST_USE;
+enum exit_code map_undo(struct edit *edit) MUST_USE;
+
+#endif

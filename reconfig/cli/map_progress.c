@@ -1,0 +1,159 @@
+#include "reconfig/cli/map_progress.h"
+
+#include "client/lib/map_jobs.h"
+#include "core/text/units.h"
+#include "reconfig/cli/edit.h"
+#include "reconfig/cli/follow.h"
+#include "reconfig/cli/founding.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/map_print.h"
+
+#include <inttypes.h>
+
+static struct follow follow_all(struct admin *admin, struct shards *shards, struct map *map)
+{
+    return (struct follow){
+        .admin = admin, .shards = shards, .map = map, .pool_name = admin->pool_name, .awaits_hosts = !admin->pool_name};
+}
+
+/* ---------------------------------------------------------------- progress */
+
+static void print_text(const struct follow *follow)
+{
+    const struct map *map = follow->map;
+    char bytes[UNITS_TEXT_BYTES];
+    bool is_idle = follow_is_done(follow);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        const struct pool_progress sum = follow_sum_up(follow, pool);
+        is_idle &= pool->state != POOL_DELETING;
+        if (pool->state == POOL_DELETING)
+            printf("pool %s: is deleted when all hosts have the map\n", pool->pool.name);
+        if (sum.count == 0)
+            continue;
+        map_print_pool(stdout, map, pool);
+        printf("; %u of %u shards left, %u moving, which have sent %s\n", sum.count, pool->pool.shard_count,
+               sum.moving_count, units_print_bytes(sum.bytes, bytes));
+    }
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        if (host->is_leaving)
+            printf("%s is leaving, and is still needed\n", host->id.text);
+    if (is_idle)
+        puts("nothing is pending");
+    if (map->bytes_per_s > 0)
+        printf("each host transfers at most %s/s\n", units_print_bytes(map->bytes_per_s, bytes));
+    for (unsigned i = 0; i < follow->obstacles.count; i++)
+        printf("held up: %s\n", follow->obstacles.texts[i]);
+}
+
+static void print_json(const struct follow *follow)
+{
+    const struct map *map = follow->map;
+    printf("\"done\":%s,\"paused\":%s,\"bytes_per_s\":%" PRIu64 ",\"pools\":[",
+           follow_is_done(follow) ? "true" : "false", map->is_paused ? "true" : "false", map->bytes_per_s);
+    for (unsigned i = 0, count = 0; i < map->pool_count; i++) {
+        const struct pool_progress sum = follow_sum_up(follow, &map->pools[i]);
+        if (sum.count > 0)
+            printf("%s{\"name\":\"%s\",\"shards_left\":%u,\"shards_moving\":%u}", count++ > 0 ? "," : "",
+                   map->pools[i].pool.name, sum.count, sum.moving_count);
+    }
+    fputs("],\"leaving\":[", stdout);
+    for (unsigned i = 0, count = 0; i < map->host_count; i++)
+        if (map->hosts[i].is_leaving)
+            printf("%s\"%s\"", count++ > 0 ? "," : "", map->hosts[i].id.text);
+    fputs("],", stdout);
+    problems_print_json(&follow->obstacles);
+}
+
+/* A host's copy will do if the register cannot be read. */
+enum exit_code map_progress_print(struct admin *admin, struct shards *shards)
+{
+    map_unref(map_access(admin, (struct map_job_options){.goal = MAP_READ}).map);
+    inquiry_update_map(admin->inquiry);
+    struct follow follow = follow_all(admin, shards, admin->inquiry->map);
+    const enum exit_code code = follow_init(&follow);
+    if (!code) {
+        follow_find_obstacles(&follow);
+        (admin->call->flags.json ? print_json : print_text)(&follow);
+    }
+    follow_fini(&follow);
+    return code;
+}
+
+/* ---------------------------------------------------------------- pause, throttle, resume */
+
+static enum exit_code complete_founding(struct admin *admin)
+{
+    struct map *map;
+    struct cluster_view view;
+    enum exit_code code = admin_survey(admin, &map, &view);
+    if (!code && map->serial == 0)
+        code = founding_run(admin, map);
+    view_drop(&view);
+    map_unref(map);
+    return code;
+}
+
+/* Time, author and reason stay, because the configurations of the unfinished change take them from the map. */
+static enum areg_error edit_pace(const struct map *base, struct map **edited, void *arg)
+{
+    const struct pace *pace = arg;
+    const bool is_paused = pace->sets_paused ? pace->is_paused : base->is_paused;
+    const uint64_t bytes_per_s = pace->sets_rate ? pace->bytes_per_s : base->bytes_per_s;
+    if (is_paused == base->is_paused && bytes_per_s == base->bytes_per_s)
+        return AREG_OK;
+    *edited = map_copy(base);
+    if (!*edited)
+        return AREG_ENOMEM;
+    (*edited)->is_paused = is_paused;
+    (*edited)->bytes_per_s = bytes_per_s;
+    return AREG_OK;
+}
+
+static enum exit_code write_pace(struct admin *admin, struct pace pace)
+{
+    struct map_job *job;
+    const enum exit_code code = map_is_founded(admin->inquiry->map) ? EXIT_CODE_OK : complete_founding(admin);
+    if (code)
+        return code;
+    const enum areg_error error = map_update(admin->inquiry->client, MAP_WRITE, edit_pace, &pace, &job);
+    const struct map_outcome outcome = map_outcome_of(error, job);
+    map_unref(outcome.map);
+    inquiry_update_map(admin->inquiry);
+    return error ? admin_fail_write(admin, &outcome) : EXIT_CODE_OK;
+}
+
+enum exit_code map_change_pace(struct admin *admin, struct shards *shards, const struct pace *pace)
+{
+    if (admin->pool_name)
+        return call_fail_usage(admin->call, "with a map, this command is for all pools: leave out --pool");
+    enum exit_code code = write_pace(admin, *pace);
+    if (code)
+        return code;
+    struct follow follow = follow_all(admin, shards, admin->inquiry->map);
+    code = follow_init(&follow);
+    const unsigned count = follow.runs.count;
+    if (!code && admin->call->flags.json)
+        printf("{\"v\":1,\"shards\":%u,\"ok\":true}\n", count);
+    else if (!code)
+        printf("%s: %u shard%s, and later changes\n", pace->is_paused ? "paused" : "throttled", count,
+               count == 1 ? "" : "s");
+    follow_fini(&follow);
+    return code;
+}
+
+enum exit_code map_resume(struct admin *admin, struct shards *shards, const struct pace *pace)
+{
+    enum exit_code code = write_pace(admin, *pace);
+    if (code)
+        return code;
+    struct follow follow = follow_all(admin, shards, admin->inquiry->map);
+    code = follow_init(&follow);
+    if (!code) {
+        const bool is_idle = follow_is_done(&follow);
+        follow_wait(&follow);
+        fputs(admin->call->flags.json ? "{\"v\":1," : is_idle ? "nothing is pending\n" : "", stdout);
+        code = follow_report(&follow);
+    }
+    follow_fini(&follow);
+    return code;
+}

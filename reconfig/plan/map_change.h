@@ -1,0 +1,31 @@
+/* The words of `apply`, and `undo`, as edits of the map. As in map_edit.h, false means that `edit->why` refuses them.
+ */
+#ifndef RECONFIG_PLAN_MAP_CHANGE_H
+#define RECONFIG_PLAN_MAP_CHANGE_H
+
+#include "reconfig/plan/change.h"
+#include "reconfig/plan/map_edit.h"
+
+/** Whether a pool is ready, is not the map's own, and has this name. NULL matches any name. */
+bool map_pool_is_chosen(const struct map_pool *pool, const char *name);
+/** The hosts that a pool may spread over: those with a weight. */
+struct host_set map_pool_hosts(const struct map *map, const struct map_pool *pool);
+unsigned host_set_count(const struct host_set *set);
+/** Parse HOST@ADDRESS, or HOST, which leaves the address empty. */
+bool map_host_parse(const char *word, struct map_host *host, char why[CHANGE_WHY_BYTES]) MUST_USE;
+
+/**
+ * Make a change in the chosen pools. A pool with exactly n hosts changes as it does without a map: n follows the number
+ * of its hosts. A pool with more hosts keeps n, unless the change has a code. Hosts that no pool needs any more leave.
+ *
+ * @newcomers  The hosts that the change adds or puts in the place of others, in its order, with addresses and weights.
+ */
+bool map_change_apply(struct map_edit *edit, const struct change *change, const char *pool_name,
+                      const struct map_host *newcomers) MUST_USE;
+
+/** Whether the maps want the same configurations in the chosen pools, and the same racks and weights without a name. */
+bool maps_want_alike(const struct map *a, const struct map *b, const char *pool_name);
+/** Return to what an earlier map wants, in the same sense. Hosts that come back must have been added before. */
+bool map_change_undo(struct map_edit *edit, const struct map *earlier, const char *pool_name) MUST_USE;
+
+#endif
