@@ -59,6 +59,7 @@
 #define FIGURE_TRANSFERS "transfers"
 
 /* Since 0.2.0. */
+#define FIGURE_METRICS_ADDRESS "metrics_address"
 #define FIGURE_RESTORED "restored"
 #define FIGURE_RESTORED_SHARDS "restored_shards"
 #define FIGURE_KEPT_SHARDS "kept_shards"

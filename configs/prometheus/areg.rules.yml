@@ -4,7 +4,7 @@
 #   sed -i 's|file:///usr/share/doc/areg|https://git.example.com/areg/blob/main|' areg.rules.yml
 
 groups:
-  # Every host exports the judgement of "areg-reconfig status", as it sees the cluster. These rules make one judgement
+  # Five hosts export the judgement of "areg-reconfig status", as they see the cluster. These rules make one judgement
   # of them, for the alerts and the dashboard. The alerts are in the same group, so that they see it at once.
   - name: areg-cluster
     interval: 5s
@@ -148,6 +148,32 @@ groups:
           description: >-
             Too few hosts serve, have room, or reach each other. Bring them back, then run "areg-reconfig resume".
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#blocked
+
+      - alert: AregRebalancingHeld
+        expr: |
+          max by (cluster) (areg_cluster_shards_held and on (job, instance) instance:areg_cluster_members_up:best) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: The rebalancing of cluster {{ $labels.cluster }} is held up
+          description: >-
+            {{ $value }} shards wait for a host that does not serve. "areg-reconfig status" names it.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#held
+
+      - alert: AregClusterSpaceLow
+        expr: |
+          max by (cluster) (
+            areg_cluster_shortfall_bytes and on (job, instance) instance:areg_cluster_members_up:best
+          ) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: Cluster {{ $labels.cluster }} could not repair the loss of its largest host
+          description: >-
+            The other hosts lack {{ $value | humanize1024 }}B for its data. Add a host, or delete registers.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#shortfall
 
       - alert: AregChangeUnfinished
         expr: |
@@ -376,7 +402,7 @@ groups:
       - alert: AregHostSpaceLow
         expr: |
           (
-            areg_store_free_bytes < 0.15 * (areg_store_free_bytes + areg_store_used_bytes)
+            areg_store_free_bytes < 0.2 * (areg_store_free_bytes + areg_store_used_bytes)
             or areg_store_free_bytes and predict_linear(areg_store_free_bytes[6h], 24 * 3600) < 0
               and areg_store_free_bytes offset 6h
           )
@@ -389,7 +415,7 @@ groups:
         annotations:
           summary: Host {{ $labels.host }} of cluster {{ $labels.cluster }} is running out of space
           description: >-
-            {{ $value | humanize1024 }}B are free, which is less than 15 %, or lasts less than a day. Delete
+            {{ $value | humanize1024 }}B are free, which is less than 20 %, or lasts less than a day. Delete
             registers, free disk space, or raise storage.quota.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#space-low
 

@@ -4,6 +4,7 @@
 #include "client/health/summary.h"
 #include "client/lib/moved.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 #include "server/daemon/exposition.h"
 
@@ -12,16 +13,21 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum { PAUSE_MS = 5000 }; /* between two judgements */
+/* Between two judgements. With many shards it is longer, so that a judge spends little of its time on them. */
+enum { PAUSE_MS = 5000, SHARD_PAUSE_MS = 3 };
+/* A judgement asks all hosts, so only the first hosts of the map that run and serve metrics make one. */
+enum { JUDGE_COUNT = 5 };
 
 /* That of `areg-reconfig status`. */
 #define TIMEOUT_NS UINT64_C(5000000000)
-/* Every host asks all others, so a state that may pass is looked at less often than an admin's command does. */
+#define ROLL_CALL_NS UINT64_C(1000000000)
+/* Several hosts ask all others, so a state that may pass is looked at less often than an admin's command does. */
 #define SETTLE_PAUSE_NS UINT64_C(1000000000)
 
 struct health_monitor {
     pthread_t thread;
     int stop_fd;
+    struct host_id self;
     struct inquiry inquiry; /* the thread's; its `cluster` does not change once there is a judgement */
     pthread_mutex_t lock;   /* for the rest */
     uint64_t judged_ns;     /* 0: there is no judgement */
@@ -39,13 +45,48 @@ static bool is_denied(const struct shards *shards)
     return false;
 }
 
-static bool judge(struct inquiry *inquiry, struct health_summary *summary)
+/* How many hosts judge or could, among those of the map from `first` on. */
+static unsigned count_judges(struct inquiry *inquiry, unsigned first, unsigned host_count)
+{
+    struct host_asked *hosts = calloc(host_count, sizeof *hosts);
+    struct json_field address;
+    unsigned count = 0;
+    if (!hosts)
+        return 0;
+    for (unsigned i = 0; i < host_count; i++)
+        hosts[i] = host_query(&inquiry->map->hosts[first + i].id, inquiry->map->hosts[first + i].address, DIRECT_QUICK);
+    const enum areg_error error = hosts_ask(inquiry, hosts, host_count, clock_now_ns() + ROLL_CALL_NS);
+    for (const struct host_asked *host = hosts; host < hosts + host_count && !error; host++)
+        count += host_is_there(host) && !host->facts.is_fenced && !host_is_foreign(host, inquiry->map->cluster) &&
+                 host_figure(host, FIGURE_METRICS_ADDRESS, &address);
+    hosts_free(hosts, host_count);
+    return count;
+}
+
+/* The hosts right before this one are asked first, so that each host usually asks and answers JUDGE_COUNT others. */
+static bool is_judge(struct inquiry *inquiry, const struct host_id *self)
+{
+    const int position = map_host_index(inquiry->map, self);
+    unsigned left_count = position < 0 ? 0 : (unsigned)position;
+    unsigned judge_count = 0;
+    for (unsigned step = JUDGE_COUNT; judge_count < JUDGE_COUNT && judge_count + left_count >= JUDGE_COUNT; step *= 2) {
+        const unsigned count = step < left_count ? step : left_count;
+        left_count -= count;
+        judge_count += count_judges(inquiry, left_count, count);
+        inquiry_renew(inquiry);
+    }
+    return judge_count < JUDGE_COUNT;
+}
+
+static bool judge(struct inquiry *inquiry, const struct host_id *self, struct health_summary *summary)
 {
     struct cluster_view view;
     inquiry_renew(inquiry);
     if (!inquiry_open(inquiry))
         return false;
     inquiry_update_map(inquiry);
+    if (!is_judge(inquiry, self))
+        return false;
     bool is_judged = view_take(inquiry, VIEW_MEMBERS, &view) == AREG_OK && !is_denied(&view.shards);
     if (is_judged) {
         settle_view(inquiry, &view);
@@ -57,6 +98,14 @@ static bool judge(struct inquiry *inquiry, struct health_summary *summary)
     return is_judged;
 }
 
+static int pause_ms(const struct map *map)
+{
+    unsigned shard_count = 0;
+    for (unsigned i = 0; map && i < map->pool_count; i++)
+        shard_count += map->pools[i].pool.shard_count;
+    return (int)u64_max(PAUSE_MS, (uint64_t)shard_count * SHARD_PAUSE_MS);
+}
+
 /* It pauses outside the client library, so that the task runner goes on driving the shared connections. */
 static void *run(void *arg)
 {
@@ -64,13 +113,13 @@ static void *run(void *arg)
     struct pollfd stop = {.fd = monitor->stop_fd, .events = POLLIN};
     struct health_summary summary;
     do {
-        const bool is_judged = judge(&monitor->inquiry, &summary);
+        const bool is_judged = judge(&monitor->inquiry, &monitor->self, &summary);
         pthread_mutex_lock(&monitor->lock);
         monitor->judged_ns = is_judged ? clock_now_ns() : 0;
         if (is_judged)
             monitor->summary = summary;
         pthread_mutex_unlock(&monitor->lock);
-    } while (poll(&stop, 1, PAUSE_MS) <= 0);
+    } while (poll(&stop, 1, pause_ms(monitor->inquiry.map)) <= 0);
     return NULL;
 }
 
@@ -153,6 +202,14 @@ static void print_judgement(FILE *to, const struct health_monitor *monitor)
     if (summary->has_scrub_age)
         print_gauge(to, cluster, "areg_cluster_scrub_age_seconds", "age of the oldest of the members' last scrubs",
                     (double)summary->scrub_age_s);
+    print_gauge(to, cluster, "areg_cluster_shards_waiting", "shards that wait for the rebalancer",
+                summary->waiting_count);
+    print_gauge(to, cluster, "areg_cluster_shards_held", "of these, those with a wanted member that does not serve",
+                summary->held_count);
+    print_gauge(to, cluster, "areg_cluster_fullness_ratio", "used part of the space of the fullest host",
+                summary->fullness);
+    print_gauge(to, cluster, "areg_cluster_shortfall_bytes",
+                "space that the other hosts lack to repair the loss of the largest", (double)summary->shortfall_bytes);
     print_members(to, cluster, summary);
     print_pools(to, cluster, summary);
     print_changes(to, cluster, summary);
@@ -183,6 +240,7 @@ enum areg_error health_monitor_start(struct health_monitor **monitor, struct hos
     if (!made)
         return AREG_ENOMEM;
     pthread_mutex_init(&made->lock, NULL);
+    made->self = host->id;
     made->inquiry.timeout_ns = TIMEOUT_NS;
     made->inquiry.pause_ns_min = SETTLE_PAUSE_NS;
     made->stop_fd = eventfd(0, EFD_CLOEXEC);

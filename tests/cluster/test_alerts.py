@@ -144,6 +144,11 @@ class Logic(unittest.TestCase):
         story.add(40 * MINUTE, view(change="idle")).raises("AregChangeUnfinished warning")
         Story(MINUTE).add(7 * MINUTE, view(1, change="blocked")).raises("AregChangeBlocked warning")
 
+    def test_one_judge_is_enough_to_warn_of_a_shortfall_and_of_shards_that_are_held_up(self) -> None:
+        page = view() | {"areg_cluster_shortfall_bytes{}": GIB, "areg_cluster_shards_held{}": 3}
+        story = Story(5 * MINUTE).add(40 * MINUTE, {}, s4=page)
+        story.raises("AregClusterSpaceLow warning", "AregRebalancingHeld warning")
+
     def test_a_code_that_tolerates_no_failure_pages_nobody(self) -> None:
         Story(5 * MINUTE).add(30 * MINUTE, at_risk(5)).raises()
 
@@ -159,7 +164,7 @@ class Logic(unittest.TestCase):
         def page(minute: int, is_bad: bool) -> Series:
             return view() | {
                 "areg_store_used_bytes{}": 90 * GIB,
-                "areg_store_free_bytes{}": (10 if is_bad else 20) * GIB,
+                "areg_store_free_bytes{}": (22 if is_bad else 23) * GIB,
                 "areg_scrub_every_seconds{}": 1000,
                 "areg_scrub_age_seconds{}": 2100 if is_bad else 1900,
                 "areg_replica_damaged_total{}": minute if is_bad else 7,

@@ -53,7 +53,14 @@ class Judgement(unittest.TestCase):
             cluster.start_hosts("s4")
             series = self.await_judgement(cluster, "s1", "at_risk", {("s4", "data_gone"), ("s5", "down")},
                                           {"members": 5, 'member_up{member="s4"}': 0})
-            self.assertLess(len(series), 25)
+            self.assertLess(len(series), 29)
+
+    def test_five_hosts_judge_and_the_next_takes_the_place_of_one_that_fails(self) -> None:
+        with Cluster(7, "repl:5", name="judges", sync="none", metrics=True) as cluster:
+            cluster.kill("s2")
+            self.await_judgement(cluster, "s6", "degraded", {("s2", "down")}, {"members_up": 4})
+            address = cluster.metrics_addresses()["s7"]
+            wait_until(lambda: not judgement(address), 40, "s7 leaves the judgement to the five hosts before it")
 
     def test_a_lost_value_and_the_change_that_it_holds_up_are_exported(self):
         value = bytes(range(256)) * 96
