@@ -12,6 +12,15 @@ void cluster_add_pool(struct cluster *cluster, const struct pool *pool)
         added->member_hosts[i] = i;
 }
 
+unsigned cluster_advised_shard_count(unsigned host_count, struct code code)
+{
+    enum { SLOTS_PER_HOST = 20, ADVISED_MIN = 64, ADVISED_MAX = SHARD_COUNT_MAX / 2 };
+    unsigned count = ADVISED_MIN;
+    while (count * code.n < SLOTS_PER_HOST * host_count && count < ADVISED_MAX)
+        count *= 2;
+    return count;
+}
+
 static void print_pool(FILE *to, const struct cluster *cluster, const struct pool *pool)
 {
     char code[CODE_TEXT_BYTES];
@@ -27,9 +36,12 @@ static void print_pool(FILE *to, const struct cluster *cluster, const struct poo
 void cluster_file_print(FILE *to, const struct cluster *cluster)
 {
     fprintf(to, "cluster = \"%s\";\nhosts = (\n", cluster->name);
-    for (unsigned i = 0; i < cluster->host_count; i++)
-        fprintf(to, "    { id = \"%s\"; addr = \"%s\"; }%s\n", cluster->hosts[i].id.text, cluster->hosts[i].address,
-                i + 1 < cluster->host_count ? "," : "");
+    for (const struct cluster_host *host = cluster->hosts; host < cluster->hosts + cluster->host_count; host++) {
+        fprintf(to, "    { id = \"%s\"; addr = \"%s\"; ", host->id.text, host->address);
+        if (host->rack[0])
+            fprintf(to, "rack = \"%s\"; ", host->rack);
+        fputs(host + 1 < cluster->hosts + cluster->host_count ? "},\n" : "}\n", to);
+    }
     fputs(");\npools = (\n", to);
     for (unsigned i = 0; i < cluster->pool_count; i++) {
         print_pool(to, cluster, &cluster->pools[i]);

@@ -23,6 +23,8 @@ enum { DELTA_DEFAULT = 8 };
 
 /** Append a copy of `pool`, with the cluster's first hosts as its members. The cluster has room for it. */
 void cluster_add_pool(struct cluster *cluster, const struct pool *pool);
+/** A number of shards that spreads a pool evenly over so many hosts, and leaves room to grow: at least 64. */
+unsigned cluster_advised_shard_count(unsigned host_count, struct code code);
 
 /** Print the hosts, without their racks, and the pools. */
 void cluster_file_print(FILE *to, const struct cluster *cluster);

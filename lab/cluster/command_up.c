@@ -28,6 +28,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     const uint64_t host_count = up->host_count;
     options->delta = up->delta == UINT64_MAX ? DELTA_DEFAULT : (unsigned)up->delta;
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
+    options->rack_count = (unsigned)up->rack_count;
     options->is_decided = up->is_decided;
     options->has_pools = up->has_pools;
     options->is_secure = up->is_secure;
@@ -51,8 +52,8 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     return AREG_OK;
 }
 
-/* Whether the flags may describe a different cluster than the existing one. Repeating -n and --code is fine; delta and
- * shards are not in the saved state, so they cannot be compared. */
+/* Whether the flags may describe a different cluster than the existing one. Repeating -n and --code is fine; delta,
+ * shards and racks are not in the saved state, so they cannot be compared. */
 static bool asks_for_another(const struct up_flags *up, const struct local_cluster *cluster)
 {
     char asked[CODE_TEXT_BYTES] = "";
@@ -62,7 +63,7 @@ static bool asks_for_another(const struct up_flags *up, const struct local_clust
         code_print(code, asked);
     return (up->host_count != UINT64_MAX && up->host_count != local_cluster_genesis_count(cluster)) ||
            (up->code && strcmp(asked, code_print(cluster->code, present)) != 0) || up->delta != UINT64_MAX ||
-           up->shard_count != UINT64_MAX;
+           up->shard_count != UINT64_MAX || up->rack_count > 0;
 }
 
 /* ---------------------------------------------------------------- starting */
@@ -77,11 +78,16 @@ static enum areg_error create_and_start(struct local_cluster *cluster, const str
                         up->aregd ? "%s is not a program" : "aregd was found neither beside areg-lab nor in PATH",
                         up->aregd);
     enum areg_error error = settle_options(up, &options, why);
+    const bool spreads = !error && options.host_count > options.code.n && !up->has_spares;
+    if (spreads && up->shard_count == UINT64_MAX)
+        options.shard_count = cluster_advised_shard_count(options.host_count, options.code);
     if (!error)
         error = local_cluster_create(cluster, dir, &options, (uint32_t)up->common.timeout_ms, why);
     if (error)
         return error;
     error = local_hosts_start_new(cluster, &options, (uint32_t)up->common.timeout_ms, signal_fd, why);
+    if (!error && spreads)
+        error = local_hosts_spread(cluster, signal_fd, why);
     local_cluster_close(cluster);
     return error;
 }
@@ -251,18 +257,22 @@ const struct command command_up = {
     .name = "up",
     .summary = "start a cluster on this machine",
     .synopsis = "up [FLAG...]",
-    .text = "Start a cluster on this machine and print its seeds. If the directory has a cluster already, start\n"
-            "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n\n"
-            "With --pools, keys that begin with meta/ are in the decided pool \"meta\", for compare-and-set, locks,\n"
-            "queues and logs. All others are in the plain pool \"default\", to which --shards applies. Both pools\n"
-            "have the same hosts and code; beside a grid or ldr code, the decided pool has repl.\n\n"
-            "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
-            "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
-            "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
-            "finds them all through DIR/targets.json, in its file_sd_configs.",
+    .text =
+        "Start a cluster on this machine and print its seeds. If the directory has a cluster already, start\n"
+        "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n\n"
+        "With more hosts than the code takes, the pools are spread over all hosts by areg-reconfig, unless --spare\n"
+        "is given. A cluster that is to grow later needs --shards 64.\n\n"
+        "With --pools, keys that begin with meta/ are in the decided pool \"meta\", for compare-and-set, locks,\n"
+        "queues and logs. All others are in the plain pool \"default\", to which --shards applies. Both pools\n"
+        "have the same hosts and code; beside a grid or ldr code, the decided pool has repl.\n\n"
+        "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
+        "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
+        "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
+        "finds them all through DIR/targets.json, in its file_sd_configs.",
     .examples = "  export AREG_SEEDS=$(areg-lab up)\n"
                 "  export AREG_SEEDS=$(areg-lab up --pools --secure)\n"
-                "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n",
+                "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n"
+                "  areg-lab up -n 12 --code rs:5,3 --racks 6 --dir /tmp/twelve\n",
     .timeout_ms = 10000,
     .run = run_up,
 };

@@ -14,6 +14,8 @@ struct up_flags {
     bool has_pools;
     bool is_secure;
     bool has_metrics;
+    bool has_spares;
+    uint64_t rack_count; /* 0: not given */
     uint64_t delta;
     uint64_t shard_count;
     const char *dir;
@@ -35,7 +37,11 @@ struct up_flags {
         {"secure", 0, FLAG_SWITCH, &(up)->is_secure, NULL, "make keys, and admit only listed ones", 0, 0},              \
         {"metrics", 0, FLAG_SWITCH, &(up)->has_metrics, NULL, "serve metrics, at the ports in DIR/targets.json", 0, 0}, \
         {"delta", 0, FLAG_COUNT, &(up)->delta, "D", "superseded values kept under load (default: 8)", 0, DELTA_MAX},    \
-        {"shards", 0, FLAG_COUNT, &(up)->shard_count, "N", "shards (default: 1)", 1, SHARD_COUNT_MAX},                  \
+        {"shards",       0, FLAG_COUNT, &(up)->shard_count, "N", "shards (default: 1; to spread, 64 or more)", 1,       \
+         SHARD_COUNT_MAX},                                                                                              \
+        {"racks",       0, FLAG_COUNT, &(up)->rack_count, "N", "put the hosts into the racks r1, r2, ... in turn", 1,   \
+         HOST_COUNT_MAX},                                                                                               \
+        {"spare", 0, FLAG_SWITCH, &(up)->has_spares, NULL, "leave the hosts empty that the code does not take", 0, 0},  \
         {"dir", 0, FLAG_TEXT, &(up)->dir, "DIR", "its directory (default: $AREG_LAB_DIR or ./areg-cluster)", 0, 0},     \
         {"sync", 0, FLAG_TEXT, &(up)->sync, "MODE", "batch or none (default: batch)", 0, 0},                            \
     {                                                                                                                   \

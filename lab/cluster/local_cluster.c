@@ -160,6 +160,8 @@ static void describe(const struct local_cluster *cluster, const struct local_opt
     for (unsigned i = 0; i < cluster->host_count; i++) {
         map->hosts[i].id = cluster->hosts[i].id;
         memcpy(map->hosts[i].address, cluster->hosts[i].address, sizeof map->hosts[i].address);
+        if (options->rack_count > 0)
+            snprintf(map->hosts[i].rack, sizeof map->hosts[i].rack, "r%u", i % options->rack_count + 1);
     }
     cluster_add_pool(map, &(struct pool){.name = PLAIN_POOL_NAME,
                                          .code = cluster->code,

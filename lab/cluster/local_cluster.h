@@ -5,6 +5,7 @@
  *     DIR/state.jsonl    its processes: one line for the cluster, one for each host
  *     DIR/s1/ ...        the hosts' data
  *     DIR/s1.log ...     the hosts' logs
+ *     DIR/_spread.log    with more hosts than the code takes: the output of areg-reconfig
  *     DIR/targets.json   with metrics: where the hosts serve them, for file_sd_configs of Prometheus
  *     DIR/lock           held while any of these is changed
  *
@@ -29,6 +30,7 @@
 #include <stdio.h>
 
 #define LOCAL_TARGETS_NAME "targets.json"
+#define LOCAL_SPREAD_LOG_NAME "_spread.log"
 
 struct local_host {
     struct host_id id;
@@ -63,6 +65,7 @@ struct local_options {
     bool has_pools;
     bool is_secure;
     bool has_metrics;
+    unsigned rack_count; /* the hosts are in r1, r2, ... in turn; 0: in none */
     unsigned delta;
     unsigned shard_count; /* of the default pool */
     const char *sync;

@@ -1,7 +1,9 @@
 #include "lab/cluster/local_hosts.h"
 
+#include "core/cli/cluster_file.h"
 #include "core/os/clock.h"
 #include "lab/cluster/local_keys.h"
+#include "lab/program.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -68,11 +70,9 @@ static enum areg_error start_one(struct local_cluster *cluster, unsigned host_in
     return error;
 }
 
-/* The last line of a host's log, which usually explains why it exited. */
-static void last_log_line(const struct local_cluster *cluster, unsigned host_index, char *line, size_t room_bytes)
+/* The last line of a program's log, which usually explains why it exited. */
+static void last_log_line(const char *path, char *line, size_t room_bytes)
 {
-    char path[LOCAL_PATH_BYTES];
-    log_path(cluster, host_index, path);
     line[0] = 0;
     FILE *log = fopen(path, "re");
     if (!log)
@@ -100,7 +100,9 @@ static enum areg_error await_ready(struct local_cluster *cluster, unsigned host_
     if (count > 0 && read(ready_fd, text, sizeof text) > 0)
         return AREG_OK;
     char line[200];
-    last_log_line(cluster, host_index, line, sizeof line);
+    char path[LOCAL_PATH_BYTES];
+    log_path(cluster, host_index, path);
+    last_log_line(path, line, sizeof line);
     snprintf(why, LOCAL_WHY_BYTES, "%s %s: %s", host->id.text,
              count > 0 ? "ended before it was ready" : "was not ready in time", line[0] ? line : "its log is empty");
     return count > 0 ? AREG_EIO : AREG_EUNAVAIL;
@@ -180,6 +182,53 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
             return error;
     }
     return AREG_EIO;
+}
+
+/* areg-reconfig ends by itself when it makes no progress. */
+static enum areg_error spread_pool(const struct local_cluster *cluster, char *pool, int interrupt_fd,
+                                   char why[LOCAL_WHY_BYTES])
+{
+    char program[PATH_MAX];
+    char log[LOCAL_PATH_BYTES];
+    char line[300];
+    if (!program_find("areg-reconfig", program))
+        return why_fail(why, AREG_EINVAL, "areg-reconfig was found neither beside areg-lab nor in PATH; add --spare");
+    char *where = local_cluster_where(cluster);
+    if (!where)
+        return why_fail(why, AREG_ENOMEM, "out of memory");
+    char *const argv[] = {program,         (char[]){"pool"},    (char[]){"set"}, pool, (char[]){"--on"},
+                          (char[]){"all"}, (char[]){"--seeds"}, where,           NULL};
+    struct process process;
+    struct pollfd fds[2] = {{.events = POLLIN}, {.fd = interrupt_fd, .events = POLLIN}};
+    local_file_path(cluster, LOCAL_SPREAD_LOG_NAME, log);
+    const enum areg_error error = process_spawn(argv, log, PROCESS_ENDS_WITH_US, &process, &fds[0].fd);
+    free(where);
+    if (error)
+        return why_fail_io(why, "cannot start", program);
+    const bool is_interrupted = poll(fds, 2, -1) <= 0 || fds[1].revents;
+    int status = -1;
+    close(fds[0].fd);
+    if (is_interrupted)
+        kill(process.pid, SIGKILL);
+    if (waitpid(process.pid, &status, 0) == process.pid && status == 0)
+        return AREG_OK;
+    last_log_line(log, line, sizeof line);
+    return is_interrupted ? why_fail(why, AREG_ECANCELED, "interrupted")
+                          : why_fail(why, AREG_EIO, "cannot spread the pool %s: %s", pool, line);
+}
+
+enum areg_error local_hosts_spread(struct local_cluster *cluster, int interrupt_fd, char why[LOCAL_WHY_BYTES])
+{
+    bool is_started[HOST_COUNT_MAX];
+    enum areg_error error = spread_pool(cluster, (char[]){PLAIN_POOL_NAME}, interrupt_fd, why);
+    if (!error && cluster->has_pools)
+        error = spread_pool(cluster, (char[]){DECIDED_POOL_NAME}, interrupt_fd, why);
+    if (!error)
+        return AREG_OK;
+    memset(is_started, true, sizeof is_started);
+    end_started(cluster, is_started);
+    (void)!local_cluster_forget(cluster);
+    return error;
 }
 
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,

@@ -12,8 +12,9 @@
 #define HOST_PORT_DEFAULT "7600"
 #define METRICS_HOST_DEFAULT "127.0.0.1"
 #define METRICS_PORT_DEFAULT "9600"
+#define NAME_RULE "use 1 to %d letters, digits, '-', '_' and '.', and begin with a letter or digit"
 
-enum { HOST_WORD_BYTES_MAX = HOST_ID_BYTES_MAX + 1 + ADDRESS_BYTES_MAX };
+enum { HOST_WORD_BYTES_MAX = 2 * (HOST_ID_BYTES_MAX + 1) + ADDRESS_BYTES_MAX };
 
 _Static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must fit");
 
@@ -37,13 +38,20 @@ static const char *complete_address(const char *text, char address[ADDRESS_BYTES
     return bytes > ADDRESS_BYTES_MAX ? "it is too long" : address_problem(address);
 }
 
-/* `word` is [ID@]ADDRESS, and is changed. */
+/* `word` is [RACK=][ID@]ADDRESS, and is changed. */
 static enum areg_error add_host(struct cluster *cluster, char *word, char why[WHY_TEXT_BYTES])
 {
-    if (cluster->host_count == MEMBER_COUNT_MAX)
-        return why_fail(why, AREG_EINVAL, "a pool has at most %d hosts; for a larger cluster, write its cluster file",
-                        MEMBER_COUNT_MAX);
+    if (cluster->host_count == HOST_COUNT_MAX)
+        return why_fail(why, AREG_EINVAL, "a cluster has at most %d hosts", HOST_COUNT_MAX);
     struct cluster_host *host = &cluster->hosts[cluster->host_count++];
+    char *equals = strchr(word, '=');
+    if (equals) {
+        *equals = 0;
+        if (!name_is_valid(word, HOST_ID_BYTES_MAX))
+            return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid rack: " NAME_RULE, word, HOST_ID_BYTES_MAX);
+        memcpy(host->rack, word, strlen(word) + 1);
+        word = equals + 1;
+    }
     char *at = strchr(word, '@');
     const char *address = at ? at + 1 : word;
     if (at)
@@ -51,10 +59,7 @@ static enum areg_error add_host(struct cluster *cluster, char *word, char why[WH
     else
         snprintf(host->id.text, sizeof host->id.text, "s%u", cluster->host_count);
     if (at && !host_id_parse(word, &host->id))
-        return why_fail(why, AREG_EINVAL,
-                        "\"%s\" is not a valid host id: use 1 to %d letters, digits, '-', '_' and '.', and begin with "
-                        "a letter or digit",
-                        word, HOST_ID_BYTES_MAX);
+        return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid host id: " NAME_RULE, word, HOST_ID_BYTES_MAX);
     if (strcmp(host->id.text, SETUP_ADMIN_NAME) == 0)
         return why_fail(why, AREG_EINVAL, "the name " SETUP_ADMIN_NAME " is the admin's; give the host another id");
     const char *problem = complete_address(address, host->address, HOST_PORT_DEFAULT);
@@ -114,11 +119,13 @@ static enum areg_error read_words(struct cluster *cluster, const struct setup_wi
 
 /* ---------------------------------------------------------------- pools */
 
-/* The cheapest code that tolerates one failure from 3 hosts on, two from 7 on, and then a quarter of the hosts. */
+/* The cheapest code that tolerates one failure from 3 hosts on, and two from 7 on. A wider one would slow down clients.
+ */
 static struct code default_code(unsigned host_count)
 {
-    const unsigned tolerance = host_count < 7 ? 1 : (host_count < 8 ? 2 : host_count / 4);
-    return code_plain(host_count, host_count > 2 * tolerance ? host_count - 2 * tolerance : 1);
+    const unsigned n = host_count < 9 ? host_count : 9;
+    const unsigned tolerance = n < 7 ? 1 : 2;
+    return code_plain(n, n > 2 * tolerance ? n - 2 * tolerance : 1);
 }
 
 static enum areg_error choose_code(const char *text, unsigned host_count, struct code *code, char why[WHY_TEXT_BYTES])
@@ -128,7 +135,7 @@ static enum areg_error choose_code(const char *text, unsigned host_count, struct
     code_print(*code, fitting);
     if (text && code_parse(text, code) != AREG_OK)
         return why_fail(why, AREG_EINVAL, "a code is " CODE_FORMS ", like %s, not \"%.40s\"", fitting, text);
-    if (code->n != host_count)
+    if (code->n > host_count)
         return why_fail(why, AREG_EINVAL, "%s takes %u host%s, not %u: change the list of hosts, or use %s", text,
                         code->n, code->n == 1 ? "" : "s", host_count, fitting);
     return AREG_OK;
@@ -143,8 +150,10 @@ static enum areg_error add_pools(struct cluster *cluster, const struct setup_wis
                         "--decided-prefix must have 1 to %d bytes; to make all keys decided, run on the started "
                         "cluster: areg-reconfig apply decided",
                         POOL_PREFIX_BYTES_MAX);
+    const unsigned shard_count =
+        wish->shard_count ? wish->shard_count : cluster_advised_shard_count(cluster->host_count, code);
     const struct pool plain = {
-        .name = PLAIN_POOL_NAME, .code = code, .delta = DELTA_DEFAULT, .shard_count = (uint16_t)wish->shard_count};
+        .name = PLAIN_POOL_NAME, .code = code, .delta = DELTA_DEFAULT, .shard_count = (uint16_t)shard_count};
     struct pool decided = {.name = DECIDED_POOL_NAME,
                            .code = code_can_decide(code) ? code : default_code(code.n),
                            .delta = DELTA_DEFAULT,

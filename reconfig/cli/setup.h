@@ -17,7 +17,7 @@ struct setup_wish {
     unsigned word_count;
     const char *name;
     const char *code;
-    unsigned shard_count; /* of the plain pool */
+    unsigned shard_count; /* of the plain pool; 0: the default */
     const char *decided_prefix;
     const char *data;
     const char *metrics;
@@ -31,9 +31,9 @@ struct setup_host {
 };
 
 struct setup {
-    struct cluster cluster;                    /* settled */
-    struct setup_host hosts[MEMBER_COUNT_MAX]; /* in the order of the cluster's hosts */
-    const char *data;                          /* of the wish */
+    struct cluster cluster;                  /* settled */
+    struct setup_host hosts[HOST_COUNT_MAX]; /* in the order of the cluster's hosts */
+    const char *data;                        /* of the wish */
 };
 
 /** Fill in a zeroed setup. AREG_EINVAL, AREG_ENOMEM, with a message in `why`. After AREG_OK it is a warning, or "". */

@@ -29,8 +29,8 @@ enum { INNER_PATH_BYTES = 128 };
 struct draft {
     const struct setup *setup;
     char dir[PATH_MAX];
-    struct seed seeds[MEMBER_COUNT_MAX];
-    struct allow_record records[MEMBER_COUNT_MAX + 1];
+    struct seed seeds[HOST_COUNT_MAX];
+    struct allow_record records[HOST_COUNT_MAX + 1];
     struct allow_list *allow;
 };
 

@@ -362,11 +362,11 @@ class Cluster(Clients):
     """A cluster that areg-lab runs. Use it in a with statement."""
 
     def __init__(self, hosts=5, code="rs:5,3", name="cluster", bin_dir=BIN_DIR, secure=IS_SECURE, **options):
-        """options: delta, shards, sync, decided, metrics, as areg-lab up takes them."""
+        """options: delta, shards, sync, decided, metrics, racks, as areg-lab up takes them; spare=False spreads."""
         super().__init__(name, bin_dir, secure)
         self.ids = [f"s{i + 1}" for i in range(hosts)]
         self._up = [self.program("areg-lab"), "up", "--json", "-n", str(hosts), "--code", code, "--dir", str(self.dir)]
-        for option, value in (options | {"secure": secure}).items():
+        for option, value in ({"spare": True} | options | {"secure": secure}).items():
             if value is not False:
                 self._up += [f"--{option}"] if value is True else [f"--{option}", str(value)]
         self._guard = None

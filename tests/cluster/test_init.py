@@ -101,12 +101,12 @@ class Init(unittest.TestCase):
             (["10.0.1"], "four numbers"), (["db1:70000"], "1 to 65535"), (["http://db1"], "HOST:PORT"),
             (["db$(id)\x1b"], "\\x1b\" is not a valid address"), (["x" * 150], "too long"), (["x" * 999], "too long"),
             (["rs:5,3", "db1"], "takes 5 hosts, not 1"), (["rs:5,9", *FIVE], "like rs:5,3"), ([","], "the address"),
-            (["repl:1", "--code", "repl:1", "db1"], "one code"), ([f"db{i}" for i in range(33)], "at most 32"),
+            (["repl:1", "--code", "repl:1", "db1"], "one code"), ([f"db{i}" for i in range(257)], "at most 256"), (["r/1=db1"], "not a valid rack"),
             (["--name", 'a"b', "db1"], "--name"), (["--data", "here", "db1"], "absolute"),
             (["--metrics", "65535", "db1:1", "db1:2"], "lower"), (["--metrics", 'a"', "db1"], "--metrics"),
             (["--metrics", "7601", "db1", "db1:7602"], "where a host listens"),
             (["--metrics", "db1:9600", "db1", "db2"], "0.0.0.0:9600"), (["--data", "//etc/x", "db1"], "cannot write"),
-            (["--decided-prefix", "", "db1"], "apply decided"), (["--pool", "x", "db1"], "genesis.conf"),
+            (["--decided-prefix", "", "db1"], "apply decided"), (["--pool", "x", "db1"], "pool create"),
         ):  # fmt: skip
             self.assertIn(message, self.init(*words, exit_code=2).stderr.decode())
         self.assertEqual(os.listdir(self.dir), [])

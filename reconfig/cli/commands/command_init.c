@@ -12,8 +12,15 @@
 #include <string.h>
 
 #define DIR_DEFAULT "areg-setup"
+#define SPREAD_FORMAT "areg-reconfig pool set %s --on all"
 
 enum { WORD_BYTES = PATH_MAX + 2 * ADDRESS_BYTES_MAX };
+
+/* A cluster file puts each pool on exactly as many hosts as its code takes. */
+static bool is_spread(const struct cluster *cluster)
+{
+    return cluster->host_count > cluster->pools[0].code.n;
+}
 
 /* ---------------------------------------------------------------- text */
 
@@ -23,8 +30,8 @@ static void print_pool(const struct pool *pool)
     const unsigned tolerance = code_tolerance(pool->code);
     printf("  pool %s (%s", pool->name, pool->is_decided ? "decided, for keys that begin with " : "plain");
     escape_print_bytes(stdout, pool->prefix, strlen(pool->prefix));
-    printf("): %s tolerates the loss of %u host%s\n", code_print(pool->code, code), tolerance,
-           tolerance == 1 ? "" : "s");
+    printf("): %s tolerates the loss of %u host%s", code_print(pool->code, code), tolerance, tolerance == 1 ? "" : "s");
+    printf(pool->shard_count > 1 ? "; %u shards\n" : "\n", pool->shard_count);
 }
 
 /* Print a path inside the directory, as one word of a command. */
@@ -108,6 +115,10 @@ static void print_steps(const struct setup *setup, const char *dir)
     fputs("\nUse the cluster, and keep the admin's folder private:\n  export AREG_SEEDS=", stdout);
     print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_SETTINGS);
     puts("\n  areg-reconfig status");
+    if (is_spread(cluster))
+        puts("\nThe pools begin on the first hosts. Spread them over all:");
+    for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)
+        printf("  " SPREAD_FORMAT "\n", cluster->pools[i].name);
 }
 
 static void warn_of_risks(const struct call *call, const struct setup *setup)
@@ -141,6 +152,8 @@ static void print_document(const struct setup *setup, const char *dir, const cha
     for (unsigned i = 0; i < cluster->host_count; i++) {
         printf("%s{\"id\":\"%s\",\"address\":\"%s\"", i ? "," : "", cluster->hosts[i].id.text,
                cluster->hosts[i].address);
+        if (cluster->hosts[i].rack[0])
+            json_print_next(stdout, "rack", cluster->hosts[i].rack);
         if (setup->hosts[i].metrics[0])
             json_print_next(stdout, "metrics", setup->hosts[i].metrics);
         putchar('}');
@@ -154,6 +167,9 @@ static void print_document(const struct setup *setup, const char *dir, const cha
         printf(",\"code\":\"%s\",\"decided\":%s,\"shards\":%u,\"tolerance\":%u}", code_print(pool->code, code),
                pool->is_decided ? "true" : "false", pool->shard_count, code_tolerance(pool->code));
     }
+    fputs("],\"after_start\":[", stdout);
+    for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)
+        printf("%s\"" SPREAD_FORMAT "\"", i ? "," : "", cluster->pools[i].name);
     puts("]}");
 }
 
@@ -189,13 +205,14 @@ static enum exit_code run_init(struct call *call)
 {
     struct setup_wish wish = {0};
     const char *output = DIR_DEFAULT;
-    uint64_t shard_count = 1;
+    uint64_t shard_count = 0;
     const struct flag flags[] = {
-        {"code", 0, FLAG_TEXT, &wish.code, "CODE", "the code, for as many hosts as are given (default: see above)", 0,
-         0},
+        {"code", 0, FLAG_TEXT, &wish.code, "CODE",
+         "the code, for at most as many hosts as are given (default: see above)", 0, 0},
         {"output", 'o', FLAG_TEXT, &output, "DIR", "the directory to create (default: ./" DIR_DEFAULT ")", 0, 0},
         {"name", 0, FLAG_TEXT, &wish.name, "NAME", "the cluster's name (default: areg- and a random number)", 0, 0},
-        {"shards", 0, FLAG_COUNT, &shard_count, "N", "shards of the plain pool (default: 1)", 1, SHARD_COUNT_MAX - 1},
+        {"shards", 0, FLAG_COUNT, &shard_count, "N", "shards of the plain pool (default: 64, or more for many hosts)",
+         1, SHARD_COUNT_MAX - 1},
         {"decided-prefix", 0, FLAG_TEXT, &wish.decided_prefix, "PREFIX",
          "the keys of the decided pool (default: " DECIDED_POOL_PREFIX ")", 0, 0},
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
@@ -206,8 +223,8 @@ static enum exit_code run_init(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     if (((const struct admin *)call->own)->pool_name)
-        return call_fail_usage(call, "--pool does not apply; for other pools, edit genesis.conf in every folder before "
-                                     "the first start");
+        return call_fail_usage(
+            call, "--pool does not apply; for other pools, start the cluster, and run: areg-reconfig pool create");
     wish.words = call->words;
     wish.word_count = call->word_count;
     wish.shard_count = (unsigned)shard_count;
@@ -232,12 +249,14 @@ const struct command command_init = {
     .text = "Write one folder for each host (settings, cluster file, key and allow-list) and one for the admin, and\n"
             "print the commands that copy them and start the cluster. With -q, print only the path of the admin's\n"
             "settings. Only these keys are admitted. No machine is contacted, and no file is overwritten.\n\n"
-            "A HOST is [ID@]ADDRESS[:PORT]. The ids default to s1, s2, ..., and the port to 7600. The cluster gets a\n"
-            "plain and a decided pool. The default code is the cheapest that tolerates the loss of one host; from 7\n"
-            "hosts on, of two; from 12 on, of a quarter.\n\n"
+            "A HOST is [RACK=][ID@]ADDRESS[:PORT]. The ids default to s1, s2, ..., and the port to 7600. The cluster\n"
+            "gets a plain and a decided pool. The default code is the cheapest that tolerates the loss of one host;\n"
+            "from 7 hosts on, of two; from 9 on, it is rs:9,5. With more hosts than the code takes, the last commands\n"
+            "that are printed spread the pools over all hosts and racks.\n\n"
             "Hosts on a loopback address or on a shared machine run without the service. They keep their data in\n"
             "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
     .examples = "  areg-reconfig init 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"
+                "  areg-reconfig init r1=10.0.1.{1..7} r2=10.0.2.{1..7} r3=10.0.3.{1..7}\n"
                 "  areg-reconfig init --name photos --code repl:3 a@db1 b@db2:7700 c@fd00::3\n"
                 "  areg-reconfig init -o /tmp/trial localhost:7601 localhost:7602 localhost:7603\n",
     .word_count_min = 1,
