@@ -199,15 +199,42 @@ static enum areg_error find_at_unnamed_seeds(struct inquiry *inquiry, struct clu
     return error;
 }
 
-enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
+/* Go on with the newest copy of the map that a host has shown. Returns whether there was a newer one. */
+static bool take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
+{
+    const struct host_asked *holder = NULL;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_is_there(host) && !host_is_foreign(host, inquiry->map->cluster) &&
+            host->hello.copy_serial > (holder ? holder->hello.copy_serial : inquiry->map->serial))
+            holder = host;
+    if (!holder)
+        return false;
+    struct direct direct = {.client = inquiry->client};
+    struct map *map = NULL;
+    direct_add_host(&direct, holder->address, DIRECT_USUAL);
+    direct_add(&direct, 0, &(struct request){.kind = MESSAGE_READ_MAP}, NULL);
+    if (direct_run(&direct, inquiry_answer_ns(inquiry)) == AREG_OK && direct.requests[0].error == AREG_OK &&
+        map_decode(direct.requests[0].reply.payload, &map) == AREG_OK)
+        handle_adopt_map(inquiry->client, map);
+    direct_fini(&direct);
+    map_unref(map);
+    return inquiry_update_map(inquiry);
+}
+
+static enum areg_error look_and_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
-    enum areg_error error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
-    if (!error && inquiry_update_map(inquiry)) { /* The seed's copy was behind. */
-        shards_fini(&view->shards);
-        error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
-    }
+    const enum areg_error error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
     return error ? error : view_ask(inquiry, kind, view);
+}
+
+enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
+{
+    const enum areg_error error = look_and_ask(inquiry, kind, view);
+    if (error || !take_newer_map(inquiry, view))
+        return error;
+    view_drop(view);
+    return look_and_ask(inquiry, kind, view);
 }
 
 enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)

@@ -23,7 +23,10 @@ enum view_kind {
     VIEW_ALL_QUICK,    /* the same, but wait for slow members only if a majority needs them */
 };
 
-/** Call view_drop() in any case. AREG_ENOMEM, AREG_ECANCELED; AREG_ETOOBIG: the allow-lists cannot be merged. */
+/**
+ * It may take a newer map into the inquiry. Call view_drop() in any case. AREG_ENOMEM, AREG_ECANCELED; AREG_ETOOBIG:
+ * the allow-lists cannot be merged.
+ */
 enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view) MUST_USE;
 /** Query the hosts of `view->shards`, in place of earlier replies. A shard without a quorum may get further. */
 enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view) MUST_USE;
