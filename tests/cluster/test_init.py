@@ -87,6 +87,13 @@ class Init(unittest.TestCase):
         pools = self.describe("--code", "grid:2x2", *FIVE[:4])["pools"]
         self.assertEqual([(pool["code"], pool["decided"]) for pool in pools], [("grid:2x2", False), ("rs:4,2", True)])
 
+    def test_more_hosts_than_the_code_takes_get_their_racks_and_enough_shards(self) -> None:
+        described = self.describe(*(f"r{i % 5}=db{i}" for i in range(40)))
+        self.assertEqual([(pool["code"], pool["shards"]) for pool in described["pools"]][0], ("rs:9,5", 128))
+        self.assertEqual(described["after_start"][0], "areg-reconfig pool set default --on all")
+        self.assertIn('"tcp://db39:7600"; rack = "r4";', (self.setup / "s40/genesis.conf").read_text())
+        harness.must(harness.run([harness.program("aregd"), "--check", "-c", str(self.setup / "s40/aregd.conf")]))
+
     def test_hosts_on_one_machine_get_their_own_data_and_metrics(self) -> None:
         hosts = self.describe("--data", "/srv", "db1:1", "db2", "DB1:2")["hosts"]
         self.assertEqual([host["metrics"] for host in hosts], ["127.0.0.1:9600", "127.0.0.1:9600", "127.0.0.1:9601"])
@@ -101,7 +108,8 @@ class Init(unittest.TestCase):
             (["10.0.1"], "four numbers"), (["db1:70000"], "1 to 65535"), (["http://db1"], "HOST:PORT"),
             (["db$(id)\x1b"], "\\x1b\" is not a valid address"), (["x" * 150], "too long"), (["x" * 999], "too long"),
             (["rs:5,3", "db1"], "takes 5 hosts, not 1"), (["rs:5,9", *FIVE], "like rs:5,3"), ([","], "the address"),
-            (["repl:1", "--code", "repl:1", "db1"], "one code"), ([f"db{i}" for i in range(257)], "at most 256"), (["r/1=db1"], "not a valid rack"),
+            (["repl:1", "--code", "repl:1", "db1"], "one code"), ([f"db{i}" for i in range(257)], "at most 256"),
+            (["r/1=db1"], "not a valid rack"),
             (["--name", 'a"b', "db1"], "--name"), (["--data", "here", "db1"], "absolute"),
             (["--metrics", "65535", "db1:1", "db1:2"], "lower"), (["--metrics", 'a"', "db1"], "--metrics"),
             (["--metrics", "7601", "db1", "db1:7602"], "where a host listens"),
