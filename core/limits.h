@@ -137,8 +137,8 @@ enum {
     SETTLE_COUNT_MAX = 128,
     /* The worker begins no further one while it reads values of this many bytes for them. */
     SETTLE_BYTES_MAX = 16 << 20,
-    /* Memberships of one host, counting retired ones until it restarts; at the limit, it refuses to join. */
-    MEMBERSHIP_COUNT_MAX = 4 * SHARD_COUNT_MAX,
+    /* Memberships of one host, counting retired ones until it has deleted them; at the limit, JOIN is answered BUSY. */
+    MEMBERSHIP_COUNT_MAX = 3 * MAP_SHARD_COUNT_MAX,
 
     /* Earlier runs whose last commit a host remembers. A number of a still older run is believed to be its own. */
     PAST_RUN_COUNT_MAX = 64,

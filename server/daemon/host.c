@@ -428,7 +428,7 @@ static enum areg_error create_heartbeat(struct host *host, struct store_txn *txn
 
 /**
  * Set up identity and replica in one transaction, so that a directory is never half initialized. A host that is not
- * judged yet writes nothing: the replica only drops records that are of no more use, and tidy() does that later.
+ * judged yet writes nothing.
  */
 static enum areg_error open_replica(struct host *host, const struct settings *settings, char why[HOST_WHY_BYTES])
 {
@@ -458,18 +458,6 @@ static enum areg_error open_replica(struct host *host, const struct settings *se
     if (error != AREG_OK && !why[0])
         snprintf(why, HOST_WHY_BYTES, "%s: %s", settings->data, store_error_sentence(error));
     return error;
-}
-
-/** Drop the records of retired configurations, as loading a replica does. After an error, they just stay. */
-static void tidy(struct host *host)
-{
-    struct store_txn *txn = NULL;
-    replica_destroy(host->replica);
-    host->replica = NULL;
-    if (store_begin(host->store, STORE_WRITE, &txn) == AREG_OK && create_replica(host, txn) == AREG_OK)
-        (void)!store_commit(txn);
-    else
-        store_abort(txn);
 }
 
 static void close_parts(struct host *host)
@@ -558,8 +546,6 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
 
 void host_close(struct host *host)
 {
-    if (host->replica && host_may_serve(host))
-        tidy(host);
     close_parts(host);
 }
 

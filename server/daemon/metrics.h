@@ -55,6 +55,7 @@ struct metrics {
     const char *metrics_address;
     const char *security_state, *key, *cipher, *list_digest;
     const char *held_up;
+    uint64_t map_serial;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
 
@@ -120,9 +121,11 @@ static const struct metric METRICS[] = {
         .label = "sync"),
     GAUGE(FIGURE_HAS_LOST_DATA, "", has_lost_data,
         "`true`: the host is fenced, or started with an empty directory though the other hosts know it with data"),
+    GAUGE("map_serial", "", map_serial, "serial number of the host's copy of the map; 0: it has none; since 0.2.0"),
     GAUGE(FIGURE_RESTORED, "", is_restored,
         "`true`: the host still serves a configuration from before `aregd --accept-data`; since 0.2.0"),
-    JSON(FIGURE_RESTORED_SHARDS, restored_shards, "the shards of these configurations; since 0.2.0"),
+    JSON(FIGURE_RESTORED_SHARDS, restored_shards,
+        "the shards of these configurations; after 1,024 of them, `\"*\"` for all others; since 0.2.0"),
     JSON(FIGURE_KEPT_SHARDS, kept_shards,
         "shards in which a restored host keeps the data of a retired configuration; since 0.2.0"),
     TEXT(FIGURE_FENCE, fence_state, "`none`: the host serves; `waiting`: it has started, and waits for other members; "

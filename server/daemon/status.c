@@ -181,10 +181,11 @@ static const char *print_shard_set(struct status_text *texts, const struct shard
     return take(add(texts, "]"));
 }
 
-static void derive_restore(struct metrics *sample, struct host *host, struct store_txn *txn, struct status_text *texts)
+static void derive_configs(struct metrics *sample, struct host *host, struct store_txn *txn, struct status_text *texts)
 {
     struct config_snapshot *configs = host_configs(host);
     struct shard_table shards = restore_find_shards(txn, configs);
+    sample->map_serial = configs->map->serial;
     config_snapshot_unref(configs);
     sample->restored_shards = print_shard_set(texts, &shards, false);
     sample->kept_shards = print_shard_set(texts, &shards, true);
@@ -236,7 +237,7 @@ void status_complete(struct status_sample *sample, struct host *host, struct sto
         derive_security(metrics, texts);
     if (txn) {
         replica_counters(host->replica, &metrics->replica);
-        derive_restore(metrics, host, txn, texts);
+        derive_configs(metrics, host, txn, texts);
         metrics->transfers = print_transfers(texts, txn);
     }
 }

@@ -33,6 +33,8 @@ enum areg_error config_answer_next(const struct seat *seat, struct reply *reply)
         return error;
     if (reply->next.status == LINK_PENDING && PLANTED(PLANT_RETIRED_EARLY))
         reply->next.status = LINK_FINALIZED;
+    if (reply->next.status == LINK_FINALIZED && reply->next.descriptor.bytes == 0) /* its pool was dropped */
+        return config_answer_unknown(seat->txn, seat->config->shard, reply);
     if (reply->next.status == LINK_FINALIZED)
         reply->status = REPLY_RETIRED;
     return AREG_OK;

@@ -61,6 +61,17 @@ enum areg_error history_keep_final(struct store_txn *txn, uint32_t shard)
     return keep(txn, shard, (struct history_entry){config.index, final.descriptor});
 }
 
+enum areg_error history_delete(struct store_txn *txn, uint32_t shard)
+{
+    char prefix[NAME_BYTES];
+    char name[META_NAME_BYTES_MAX] = "";
+    enum areg_error error = AREG_OK;
+    snprintf(prefix, sizeof prefix, "history.%" PRIu32 ".", shard);
+    while (error == AREG_OK && (error = store_meta_next(txn, prefix, name)) == AREG_OK)
+        error = store_meta_delete(txn, name);
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
 /* ---------------------------------------------------------------- reading */
 
 static int compare_newest_first(const void *a, const void *b)

@@ -11,6 +11,9 @@
 /** Record the shard's latest finalized configuration, if there is room. */
 enum areg_error history_keep_final(struct store_txn *txn, uint32_t shard) MUST_USE;
 
+/** Delete all entries of a shard. */
+enum areg_error history_delete(struct store_txn *txn, uint32_t shard) MUST_USE;
+
 /** READ_HISTORY: list all entries, with the descriptors from `index_max` downwards, as far as they fit. */
 enum areg_error history_answer_read(struct store_txn *txn, const struct request *request, struct reply *reply) MUST_USE;
 

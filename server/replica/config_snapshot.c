@@ -67,12 +67,9 @@ void config_entry_decode(const struct config_entry *entry, struct config *config
 
 /* ---------------------------------------------------------------- loading */
 
-/* Add a copy of an entry with a reference to its descriptor, unless the map has dropped its shard. */
-static void append(const struct config_snapshot *made, struct config_entry *entries, uint32_t *count,
-                   const struct config_entry *entry)
+/* Add a copy of an entry, with a reference to its descriptor. */
+static void append(struct config_entry *entries, uint32_t *count, const struct config_entry *entry)
 {
-    if (map_has_dropped(made->map, entry->shard))
-        return;
     entries[(*count)++] = *entry;
     slice_ref(entry->descriptor);
 }
@@ -119,7 +116,7 @@ static enum areg_error keep_joined(struct config_snapshot *made, const struct co
         const bool has_changed = shard_table_find(source->changed, entry.shard) != NULL;
         const enum areg_error error = has_changed ? load_state(&entry, source->txn) : AREG_OK;
         if (error == AREG_OK)
-            append(made, made->joined, &made->joined_count, &entry);
+            append(made->joined, &made->joined_count, &entry);
         else if (error != AREG_ENOTFOUND)
             return error;
     }
@@ -136,7 +133,7 @@ static enum areg_error add_joined(struct config_snapshot *made, const struct con
     entry.slot = slot;
     error = load_state(&entry, source->txn);
     if (error == AREG_OK)
-        append(made, made->joined, &made->joined_count, &entry);
+        append(made->joined, &made->joined_count, &entry);
     slice_unref(&entry.descriptor);
     return error == AREG_ENOTFOUND ? AREG_ECORRUPT : error;
 }
@@ -172,14 +169,14 @@ static enum areg_error add_final(struct config_snapshot *made, const struct conf
     if (error != AREG_OK || final.status != LINK_FINALIZED)
         return error == AREG_ECORRUPT ? AREG_OK : error;
     if (known && slice_equal(known->descriptor, final.descriptor)) {
-        append(made, made->final, &made->final_count, known);
+        append(made->final, &made->final_count, known);
         return AREG_OK;
     }
     error = describe(&entry, final.descriptor, source->self);
     if (error != AREG_OK)
         return error == AREG_ECORRUPT ? AREG_OK : error;
     if (entry.shard == shard)
-        append(made, made->final, &made->final_count, &entry);
+        append(made->final, &made->final_count, &entry);
     slice_unref(&entry.descriptor);
     return AREG_OK;
 }
@@ -193,7 +190,7 @@ static enum areg_error load_final(struct config_snapshot *made, const struct con
     enum areg_error error = made->final ? AREG_OK : AREG_ENOMEM;
     for (uint32_t i = 0, j = 0; error == AREG_OK && (i < earlier->final_count || j < changed->count);) {
         if (j == changed->count || (i < earlier->final_count && earlier->final[i].shard < changed->entries[j].shard)) {
-            append(made, made->final, &made->final_count, &earlier->final[i++]);
+            append(made->final, &made->final_count, &earlier->final[i++]);
             continue;
         }
         i += i < earlier->final_count && earlier->final[i].shard == changed->entries[j].shard;

@@ -29,7 +29,7 @@ struct config_entry {
 
 struct config_snapshot {
     atomic_uint reference_count;
-    struct map *map; /* counted: the host's copy, or map 0. The shards that it has dropped have no entries */
+    struct map *map; /* counted: the host's copy, or map 0 */
     uint32_t joined_count;
     uint32_t final_count;
     struct config_entry *joined; /* by ascending slot; also retired ones, until the host deletes their records */

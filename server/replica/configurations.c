@@ -18,8 +18,7 @@ static bool is_shard(const struct replica *replica, uint32_t shard)
     return !shard_is_genesis(shard) || shard < replica->cluster->shard_count;
 }
 
-/* The next snapshot reads this shard again. */
-static enum areg_error touch(struct replica *replica, uint32_t shard)
+enum areg_error configurations_touch(struct replica *replica, uint32_t shard)
 {
     return !replica->snapshot || shard_table_take(&replica->changed, shard) ? AREG_OK : AREG_ENOMEM;
 }
@@ -44,14 +43,6 @@ static enum areg_error join_genesis(struct replica *replica, struct store_txn *t
     return error ? error : config_final_put(txn, shard, encoded);
 }
 
-static bool note_register(struct slice key, const struct stored_register *found, void *arg)
-{
-    (void)key;
-    (void)found;
-    *(bool *)arg = true;
-    return false;
-}
-
 /*
  * If the configuration does not name the host's incarnation, the host may have lost its disk, and with it data that it
  * acknowledged. So it does not serve until enough other members confirm that they have recorded no other incarnation.
@@ -70,10 +61,6 @@ static enum areg_error must_register(const struct replica *replica, struct store
     return error;
 }
 
-/*
- * Load one stored configuration. A retired one without data is deleted. Its clients have had time to follow its link,
- * and late ones are still sent the shard's latest finalized configuration.
- */
 static enum areg_error load_membership(struct replica *replica, struct store_txn *txn, uint32_t slot,
                                        struct slice descriptor)
 {
@@ -87,23 +74,13 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
         return AREG_ECORRUPT;
     if (!dap_answer_of(config.code))
         return AREG_EVERSION;
-    enum areg_error error = store_link_get(txn, slot, &link);
+    const enum areg_error error = store_link_get(txn, slot, &link);
     if (error != AREG_OK)
         return error;
-    const bool is_retired = link.status == LINK_FINALIZED;
-    bool has_data = !is_retired;
-    if (is_retired && (error = keep_has(txn, slot, &has_data)) != AREG_OK)
-        return error;
-    if (!has_data)
-        error = store_register_scan(txn, slot, (struct slice){0}, (struct slice){0}, note_register, &has_data);
-    if (error != AREG_OK && error != AREG_ECORRUPT)
-        return error;
-    if (error == AREG_OK && !has_data)
-        return store_config_delete(txn, config.id, slot);
     struct membership *joined = memberships_join(&replica->memberships, &config, slot, (unsigned)member_index);
     if (!joined)
         return AREG_ENOMEM;
-    if (is_retired)
+    if (link.status == LINK_FINALIZED)
         memberships_retire(&replica->memberships, joined);
     return must_register(replica, txn, joined, &joined->is_silent);
 }
@@ -150,7 +127,7 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
     return memberships_join(memberships, &joined, slot, member_index) ? AREG_OK : AREG_ENOMEM;
 }
 
-/* `final` is finalized: end this membership's transfer unless it is later, and retire it if it is older. */
+/* `final` is finalized: end this membership's transfer unless it is later, and retire it if it is older or a rival. */
 static enum areg_error supersede(struct replica *replica, struct membership *membership, struct store_txn *txn,
                                  const struct config *final, struct slice descriptor)
 {
@@ -158,16 +135,11 @@ static enum areg_error supersede(struct replica *replica, struct membership *mem
     bool is_news;
     if (membership->config.index > final->index)
         return AREG_OK;
-    struct slice order;
-    enum areg_error error = store_rescue_order_get(txn, seat.slot, &order);
-    if (error == AREG_OK)
-        error = transfer_end(&seat, &is_news);
+    const enum areg_error error = transfer_end(&seat, &is_news);
     if (error != AREG_OK)
         return error;
     replica->worker_gets_news |= is_news;
-    /* An interrupted rescue without a vote may have filled a rival of the same index. */
-    if (membership->config.index == final->index &&
-        (order.bytes == 0 || config_id_equal(membership->config.id, final->id)))
+    if (config_id_equal(membership->config.id, final->id))
         return AREG_OK;
     memberships_retire(&replica->memberships, membership);
     return config_retire(&seat, descriptor);
@@ -202,7 +174,7 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     if (!effect.is_news)
         return AREG_OK;
     replica->changes_configs = true;
-    error = touch(replica, final.shard);
+    error = configurations_touch(replica, final.shard);
     if (error == AREG_OK)
         error = keep_on_finalize(memberships, txn, &final, earlier);
     struct membership *known = memberships_of_shard(memberships, final.shard);
@@ -229,7 +201,7 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
     else
         error = finalize(replica, txn, request, reply);
     replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;
-    return error;
+    return error ? error : map_copy_follow_serial(&replica->map, txn);
 }
 
 /* Handle MESSAGE_REGISTERED from the host's own worker. */
@@ -282,9 +254,9 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
         return AREG_OK;
     }
     if (error == AREG_OK && (request->kind == MESSAGE_WRITE_CONFIG || request->kind == MESSAGE_REGISTERED))
-        error = touch(replica, request->shard);
+        error = configurations_touch(replica, request->shard);
     replica->worker_gets_news |= is_news;
     counters->successors_refused += effect.is_refused;
     counters->invalid += reply->status == REPLY_INVALID;
-    return error;
+    return error ? error : map_copy_follow_serial(&replica->map, seat->txn);
 }

@@ -38,6 +38,13 @@ struct allow_contact {
     } held;                      /* a reply that is not merged yet */
 };
 
+/** Used only by map_sync.c. */
+struct map_contact {
+    enum message_kind due_kind; /* READ_MAP or WRITE_MAP, for the next beat; 0: none */
+    uint64_t awaited_serial;    /* its copy was earlier than this map; 0: it was not behind */
+    uint64_t send_ns;           /* if it still is then, send the map */
+};
+
 /** Another host at one address. */
 struct contact {
     char address[ADDRESS_BYTES_MAX + 1]; /* "": the place is free */
@@ -59,6 +66,7 @@ struct contact {
 
     struct fence_contact fence;
     struct allow_contact allow;
+    struct map_contact map;
 };
 
 enum { CONTACT_COUNT_MAX = DEALER_COUNT_MAX, CONTACT_SELF = CONTACT_COUNT_MAX, CONTACT_NONE };

@@ -1,7 +1,7 @@
 /*
  * Internals of the replica, shared only by its own files: replica.c answers requests, configurations.c joins and
- * retires configurations, pages.c lists keys, upkeep.c deletes old data in the background, and mend.c records damage
- * and its repair.
+ * retires configurations, map_copy.c stores the map, pages.c lists keys, upkeep.c deletes old data in the background,
+ * and mend.c records damage and its repair.
  */
 #ifndef SERVER_REPLICA_ENGINE_H
 #define SERVER_REPLICA_ENGINE_H
@@ -31,6 +31,21 @@ struct deletion_scan {
     uint8_t last[AREG_KEY_BYTES_MAX];
     size_t last_bytes;
     uint64_t due_ns;
+    uint64_t remove_ns; /* of the next look for memberships whose records may be deleted; UINT64_MAX: none waits */
+    bool has_removed;   /* in the open transaction */
+};
+
+/* The host's copy of the map, or map 0. All three are counted. */
+struct map_copy {
+    _Atomic(struct map *) stored; /* other threads use it only after memberships_enter() */
+    struct map *written;          /* by the open transaction; NULL: none */
+    struct map *former;           /* readers may still use it; NULL: none */
+    atomic_uint_least64_t serial; /* the largest number in the store (server/dap/serial.h) */
+    uint64_t written_serial;      /* the same, in the open transaction */
+    /* The search for finalized configurations of dropped pools. */
+    bool has_to_forget;
+    bool has_forgotten;                  /* in the open transaction */
+    char forgotten[META_NAME_BYTES_MAX]; /* the search has come to this name */
 };
 
 enum { REPLICA_COUNTER_COUNT = sizeof(struct replica_counters) / sizeof(uint64_t) };
@@ -48,7 +63,7 @@ struct replica {
     const struct cluster *cluster;
     uint64_t grace_ns;
     struct slice cluster_map; /* encoded, counted */
-    struct map *map;
+    struct map_copy map;
     struct memberships memberships;
     struct counters *counters; /* the only part that a reading thread changes */
     struct suspects suspects;
@@ -73,12 +88,31 @@ struct seat seat_of(const struct membership *membership, struct store_txn *txn);
 
 /** Load the memberships from the store. At the first start, create them from genesis. */
 enum areg_error configurations_load(struct replica *replica, struct store_txn *txn) MUST_USE;
+/** Let the next snapshot read this shard again. AREG_ENOMEM. */
+enum areg_error configurations_touch(struct replica *replica, uint32_t shard) MUST_USE;
 /** JOIN, FINALIZE and WRITE_HISTORY: the host need not be a member of the configuration. */
 enum areg_error configurations_answer_host(struct replica *replica, struct store_txn *txn,
                                            const struct request *request, struct reply *reply) MUST_USE;
 /** The other mutating messages about a configuration. The seat's configuration must not be retired. */
 enum areg_error configurations_answer_member(struct replica *replica, const struct seat *seat,
                                              const struct request *request, struct reply *reply) MUST_USE;
+
+/* map_copy.c */
+
+/** Call map_copy_fini() also after an error. */
+enum areg_error map_copy_load(struct replica *replica, struct store_txn *txn) MUST_USE;
+void map_copy_fini(struct map_copy *copy);
+/** For the writer: as the open transaction shows it. */
+struct map *map_copy_latest(const struct map_copy *copy);
+enum areg_error map_copy_answer_read(const struct map_copy *copy, const struct request *request,
+                                     struct reply *reply) MUST_USE;
+enum areg_error map_copy_answer_write(struct replica *replica, struct store_txn *txn, const struct request *request,
+                                      struct reply *reply) MUST_USE;
+/** Call it after a request that may have raised the stored serial number. */
+enum areg_error map_copy_follow_serial(struct map_copy *copy, struct store_txn *txn) MUST_USE;
+void map_copy_settle(struct replica *replica, bool is_committed);
+/** While `has_to_forget`: delete the finalized configurations and the history of some dropped shards. */
+enum areg_error map_copy_forget_some(struct replica *replica, struct store_txn *txn) MUST_USE;
 
 /* mend.c */
 

@@ -83,6 +83,8 @@ static void renew_contacts(struct heartbeat *heartbeat)
     const bool is_behind = heartbeat->behind.count > 0;
     if (is_behind || heartbeat->is_searching || (heartbeat->allow && !allow_sync_is_member(heartbeat->allow)))
         add_all_hosts(heartbeat);
+    if (heartbeat->configs)
+        map_sync_add_contacts(heartbeat->configs->map, &heartbeat->contacts);
     contacts_end(&heartbeat->contacts);
     if (is_behind)
         heartbeat_hurry(heartbeat);
@@ -277,6 +279,9 @@ static bool make_beat(struct heartbeat *heartbeat, uint64_t now_ns, struct conta
     beat->request_count = 1;
     if (heartbeat->allow && allow_sync_ask(heartbeat->allow, now_ns, contact, hello, &beat->requests[1]))
         beat->request_count++;
+    if (heartbeat->configs &&
+        map_sync_ask(heartbeat->configs->map, contact, hello, &beat->requests[beat->request_count]))
+        beat->request_count++;
     add_hints(heartbeat, beat);
     return true;
 }
@@ -308,6 +313,13 @@ static bool may_hint(const struct heartbeat *heartbeat, const struct contact *co
     return !allow || contact->proof.role != ROLE_OPEN || (allow->is_confirmed && !allow->list->closing.is_closed);
 }
 
+/* A map, too, retires configurations. */
+static bool shares_map(const struct heartbeat *heartbeat, const struct contact *contact)
+{
+    return heartbeat->fence && fence_state(heartbeat->fence) <= FENCE_WAITING && may_hint(heartbeat, contact) &&
+           !heartbeat_has_other_cluster(heartbeat, contact);
+}
+
 static bool take_hint(const struct heartbeat *heartbeat, const struct reply *reply, struct request *note)
 {
     struct config final;
@@ -330,6 +342,9 @@ bool heartbeat_receive(struct heartbeat *heartbeat, uint64_t now_ns, struct cont
         allow_sync_hear(heartbeat->allow, now_ns, contact, reply);
     if (reply->status == REPLY_OK && reply->kind == MESSAGE_HELLO)
         take_hello(heartbeat, now_ns, contact, reply);
+    if (shares_map(heartbeat, contact) &&
+        map_sync_hear(&heartbeat->map, heartbeat->configs->map, now_ns, contact, reply, note))
+        return true;
     return reply->status == REPLY_OK && reply->kind == MESSAGE_HINT && may_hint(heartbeat, contact) &&
            take_hint(heartbeat, reply, note);
 }

@@ -5,6 +5,7 @@
  *
  *   HELLO  the commit numbers of the fence (fence.h); on a new connection it also asks for the cluster map
  *   ALLOW  on a sealed connection: the digest of the allow-list (allow_sync.h)
+ *   READ_MAP or WRITE_MAP, if the last reply has shown another copy of the map (map_sync.h)
  *   HINT   for each of a few shards, if the host may have missed their latest configurations
  *
  * It is a pure state machine beside the replica, for one thread at a time. Its driver
@@ -22,6 +23,7 @@
 #include "core/cluster.h"
 #include "server/replica/allow_sync.h"
 #include "server/replica/fence.h"
+#include "server/replica/map_sync.h"
 #include "server/replica/returns.h"
 
 #define HEARTBEAT_NS UINT64_C(500000000)
@@ -57,6 +59,7 @@ struct heartbeat {
     unsigned seed_count;
     char seeds[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
     struct contacts contacts;
+    struct map_sync map;
     struct allow_sync allow_room; /* what `allow` points to */
 };
 
@@ -88,7 +91,7 @@ enum { BEAT_HINT_COUNT_MAX = 16 };
 struct beat {
     struct contact *contact;
     unsigned request_count; /* 0: the connection has been silent for too long; make it anew */
-    struct request requests[2 + BEAT_HINT_COUNT_MAX];
+    struct request requests[3 + BEAT_HINT_COUNT_MAX];
 };
 /** The next beat; it may be dropped. Its slices are lent until the next call of any of these functions. */
 bool heartbeat_next_beat(struct heartbeat *heartbeat, uint64_t now_ns, struct beat *beat);

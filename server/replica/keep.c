@@ -2,6 +2,7 @@
 
 #include "core/bytes.h"
 #include "server/dap/config.h"
+#include "server/replica/replica.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -91,7 +92,8 @@ enum areg_error keep_on_finalize(struct memberships *memberships, struct store_t
     struct membership *const first = memberships_of_shard(memberships, final->shard);
     for (const struct membership *known = first; known && !has_part && error == AREG_OK;
          known = memberships_older(known))
-        if (known->config.index < final->index)
+        if (known->config.index < final->index ||
+            (known->config.index == final->index && known->slot <= last_slot && known->slot != final_slot))
             error = keep_one(txn, known->slot, final, last_slot, &has_part);
     for (struct membership *known = first; known && has_part && error == AREG_OK; known = memberships_older(known))
         error = release_one(memberships, known, txn);
@@ -101,6 +103,24 @@ enum areg_error keep_on_finalize(struct memberships *memberships, struct store_t
         return store_meta_delete(txn, earlier_name(final->shard, name));
     error = store_meta_get(txn, earlier_name(final->shard, name), &stored);
     return error == AREG_ENOTFOUND ? store_meta_put(txn, name, earlier) : error;
+}
+
+enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot)
+{
+    uint8_t room[CONFIG_ENCODED_BYTES_MAX];
+    struct link link;
+    uint32_t last_slot;
+    enum areg_error error = keep_last_slot(txn, &last_slot);
+    if (error != AREG_OK || slot > last_slot)
+        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    error = store_link_get(txn, slot, &link);
+    return error ? error : store_kept_put(txn, slot, copy_descriptor(link.descriptor, room));
+}
+
+enum areg_error keep_forget(struct store_txn *txn, uint32_t shard)
+{
+    char name[NAME_BYTES];
+    return store_meta_delete(txn, earlier_name(shard, name));
 }
 
 /* ---------------------------------------------------------------- undoing */
@@ -144,7 +164,8 @@ enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
         last_slot = slot++;
         error = revive(txn, last_slot, revived_count);
     }
-    if (error != AREG_ENOTFOUND)
+    if (error != AREG_ENOTFOUND ||
+        (*revived_count > 0 && (error = store_meta_delete(txn, REPLICA_MAP_NAME)) != AREG_OK))
         return error;
     uint8_t record[sizeof last_slot];
     struct bytes_writer writer = bytes_writer_on(record, sizeof record);

@@ -60,9 +60,11 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
     created->grace_ns = options->grace_ns ? options->grace_ns : REPLICA_GRACE_NS;
     created->counters = calloc(1, sizeof *created->counters);
     created->changed.slot_bytes = 1;
-    created->map = map_of_genesis(options->cluster);
+    created->deletion.remove_ns = UINT64_MAX;
     enum areg_error error =
-        sweep_init(&created->sweep) && created->counters && created->map ? encode_cluster_map(created) : AREG_ENOMEM;
+        sweep_init(&created->sweep) && created->counters ? encode_cluster_map(created) : AREG_ENOMEM;
+    if (error == AREG_OK)
+        error = map_copy_load(created, txn);
     if (error == AREG_OK)
         error = configurations_load(created, txn);
     if (error != AREG_OK) {
@@ -85,7 +87,7 @@ void replica_destroy(struct replica *replica)
     memberships_fini(&replica->memberships);
     config_snapshot_unref(replica->snapshot);
     shard_table_fini(&replica->changed);
-    map_unref(replica->map);
+    map_copy_fini(&replica->map);
     free(replica->counters);
     free(replica);
 }
@@ -99,6 +101,7 @@ struct seat seat_of(const struct membership *membership, struct store_txn *txn)
         .slot = membership->slot,
         .config = &membership->config,
         .member_index = membership->member_index,
+        .may_exceed_quota = membership->shard == MAP_SHARD, /* or a full cluster could not grow */
     };
 }
 
@@ -140,7 +143,10 @@ static enum areg_error answer_hello(const struct replica *replica, const struct 
     reply->hello = (struct hello_reply){.host = replica->host,
                                         .incarnation = replica->incarnation,
                                         .version_min = PROTOCOL_VERSION,
-                                        .version_max = PROTOCOL_VERSION};
+                                        .version_max = PROTOCOL_VERSION,
+                                        .knows_maps = true,
+                                        .map_serial = atomic_load(&replica->map.serial),
+                                        .copy_serial = atomic_load(&replica->map.stored)->serial};
     if (request->hello.wants_cluster)
         reply->payload = slice_ref(replica->cluster_map);
     return AREG_OK;
@@ -161,12 +167,22 @@ static enum areg_error refuse_if_corrupt(enum areg_error error, struct reply *re
     return AREG_OK;
 }
 
-enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
-                             struct reply *reply)
+static bool refuse_if_dropped(const struct map *map, const struct request *request, struct reply *reply)
 {
-    begin_reply(request, reply);
+    if (map_has_dropped(map, request->shard))
+        reply->status = REPLY_DELETED;
+    return reply->status == REPLY_DELETED;
+}
+
+static enum areg_error answer_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
+                                   struct reply *reply)
+{
     if (request->kind == MESSAGE_HELLO)
         return answer_hello(replica, request, reply);
+    if (request->kind == MESSAGE_READ_MAP)
+        return map_copy_answer_read(&replica->map, request, reply);
+    if (refuse_if_dropped(atomic_load(&replica->map.stored), request, reply))
+        return AREG_OK;
     if (request->kind == MESSAGE_HINT)
         return config_answer_hint(txn, request->shard, reply);
     if (request->kind == MESSAGE_READ_HISTORY)
@@ -180,7 +196,7 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
         return error;
     switch (request->kind) {
     case MESSAGE_GET_TAG:
-        seat.may_exceed_quota = request->may_exceed_quota;
+        seat.may_exceed_quota |= request->may_exceed_quota;
         reply->tag.is_full = list_is_full(&seat, request->key, request->get_tag.fragment_bytes);
         /* Count it here, since a put that finds too many hosts full sends no value. Deletes are always accepted. */
         count(COMMITTED(replica, full), reply->tag.is_full && request->get_tag.fragment_bytes > 0);
@@ -199,6 +215,16 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
+}
+
+enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
+                             struct reply *reply)
+{
+    begin_reply(request, reply);
+    memberships_enter(&replica->memberships);
+    const enum areg_error error = answer_read(replica, txn, request, reply);
+    memberships_leave(&replica->memberships);
+    return error;
 }
 
 /* ---------------------------------------------------------------- mutating */
@@ -241,7 +267,7 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     struct answer_effect effect;
-    seat.may_exceed_quota = request->may_exceed_quota;
+    seat.may_exceed_quota |= request->may_exceed_quota;
     seat.dead_min = is_decided ? request->put_data.dead_min : TAG_ZERO;
     seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, request->key);
     error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
@@ -263,7 +289,7 @@ static enum areg_error claim(struct replica *replica, const struct membership *m
                              const struct request *request, struct reply *reply)
 {
     struct seat seat = seat_of(membership, txn);
-    seat.may_exceed_quota = request->may_exceed_quota;
+    seat.may_exceed_quota |= request->may_exceed_quota;
     const enum areg_error error = claim_promise(&seat, request, reply);
     replica->counters->uncommitted.full += reply->status == REPLY_FULL;
     replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;
@@ -322,6 +348,10 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
     *has_reply = message_has_reply(request->kind);
     if (request->kind == MESSAGE_SCRUBBED)
         return store_meta_put(txn, REPLICA_SCRUB_NAME, request->payload);
+    if (request->kind == MESSAGE_WRITE_MAP)
+        return map_copy_answer_write(replica, txn, request, reply);
+    if (refuse_if_dropped(map_copy_latest(&replica->map), request, reply))
+        return AREG_OK;
     replica->worker_gets_news |= request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_REGISTERED;
     if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_WRITE_HISTORY)
         return configurations_answer_host(replica, txn, request, reply);
@@ -366,13 +396,17 @@ void replica_settle(struct replica *replica, bool is_committed)
 {
     sweep_settle(&replica->sweep, is_committed, replica->tick_ns + replica->grace_ns);
     memberships_settle(&replica->memberships, is_committed);
+    map_copy_settle(replica, is_committed);
     suspects_publish(&replica->suspects);
     if (is_committed) {
         count_committed(replica->counters);
         count_memberships(replica);
     } else {
         replica->deletion.slot = 0; /* The last deleted registers are still there. */
+        if (replica->deletion.has_removed)
+            replica->deletion.remove_ns = replica->tick_ns;
     }
+    replica->deletion.has_removed = false;
     replica->counters->uncommitted = (struct replica_counters){0};
     replica->worker_has_news = is_committed && replica->worker_gets_news;
     replica->has_changed_configs = is_committed && replica->changes_configs;
@@ -386,7 +420,8 @@ bool replica_has_changed_configs(const struct replica *replica)
 
 enum areg_error replica_snapshot(struct replica *replica, struct store_txn *txn, struct config_snapshot **snapshot)
 {
-    const struct config_source source = {txn, &replica->host, replica->map, replica->snapshot, &replica->changed};
+    const struct config_source source = {txn, &replica->host, map_copy_latest(&replica->map), replica->snapshot,
+                                         &replica->changed};
     const enum areg_error error = config_snapshot_load(snapshot, &source);
     if (error != AREG_OK)
         return error;

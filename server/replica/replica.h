@@ -9,8 +9,8 @@
  * replies after the commit. If the commit fails, it calls replica_settle(false), and drops the messages or answers
  * FULL.
  *
- * Memberships change at run time: JOIN adds one, and FINALIZE retires the older ones, whose data replica_tick() then
- * deletes. The record of a retired configuration is deleted by the first replica_create() after its data is gone.
+ * Memberships change at run time: JOIN adds one, FINALIZE retires the older ones, and WRITE_MAP those of dropped pools.
+ * Then replica_tick() deletes their data, and REPLICA_LINGER_NS later their records.
  *
  * replica_read() may run on one thread while the writer thread changes the replica (see memberships.h).
  * replica_create() and replica_destroy() must run alone.
@@ -39,6 +39,8 @@ struct replica_options {
 };
 
 #define REPLICA_GRACE_NS UINT64_C(500000000)
+/* For so long, late clients are answered RETIRED. Then they get UNKNOWN_CONFIG, with the same `next`. */
+#define REPLICA_LINGER_NS UINT64_C(5000000000)
 
 /**
  * Create the replica from the store, in a write transaction that the caller commits before using the replica. The first
@@ -116,6 +118,8 @@ struct suspects *replica_suspects(struct replica *replica);
 
 /** The name under which the store keeps the payload of MESSAGE_SCRUBBED. */
 #define REPLICA_SCRUB_NAME "scrub"
+/** The same for MESSAGE_WRITE_MAP. */
+#define REPLICA_MAP_NAME "map"
 
 /** Counters for status, of committed transactions; any thread may read them while the replica works. */
 struct replica_counters {

@@ -1,10 +1,11 @@
 /*
- * A host's background work: dropping superseded entries, and deleting the data of retired configurations. Each tick
+ * A host's background work: dropping superseded entries, and deleting retired configurations. Each tick
  * does a bounded amount, so that it never delays requests for long.
  */
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "server/dap/history.h"
 #include "server/replica/engine.h"
 #include "server/replica/keep.h"
 
@@ -12,6 +13,8 @@
 
 /* Registers to look at in one tick: bounds the time that puts wait for it. */
 enum { SWEEP_PER_TICK = 256 };
+/* The same for the records of retired configurations. */
+enum { REMOVE_PER_TICK = 64 };
 /*
  * The entries of a retired configuration are deleted at this rate, which is that of a fast transfer. Ticks come with
  * the commits of clients, so a busy host deletes a few at a time, and an idle one up to the limit.
@@ -174,52 +177,99 @@ static bool has_to_delete(const struct replica *replica)
     return replica->memberships.emptied_count < replica->memberships.retired_count;
 }
 
-static struct membership *first_to_delete(const struct replica *replica)
+static void note_emptied(struct replica *replica, struct membership *membership, uint64_t remove_ns)
 {
-    for (uint32_t i = 0;; i++) {
-        struct membership *membership = replica->memberships.all[i];
-        if (membership->is_retired && !membership->is_emptied)
-            return membership;
-    }
+    memberships_empty(&replica->memberships, membership);
+    membership->remove_ns = remove_ns;
+    replica->deletion.remove_ns = u64_min(replica->deletion.remove_ns, remove_ns);
 }
 
-static enum areg_error delete_some(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
+static enum areg_error delete_registers(struct replica *replica, struct membership *membership,
+                                        struct deletion *deletion, uint64_t now_ns)
 {
-    struct membership *membership = first_to_delete(replica);
-    struct deletion_scan *scan = &replica->deletion;
+    struct deletion_scan *scan = deletion->scan;
     struct link link;
     bool is_kept;
-    enum areg_error error = keep_has(txn, membership->slot, &is_kept);
+    enum areg_error error = keep_has(deletion->txn, membership->slot, &is_kept);
     if (is_kept) {
-        memberships_empty(&replica->memberships, membership);
+        note_emptied(replica, membership, UINT64_MAX);
         return AREG_OK;
     }
     if (error == AREG_OK)
-        error = store_link_get(txn, membership->slot, &link);
+        error = store_link_get(deletion->txn, membership->slot, &link);
     if (error != AREG_OK)
         return error;
     CHECK(link.status == LINK_FINALIZED || PLANTED(PLANT_FINAL_TO_PENDING)); /* I10 */
-    const uint64_t owed_count = DELETE_PER_TICK_MIN + (now_ns - scan->due_ns) / DELETE_NS;
-    struct deletion deletion = {.txn = txn, .scan = scan, .entry_count_max = u64_min(owed_count, DELETE_PER_TICK_MAX)};
     uint8_t after[AREG_KEY_BYTES_MAX];
-    const size_t after_bytes = scan->slot == membership->slot ? scan->last_bytes : 0;
-    memcpy(after, scan->last, after_bytes);
+    scan->last_bytes = scan->slot == membership->slot ? scan->last_bytes : 0;
+    memcpy(after, scan->last, scan->last_bytes);
     scan->slot = membership->slot;
-    error = store_register_scan(txn, scan->slot, (struct slice){0}, slice_borrow(after, after_bytes), delete_one,
-                                &deletion);
-    if (deletion.error != AREG_OK)
-        error = deletion.error;
-    if (error == AREG_OK && !deletion.has_stopped)
-        error = store_register_delete_hidden(txn, membership->slot);
+    error = store_register_scan(deletion->txn, scan->slot, (struct slice){0}, slice_borrow(after, scan->last_bytes),
+                                delete_one, deletion);
+    if (deletion->error != AREG_OK)
+        error = deletion->error;
+    if (error == AREG_OK && !deletion->has_stopped)
+        error = store_register_delete_hidden(deletion->txn, membership->slot);
     if (error != AREG_OK && error != AREG_ECORRUPT)
         return error;
-    replica->counters->uncommitted.registers_deleted += deletion.deleted_count;
-    if (!deletion.has_stopped) {
-        memberships_empty(&replica->memberships, membership);
+    deletion->error = AREG_OK;
+    if (!deletion->has_stopped) {
+        note_emptied(replica, membership, now_ns + REPLICA_LINGER_NS);
         scan->slot = 0;
     }
+    return AREG_OK;
+}
+
+/* A configuration counts as one entry, too. */
+static enum areg_error delete_some(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
+{
+    struct deletion_scan *scan = &replica->deletion;
+    const uint64_t owed_count = DELETE_PER_TICK_MIN + (now_ns - scan->due_ns) / DELETE_NS;
+    struct deletion deletion = {.txn = txn, .scan = scan, .entry_count_max = u64_min(owed_count, DELETE_PER_TICK_MAX)};
+    for (uint32_t i = 0; i < replica->memberships.count && deletion.entry_count < deletion.entry_count_max; i++) {
+        struct membership *membership = replica->memberships.all[i];
+        if (!membership->is_retired || membership->is_emptied)
+            continue;
+        const enum areg_error error = delete_registers(replica, membership, &deletion, now_ns);
+        if (error != AREG_OK)
+            return error;
+        deletion.entry_count++;
+    }
+    replica->counters->uncommitted.registers_deleted += deletion.deleted_count;
     scan->due_ns = now_ns + DELETE_PER_TICK_MIN * DELETE_NS;
     return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- deleting records */
+
+static enum areg_error remove_one(struct replica *replica, struct membership *membership, struct store_txn *txn)
+{
+    replica->changes_configs = true;
+    memberships_remove(&replica->memberships, membership);
+    enum areg_error error = configurations_touch(replica, membership->shard);
+    /* A host may have the history of a shard without its finalized configuration. */
+    if (error == AREG_OK && map_has_dropped(map_copy_latest(&replica->map), membership->shard))
+        error = history_delete(txn, membership->shard);
+    return error ? error : store_config_delete(txn, membership->config.id, membership->slot);
+}
+
+/* Memberships that are due soon are removed, too, so that few commits are needed. */
+static enum areg_error remove_some(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
+{
+    struct deletion_scan *scan = &replica->deletion;
+    enum areg_error error = AREG_OK;
+    scan->remove_ns = UINT64_MAX;
+    scan->has_removed = true;
+    for (uint32_t i = 0, count = 0; i < replica->memberships.count && error == AREG_OK; i++) {
+        struct membership *membership = replica->memberships.all[i];
+        if (!membership->is_emptied)
+            continue;
+        if (membership->remove_ns <= now_ns + REPLICA_LINGER_NS / 4 && count++ < REMOVE_PER_TICK)
+            error = remove_one(replica, membership, txn);
+        else
+            scan->remove_ns = u64_min(scan->remove_ns, membership->remove_ns);
+    }
+    return error;
 }
 
 /* ---------------------------------------------------------------- time */
@@ -228,6 +278,10 @@ enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uin
 {
     replica->tick_ns = now_ns;
     enum areg_error error = sweep_due(replica, txn, now_ns);
+    if (error == AREG_OK && replica->deletion.remove_ns <= now_ns)
+        error = remove_some(replica, txn, now_ns);
+    if (error == AREG_OK && replica->map.has_to_forget)
+        error = map_copy_forget_some(replica, txn);
     if (error == AREG_OK && has_to_delete(replica) && replica->deletion.due_ns <= now_ns)
         error = delete_some(replica, txn, now_ns);
     if (error != AREG_OK || replica->recovery.is_done || replica->recovery.due_ns > now_ns)
@@ -240,5 +294,6 @@ uint64_t replica_wake_ns(const struct replica *replica)
     const uint64_t sweep_ns = sweep_wake_ns(&replica->sweep);
     const uint64_t recovery_ns = replica->recovery.is_done ? UINT64_MAX : replica->recovery.due_ns;
     const uint64_t delete_ns = has_to_delete(replica) ? replica->deletion.due_ns : UINT64_MAX;
-    return u64_min(u64_min(sweep_ns, recovery_ns), delete_ns);
+    const uint64_t records_ns = replica->map.has_to_forget ? replica->tick_ns : replica->deletion.remove_ns;
+    return u64_min(u64_min(sweep_ns, recovery_ns), u64_min(delete_ns, records_ns));
 }

@@ -66,7 +66,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     }
     bool has_memory = want_named(poll, configs->map);
     for (uint32_t i = 0; i < configs->joined_count && has_memory; i++)
-        has_memory = want(poll, configs->joined[i].shard) != NULL;
+        has_memory = map_has_dropped(configs->map, configs->joined[i].shard) || want(poll, configs->joined[i].shard);
     for (uint32_t i = shards->count; i-- > 0 && has_memory;) {
         struct shard_poll *shard = shards->entries[i].slot;
         const struct config_entry *final = config_snapshot_final(configs, shards->entries[i].shard);

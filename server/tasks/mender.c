@@ -160,13 +160,15 @@ static enum areg_error add_ward(struct mender *mender, const struct config_entry
     return AREG_OK;
 }
 
-/* The store deletes a configuration only at the host's start, so every ward's slot is visited. */
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     (void)txn;
     struct mender *mender = (struct mender *)task;
     task->wake_ns = 0;
     mender->returns = input->returns;
+    for (unsigned i = 0; i < mender->ward_count; i++)
+        if (!config_snapshot_find(input->configs, mender->wards[i]->post.slot))
+            mender->wards[i]->is_stored = mender->wards[i]->is_final = false;
     for (uint32_t i = 0; i < input->configs->joined_count; i++) {
         const struct config_entry *entry = &input->configs->joined[i];
         const bool is_served = entry->next != LINK_FINALIZED && !entry->must_register;
@@ -175,7 +177,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         struct ward *ward = find_ward(mender, entry->slot);
         if (!ward)
             continue;
-        const bool is_final = config_snapshot_is_final(input->configs, entry);
+        const bool is_final = entry->next != LINK_FINALIZED && config_snapshot_is_final(input->configs, entry);
         if (is_final && !ward->is_final)
             ward->due_ns = 0;
         ward->is_stored = is_served;

@@ -45,13 +45,25 @@ static void fini(struct task *task)
         drop_job(&all->first);
 }
 
-/* The store deletes a configuration only at the host's start, so the slot of every job is visited. */
+/* Drop the jobs below a slot, whose configurations are deleted, unless they still ask. Returns the place after them. */
+static struct job **skip_deleted(struct job **place, uint32_t slot)
+{
+    while (*place && (*place)->config.slot < slot) {
+        if ((*place)->state == JOB_ASKING)
+            place = &(*place)->next;
+        else
+            drop_job(place);
+    }
+    return place;
+}
+
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     (void)txn;
     struct job **place = &((struct registrations *)task)->first;
     for (uint32_t i = 0; i < input->configs->joined_count; i++) {
         const struct config_entry *config = &input->configs->joined[i];
+        place = skip_deleted(place, config->slot);
         struct job *job = *place && (*place)->config.slot == config->slot ? *place : NULL;
         const bool is_needed = config->must_register && config->next != LINK_FINALIZED;
         if (!job && is_needed) {
@@ -69,6 +81,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
             place = &job->next;
         }
     }
+    skip_deleted(place, UINT32_MAX);
     return AREG_OK;
 }
 

@@ -14,6 +14,7 @@
 
 /* In the order in which they run. */
 #define TASKS(ROW)                                                                                                     \
+    ROW(TASK_MAP_RELAY, map_relay_task)                                                                                \
     ROW(TASK_CONFIG_POLL, config_poll_task)                                                                            \
     ROW(TASK_WRITE_BACK, write_back_task)                                                                              \
     ROW(TASK_REGISTRATION, registration_task)                                                                          \

@@ -164,6 +164,10 @@ static void start_again(void)
     replica_destroy(replica);
     for (unsigned i = 0; create() != AREG_OK; i++)
         CHECK(i < 2);
+    for (unsigned i = 0; i < 2; i++) {
+        now_ns += REPLICA_LINGER_NS;
+        insist(NULL);
+    }
     replica_counters(replica, &counters);
     assert_int_equal(counters.memberships, 1);
 }

@@ -122,7 +122,9 @@ static void judge(struct reader *reader, unsigned about, unsigned joined, unsign
     }
     default:
         reader->counts[2]++;
-        CHECK(reply->status == REPLY_UNKNOWN_CONFIG && about > joined);
+        CHECK(reply->status == REPLY_UNKNOWN_CONFIG);
+        /* Its records are deleted, perhaps after the reader has begun its transaction. */
+        CHECK(about > joined || about < atomic_load(&reader->world->joined));
     }
 }
 
@@ -165,7 +167,7 @@ static void write_one(struct world *world, const struct request *request, bool c
 static void tick(struct world *world)
 {
     struct store_txn *txn = bench_begin(&world->bench, STORE_WRITE);
-    world->now_ns += REPLICA_GRACE_NS;
+    world->now_ns += REPLICA_LINGER_NS;
     assert_int_equal(replica_tick(world->replica, txn, world->now_ns), AREG_OK);
     bench_commit(txn);
     replica_settle(world->replica, true);

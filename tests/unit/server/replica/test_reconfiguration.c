@@ -105,7 +105,7 @@ static void only_so_many_configurations_are_joined(void **state)
     static struct described e;
     describe_next(&e, &d.config, "rs:3,1", HOSTS, 0);
     assert_int_equal(finalize(&host, &e), REPLY_OK);
-    test_host_restart(&host);
+    test_host_pass(&host, 2 * REPLICA_LINGER_NS);
     assert_int_equal(join(&host, &d), REPLY_RETIRED);
     assert_in_range(test_host_counters(&host).memberships, MEMBERSHIP_COUNT_MAX / 2 - 1, MEMBERSHIP_COUNT_MAX / 2 + 1);
     test_host_close(&host);

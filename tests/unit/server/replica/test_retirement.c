@@ -69,7 +69,7 @@ static void a_retired_configuration_answers_nothing_but_where_to_go(void **state
     assert_int_equal(finalize(&host, &d), REPLY_OK);
     expect_next(LINK_NONE, NULL);
     expect_retired(&host, &genesis[0], &d);
-    rest(&host);
+    test_host_pass(&host, REPLICA_LINGER_NS / 2);
     expect_retired(&host, &genesis[0], &d);
     assert_int_equal(join(&host, &e), REPLY_OK);
     assert_int_equal(finalize(&host, &e), REPLY_OK);
@@ -130,6 +130,25 @@ static void a_configuration_is_retired_in_the_transaction_in_which_it_was_joined
     expect_next(LINK_NONE, NULL);
     assert_int_equal(read_one(&host, request_of(MESSAGE_READ_CONFIG, &f)), REPLY_OK);
     assert_int_equal(test_host_counters(&host).retired, 2);
+    test_host_close(&host);
+}
+
+static void a_lost_proposal_is_retired_by_its_rival(void **state)
+{
+    (void)state;
+    static struct described lost, won;
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
+    describe_next(&lost, &genesis[0].config, "rs:3,1", HOSTS, 1);
+    describe_next(&won, &genesis[0].config, "rs:3,1", HOSTS, 2);
+    assert_int_equal(join(&host, &lost), REPLY_OK);
+    assert_int_equal(join(&host, &won), REPLY_OK);
+    assert_int_equal(finalize(&host, &won), REPLY_OK);
+    expect_retired(&host, &lost, &won);
+    rest(&host);
+    assert_int_equal(test_host_counters(&host).memberships, 2);
+    assert_int_equal(join(&host, &lost), REPLY_RETIRED);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &won)), REPLY_OK);
     test_host_close(&host);
 }
 
@@ -214,7 +233,7 @@ static void a_busy_host_deletes_as_fast_in_smaller_steps(void **state)
     test_host_close(&host);
 }
 
-static void what_is_left_of_a_retired_configuration_goes_with_the_next_start(void **state)
+static void a_retired_configuration_goes_soon_after_its_data(void **state)
 {
     (void)state;
     static struct described d;
@@ -226,10 +245,13 @@ static void what_is_left_of_a_retired_configuration_goes_with_the_next_start(voi
     /* With data it stays, and so does the pointer. */
     test_host_restart(&host);
     expect_retired(&host, &genesis[0], &d);
-    rest(&host);
+    test_host_pass(&host, REPLICA_LINGER_NS / 2);
     expect_retired(&host, &genesis[0], &d);
+    host.now_ns += REPLICA_LINGER_NS;
+    test_host_tick(&host, false);
     for (unsigned i = 0; i < 3; i++) {
-        test_host_restart(&host);
+        if (i > 0)
+            test_host_restart(&host);
         rest(&host);
         /* Genesis does not recreate it either: that would be a member that has lost its data. */
         assert_int_equal(write_one(&host, put_of(&genesis[0], "k", 1)), REPLY_UNKNOWN_CONFIG);
@@ -275,10 +297,11 @@ int main(void)
         cmocka_unit_test(a_retired_configuration_answers_nothing_but_where_to_go),
         cmocka_unit_test(what_has_not_been_committed_has_not_been_retired),
         cmocka_unit_test(a_configuration_is_retired_in_the_transaction_in_which_it_was_joined),
+        cmocka_unit_test(a_lost_proposal_is_retired_by_its_rival),
         cmocka_unit_test(a_host_that_is_no_member_learns_what_is_finalized),
         cmocka_unit_test(data_of_a_retired_configuration_is_deleted_in_small_steps),
         cmocka_unit_test(a_busy_host_deletes_as_fast_in_smaller_steps),
-        cmocka_unit_test(what_is_left_of_a_retired_configuration_goes_with_the_next_start),
+        cmocka_unit_test(a_retired_configuration_goes_soon_after_its_data),
         cmocka_unit_test(confirmations_of_what_was_retired_meanwhile_do_no_harm),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
