@@ -146,7 +146,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     static const char *const good[] = {
         "[1 0 0 0 0 - - \"s1\" 0 0 0 0]",
         "[1 1 2 0 1 #1 262144 \"0123456789012345678901234567890-\" 0xffffffffffffffff 0xffffffff 0xffffffff 9]",
-        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - -7 ~ ! \"new\" [[]] {}]",
+        "[1 1 2 0 1 #8192 1 \"s1\" 0 0 0 0xffffffffffffffff 0 - 5 4 -7 ~ ! \"new\" [[]] {}]",
         "[1 1 2 0 0 - - \"s1\" 0 0 0 9 2 #40]", /* the state of the fence, and commit numbers */
         "[3 1 2 1 0 - - 3]",
         "[2 1 2 0 0 - - [0 0] t]",
@@ -185,6 +185,8 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[3 1 2 2 2 #1 -]",
         "[3 1 2 3 1 #1 - 7]",
         "[3 1 2 6 0 - -]",
+        "[10 1 2 6 0 - - 11 5 7]", /* an old map */
+        "[3 1 2 6 0 - - 99 7]",    /* a status of a later release */
         "[3 1 2 7 0 - - \"s1\" 0 1 1]",
         "[99 1 2 9 0 - -]",
         "[99 1 2 3 0 - -]",

@@ -108,7 +108,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     (void)state;
     static const char *const good[] = {
         "[1 0 0 0 #16 #0 - - t]",
-        "[1 0 0 0 #16 #0 - - t - -7 ~ ! \"new\" [[]] {}]",
+        "[1 0 0 0 #16 #0 - - t - 5 -7 ~ ! \"new\" [[]] {}]",
         "[1 0xffffffffffffffff 0xffffffff 0xffffffff #16 #0 - - f]",
         "[1 0 0 0 #16 #0 - - f #40]", /* with commit numbers */
         "[2 1 2 3 #16 #1 - - 0]",
