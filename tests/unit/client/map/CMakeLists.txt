@@ -1,0 +1,1 @@
+areg_unit_tests(LIBRARIES test_fixture areg_client_map)
