@@ -60,6 +60,7 @@
 
 /* Since 0.2.0. */
 #define FIGURE_METRICS_ADDRESS "metrics_address"
+#define FIGURE_HELD_UP "rebalancer.held_up"
 #define FIGURE_RESTORED "restored"
 #define FIGURE_RESTORED_SHARDS "restored_shards"
 #define FIGURE_KEPT_SHARDS "kept_shards"

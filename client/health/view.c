@@ -67,6 +67,11 @@ static void drop_other_hosts(struct cluster_view *view, unsigned first)
     view->host_count = count;
 }
 
+static int compare_hosts(const void *a, const void *b)
+{
+    return strverscmp(((const struct host_asked *)a)->id.text, ((const struct host_asked *)b)->id.text);
+}
+
 static enum areg_error ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     if (!shards_list_hosts(&view->shards, &view->hosts, &view->host_count))
@@ -77,6 +82,8 @@ static enum areg_error ask(struct inquiry *inquiry, enum view_kind kind, struct 
     if ((kind >= VIEW_ALL_LIST || seeks_data || is_founded) &&
         !add_other_hosts(inquiry->map, is_founded ? DIRECT_USUAL : DIRECT_OPTIONAL, view))
         return AREG_ENOMEM;
+    if (is_founded) /* The order of the members says nothing then. */
+        qsort(view->hosts, view->host_count, sizeof *view->hosts, compare_hosts);
     for (unsigned i = 0; i < view->host_count; i++) {
         view->hosts[i].asks_list = kind != VIEW_MEMBERS;
         if (kind == VIEW_ALL_QUICK && view->hosts[i].wait == DIRECT_AWAITED) {

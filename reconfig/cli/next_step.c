@@ -154,8 +154,10 @@ static struct remedy leave_to_rebalancer(const struct cluster_view *view, const 
 }
 
 /* Commands act on all selected shards, so a step waits while its command would fail in another shard. */
-static unsigned rank_of(const struct remedy *remedy, bool is_pending)
+static unsigned rank_of(const struct cluster_view *view, const struct remedy *remedy, bool is_pending)
 {
+    if (remedy->step == REMEDY_REPLACE_HOSTS && shards_founded_map(&view->shards))
+        return 2 * REMEDY_RESUME + 1; /* A map can be edited at any time. */
     if (remedy->step == REMEDY_REPLACE_HOSTS && is_pending)
         return 0;
     if (remedy->step == REMEDY_REPLACE_LOST && remedy->needs_rescue)
@@ -166,14 +168,13 @@ static unsigned rank_of(const struct remedy *remedy, bool is_pending)
 static struct remedy choose(const struct cluster_view *view, bool is_pending, enum standing if_down)
 {
     const struct shard *const end = view->shards.at + view->shards.count;
-    const bool must_wait = is_pending && !shards_founded_map(&view->shards); /* A map can be edited at any time. */
     struct remedy chosen = {.step = REMEDY_NONE};
     for (const struct shard *shard = view->shards.at; shard < end; shard++) {
         if (!is_judged(shard))
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, if_down);
         const struct remedy remedy = leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts));
-        if (rank_of(&remedy, must_wait) > rank_of(&chosen, must_wait))
+        if (rank_of(view, &remedy, is_pending) > rank_of(view, &chosen, is_pending))
             chosen = remedy;
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)
             remedy_add(&chosen, &remedy);

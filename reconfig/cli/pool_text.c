@@ -2,6 +2,7 @@
 
 #include "client/health/balance.h"
 #include "client/health/summary.h"
+#include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/health_text.h"
 #include "reconfig/cli/print.h"
@@ -11,6 +12,7 @@
 
 /* Runs of shards that read the same, for each pool. */
 enum { SHOWN_RUN_COUNT_MAX = 3 };
+enum { OBSTACLE_BYTES_MAX = 1024 };
 
 static const char *plural(unsigned count)
 {
@@ -166,11 +168,6 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     fputc('\n', to);
 }
 
-static bool are_all_selected(const struct shards *shards)
-{
-    return shards->count > 0 && shards->at[0].is_selected && shards->at[shards->count - 1].is_selected;
-}
-
 static void print_unready_pools(FILE *to, const struct map *map)
 {
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
@@ -182,30 +179,35 @@ static void print_unready_pools(FILE *to, const struct map *map)
                     pool->pool.name);
 }
 
+static void print_pool_and_shards(FILE *to, const struct next_step *next, const struct shard *first, bool is_verbose)
+{
+    const bool is_founded = shards_founded_map(&next->view->shards) != NULL;
+    if (!is_founded && (is_verbose || has_few_runs(next->view, first))) {
+        print_runs(to, next, first, "");
+        return;
+    }
+    const struct pool_summary summary = pool_summarize(next->view, first);
+    const unsigned pending_count = first->pool->shard_count - summary.change_counts[CHANGE_NONE];
+    print_pool(to, next->view, first, &summary);
+    if (is_verbose)
+        print_runs(to, next, first, "  ");
+    else
+        print_worst_runs(to, next, first, &summary);
+    if (!is_founded && pending_count > 0)
+        fprintf(to, "  pending: a change of %u shard%s\n", pending_count, plural(pending_count));
+}
+
 void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
 {
-    const struct cluster_view *view = next->view;
-    const struct shard *const end = view->shards.at + view->shards.count;
-    const struct map *map = shards_founded_map(&view->shards);
-    for (const struct shard *first = view->shards.at; first < end; first += first->pool->shard_count) {
-        if (!first->is_selected || (first->shard == MAP_SHARD && !map))
-            continue;
-        if (!map && (is_verbose || has_few_runs(view, first))) {
-            print_runs(to, next, first, "");
-            continue;
-        }
-        const struct pool_summary summary = pool_summarize(view, first);
-        print_pool(to, view, first, &summary);
-        if (is_verbose)
-            print_runs(to, next, first, "  ");
-        else
-            print_worst_runs(to, next, first, &summary);
-        const unsigned pending_count = first->pool->shard_count - summary.change_counts[CHANGE_NONE];
-        if (!map && pending_count > 0)
-            fprintf(to, "  pending: a change of %u shard%s\n", pending_count, plural(pending_count));
-    }
-    if (map && are_all_selected(&view->shards))
-        print_unready_pools(to, map);
+    const struct shards *shards = &next->view->shards;
+    const struct shard *own = shards_find(shards, MAP_SHARD);
+    for (const struct shard *first = shards->at; first < shards->at + shards->count; first += first->pool->shard_count)
+        if (first->is_selected && first != own)
+            print_pool_and_shards(to, next, first, is_verbose);
+    if (!own || !own->is_selected)
+        return;
+    print_unready_pools(to, shards->map);
+    print_pool_and_shards(to, next, own, is_verbose);
 }
 
 /* ---------------------------------------------------------------- rebalancing and capacity */
@@ -230,17 +232,33 @@ static void print_holder(FILE *to, const struct cluster_view *view, unsigned pos
         fprintf(to, ", or run: areg-reconfig apply replace %s NEW@ADDRESS\n", id);
 }
 
+/* The host that rebalances sees obstacles that configurations do not show. */
+static void print_obstacles(FILE *to, const struct cluster_view *view)
+{
+    char why[OBSTACLE_BYTES_MAX];
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_text(host, FIGURE_HELD_UP, why, sizeof why) && why[0]) {
+            fprintf(to, "warning: the rebalancer on %s is held up: ", host->id.text);
+            escape_print_message(to, why);
+            fputc('\n', to);
+        }
+}
+
 void rebalancing_print(FILE *to, const struct cluster_view *view)
 {
+    const struct map *map = shards_founded_map(&view->shards);
     struct rebalancing work;
-    rebalancing_take(view, &work);
-    if (work.moving_count + work.waiting_count == 0)
+    if (!map)
         return;
-    fprintf(to, "rebalancing: %u shard%s moving, %u waiting; %s\n", work.moving_count, plural(work.moving_count),
-            work.waiting_count, findings_change_sentence(view->shards.map->is_paused ? CHANGE_PAUSED : CHANGE_MOVING));
-    for (unsigned i = 0; i < view->shards.map->host_count; i++)
+    rebalancing_take(view, &work);
+    if (work.moving_count + work.waiting_count > 0)
+        fprintf(to, "rebalancing: %u shard%s moving, %u waiting; %s\n", work.moving_count, plural(work.moving_count),
+                work.waiting_count, findings_change_sentence(map->is_paused ? CHANGE_PAUSED : CHANGE_MOVING));
+    for (unsigned i = 0; i < map->host_count; i++)
         if (work.held_counts[i] > 0)
             print_holder(to, view, i, work.held_counts[i]);
+    if (work.held_count == 0 && !map->is_paused)
+        print_obstacles(to, view);
 }
 
 void capacity_print_warning(FILE *to, const struct cluster_view *view)

@@ -35,7 +35,9 @@ static double estimate_registers(const struct cluster_view *view, const struct t
             member_state(&change->from, i, host) != MEMBER_UP || !host_number(host, FIGURE_REGISTER_COUNT, &count))
             continue;
         const uint64_t moved_count = config_member_index(&change->to, id) >= 0 ? change->register_count : 0;
-        least = u64_min(least, count - u64_min(count, moved_count));
+        const unsigned held_count = host->membership_count; /* It may hold only some shards of the pool. */
+        const uint64_t factor = held_count > 0 ? (change->shard_count + held_count - 1) / held_count : 1;
+        least = u64_min(least, (count - u64_min(count, moved_count)) * factor);
     }
     return (double)u64_max(least, 1);
 }
@@ -77,8 +79,14 @@ static enum areg_error ask_progress(const struct admin *admin, const struct clus
     return AREG_OK;
 }
 
-static void find_change(const struct shard *shards, const struct pool *pool, const struct pool_summary *summary,
-                        struct top_change *change)
+static bool is_done(const struct map *map, const struct shard *shard, const struct config *to)
+{
+    return shard->has_current && !shard->has_pending &&
+           (map ? map_is_content_with(map, &shard->current) : configs_are_alike(&shard->current, to));
+}
+
+static void find_change(const struct map *map, const struct shard *shards, const struct pool *pool,
+                        const struct pool_summary *summary, struct top_change *change)
 {
     for (unsigned i = 0; i < pool->shard_count; i++)
         if (is_pending(&shards[i]) && change->pending_count++ == 0) {
@@ -88,8 +96,7 @@ static void find_change(const struct shard *shards, const struct pool *pool, con
     if (change->pending_count == 0)
         return;
     for (unsigned i = 0; i < pool->shard_count; i++)
-        change->done_count +=
-            shards[i].has_current && !shards[i].has_pending && configs_are_alike(&shards[i].current, &change->to);
+        change->done_count += is_done(map, &shards[i], &change->to);
     change->shard_count = pool->shard_count;
     change->state = CHANGE_IDLE;
     for (enum change_state state = CHANGE_IDLE; state <= CHANGE_PAUSED; state++)
@@ -109,7 +116,7 @@ static enum areg_error take_pools(const struct admin *admin, const struct cluste
         shown->is_selected = shards->is_selected;
         shown->code = shards->has_current ? shards->current.code : pool->code;
         if (shown->is_selected)
-            find_change(shards, pool, &frame->summary.pools[i], &shown->change);
+            find_change(shards_founded_map(&view->shards), shards, pool, &frame->summary.pools[i], &shown->change);
         if (shown->change.pending_count > 0 && role != ROLE_READ && role != ROLE_WRITE)
             error = ask_progress(admin, view, pool, &shown->change);
     }

@@ -1,5 +1,6 @@
 #include "reconfig/cli/top_print.h"
 
+#include "client/health/balance.h"
 #include "core/minmax.h"
 #include "core/text/append.h"
 #include "core/text/units.h"
@@ -101,6 +102,10 @@ static void print_heading(struct page *page)
         print_line(page, RED, "lost values: at least %" PRIu64, summary->lost_count);
     if (summary->lacking_count > 0)
         print_line(page, YELLOW, "registers that lack fragments: at least %" PRIu64, summary->lacking_count);
+    if (summary->held_count > 0)
+        print_line(page, YELLOW, "shards that wait for a host: %u; see status", summary->held_count);
+    if (summary->shortfall_bytes > 0 || 100 * summary->fullness >= NEARLY_FULL_PERCENT)
+        print_line(page, YELLOW, "space is low; see status");
 }
 
 /* " +s6 +s7": the members of `config` that `other` does not have. */

@@ -114,7 +114,7 @@ static const struct metric METRICS[] = {
         "finalized configurations of each shard that the host keeps for `areg-reconfig history`; since 0.1.0",
         .series = NO_SERIES),
     TEXT("address", address, "where the host listens", .label = "address"),
-    TEXT("metrics_address", metrics_address, "where it serves `/metrics`, if it does; since 0.2.0"),
+    TEXT(FIGURE_METRICS_ADDRESS, metrics_address, "where it serves `/metrics`, if it does; since 0.2.0"),
     GAUGE("is_ready", "", is_ready, "`true`: the host can serve, and `/readyz` says so; since 0.2.0"),
     GAUGE(FIGURE_UPTIME_S, "s", uptime_s, "time since the host's start"),
     TEXT(FIGURE_SYNC, sync, "`batch`: acknowledged writes are on the disk; `none`: a power failure may lose them",
@@ -244,7 +244,7 @@ static const struct metric METRICS[] = {
     GAUGE("rebalancer.left", "", repair.rebalancer.left_count, "shards that it has yet to check or to change"),
     GAUGE("rebalancer.moving", "", repair.rebalancer.moving_count, "those of them whose change has begun"),
     GAUGE("rebalancer.waiting", "", repair.rebalancer.waiting_count, "those of them that are held up"),
-    TEXT("rebalancer.held_up", held_up, "what holds the work up, with the next step; empty: nothing"),
+    TEXT(FIGURE_HELD_UP, held_up, "what holds the work up, with the next step; empty: nothing"),
     TEXT(FIGURE_SECURITY_STATE, security_state, "`off`: the host has no key; `open`: it has one, and also serves "
         "connections without a key; `closed`: only listed keys get in", .states = "off open closed"),
     TEXT(FIGURE_SECURITY_KEY, key, "the host's public key"),
