@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Changes the code, hosts and size of a local cluster while clients read and write, makes hosts fail, and checks the
-# clients' history. Installs missing packages and builds first. Exits with 0 if all checks pass. All files are in
-# build/demo/, and no process is left running.
+# Changes the code, hosts and size of a local cluster while clients read and write, spreads its data over a new host,
+# makes hosts fail, and checks the clients' history. Installs missing packages and builds first. Exits with 0 if all
+# checks pass. All files are in build/demo/, and no process is left running.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "$0")/.."
@@ -10,6 +10,7 @@ process_count=3
 clients_per_process=4
 key_count=1000
 value_kib=16
+shard_count=64
 window_ms=3000
 # A change may raise the 99th percentile of the latency by at most this factor.
 rise_max=5
@@ -18,6 +19,7 @@ case "${1:-}" in
 '') ;;
 --quick) # the same steps, too short for meaningful latencies
     window_ms=300
+    shard_count=16
     rise_max=1000
     ;;
 *)
@@ -203,18 +205,24 @@ areg() { "$bin/areg" "$@"; }
 host() { "$bin/areg-lab" host "$@"; }
 reconfig() { "$bin/areg-reconfig" "$@" --plans "$demo/plans"; }
 
-# Apply a change, and save the output of areg-reconfig.
-apply() {
+# Make a change, and save the output of areg-reconfig.
+change() {
     local begun_ms
     begun_ms=$(clock_ms)
-    if ! reconfig apply "$@" >"$demo/apply" 2>&1; then
+    if ! reconfig "$@" >"$demo/apply" 2>&1; then
         printf '\n'
         cat "$demo/apply" >&2
         exit 1
     fi
-    applied="$(sed -n 's/^finalized: [^:]*: //p' "$demo/apply"), after $(tenths $((($(clock_ms) - begun_ms) / 100))) s"
+    applied=$(sed -n 's/^finalized: [^:]*: //p' "$demo/apply" | tail -n 1)
+    applied+=", after $(tenths $((($(clock_ms) - begun_ms) / 100))) s"
     applied+=$(sed -n 's/^can be decommissioned: /; can be decommissioned: /p' "$demo/apply")
     cat "$demo/apply" >>"$demo/reconfig.log"
+}
+
+remark_shards() {
+    remark "shards on each host: $(reconfig status --json | grep -oE '"id":"[^"]*","address":"[^"]*","state"|,"slots":[0-9]+' |
+        awk -F'"' '$2 == "id" { printf "%s:", $4; next } { printf "%s ", substr($3, 2) }')"
 }
 
 # ---------------------------------------------------------------- the story
@@ -227,6 +235,7 @@ ${bold}areg${plain} is a store of named values (registers). This demo changes a 
   repl:5   5 hosts each store a whole copy of every value; any 2 hosts may fail
   rs:5,3   an erasure code: 5 hosts each store a fragment, a third of the value's size; any 1 host may fail
   s1, c1   s1, s2, ... are hosts; c1, c2, ... are the configurations (hosts and code) after each change
+  shard    one of $shard_count parts of the data; with more hosts than the code takes, each host holds only some shards
 
 The table shows the clients' throughput, latency in ms (p50: median, p99: 99th percentile) and failed operations.
 The last column compares p99 with the previous measurement. Finally, all operations are checked to be linearizable:
@@ -236,7 +245,7 @@ echo
 heading
 
 event "5 hosts start: repl:5"
-AREG_SEEDS=$("$bin/areg-lab" up -q -n 5 --code repl:5)
+AREG_SEEDS=$("$bin/areg-lab" up -q -n 5 --code repl:5 --shards "$shard_count")
 export AREG_SEEDS
 note "on 127.0.0.1, data synced to disk"
 
@@ -270,7 +279,7 @@ event "steady load"
 measure quiet
 
 event "recode: repl:5 -> rs:5,3"
-apply recode rs:5,3 -m "a third of the disks"
+change apply recode rs:5,3 -m "a third of the disks"
 measure change
 remark "$applied"
 
@@ -285,7 +294,7 @@ event "steady load"
 measure quiet
 
 event "replace s3 by a new host, s6"
-apply replace s3 "$(host s6 add)" -m "s3 is gone"
+change apply replace s3 "$(host s6 add)" -m "s3 is gone"
 measure change
 remark "$applied"
 
@@ -294,9 +303,19 @@ measure quiet
 
 event "add s7 s8 s9 s10: rs:9,5"
 mapfile -t comes < <(host s7,s8,s9,s10 add)
-apply recode rs:9,5 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "${comes[3]}" -m "to survive any two"
+change apply recode rs:9,5 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "${comes[3]}" -m "to survive any two"
 measure change
 remark "$applied"
+
+event "steady load"
+measure quiet
+
+event "add s11 s12: the data spreads"
+mapfile -t comes < <(host s11,s12 add)
+change host add "${comes[@]}" -m "more space"
+measure change
+remark "$applied"
+remark_shards
 
 event "steady load"
 measure quiet
