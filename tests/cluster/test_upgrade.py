@@ -288,6 +288,41 @@ class Upgrade(Upgrades, unittest.TestCase):
     def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
         self.upgrade_under_load(secure=True)
 
+    def test_an_upgraded_cluster_grows_under_old_clients_and_refuses_old_admins_and_hosts(self) -> None:
+        with self.old_cluster(3, "repl:3", "upgrade-grow", shards=8, sync="none") as cluster:
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+
+            def state() -> Any:
+                status = json.loads(new.reconfig("status", "--json").stdout)
+                return status["map"] and status["map"]["serial"], [(s["config"], s["pending"]) for s in status["shards"]]
+
+            def assert_refused(word: str, host: str) -> None:
+                before = state()
+                result = new.reconfig("host", "add", word)
+                self.assertEqual(result.returncode, 9, result)
+                self.assertRegex(result.stderr.decode(), rf"\b{host}\b.*(older|upgrade)")
+                self.assertEqual(state(), before)
+
+            load = harness.Load(cluster, ["--keys", 50, "--value", "4KiB"], clients=2, bin_dirs=(self.old,))
+            (outdated,) = cluster.add_hosts("s9")
+            self.replace_hosts(cluster, load, ["s1", "s2"], harness.BIN_DIR)
+            added = cluster.add_hosts("s4", "s5", "s6")
+            assert_refused(added[0], "s3")
+            self.replace_hosts(cluster, load, ["s3"], harness.BIN_DIR)
+
+            harness.must(new.reconfig("host", "add", *added))
+            harness.must(new.reconfig("pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2))
+            load.wait_for_progress()
+            hosts = json.loads(harness.must(new.reconfig("status", "default", "--json")).stdout)["hosts"]
+            self.assertEqual([host["slots"] > 0 for host in hosts], [True] * 6)
+            assert_refused(outdated, "s9")
+
+            before = state()
+            self.assertNotEqual(old.reconfig("apply", "delta", 4, "--timeout", 1000).returncode, 0)
+            self.assertEqual(state(), before)
+            self.check_clients(cluster)
+            load.end()
+
     def test_old_directories_of_a_decided_pool_open_whole(self) -> None:
         self.open_old_directories(decided=True)
 

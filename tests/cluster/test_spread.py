@@ -1,0 +1,41 @@
+"""areg-lab up spreads its pools over more hosts than the code takes, and status sums such a cluster up."""
+
+import json
+import unittest
+from typing import Any
+
+import harness
+from harness import Cluster, must, wait_until
+
+
+def status(cluster: Cluster) -> Any:
+    return json.loads(cluster.reconfig("status", "--json").stdout)
+
+
+class Spread(unittest.TestCase):
+    def test_status_has_a_line_for_each_pool_and_names_the_step_after_a_loss(self) -> None:
+        with Cluster(6, "repl:3", "spread", spare=False, racks=3, shards=16, pools=True, sync="none") as cluster:
+            wait_until(lambda: cluster.reconfig("status").returncode == 0, 30, "all hosts have caught up")
+            text = must(cluster.reconfig("status")).stdout.decode()
+            self.assertIn("\npool default: healthy, repl:3, 16 shards on 6 hosts, tolerates the loss of 1 more\n", text)
+            self.assertNotIn("  shard ", text)
+            document = status(cluster)
+            racks = {host["id"]: host["rack"] for host in document["hosts"]}
+            for shard in document["shards"]:
+                self.assertCountEqual([racks[m["id"]] for m in shard["config"]["members"]], ["r1", "r2", "r3"])
+            self.assertEqual(sum(host["slots"] for host in document["hosts"]), 17 * 3)
+            self.assertEqual(document["capacity"]["shortfall_bytes"], 0)
+            must(cluster.reconfig("ok-to-stop", "s1", "s4"))  # one rack
+            self.assertEqual(cluster.reconfig("ok-to-stop", "s1", "s2", "s5").returncode, 9)
+
+            cluster.kill("s6")
+            result = cluster.reconfig("status")
+            self.assertEqual(result.returncode, 11, result)
+            self.assertIn(b"more shards are not healthy", result.stdout)
+            self.assertIn(b"if that is impossible: run: areg-reconfig host remove s6\n", result.stdout)
+            must(cluster.reconfig("host", "remove", "s6"))
+            wait_until(lambda: cluster.reconfig("scrub").returncode == 0, 30, "the other hosts have all data")
+
+
+if __name__ == "__main__":
+    harness.main()
