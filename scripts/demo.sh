@@ -221,8 +221,9 @@ change() {
 }
 
 remark_shards() {
-    remark "shards on each host: $(reconfig status --json | grep -oE '"id":"[^"]*","address":"[^"]*","state"|,"slots":[0-9]+' |
-        awk -F'"' '$2 == "id" { printf "%s:", $4; next } { printf "%s ", substr($3, 2) }')"
+    local counts
+    counts=$(reconfig status | awk '$2 ~ /^tcp:/ { printf "%s:%s ", $1, $8 }')
+    remark "shards on each host: $counts"
 }
 
 # ---------------------------------------------------------------- the story
@@ -303,7 +304,8 @@ measure quiet
 
 event "add s7 s8 s9 s10: rs:9,5"
 mapfile -t comes < <(host s7,s8,s9,s10 add)
-change apply recode rs:9,5 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "${comes[3]}" -m "to survive any two"
+change apply recode rs:9,5 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "${comes[3]}" \
+    -m "to survive any two"
 measure change
 remark "$applied"
 

@@ -294,7 +294,8 @@ class Upgrade(Upgrades, unittest.TestCase):
 
             def state() -> Any:
                 status = json.loads(new.reconfig("status", "--json").stdout)
-                return status["map"] and status["map"]["serial"], [(s["config"], s["pending"]) for s in status["shards"]]
+                configs = [(shard["config"], shard["pending"]) for shard in status["shards"]]
+                return status["map"] and status["map"]["serial"], configs
 
             def assert_refused(word: str, host: str) -> None:
                 before = state()
