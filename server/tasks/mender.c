@@ -655,7 +655,10 @@ static void fill_status(const struct task *task, struct task_status *status)
 {
     const struct mender *mender = (const struct mender *)task;
     struct lacks lacks;
-    *status = (struct task_status){.scrub = status->scrub, .is_asked = task->is_asked, .counters = mender->counters};
+    *status = (struct task_status){.scrub = status->scrub,
+                                   .rebalancer = status->rebalancer,
+                                   .is_asked = task->is_asked,
+                                   .counters = mender->counters};
     if (mender->turn == 0) { /* It has not looked at any shard yet. */
         status->shards[status->shard_count++].is_catching_up = true;
         return;
