@@ -122,6 +122,9 @@ static enum exit_code make(struct edit *edit, const struct host_asked *newcomers
     if (edit->flags->rate)
         made->map->bytes_per_s = edit->flags->bytes_per_s;
     const enum exit_code code = edit->make(edit);
+    for (unsigned i = 0; i < edit->view.shards.count && !code; i++)
+        if (edit->view.shards.at[i].has_current && !edit->view.shards.at[i].has_pending)
+            map_edit_leave_in_place(made, &edit->view.shards.at[i].current);
     return code ? code : edit_verdict(edit, map_edit_finish(made));
 }
 

@@ -400,6 +400,22 @@ bool map_edit_want(struct map_edit *edit, const struct config *config)
     return true;
 }
 
+void map_edit_leave_in_place(struct map_edit *edit, const struct config *present)
+{
+    const struct map *map = edit->map;
+    const struct map_pool *pool = map_pool_of_shard(map, present->shard);
+    if (!pool || !pool->shards)
+        return;
+    const unsigned index = present->shard - pool->pool.shard_first;
+    for (unsigned i = 0; i < present->member_count && i < edit_of(edit, pool)->member_count; i++) {
+        uint8_t *wanted = &pool->shards[index].members[i];
+        const int holder = map_host_index(map, &present->members[i].id);
+        if (edit_of(edit, pool)->is_loose && map->hosts[*wanted].weight == 0 && holder >= 0 &&
+            !host_set_has(&edit->down, (unsigned)holder) && !slot_of(edit, pool, index, (unsigned)holder))
+            *wanted = (uint8_t)holder;
+    }
+}
+
 bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up)
 {
     CHECK(!map_pool_of_shard(edit->map, MAP_SHARD));
@@ -506,6 +522,8 @@ static bool check_host_count(struct map_edit *edit, const struct map_pool *pool)
         return true;
     if (count == 0)
         return refuse(edit, "pool %s would have no hosts", name);
+    edit->short_pool = pool;
+    edit->short_count = count;
     code_print(pool->pool.code, code);
     code_print(code_like(pool->pool.code, count), near);
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->pool.shard_first);

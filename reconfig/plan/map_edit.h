@@ -20,6 +20,8 @@ struct map_edit {
     bool is_forced;  /* set by the caller: allow a code that tolerates no failure */
     struct host_set down; /* set by the caller: these hosts get no new slot, unless no other can take it */
     char why[MAP_EDIT_WHY_BYTES];
+    const struct map_pool *short_pool; /* if the refusal is that this pool would have too few hosts, */
+    unsigned short_count;              /* and so many, but at least one */
 
     const struct map *before;
     struct pool_edit {
@@ -82,6 +84,12 @@ bool map_edit_set_hosts(struct map_edit *edit, const char *name, const struct ho
  * kind, so a change of the code must be followed by all other shards of the pool.
  */
 bool map_edit_want(struct map_edit *edit, const struct config *config) MUST_USE;
+
+/**
+ * After all changes, with a shard's present configuration: a slot that loses its wanted host before it has moved there
+ * stays with the member that still has it.
+ */
+void map_edit_leave_in_place(struct map_edit *edit, const struct config *present);
 
 /**
  * For the founding: add the map's own pool to a map without one, on the hosts in `up`. After map_edit_finish(),

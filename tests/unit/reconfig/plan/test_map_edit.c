@@ -166,6 +166,26 @@ static void a_dead_host_is_rebuilt_by_all_hosts_that_are_up(void **state)
     assert_true(bench->cost.all.sent_bytes == 3 * bench->cost.all.moved_bytes);
 }
 
+static void a_host_that_is_removed_before_it_got_anything_moves_nothing(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 12, 0);
+    commit(bench);
+    struct map *present = map_ref(bench->map);
+    add(bench, 13, 13, 0);
+    commit(bench);
+    assert_true(remove_host(bench, 13));
+    for (uint32_t shard = 0; shard < 64; shard++) {
+        struct config config;
+        assert_true(map_wanted_config(present, shard, &config));
+        map_edit_leave_in_place(&bench->edit, &config);
+    }
+    commit(bench);
+    map_cost(present, bench->map, NULL, NULL, &bench->cost);
+    assert_int_equal(bench->cost.all.slot_count, 0);
+    map_unref(present);
+}
+
 static void a_replacement_takes_exactly_the_old_slots(void **state)
 {
     struct bench *bench = *state;
@@ -342,6 +362,7 @@ int main(void)
         TEST(a_sixth_host_gets_a_sixth_of_the_slots_and_nothing_else_moves),
         TEST(a_pool_that_an_edit_does_not_concern_moves_nothing),
         TEST(a_dead_host_is_rebuilt_by_all_hosts_that_are_up),
+        TEST(a_host_that_is_removed_before_it_got_anything_moves_nothing),
         TEST(a_replacement_takes_exactly_the_old_slots),
         TEST(a_host_that_lost_its_disk_is_rebuilt_also_in_a_c0_without_incarnations),
         TEST(new_addresses_renew_the_shards_and_move_no_slot),
