@@ -67,6 +67,7 @@ static void begin_run(struct runs *runs, struct run *run)
         .deadline_ns = clock_now_ns() + runs->admin->inquiry->timeout_ns,
         .is_held = run->plan != NULL,
         .bytes_per_s = runs->bytes_per_s,
+        .map_serial = runs->map_serial,
         .rescue = run->rescue,
     };
     if (run->plan) {

@@ -46,6 +46,7 @@ struct runs {
     unsigned count;
     struct run *at;
     uint64_t bytes_per_s; /* rate limit of each worker; 0: none */
+    uint64_t map_serial;  /* that hosts are shown; 0: the cluster has no map */
     /* Called periodically; returning false interrupts all runs. May be NULL. */
     bool (*watch)(struct runs *runs, void *arg);
     void *arg;

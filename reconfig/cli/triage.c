@@ -36,6 +36,8 @@ static bool is_named(const struct triage *triage, const struct host_id *id)
 static bool is_known(const struct triage *triage, const struct host_change *host)
 {
     const struct shards *shards = &triage->view->shards;
+    if (shards_founded_map(shards) && map_host_index(shards->map, &host->out) >= 0)
+        return true;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
         const bool is_done = host->kind == HOST_REMOVE

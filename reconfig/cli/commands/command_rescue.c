@@ -6,6 +6,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/next_step.h"
+#include "reconfig/cli/rescue_map.h"
 #include "reconfig/cli/triage.h"
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
@@ -26,6 +27,7 @@ struct rescuer {
     struct change change;
     struct cluster_view view;
     struct triage triage;
+    struct rescue_map map;
     struct proposal proposal;
     bool is_unchecked;    /* the proposal must be checked again */
     struct runs finishes; /* complete the changes that are pending or half proposed */
@@ -52,6 +54,8 @@ static enum exit_code look(struct rescuer *rescuer)
     enum exit_code code = admin_open(admin);
     if (!code)
         code = admin_fail(admin, shards_look(admin->inquiry, u64_min(LOOK_NS, admin->inquiry->timeout_ns), shards));
+    if (!code && shards_find(shards, MAP_SHARD))
+        shards_find(shards, MAP_SHARD)->is_selected = true;
     if (!code)
         code = shards_check_access(admin, shards);
     for (unsigned i = 0; i < shards->count && !code; i++)
@@ -91,11 +95,14 @@ static enum change_verdict plan_shard(const struct rescuer *rescuer, const struc
     const struct shard_facts facts = shard_facts_of(&rescuer->view, shard, STANDING_GONE);
     struct config_facts last = shard->has_pending ? facts.pending : facts.current;
     const struct config *base = last.config;
+    const bool has_named = rescuer->triage.treatments[shard - rescuer->view.shards.at].has_named;
+    if (has_named && rescuer->map.draft)
+        return rescue_map_plan(&rescuer->map, base, plan);
     struct config moved = *base;
     moves_apply(rescuer->admin, &moved);
     last.config = &moved;
     struct change change = rescuer->change;
-    change.has_code &= rescuer->triage.treatments[shard - rescuer->view.shards.at].has_named;
+    change.has_code &= has_named;
     const enum change_verdict verdict = rescue_plan(&change, &last, rescuer->admin->inquiry->cluster, plan, why);
     plan->base = *base;
     return verdict;
@@ -168,10 +175,15 @@ static void warn_if_forced(struct rescuer *rescuer, const struct runs *runs)
 
 /* ---------------------------------------------------------------- running */
 
+/* The map's shard goes first: without it, no other command can change anything. */
 static void add_run(const struct rescuer *rescuer, struct runs *runs, struct shard *shard, const struct plan *plan)
 {
     runs_add(runs, shard, plan);
-    runs->at[runs->count - 1].rescue = &rescuer->triage.treatments[shard - rescuer->view.shards.at].rescue;
+    struct run added = runs->at[runs->count - 1];
+    const unsigned place = shard->shard == MAP_SHARD ? 0 : runs->count - 1;
+    added.rescue = &rescuer->triage.treatments[shard - rescuer->view.shards.at].rescue;
+    memmove(&runs->at[place + 1], &runs->at[place], (runs->count - 1 - place) * sizeof added);
+    runs->at[place] = added;
 }
 
 /* The commands resume and throttle need a quorum. */
@@ -263,12 +275,22 @@ static enum exit_code report(struct rescuer *rescuer)
     return results->was_interrupted ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;
 }
 
+static bool is_map_rescued(const struct runs *runs)
+{
+    for (const struct run *run = runs->at; run < runs->at + runs->count; run++)
+        if (run->shard->shard == MAP_SHARD && run->error)
+            return false;
+    return !runs->was_interrupted;
+}
+
 static enum exit_code carry_out(struct rescuer *rescuer)
 {
     const unsigned shard_count = rescuer->view.shards.count;
     rescuer->triage.treatments = calloc(shard_count, sizeof *rescuer->triage.treatments);
     enum exit_code code =
         rescuer->triage.treatments ? triage_run(&rescuer->triage) : admin_fail(rescuer->admin, AREG_ENOMEM);
+    if (!code)
+        code = rescue_map_draft(&rescuer->map);
     if (!code)
         code = plan(rescuer, "nothing was changed");
     if (!code)
@@ -278,6 +300,7 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     if (code)
         return code;
     rescuer->changes.bytes_per_s = rescuer->pace.bytes_per_s;
+    rescuer->finishes.map_serial = rescuer->changes.map_serial = rescuer->map.serial;
     warn(rescuer);
     if (finish_pending(rescuer)) {
         code = rescuer->finishes.was_interrupted ? EXIT_CODE_OK : ask_hosts(rescuer);
@@ -288,7 +311,9 @@ static enum exit_code carry_out(struct rescuer *rescuer)
         return code;
     if (rescuer->proposal.plan_count > 0)
         make_changes(rescuer);
-    return report(rescuer);
+    if (rescuer->map.draft && is_map_rescued(&rescuer->finishes) && is_map_rescued(&rescuer->changes))
+        code = rescue_map_write(&rescuer->map);
+    return code ? code : report(rescuer);
 }
 
 /* ---------------------------------------------------------------- the command */
@@ -315,6 +340,7 @@ static enum exit_code run_rescue(struct call *call)
     const char *on_lost = NULL;
     const char *rate = NULL;
     rescuer.triage = (struct triage){.admin = rescuer.admin, .view = &rescuer.view, .change = &rescuer.change};
+    rescuer.map = (struct rescue_map){.admin = rescuer.admin, .view = &rescuer.view, .change = &rescuer.change};
     const struct flag flags[] = {
         {"code", 0, FLAG_TEXT, &code_text, "CODE", "the new code, as in repl:3 (default: unchanged)", 0, 0},
         {"force", 0, FLAG_SWITCH, &rescuer.triage.may_force, NULL, "go on although acknowledged writes may be missing",
@@ -339,6 +365,7 @@ static enum exit_code run_rescue(struct call *call)
     runs_fini(&rescuer.finishes);
     proposal_fini(&rescuer.proposal);
     free(rescuer.triage.treatments);
+    rescue_map_fini(&rescuer.map);
     view_drop(&rescuer.view);
     return code;
 }
@@ -349,8 +376,9 @@ const struct command command_rescue = {
     .summary = "replace more lost hosts than the code tolerates",
     .text =
         "Replace the named hosts in all shards, with the data of the other members, which must all answer. OLD=OLD\n"
-        "rebuilds a host that runs with an empty directory; a bare OLD removes it, and needs --code. A shard is\n"
-        "unavailable until it is finalized. After an interruption, repeat the command.\n\n"
+        "rebuilds a host that runs with an empty directory; a bare OLD removes it. That needs --code, unless the\n"
+        "cluster has a map and enough other hosts. A shard is unavailable until it is finalized. After an\n"
+        "interruption, repeat the command.\n\n"
         "If a majority and at least k members survive, reads never return an outdated value. Otherwise --force is\n"
         "needed. Without names, --force renews the shards after a restore of their directories.\n\n"
         "Registers with fewer than k fragments are lost. They are listed, and the change stays pending until you\n"

@@ -1,0 +1,194 @@
+#include "reconfig/cli/rescue_map.h"
+
+#include "client/engine/moved.h"
+#include "client/lib/map_jobs.h"
+#include "core/check.h"
+#include "core/minmax.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/plan/map_edit.h"
+
+#include <string.h>
+
+void rescue_map_fini(struct rescue_map *rescue)
+{
+    hosts_fini(rescue->successors, CHANGE_HOST_COUNT_MAX);
+    map_unref(rescue->draft);
+}
+
+/* ---------------------------------------------------------------- the edit */
+
+static bool is_named(const struct change *change, const struct host_id *id)
+{
+    for (unsigned i = 0; i < change->host_count; i++)
+        if (host_id_equal(&change->hosts[i].out, id))
+            return true;
+    return false;
+}
+
+/* Whether --code is for this pool: it is selected, and has a named member. */
+static bool is_recoded(const struct rescue_map *rescue, const struct map *map, const struct map_pool *pool)
+{
+    const struct pool *selected = rescue->admin->inquiry->pool;
+    if (!rescue->change->has_code || pool->pool.shard_first == MAP_SHARD ||
+        (selected && selected->shard_first != pool->pool.shard_first))
+        return false;
+    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
+        for (unsigned j = 0; j < pool->pool.code.n; j++)
+            if (is_named(rescue->change, &map->hosts[pool->shards[i].members[j]].id))
+                return true;
+    return false;
+}
+
+static bool edit_host(const struct rescue_map *rescue, unsigned index, struct map_edit *edit)
+{
+    const struct host_change *change = &rescue->change->hosts[index];
+    const struct host_asked *successor = &rescue->successors[index];
+    if (map_host_index(edit->map, &change->out) < 0)
+        return true; /* It has left after an earlier run. */
+    if (change->kind == HOST_REMOVE)
+        return map_edit_remove_host(edit, &change->out);
+    struct map_host host = {.id = change->in, .incarnation = successor->hello.incarnation};
+    memcpy(host.address, successor->address, sizeof host.address);
+    return map_edit_replace_host(edit, &change->out, &host);
+}
+
+/* Call map_edit_fini() in any case. */
+static bool make_edit(const struct rescue_map *rescue, const struct map *base, struct map_edit *edit)
+{
+    const struct cluster_view *view = rescue->view;
+    bool is_possible = map_edit_begin(edit, base);
+    edit->is_forced = true;
+    for (unsigned i = 0; i < base->host_count && is_possible; i++) {
+        const struct map_host *host = &base->hosts[i];
+        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
+        if (!asked || !host_is_there(asked))
+            host_set_add(&edit->down, i);
+        is_possible = map_edit_move_host(
+            edit, &host->id, client_address_of(rescue->admin->inquiry->client->engine, &host->id, host->address));
+    }
+    for (const struct map_pool *pool = base->pools; pool < base->pools + base->pool_count && is_possible; pool++)
+        is_possible = !is_recoded(rescue, base, pool) || map_edit_set_code(edit, pool->pool.name, rescue->change->code);
+    for (unsigned i = 0; i < rescue->change->host_count && is_possible; i++)
+        is_possible = edit_host(rescue, i, edit);
+    if (is_possible)
+        map_sign(edit->map, "rescue");
+    return is_possible && map_edit_finish(edit);
+}
+
+static enum exit_code refuse_edit(const struct rescue_map *rescue, const struct map_edit *edit, const char *consequence)
+{
+    const struct map_pool *pool = edit->short_pool;
+    char code[CODE_TEXT_BYTES];
+    if (!pool)
+        return call_fail(rescue->admin->call, EXIT_CODE_REFUSED, "%s; %s", edit->why, consequence);
+    return call_fail(
+        rescue->admin->call, EXIT_CODE_REFUSED,
+        "pool %s would be left with %u hosts: give each lost host a successor (OLD=NEW@ADDRESS), or give a "
+        "code for that many hosts, like --code %s%s; %s",
+        pool->pool.name, edit->short_count, code_print(code_like(pool->pool.code, edit->short_count), code),
+        rescue->admin->inquiry->pool ? ", without --pool" : "", consequence);
+}
+
+/* ---------------------------------------------------------------- the draft */
+
+/* The map needs their incarnations. Whether they can be members is checked with the plans. */
+static enum exit_code ask_successors(struct rescue_map *rescue, const struct map *map)
+{
+    struct inquiry *inquiry = rescue->admin->inquiry;
+    for (unsigned i = 0; i < rescue->change->host_count; i++) {
+        const struct host_change *change = &rescue->change->hosts[i];
+        struct host_asked *host = &rescue->successors[i];
+        const char *id = change->in.text;
+        const int known = map_host_index(map, &change->in);
+        if (change->kind == HOST_REMOVE)
+            continue;
+        if (!change->in_address[0] && known < 0)
+            return call_fail(rescue->admin->call, EXIT_CODE_REFUSED,
+                             "the address of %s is missing: give %s@tcp://HOST:PORT; nothing was changed", id, id);
+        const char *address = change->in_address[0]
+                                  ? change->in_address
+                                  : client_address_of(inquiry->client->engine, &change->in, map->hosts[known].address);
+        *host = host_query(&change->in, address, DIRECT_AWAITED);
+        const enum exit_code code = admin_fail(rescue->admin, hosts_ask(inquiry, host, 1, inquiry_answer_ns(inquiry)));
+        if (code)
+            return code;
+        if (!host_is_there(host) && !host->denial)
+            return call_fail(rescue->admin->call, EXIT_CODE_UNAVAILABLE,
+                             "%s does not answer at %s: start it, or name only %s; nothing was changed", id, address,
+                             change->out.text);
+    }
+    return EXIT_CODE_OK;
+}
+
+enum exit_code rescue_map_draft(struct rescue_map *rescue)
+{
+    const struct cluster_view *view = rescue->view;
+    const struct map *map = shards_founded_map(&view->shards);
+    rescue->serial = view->shards.map->serial;
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (host_is_there(&view->hosts[i]) && !host_is_foreign(&view->hosts[i], view->shards.map->cluster))
+            rescue->serial = u64_max(rescue->serial, view->hosts[i].hello.map_serial);
+    enum exit_code code = map ? ask_successors(rescue, map) : EXIT_CODE_OK;
+    if (!map || code)
+        return code;
+    struct map_edit edit;
+    if (make_edit(rescue, map, &edit))
+        rescue->draft = map_ref(edit.map);
+    else
+        code = refuse_edit(rescue, &edit, "nothing was changed");
+    map_edit_fini(&edit);
+    return code;
+}
+
+enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struct config *last, struct plan *plan)
+{
+    *plan = (struct plan){.base = *last};
+    CHECK(map_wanted_config(rescue->draft, last->shard, &plan->wanted));
+    plan->wanted.index = last->index + 1;
+    plan->wanted.parent = last->id;
+    for (unsigned i = 0; i < plan->wanted.member_count; i++) {
+        struct member *member = &plan->wanted.members[i];
+        const int before = config_member_index(last, &member->id);
+        if (before >= 0 && is_named(rescue->change, &member->id) &&
+            last->members[before].incarnation != member->incarnation)
+            voters_add(&plan->renewed, i);
+        member->incarnation = 0;
+    }
+    plan_settle(plan);
+    return map_is_content_with(rescue->draft, last) ? CHANGE_NOTHING : CHANGE_POSSIBLE;
+}
+
+/* ---------------------------------------------------------------- writing */
+
+static enum areg_error edit_again(const struct map *base, struct map **edited, void *arg)
+{
+    struct rescue_map *rescue = arg;
+    struct map_edit edit;
+    const bool is_possible = make_edit(rescue, base, &edit);
+    if (!is_possible)
+        rescue->code = refuse_edit(rescue, &edit, "another admin has changed the map during the rescue");
+    else if (map_edit_has_effect(&edit))
+        *edited = map_ref(edit.map);
+    map_edit_fini(&edit);
+    return is_possible ? AREG_OK : AREG_EINVAL;
+}
+
+enum exit_code rescue_map_write(struct rescue_map *rescue)
+{
+    struct map_job *job;
+    struct areg_client *client = rescue->admin->inquiry->client;
+    /* The register may have gone back, behind the number that hosts have seen. This read mends that. */
+    enum areg_error error =
+        map_run(client, &(struct map_job_options){.goal = MAP_READ, .serial = rescue->serial, .may_write = true}, &job);
+    if (error == AREG_OK) {
+        map_job_destroy(job, NULL, 0);
+        error = map_update(client, MAP_WRITE, edit_again, rescue, &job);
+    }
+    const char *detail = job ? map_job_result(job)->detail : "";
+    if (error && !rescue->code)
+        rescue->code = call_fail(rescue->admin->call, EXIT_CODE_UNKNOWN_OUTCOME,
+                                 "the map does not show the rescue yet: %s; to complete it, repeat the command",
+                                 detail[0] ? detail : areg_strerror(error));
+    map_job_destroy(job, NULL, 0);
+    return rescue->code;
+}

@@ -1,0 +1,148 @@
+"""What holds the rebalancer up, and disasters in a cluster with a map. test_growth.py has the good cases."""
+
+import json
+import shutil
+import unittest
+from typing import Any
+
+import harness
+import test_moved
+from disasters import DisasterTest, slow
+from harness import must
+
+
+class MapTest(DisasterTest):
+    def found(self, host_count: int, code: str = "rs:5,3", **options: Any) -> None:
+        """Five hosts grow to this many."""
+        self.start(code=code, key_count=60, shards=6, sync="none", **options)
+        words = self.cluster.add_hosts(*(f"s{i + 1}" for i in range(5, host_count))) if host_count > 5 else []
+        self.admin(0, "host", "add", *self.cluster.ids, *words, "--weight", 1)
+        self.admin(0, "repair")
+
+    def hosts(self) -> list[str]:
+        listed = json.loads(must(self.cluster.reconfig("host", "list", "--json")).stdout)
+        return [host["id"] for host in listed["hosts"]]
+
+    def rebalancer(self) -> tuple[str, Any]:
+        """The host that acts, and its state."""
+        running = [host for host, row in self.cluster.hosts().items() if row["state"] == "up"]
+        states = [(host, self.cluster.own_status(host)["rebalancer"]) for host in running]
+        return next((each for each in states if each[1]["is_active"]), ("", {"held_up": ""}))
+
+    def await_held_up(self, text: str) -> None:
+        harness.wait_until(lambda: text in self.rebalancer()[1]["held_up"], 60, f"the rebalancer says {text}")
+
+    def assert_as_wanted(self, hosts: list[str]) -> None:
+        harness.wait_until(lambda: self.hosts() == hosts, 60, f"the map has only {hosts}")
+        self.admin(0, "resume")
+        self.assert_recovered()
+
+
+class Waiting(MapTest):
+    def test_shards_and_the_name_of_a_deleted_pool_wait_for_a_host_that_is_down(self) -> None:
+        self.found(5)
+        create = ["pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2]
+        self.admin(0, *create)
+        self.admin(0, "pause")
+        self.admin(0, "pool", "set", "default", "--code", "rs:5,2", "--no-wait")
+        self.await_held_up("areg-reconfig resume")
+        active = self.rebalancer()[0]
+        down = "s1" if active != "s1" else "s2"
+        self.cluster.kill(down)
+        self.admin(0, "pool", "delete", "videos", "--yes", "--no-wait")
+        self.cluster.reconfig("resume", "--timeout", "500ms")
+        self.await_held_up(f"areg-reconfig host remove {down}")
+        self.assertIn(b"being deleted", self.cluster.reconfig(*create).stderr)
+        self.cluster.start_hosts(down)
+        harness.wait_until(lambda: "shards changed: 6" in self.cluster.log(active), 60, "the log shows the end")
+        self.admin(0, *create)
+        self.assert_recovered()
+
+    @slow
+    def test_a_host_that_lost_its_disk_gets_nothing_until_it_is_added_again(self) -> None:
+        self.found(6)
+        self.admin(0, "pause")
+        self.admin(0, "pool", "set", "default", "--code", "rs:5,2", "--no-wait")
+        self.empty("s3")
+        self.cluster.reconfig("resume", "--timeout", "500ms")
+        self.await_held_up("s3 has lost its data")
+        self.admin(0, "host", "add", f"s3@{self.cluster.addresses['s3']}", "--timeout", "60s")
+        self.assert_recovered()
+
+
+class Rescues(MapTest):
+    def test_names_are_enough_and_the_map_then_wants_what_the_rescue_made(self) -> None:
+        self.found(7)
+        self.destroy("s2", "s4")
+        self.admin(0, "rescue", "s2", "s4")
+        self.assert_values()
+        self.assert_as_wanted(["s1", "s3", "s5", "s6", "s7"])
+
+    @slow
+    def test_lost_hosts_get_successors_or_a_smaller_code(self) -> None:
+        self.found(5, decided=True)
+        self.destroy("s5")
+        self.empty("s4")
+        self.assertIn("like --code", self.admin(9, "rescue", "s4", "s5"))
+        words = ["rescue", "s4=s4", f"s5={self.cluster.add_hosts('s6')[0]}"]
+        self.admin(0, *words)
+        self.assertIn("nothing is left to rescue", self.admin(0, *words))
+        self.assert_as_wanted(["s1", "s2", "s3", "s4", "s6"])
+        self.destroy("s1", "s2")
+        self.admin(0, "rescue", "s1", "s2", "--code", "repl:3")
+        self.assert_as_wanted(["s3", "s4", "s6"])
+
+    @slow
+    def test_a_rescue_completes_a_removal_that_found_no_quorum(self) -> None:
+        self.found(7)
+        self.admin(0, "pause")
+        self.admin(0, "host", "remove", "s1", "s2", "--no-wait")
+        self.destroy("s1", "s2")
+        self.cluster.reconfig("resume", "--timeout", "500ms")
+        self.await_held_up("too few of its members serve")
+        self.admin(0, "rescue", "s1", "s2")
+        self.assert_as_wanted(["s3", "s4", "s5", "s6", "s7"])
+
+    @slow
+    def test_with_force_a_map_without_a_majority_is_rescued_too(self) -> None:
+        self.found(5, "repl:5")
+        self.destroy("s1", "s2", "s3")
+        self.admin(9, "rescue", "s1", "s2", "s3", "--code", "repl:2")
+        self.admin(0, "rescue", "s1", "s2", "s3", "--code", "repl:2", "--force")
+        self.admin(0, "host", "add", *self.cluster.add_hosts("s6"))
+        self.admin(0, "pool", "set", "default", "--code", "repl:3")
+        self.assert_as_wanted(["s4", "s5", "s6"])
+
+    @slow
+    def test_a_cluster_that_is_restored_with_an_earlier_map_can_grow(self) -> None:
+        self.found(6, decided=True)
+        self.cluster.stop()
+        self.copy("s1", "s2", "s3", "s4", "s5")
+        self.cluster.start_hosts()
+        self.admin(0, "pool", "set", "default", "--code", "rs:5,2")
+        self.admin(0, "pool", "set", "default", "--code", "rs:6,2")
+        self.cluster.stop()
+        self.bring_back_copies("s1", "s2", "s3", "s4", "s5")
+        self.accept("s1", "s2", "s3", "s4", "s5")
+        shutil.rmtree(self.cluster.dir / "s6")
+        self.cluster.start_hosts()
+        self.admin(0, "rescue", "s6=s6", "--force")
+        self.admin(0, "host", "add", *self.cluster.add_hosts("s7"), "--weight", 1)
+        self.assert_as_wanted([f"s{i + 1}" for i in range(7)])
+
+
+class Moves(unittest.TestCase):
+    @slow
+    def test_all_hosts_of_a_map_move_at_once(self) -> None:
+        with test_moved.five_hosts() as hosts:
+            cluster = hosts.cluster
+            must(cluster.reconfig("pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2))
+            hosts.move_all()
+            must(cluster.reconfig("host", "move", *hosts.words()))
+            hosts.restart(cluster.addresses, has_setting=False)
+            test_moved.Moved().check_stored(hosts)
+            must(cluster.reconfig("pool", "set", "videos", "--code", "repl:5"))
+
+
+if __name__ == "__main__":
+    harness.main()
