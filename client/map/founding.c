@@ -117,8 +117,8 @@ static bool is_overtaken(struct map_job *job, struct client *client)
 {
     if (job->result.error != AREG_ESTALE)
         return false;
-    if (job->result.later_serial > 1 && job->result.later_serial > job->serial_seen && job->held)
-        job->serial_seen = job->result.later_serial;
+    if (job->later_serial > 1 && job->later_serial > job->serial_seen && job->held)
+        job->serial_seen = job->later_serial;
     if (job_may_retry(job))
         founding_begin(job, client);
     return true;
@@ -145,6 +145,17 @@ static void write_second_map(struct map_job *job, struct client *client)
     }
     map_unref(map);
     job_fail(job, error, error == AREG_EINVAL ? "the configurations name more than %d hosts" : "", HOST_COUNT_MAX);
+}
+
+static void sweep(struct map_job *job)
+{
+    if (!job_reserve_shards(job, MAP_SHARD_COUNT_MAX + 1))
+        return;
+    job->shards[job->shard_count++] = MAP_SHARD;
+    for (unsigned i = 0; i < job->held->pool_count; i++)
+        job_add_shards(job, &job->held->pools[i].pool);
+    map_set(&job->subject, job->held);
+    job_begin(job, STAGE_SWEEP, write_second_map);
 }
 
 static void after_first_map(struct map_job *job, struct client *client)
@@ -185,13 +196,13 @@ static void take_next_step(struct map_job *job, struct client *client)
         return;
     }
     if (job->held) {
-        goal_sweep_all(job, job->held, write_second_map);
+        sweep(job);
         return;
     }
     if (!job_reserve_shards(job, 1))
         return;
     job->shards[job->shard_count++] = MAP_SHARD;
-    struct slice *own = shard_table_find(&job->result.configs, MAP_SHARD);
+    struct slice *own = shard_table_find(&job->configs, MAP_SHARD);
     if (own)
         slice_unref(own); /* It may have lost the vote. */
     map_set(&job->subject, job->draft);

@@ -29,41 +29,6 @@ void goal_announce(struct map_job *job)
     job->patience_ns = u64_min(job->patience_ns, ANNOUNCE_NS);
 }
 
-/* ---------------------------------------------------------------- sweeps */
-
-static void add_shards(struct map_job *job, const struct pool *pool)
-{
-    for (uint32_t i = 0; i < pool->shard_count; i++)
-        job->shards[job->shard_count++] = pool->shard_first + i;
-}
-
-void goal_sweep_all(struct map_job *job, struct map *map, then_fn *then)
-{
-    if (!job_reserve_shards(job, MAP_SHARD_COUNT_MAX + 1))
-        return;
-    job->shards[job->shard_count++] = MAP_SHARD;
-    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
-        if (pool->state == POOL_READY && pool->pool.shard_first != MAP_SHARD)
-            add_shards(job, &pool->pool);
-    map_set(&job->subject, map);
-    job_begin(job, STAGE_SWEEP, then);
-}
-
-static void after_sweep(struct map_job *job, struct client *client)
-{
-    for (uint32_t i = 0; i < job->result.configs.count; i++) {
-        struct config config;
-        if (config_decode(job_config(job, job->result.configs.entries[i].shard), &config) != AREG_OK)
-            continue;
-        for (unsigned j = 0; j < config.member_count; j++) {
-            const int position = map_host_index(job->subject, &config.members[j].id);
-            if (position >= 0)
-                host_set_add(&job->result.hosts, (unsigned)position);
-        }
-    }
-    end(job, client);
-}
-
 /* ---------------------------------------------------------------- creating a pool */
 
 static then_fn publish, write_draft;
@@ -164,7 +129,7 @@ static void create_shards(struct map_job *job)
     const struct pool *pool = &reservation_of(job->draft)->pool;
     if (!job_reserve_shards(job, pool->shard_count))
         return;
-    add_shards(job, pool);
+    job_add_shards(job, pool);
     map_set(&job->subject, job->draft);
     job_begin(job, STAGE_JOIN, after_joining);
 }
@@ -246,12 +211,6 @@ void goal_begin(struct map_job *job, struct client *client)
         break;
     case MAP_CREATE_POOL:
         begin_creating(job, client);
-        break;
-    case MAP_SWEEP:
-        if (job->shards)
-            job_begin(job, STAGE_SWEEP, after_sweep);
-        else
-            goal_sweep_all(job, job->options.base, after_sweep);
         break;
     case MAP_SPREAD:
         job_begin(job, STAGE_VISIT, end);

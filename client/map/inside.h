@@ -11,11 +11,12 @@
 #define CLIENT_MAP_INSIDE_H
 
 #include "client/map/job.h"
+#include "core/shard_table.h"
 
 enum stage {
     STAGE_GET,      /* `key`, into `got` */
     STAGE_PUT,      /* `value` to `key`, if it still has `got_tag` */
-    STAGE_JOIN,     /* c0 of `shards`, as `subject` wants it; into the result's `configs` */
+    STAGE_JOIN,     /* c0 of `shards`, as `subject` wants it; into `configs` */
     STAGE_VOTE,     /* on c0 of the map's shard, from and into `configs` */
     STAGE_FINALIZE, /* the `configs` of `shards` */
     STAGE_SWEEP,    /* `shards` under the number of `subject`; into `configs` */
@@ -29,7 +30,7 @@ typedef void then_fn(struct map_job *job, struct client *client);
 enum { JOB_OPERATION_COUNT_MAX = 64 };
 
 struct map_job {
-    struct map_job_options options; /* without `edited` and `shards`; `base` is referenced */
+    struct map_job_options options; /* without `edited`; `base` is referenced */
     struct map *draft;              /* the copy of `edited` */
     struct map_result result;
     bool is_over;
@@ -59,6 +60,8 @@ struct map_job {
     struct map *subject;
     uint32_t *shards;
     uint32_t shard_count;
+    struct shard_table configs; /* each slot is a counted slice with a descriptor */
+    uint64_t later_serial;      /* of a refusal */
     uint64_t serial_seen; /* the largest number that a host has shown, or whose map the client had before a read */
 
     /* register.c */
@@ -83,6 +86,8 @@ bool job_has_failed(struct map_job *job);
 bool job_may_retry(struct map_job *job);
 /** Make room for `count` numbers in `shards`. False: the job has ended. */
 bool job_reserve_shards(struct map_job *job, uint32_t count);
+/** Add the shards of a pool to them. */
+void job_add_shards(struct map_job *job, const struct pool *pool);
 /** The encoded configuration that the job has for a shard; empty: none. */
 struct slice job_config(const struct map_job *job, uint32_t shard);
 /** Reference `map` in `place`, and release the previous one. */
@@ -109,8 +114,6 @@ void founding_begin(struct map_job *job, struct client *client);
 /* goals.c */
 
 void goal_begin(struct map_job *job, struct client *client);
-/** Sweep all shards of `map`. */
-void goal_sweep_all(struct map_job *job, struct map *map, then_fn *then);
 /** Hand the result's map to the hosts that are up, and end the job with AREG_OK. */
 void goal_announce(struct map_job *job);
 

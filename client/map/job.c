@@ -29,17 +29,14 @@ struct map_job *map_job_create(const struct map_job_options *options)
         return NULL;
     job->options = *options;
     job->options.edited = NULL;
-    job->options.shards = NULL;
     map_ref(options->base);
-    job->result.configs.slot_bytes = sizeof(struct slice);
+    job->configs.slot_bytes = sizeof(struct slice);
     job->then = goal_begin;
     job->draft = options->edited ? map_copy(options->edited) : NULL;
-    if ((options->edited && !job->draft) || (options->shards && !job_reserve_shards(job, options->shard_count))) {
+    if (options->edited && !job->draft) {
         map_job_destroy(job, NULL, 0);
         return NULL;
     }
-    for (; options->shards && job->shard_count < options->shard_count; job->shard_count++)
-        job->shards[job->shard_count] = options->shards[job->shard_count];
     return job;
 }
 
@@ -51,9 +48,9 @@ void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns
         const enum areg_error error = client_cancel(client, now_ns, job->running[i].id);
         (void)error; /* It may just have ended. */
     }
-    for (uint32_t i = 0; i < job->result.configs.count; i++)
-        slice_unref(job->result.configs.entries[i].slot);
-    shard_table_fini(&job->result.configs);
+    for (uint32_t i = 0; i < job->configs.count; i++)
+        slice_unref(job->configs.entries[i].slot);
+    shard_table_fini(&job->configs);
     struct map *const maps[] = {job->options.base, job->draft,   job->result.map, job->got,
                                 job->value,        job->subject, job->held,       job->next};
     for (size_t i = 0; i < sizeof maps / sizeof(struct map *); i++)
@@ -86,7 +83,7 @@ void job_begin(struct map_job *job, enum stage stage, then_fn *then)
     if (stage == STAGE_GET || stage == STAGE_VISIT)
         map_set(&job->got, NULL);
     job->result.error = AREG_OK;
-    job->result.later_serial = 0;
+    job->later_serial = 0;
 }
 
 void job_end(struct map_job *job, enum areg_error error)
@@ -133,9 +130,15 @@ bool job_reserve_shards(struct map_job *job, uint32_t count)
     return job->shards != NULL;
 }
 
+void job_add_shards(struct map_job *job, const struct pool *pool)
+{
+    for (uint32_t i = 0; i < pool->shard_count; i++)
+        job->shards[job->shard_count++] = pool->shard_first + i;
+}
+
 struct slice job_config(const struct map_job *job, uint32_t shard)
 {
-    const struct slice *config = shard_table_find(&job->result.configs, shard);
+    const struct slice *config = shard_table_find(&job->configs, shard);
     return config ? *config : (struct slice){0};
 }
 
@@ -179,11 +182,9 @@ static enum areg_error submit(struct map_job *job, struct client *client, uint64
         break;
     case STAGE_SWEEP:
         op.kind = CLIENT_RECONFIGURE;
-        op.goal =
-            job->options.goal == MAP_FOUND && PLANTED(PLANT_FOUND_UNSWEPT) ? RECONFIGURE_LOOK : RECONFIGURE_FINISH;
+        op.goal = PLANTED(PLANT_FOUND_UNSWEPT) ? RECONFIGURE_LOOK : RECONFIGURE_FINISH;
         op.shard = job->shards[item];
         op.map_serial = job->subject->serial;
-        op.bytes_per_s = job->subject->bytes_per_s;
         break;
     case STAGE_VISIT:
         config.members[0].id = job->subject->hosts[item].id;
@@ -230,7 +231,7 @@ static void take_visit(struct map_job *job, unsigned position, const struct clie
 
 static enum areg_error take_config(struct map_job *job, uint32_t shard, struct slice config)
 {
-    struct slice *slot = shard_table_take(&job->result.configs, shard);
+    struct slice *slot = shard_table_take(&job->configs, shard);
     if (!slot)
         return AREG_ENOMEM;
     slice_unref(slot);
@@ -262,7 +263,7 @@ bool map_job_take(struct map_job *job, const struct client_done *done)
     const enum areg_error error = take(job, running->item, done);
     *running = job->running[--job->running_count];
     job->wake_ns = 0;
-    job->result.later_serial = u64_max(job->result.later_serial, done->later_serial);
+    job->later_serial = u64_max(job->later_serial, done->later_serial);
     if (error == AREG_OK || job->result.error != AREG_OK)
         return true;
     job->result.error = error;

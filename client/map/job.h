@@ -14,7 +14,6 @@
 
 #include "client/engine/client.h"
 #include "core/map.h"
-#include "core/shard_table.h"
 
 struct map_job;
 
@@ -46,11 +45,6 @@ enum map_goal {
      * shards, and set it ready. AREG_ESTALE with `is_written`: a later edit has taken the reservation or a member away.
      */
     MAP_CREATE_POOL,
-    /*
-     * Finish pending changes in `shards`, so that no plan of a map before `base` can be decided there any more. After
-     * an error, `configs` has the shards that were swept.
-     */
-    MAP_SWEEP,
     /* Hand `base` to all of its hosts. Hosts that do not answer are no error. */
     MAP_SPREAD,
 };
@@ -59,13 +53,11 @@ struct map_job_options {
     enum map_goal goal;
     void *context;        /* of its operations */
     uint64_t patience_ns; /* each of its operations ends after this time without progress */
-    struct map *base;     /* WRITE, CREATE_POOL, SWEEP, SPREAD: sealed; referenced */
+    struct map *base;     /* WRITE, CREATE_POOL, SPREAD: sealed; referenced */
     /* FOUND, WRITE, CREATE_POOL: copied, with its time, author and reason. The job numbers and seals it. */
     const struct map *edited;
-    uint64_t serial;        /* READ: the `later_serial` of a refusal, or 0. READ_EARLIER */
-    bool may_write;         /* READ: the client is an admin or a host */
-    const uint32_t *shards; /* SWEEP: copied; NULL: those of all ready pools, and the map's own */
-    uint32_t shard_count;
+    uint64_t serial; /* READ: the `later_serial` of a refusal, or 0. READ_EARLIER */
+    bool may_write;  /* READ: the client is an admin or a host */
 };
 
 /** Errors are those of the engine's operations, and those named above. AREG_EMAYBE: the map may still be written. */
@@ -73,12 +65,9 @@ struct map_result {
     enum areg_error error;
     char detail[CLUSTER_WHY_BYTES];
     enum denial denial;
-    struct map *map;       /* the last one that was read or written; NULL: none. After AREG_OK, only a sweep and a
-                              spread have none */
-    bool is_written;       /* `edited` has taken effect; FOUND: this job has completed the founding */
-    uint64_t later_serial; /* SWEEP, with AREG_ESTALE: a host has seen this map; read the map, and plan anew */
-    struct host_set hosts; /* SWEEP: hosts of `base` that `configs` name. SPREAD: those that store it, or a later */
-    struct shard_table configs; /* SWEEP: each slot is a struct slice with the shard's finalized configuration */
+    struct map *map; /* the last one that was read or written; NULL: none. After AREG_OK, only a spread has none */
+    bool is_written; /* `edited` has taken effect; FOUND: this job has completed the founding */
+    struct host_set hosts; /* of the map that was handed out: those that store it, or a later one */
 };
 
 /** Whether the founding is complete. Only then may a map be edited. */

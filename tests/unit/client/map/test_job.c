@@ -220,6 +220,16 @@ static void die_after(unsigned request_count)
 
 /* ---------------------------------------------------------------- founding */
 
+/* An empty vote has replaced that on the founding. */
+static bool is_swept(unsigned host_index)
+{
+    unsigned last = 0;
+    for (unsigned i = 0; i < world.config_count; i++)
+        last = world.configs[i].shard == 0 ? i : last;
+    const struct acceptor acceptor = world_state(last, host_index).acceptor;
+    return acceptor.accepted.round > 0 && acceptor.descriptor.bytes == 0;
+}
+
 static void before_the_founding_the_map_is_that_of_the_cluster_file(void **state)
 {
     (void)state;
@@ -231,12 +241,14 @@ static void the_founding_takes_the_configurations_and_moves_nothing(void **state
 {
     (void)state;
     assert_int_equal(change("145", 0), AREG_OK);
+    world_drop();
     world_clear_log();
     assert_int_equal(found("234"), AREG_OK);
     assert_true(result->is_written && result->map->serial == 2);
     assert_string_equal(members(result->map, 0), "145");
     assert_string_equal(members(result->map, MAP_SHARD), "234");
     assert_int_equal(world_count(0, MESSAGE_TRANSFER, -1), 0);
+    assert_true(is_swept(4));
     next_admin();
     assert_int_equal(found("567"), AREG_OK);
     assert_true(!result->is_written && result->map->serial == 2);
@@ -301,6 +313,15 @@ static void a_host_of_an_older_release_gets_no_slot(void **state)
 
 /* ---------------------------------------------------------------- serial numbers */
 
+static bool sweep_finds_host_3(uint64_t map_serial)
+{
+    const struct client_op op = {.kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_FINISH, .map_serial = map_serial};
+    assert_int_equal(world_do(op, ""), AREG_OK);
+    const struct config *found = &world.configs[world_config_of(world.done.current)];
+    world_drop();
+    return config_member_index(found, &world.cluster.hosts[3].id) >= 0;
+}
+
 static bool old_plan_stays_out(unsigned request_count)
 {
     assert_int_equal(found("012"), AREG_OK);
@@ -309,17 +330,14 @@ static bool old_plan_stays_out(unsigned request_count)
     world_drop();
     next_admin();
     assert_int_equal(set_limit(read_map(), 1), AREG_OK);
-    assert_int_equal(run((struct map_job_options){.goal = MAP_SWEEP, .base = result->map}), AREG_OK);
-    const bool is_named = host_set_has(&result->hosts, 3);
-    assert_int_equal(result->configs.count, 2);
+    const bool is_named = sweep_finds_host_3(3);
     next_admin();
     if (!is_named) {
         assert_int_equal(change("123", 2), AREG_ESTALE);
         assert_true(world.done.later_serial == 3);
         world_drop();
     }
-    assert_int_equal(run((struct map_job_options){.goal = MAP_SWEEP, .base = read_map()}), AREG_OK);
-    assert_int_equal(host_set_has(&result->hosts, 3), is_named);
+    assert_int_equal(sweep_finds_host_3(3), is_named);
     return has_died;
 }
 
@@ -452,12 +470,12 @@ static void an_interrupted_creation_leaves_a_whole_pool_or_can_be_repeated(void 
     for_each_death(creation_can_be_repeated);
 }
 
-static bool has_reserved(void)
+static bool has_finalized(void)
 {
-    return world_count(0, MESSAGE_JOIN, -1) > 0;
+    return world_count(0, MESSAGE_FINALIZE, -1) > 0;
 }
 
-/* A creation that pauses after its members have joined. */
+/* A creation that pauses before it sets its pool ready. */
 static struct map_job *begin_creation(void)
 {
     assert_int_equal(found("012"), AREG_OK);
@@ -466,7 +484,7 @@ static struct map_job *begin_creation(void)
         .goal = MAP_CREATE_POOL, .base = result->map, .edited = edited, .patience_ns = PATIENCE_NS});
     map_unref(edited);
     world_clear_log();
-    assert_false(run_until(slow, has_reserved));
+    assert_false(run_until(slow, has_finalized));
     return slow;
 }
 
@@ -498,6 +516,17 @@ static void of_two_creations_of_one_name_the_later_one_wins(void **state)
     assert_pool_works();
 }
 
+static void a_creation_does_not_set_the_reservation_of_another_ready(void **state)
+{
+    (void)state;
+    struct map_job *slow = begin_creation();
+    struct map *edited = with_pool(read_map(), "456");
+    assert_int_equal(run((struct map_job_options){.goal = MAP_WRITE, .base = result->map, .edited = edited}), AREG_OK);
+    map_unref(edited);
+    end_creation(slow, AREG_ESTALE, "at the same time");
+    assert_int_equal(map_pool_named(read_map(), "videos")->state, POOL_CREATING);
+}
+
 static void a_pool_is_not_set_ready_on_a_host_that_leaves(void **state)
 {
     (void)state;
@@ -527,6 +556,7 @@ int main(void)
         TEST(an_interrupted_creation_leaves_a_whole_pool_or_can_be_repeated),
         TEST(other_edits_do_not_disturb_a_creation),
         TEST(of_two_creations_of_one_name_the_later_one_wins),
+        TEST(a_creation_does_not_set_the_reservation_of_another_ready),
         TEST(a_pool_is_not_set_ready_on_a_host_that_leaves),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
