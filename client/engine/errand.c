@@ -35,6 +35,8 @@ enum areg_error errand_submit(struct client *client, struct operation *operation
     if (!operation->question)
         return AREG_ENOMEM;
     operation->shard = operation->view->config.shard;
+    operation->outcome.hello = (struct hello_reply){0};
+    operation->outcome.fence = FENCE_NONE;
     operation->question->cluster = client->cluster->digest;
     operation->question->map_serial = op->map ? op->map->serial : op->map_serial;
     operation->question->needs_maps = op->kind == CLIENT_JOIN;

@@ -115,9 +115,12 @@ bool job_has_failed(struct map_job *job)
 bool job_may_retry(struct map_job *job)
 {
     job->delay_ns = RETRY_NS;
-    if (++job->retry_count > RETRY_COUNT_MAX)
-        job_fail(job, AREG_EUNAVAIL, "other admins keep changing the map, or its members do not answer; try again");
-    return !job->is_over;
+    if (++job->retry_count <= RETRY_COUNT_MAX)
+        return true;
+    snprintf(job->result.detail, sizeof job->result.detail,
+             "other admins keep changing the map, or its members do not answer; try again");
+    job_end(job, AREG_EUNAVAIL);
+    return false;
 }
 
 bool job_reserve_shards(struct map_job *job, uint32_t count)
@@ -220,6 +223,8 @@ static enum areg_error take_register(struct map_job *job, const struct client_do
 static void take_visit(struct map_job *job, unsigned position, const struct client_done *done)
 {
     struct map *copy = NULL;
+    if (done->fence > FENCE_WAITING)
+        return;
     if (done->hello.copy_serial >= job->subject->serial)
         host_set_add(&job->result.hosts, position);
     job->serial_seen = u64_max(job->serial_seen, done->hello.map_serial);
@@ -243,10 +248,10 @@ static enum areg_error take(struct map_job *job, uint32_t item, const struct cli
 {
     if (job->stage == STAGE_GET)
         return take_register(job, done);
-    if (job->stage == STAGE_VISIT && done->error == AREG_OK)
-        take_visit(job, item, done);
-    if (job->stage == STAGE_VISIT)
+    if (job->stage == STAGE_VISIT) {
+        take_visit(job, item, done); /* A greeting counts, also if the exchange has failed. */
         return AREG_OK;
+    }
     if (done->error != AREG_OK || job->stage == STAGE_PUT)
         return done->error;
     return job->stage == STAGE_VOTE ? take_config(job, MAP_SHARD, done->pending)

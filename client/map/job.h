@@ -23,7 +23,8 @@ enum { MAP_EARLIER_COUNT = 128 };
 enum map_goal {
     /*
      * Read the register. Before the founding, the result is map 0. With `may_write`: if the register is behind `serial`
-     * or client_map(), as after a restore, write the latest copy of any host under a larger number.
+     * or client_map(), as after a restore, write the latest copy of any host under a larger number. AREG_EUNAVAIL: that
+     * copy is behind, too.
      */
     MAP_READ,
     /* The map with the number `serial`, which is not handed to the engine. AREG_ENOTFOUND: it is not kept. */
@@ -57,6 +58,7 @@ struct map_job_options {
     /* FOUND, WRITE, CREATE_POOL: copied, with its time, author and reason. The job numbers and seals it. */
     const struct map *edited;
     uint64_t serial; /* READ: the `later_serial` of a refusal, or 0. READ_EARLIER */
+    bool is_forced;  /* READ, after a forced rescue: write the latest copy in any case, with far larger numbers */
     bool may_write;  /* READ: the client is an admin or a host */
 };
 

@@ -9,6 +9,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+/* Hosts that are off during a forced rescue may have later maps. Their numbers must not be used again (P1). */
+enum { FORCED_SERIAL_LEAP = 1 << 20, FORCED_POOL_LEAP = 1 << 10 };
+
 static then_fn keep_held, put_next, after_put;
 
 static uint64_t serial_of(const struct map *map)
@@ -147,19 +150,34 @@ void register_write(struct map_job *job, struct map *edited, then_fn *then)
 
 static void after_raising(struct map_job *job, struct client *client)
 {
+    if (job->result.error == AREG_OK)
+        job->options.is_forced = false;
     if (job_may_retry(job))
         register_read(job, client, job->after_read);
 }
 
-/* Each map that is lost may have reserved a pool number, which must not be used again. */
+/* A map that lacks later edits may lack pools, so only force writes one. */
 static void raise_serial(struct map_job *job, struct client *client)
 {
-    const struct map *latest = client_map(client);
-    struct map *raised = map_copy(latest);
-    const uint64_t serial = u64_max(job->serial_seen, latest->serial);
-    if (raised)
-        raised->next_pool_number += (uint32_t)u64_min(serial - latest->serial, MAP_EARLIER_COUNT);
-    write_as(job, raised, serial + 1, after_raising);
+    struct map *latest = client_map(client);
+    if (latest->serial > job->subject->serial) {
+        map_set(&job->subject, latest); /* It may have further hosts. */
+        job_begin(job, STAGE_VISIT, raise_serial);
+    } else if (job->options.is_forced) {
+        struct map *raised = map_copy(latest);
+        if (raised)
+            raised->next_pool_number += FORCED_POOL_LEAP;
+        write_as(job, raised, u64_max(job->serial_seen, latest->serial) + FORCED_SERIAL_LEAP, after_raising);
+    } else if (latest->serial >= job->serial_seen) {
+        write_as(job, map_copy(latest), latest->serial + 1, after_raising);
+    } else if (job->retry_count == 0 && job_may_retry(job)) {
+        register_read(job, client, job->after_read); /* Another admin may just have raised it. */
+    } else {
+        job_fail(job, AREG_EUNAVAIL,
+                 "the map has gone back: a host has seen map %" PRIu64 ", but the latest copy is map %" PRIu64
+                 ". Start the hosts that are down; to give up the later edits, run: areg-reconfig rescue --force",
+                 job->serial_seen, latest->serial);
+    }
 }
 
 static void after_get(struct map_job *job, struct client *client)
@@ -168,9 +186,10 @@ static void after_get(struct map_job *job, struct client *client)
         return;
     hold(job, job->got);
     const bool is_behind = serial_of(job->held) < job->serial_seen;
+    const bool may_write = job->options.may_write || job->options.goal != MAP_READ;
     if (is_behind && !job->has_shard) {
         job_fail(job, AREG_EUNAVAIL, "the cluster has a map, but no host that answers has its configuration");
-    } else if (is_behind && (job->options.may_write || job->options.goal != MAP_READ)) {
+    } else if (job->has_shard && (job->options.is_forced || (is_behind && may_write))) {
         const bool is_copy_later = client_map(client)->serial > serial_of(job->held);
         map_set(&job->subject, is_copy_later || !job->held ? client_map(client) : job->held);
         job_begin(job, STAGE_VISIT, raise_serial);

@@ -347,7 +347,7 @@ static void after_a_sweep_no_plan_of_an_older_map_is_decided(void **state)
     for_each_death(old_plan_stays_out);
 }
 
-static void a_register_that_is_behind_a_host_is_raised_and_skips_pool_numbers(void **state)
+static void only_force_gives_up_maps_that_a_host_has_seen(void **state)
 {
     (void)state;
     assert_int_equal(found("012"), AREG_OK);
@@ -361,9 +361,27 @@ static void a_register_that_is_behind_a_host_is_raised_and_skips_pool_numbers(vo
     assert_int_equal(run((struct map_job_options){.goal = MAP_READ, .serial = later_serial}), AREG_OK);
     assert_true(result->map->serial == 2);
     assert_int_equal(run((struct map_job_options){.goal = MAP_READ, .serial = later_serial, .may_write = true}),
-                     AREG_OK);
-    assert_true(result->map->serial == 6 && result->map->next_pool_number == 4);
-    assert_int_equal(change("123", 6), AREG_OK);
+                     AREG_EUNAVAIL);
+    assert_non_null(strstr(result->detail, "rescue --force"));
+    assert_int_equal(run((struct map_job_options){.goal = MAP_READ, .is_forced = true}), AREG_OK);
+    assert_true(result->map->serial == 5 + (1 << 20) && result->map->next_pool_number == 1025);
+    assert_int_equal(change("123", result->map->serial), AREG_OK);
+}
+
+static void a_register_that_has_gone_back_takes_the_latest_copy(void **state)
+{
+    (void)state;
+    char why[CLUSTER_WHY_BYTES];
+    assert_int_equal(found("012"), AREG_OK);
+    struct map *later = with_pool(result->map, "567");
+    later->serial = 7;
+    assert_int_equal(map_seal(later, why), AREG_OK);
+    struct request request = {.kind = MESSAGE_WRITE_MAP, .payload = later->encoded};
+    digest_of(later->encoded, request.write_map.digest);
+    assert_int_equal(world_request(0, 6, request), REPLY_OK);
+    map_unref(later);
+    assert_int_equal(run((struct map_job_options){.goal = MAP_READ, .serial = 7, .may_write = true}), AREG_OK);
+    assert_true(result->map->serial == 8 && map_pool_named(result->map, "videos"));
 }
 
 /* ---------------------------------------------------------------- writing */
@@ -549,7 +567,8 @@ int main(void)
         TEST(a_decided_founding_stops_proposers_without_a_map),
         TEST(a_host_of_an_older_release_gets_no_slot),
         TEST(after_a_sweep_no_plan_of_an_older_map_is_decided),
-        TEST(a_register_that_is_behind_a_host_is_raised_and_skips_pool_numbers),
+        TEST(only_force_gives_up_maps_that_a_host_has_seen),
+        TEST(a_register_that_has_gone_back_takes_the_latest_copy),
         TEST(an_edit_of_an_old_map_is_a_conflict),
         TEST(an_unknown_outcome_is_settled_also_after_later_edits),
         TEST(the_last_128_maps_are_kept),
