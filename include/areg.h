@@ -159,6 +159,7 @@ struct areg_options {
  *           settings file (one that contains no "://"), which holds, in libconfig's syntax,
  *               seeds = [ "tcp://h1:7600", "tcp://h2:7600" ];
  *               timeout = "5 s";      # optional; options->timeout_ms overrides it
+ *               pool = "videos";      # optional, else AREG_POOL; see areg_use_pool()
  *               security: { secret = "web.secret"; values = "web.values"; };   # each optional; relative to this file
  *               moved = [ "s1@tcp://h9:7600" ];   # optional: new addresses that the cluster has not stored yet
  *           Seeds of that form set `moved`, too; without either, AREG_MOVED does. Copied.
@@ -194,8 +195,22 @@ AREG_API enum areg_error areg_open_with_keys(struct areg_client **client, const 
                                              const struct areg_keys *keys) AREG_MUST_USE;
 
 /**
- * Open another handle, for another thread, with the options and keys of `client`. It reads no file, and finds the hosts
- * that `client` has found, also if the seeds are gone. AREG_ENOMEM, AREG_EIO, and AREG_EINVAL in a forked child.
+ * Use the pool of this name for all keys, listings, locks, queues and logs of the handle. Each pool that was made by
+ * "areg-reconfig pool create" has keys of its own. If the pool is one of the cluster file, the keys that belong to
+ * others by their prefixes are refused.
+ *
+ * @name     Copied; it overrides the settings and AREG_POOL. NULL or "": the pools of the cluster file, by prefix.
+ *
+ * Returns at once. The first operation looks for the pool, and fails with AREG_EINVAL if it does not exist. From then
+ * on the handle stays with the pool that it has found: once that is deleted, operations fail with AREG_EINVAL (writes
+ * under way with AREG_EMAYBE). To reach a later pool of the same name, call this function again.
+ * Returns  AREG_EINVAL (malformed name, or inside a callback), AREG_EBUSY (operations or calls are under way).
+ */
+AREG_API enum areg_error areg_use_pool(struct areg_client *client, const char *name) AREG_MUST_USE;
+
+/**
+ * Open another handle, for another thread, with the options, keys and pool of `client`. It reads no file, and finds the
+ * hosts that `client` has found, also if the seeds are gone. AREG_ENOMEM, AREG_EIO, and AREG_EINVAL in a forked child.
  */
 AREG_API enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client) AREG_MUST_USE;
 
@@ -834,6 +849,7 @@ AREG_API void areg_call_free(struct areg_call *call);
  * Blocking calls that copy registers to a file and back (docs/operate/backup.md). They share these rules:
  *
  * Values     They travel as they are stored, so encrypted values need no value keys.
+ * Pools      They cover all pools, or the one that the handle uses.
  * Structs    Later releases add fields at their ends. Set `struct_bytes` to the struct's size; 0 = its size in 0.2.0.
  * Errors     Unlike elsewhere, a call that fails may have done a part of its work. Repeat it to continue.
  *            areg_interrupt() gives AREG_ECANCELED; a file that cannot be used gives AREG_EIO. Writing to a closed pipe
@@ -871,6 +887,7 @@ enum areg_problem_kind {
     AREG_PROBLEM_SKIPPED = 3,    /* this register or log was not imported */
     AREG_PROBLEM_PLAIN_POOL = 4, /* this key of a decided pool has landed in a plain one; once for each pool */
     AREG_PROBLEM_FILE_KEPT = 5,  /* the replaced file was renamed: it may hold registers that this export lacks */
+    AREG_PROBLEM_POOL = 6,       /* export: this client may not read a pool; import: the cluster lacks a pool */
 };
 
 struct areg_problem {
@@ -894,7 +911,7 @@ struct areg_export_options {
     const void *prefix;  /* export only the keys that begin with it */
     size_t prefix_bytes;
     const char *since; /* the path of an earlier export of the same prefix: export only what differs from it */
-    const char *pool;  /* export only the pool of this name, so that the others may be down; not with `since` */
+    const char *pool;  /* export only this pool, so that the others may be down (default: that of the handle) */
     areg_progress_fn *progress;
     areg_problem_fn *problem;
     void *arg;
@@ -931,12 +948,13 @@ struct areg_import_options {
 
 /**
  * Write the registers of an export to the cluster. They get new tags, above those in the file. Other registers stay as
- * they are, and a log is never set back.
+ * they are, and a log is never set back. A handle with a pool takes that pool out of the file; a file of a single pool
+ * may have any name for it.
  *
  * Returns  AREG_ECORRUPT: the file is cut or damaged; its intact records were imported. AREG_EVERSION: it is of a later
- *          format. AREG_ESTALE: it is out of order, and nothing was written. If keys were skipped, the reason for the
- *          first one: AREG_ESTALE (a log), AREG_EINVAL (no pool) or AREG_EACCES. The errors of areg_put(), with
- *          AREG_EUNAVAIL in place of AREG_EMAYBE.
+ *          format. AREG_ESTALE: it is out of order, and nothing was written. AREG_EINVAL: the cluster lacks a pool. If
+ *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_EINVAL (no pool) or AREG_EACCES.
+ *          The errors of areg_put(), with AREG_EUNAVAIL in place of AREG_EMAYBE.
  */
 AREG_API enum areg_error areg_import(struct areg_client *client, const char *path,
                                      const struct areg_import_options *options,

@@ -30,6 +30,8 @@ static enum areg_error add_file(struct cluster_choice *choice, const char *path,
     choice->timeout_ms = file->timeout_ms;
     if (!choice->keys.secret && file->secret_path[0])
         choice->keys.secret = file->secret_path;
+    if (!choice->pool && file->pool[0])
+        choice->pool = file->pool;
     if (file->values_path[0])
         choice->keys.values = file->values_path;
     if (choice->where || file->seed_count == 0)
@@ -41,7 +43,7 @@ static enum areg_error add_file(struct cluster_choice *choice, const char *path,
 enum areg_error cluster_choice_init(struct cluster_choice *choice, struct cluster_flags flags,
                                     char why[WHERE_WHY_BYTES])
 {
-    *choice = (struct cluster_choice){.where = flags.seeds, .keys.secret = flags.secret};
+    *choice = (struct cluster_choice){.where = flags.seeds, .keys.secret = flags.secret, .pool = flags.pool};
     const enum areg_error error = flags.config ? add_file(choice, flags.config, why) : AREG_OK;
     if (error == AREG_ENOMEM)
         snprintf(why, WHERE_WHY_BYTES, "%s", error_sentence(error));

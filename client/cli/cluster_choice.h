@@ -11,16 +11,18 @@ struct cluster_choice {
     const char *where;     /* for areg_open(); NULL: nothing names a cluster */
     bool is_from_flags;    /* not from the environment */
     struct areg_keys keys; /* of --secret and the file */
+    const char *pool;      /* of --pool or the file; NULL: AREG_POOL decides */
     uint32_t timeout_ms;   /* of the file; 0: not set */
     struct where *file;    /* this field and the next one own the texts above */
     char *file_seeds;
 };
 
-/** The values of --seeds, --config and --secret; each may be NULL. */
+/** The values of --seeds, --config, --secret and --pool; each may be NULL. */
 struct cluster_flags {
     const char *seeds;
     const char *config;
     const char *secret;
+    const char *pool;
 };
 
 /** The texts of `flags` must outlive the choice. Errors as for where_parse(); after them there is nothing to free. */

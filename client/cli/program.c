@@ -121,6 +121,13 @@ static void print_timeout_help(const struct call *call, char help[TIMEOUT_HELP_B
         snprintf(help, TIMEOUT_HELP_BYTES, "%s (default: %s)", program->timeout_help, program->timeout_default);
 }
 
+static bool is_among(const struct flag *flags, const char *name)
+{
+    while (flags && flags->name && strcmp(flags->name, name) != 0)
+        flags++;
+    return flags && flags->name;
+}
+
 /* The command's flags, then those of the program, then those of every program. `flags` points to `timeout_help`. */
 static void list_flags(struct call *call, const struct flag *own, char timeout_help[TIMEOUT_HELP_BYTES],
                        struct flag flags[FLAG_COUNT_MAX])
@@ -132,6 +139,9 @@ static void list_flags(struct call *call, const struct flag *own, char timeout_h
         {"config", 0, FLAG_TEXT, &to->config, "FILE", "client settings: seeds = [ ... ]; timeout = \"5 s\";", 0, 0},
         {"secret", 0, FLAG_TEXT, &to->secret, "FILE", "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0, 0},
         {0}};
+    const struct flag pool[] = {
+        {"pool", 0, FLAG_TEXT, &to->pool, "NAME", "use this pool (default: the setting pool, else $AREG_POOL)", 0, 0},
+        {0}};
     const struct flag common[] = {
         {"timeout", 0, FLAG_MILLISECONDS, &to->timeout_ms, "TIME", timeout_help, 1, UINT32_MAX - 1},
         {"json", 0, FLAG_SWITCH, &to->json, NULL, "print one JSON document", 0, 0},
@@ -141,12 +151,13 @@ static void list_flags(struct call *call, const struct flag *own, char timeout_h
         {"help", 'h', FLAG_SWITCH, &to->help, NULL, "show this help and exit", 0, 0},
         {0}};
     const struct flag *const lists[] = {own, call->program_flags, call->program->has_cluster_flags ? cluster : NULL,
-                                        common};
+                                        call->program->has_pool_flag ? pool : NULL, common};
     unsigned count = 0;
     for (unsigned i = 0; i < sizeof lists / sizeof lists[0]; i++)
         for (const struct flag *flag = lists[i]; flag && flag->name; flag++) {
             CHECK(count < FLAG_COUNT_MAX - 1);
-            flags[count++] = *flag;
+            if (i == 0 || !is_among(own, flag->name))
+                flags[count++] = *flag;
         }
     flags[count] = (struct flag){0};
 }
@@ -312,13 +323,19 @@ static enum exit_code open_choice(const struct call *call, const struct cluster_
         .detail = detail,
         .detail_bytes = sizeof detail,
     };
-    const enum areg_error error = areg_open_with_keys(client, choice->where, &options, &choice->keys);
+    enum areg_error error = areg_open_with_keys(client, choice->where, &options, &choice->keys);
+    const char *pool = call->program->has_pool_flag ? choice->pool : "";
+    if (!error && pool && (error = areg_use_pool(*client, pool)) != AREG_OK) {
+        snprintf(detail, sizeof detail, "%s", areg_detail(*client));
+        areg_close(*client);
+        *client = NULL;
+    }
     return error ? call_fail_error(call, error, "%s", detail) : EXIT_CODE_OK;
 }
 
 bool call_open(const struct call *call, struct areg_client **client, enum exit_code *code)
 {
-    const struct cluster_flags flags = {call->flags.seeds, call->flags.config, call->flags.secret};
+    const struct cluster_flags flags = {call->flags.seeds, call->flags.config, call->flags.secret, call->flags.pool};
     struct cluster_choice choice;
     char why[WHERE_WHY_BYTES];
     const enum areg_error error = cluster_choice_init(&choice, flags, why);

@@ -39,6 +39,7 @@ struct program {
     const char *timeout_default;           /* shown for commands whose `timeout_ms` is 0 */
     const char *verbose_help;              /* help for --verbose */
     bool has_cluster_flags;                /* all of its commands take --seeds, --config and --secret */
+    bool has_pool_flag;                    /* and --pool, for areg_use_pool() */
     bool names_errors;                     /* its JSON documents name errors like "AREG_EUNAVAIL", not "unavailable" */
     const struct command *const *commands; /* ends with a NULL */
     const char *const *unsupported_commands; /* reserved names, refused as "not supported"; ends with a NULL */
@@ -49,6 +50,7 @@ struct common_flags {
     const char *seeds;
     const char *config;
     const char *secret;
+    const char *pool;
     uint64_t timeout_ms;
     bool is_timeout_given; /* else `timeout_ms` is the command's default */
     bool json;

@@ -196,6 +196,7 @@ struct code client_code(const struct client *client, struct slice key)
 static void submit_write(struct client *client, struct operation *operation, const struct client_op *op)
 {
     operation->write.value = slice_ref(op->value);
+    operation->write.genesis_value = slice_ref(op->genesis_value);
     operation->write.cut.code.n = 0;
     if (op->cut) {
         operation->write.cut = *op->cut;
@@ -666,6 +667,16 @@ uint64_t client_generation(const struct client *client)
 unsigned client_peer_count(const struct client *client)
 {
     return client->peer_count;
+}
+
+unsigned client_seed_count(const struct client *client)
+{
+    return client->seed_count;
+}
+
+uint64_t client_peer_births(const struct client *client)
+{
+    return client->peer_births;
 }
 
 const char *client_peer_address(const struct client *client, unsigned peer_index)

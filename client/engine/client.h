@@ -106,6 +106,7 @@ struct client_op {
     struct slice key;             /* copied; LIST: the prefix */
     struct slice value;           /* PUT: counted; one more reference is held while needed */
     const struct client_cut *cut; /* PUT: the encoded value, or NULL; its fragments are referenced while needed */
+    struct slice genesis_value;   /* PUT: counted; if not empty, it replaces `value` in a pool of the cluster file */
     bool is_conditional;          /* PUT, DEL */
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
@@ -315,9 +316,18 @@ bool client_note_latency(struct throttle *throttle, const struct client_done *do
 /** How many operations were begun, by this client and by earlier ones with its number. */
 uint64_t client_generation(const struct client *client);
 
-/** Peers are numbered from 0 and never removed; seeds come first. */
+/** Peers are numbered from 0. Seeds come first, and stay; another host becomes a peer at the first need. */
 unsigned client_peer_count(const struct client *client);
+unsigned client_seed_count(const struct client *client);
+/** "": the peer was forgotten. */
 const char *client_peer_address(const struct client *client, unsigned peer_index);
+/**
+ * Forget a peer that has long been unused; false: there is none. The driver must drop its connection, and report no
+ * further event of it. The number is used again, so such a driver finds new peers by client_peer_births().
+ */
+bool client_forget_peer(struct client *client, uint64_t now_ns, unsigned *peer_index);
+/** How many peers were ever added. */
+uint64_t client_peer_births(const struct client *client);
 
 /** The id of the host that answered at a peer's address. */
 struct client_peer_name {

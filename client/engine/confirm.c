@@ -15,7 +15,8 @@ void confirm_later(struct client *client, struct view *view, struct slice key, s
                    uint64_t now_ns)
 {
     struct confirmations *confirmations = &client->confirmations;
-    if (SWITCHED_OFF(ABLATION_CONFIRM) || client->role == ROLE_READ || members.bits == 0 || tag_is_zero(tag))
+    if (SWITCHED_OFF(ABLATION_CONFIRM) || peer_may_only_read(client, view->config.shard) || members.bits == 0 ||
+        tag_is_zero(tag))
         return;
     if (confirmations->end - confirmations->first == CONFIRM_PENDING_MAX)
         return;

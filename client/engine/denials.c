@@ -7,10 +7,16 @@
 #include <stdio.h>
 #include <string.h>
 
-/* The hosts that an operation depends on: the members that it asks, or the seeds while it waits for the cluster map. */
+/* Whether the operation waits for the cluster file, its pool or a first configuration. */
+static bool needs_seeds(const struct client *client, const struct operation *operation)
+{
+    return !client->cluster || (operation->state == OP_WAITING && !operation->is_queued);
+}
+
+/* The hosts that an operation depends on: the members that it asks, or the seeds. */
 static unsigned host_count_of(const struct client *client, const struct operation *operation)
 {
-    if (!client->cluster)
+    if (needs_seeds(client, operation))
         return client->seed_count;
     return operation_is_asking(operation) && operation->ask.config ? operation->ask.config->member_count : 0;
 }
@@ -19,9 +25,10 @@ static unsigned host_count_of(const struct client *client, const struct operatio
 static enum denial denial_of(const struct client *client, const struct operation *operation, unsigned index,
                              uint64_t since_ns)
 {
-    const struct client_peer *peer = &client->peers[client->cluster ? operation->view->peers[index] : index];
+    const bool is_seed = needs_seeds(client, operation);
+    const struct client_peer *peer = &client->peers[is_seed ? index : operation->view->peers[index]];
     const enum denial refusal = peer->refused_ns >= since_ns ? peer->denial : DENIAL_NONE;
-    if (!client->cluster)
+    if (is_seed)
         return refusal;
     const struct ask *ask = &operation->ask;
     if (ask->members[index].denial != DENIAL_NONE)
@@ -37,11 +44,11 @@ static bool leave_no_quorum(const struct client *client, const struct operation 
     for (unsigned i = 0; i < host_count; i++) {
         if (denial_of(client, operation, i, since_ns) != DENIAL_NONE)
             continue;
-        if (!client->cluster)
+        if (needs_seeds(client, operation))
             return false;
         voters_add(&left, i);
     }
-    return host_count > 0 && (!client->cluster || !operation->ask.dap->is_quorum(&operation->ask, left));
+    return host_count > 0 && (needs_seeds(client, operation) || !operation->ask.dap->is_quorum(&operation->ask, left));
 }
 
 enum denial client_seeds_verdict(const struct client *client)
@@ -56,7 +63,7 @@ enum denial client_seeds_verdict(const struct client *client)
 
 bool denials_explain(const struct client *client, const struct operation *operation)
 {
-    if (!client->cluster)
+    if (needs_seeds(client, operation))
         return client_seeds_verdict(client) != DENIAL_NONE;
     return leave_no_quorum(client, operation, 0);
 }
@@ -67,7 +74,11 @@ static bool may_be_redirected(const struct client *client, const struct operatio
 {
     if (!client->cluster || now_ns >= operation->entered_ns + REDIRECT_NS)
         return false;
+    if (client->peer_count < client->map->host_count)
+        return true;
     for (unsigned i = 0; i < client->peer_count; i++) {
+        if (!client->peers[i].address[0])
+            continue;
         const int member_index = operation_member_of_peer(client, operation, i);
         const struct ask_member *member = member_index < 0 ? NULL : &operation->ask.members[member_index];
         if (client->peers[i].denial == DENIAL_NONE && (!member || member->sent_count == 0 || member->is_awaited))
@@ -78,6 +89,8 @@ static bool may_be_redirected(const struct client *client, const struct operatio
 
 bool denials_end(const struct client *client, const struct operation *operation, uint64_t now_ns)
 {
+    if (client->cluster && needs_seeds(client, operation))
+        return false; /* Other hosts than the seeds may still answer. */
     return leave_no_quorum(client, operation, operation->outcome.begin_ns + 1) &&
            (leave_no_quorum(client, operation, UINT64_MAX) || !may_be_redirected(client, operation, now_ns));
 }
@@ -137,7 +150,8 @@ static void describe(const struct client *client, struct operation *operation, u
                                          is_of_grant ? " with role " : "", is_of_grant ? role_name(client->role) : "");
     unsigned named_count = 0;
     for (unsigned i = 0; i < host_count_of(client, operation); i++) {
-        const char *name = client->cluster ? operation->ask.config->members[i].id.text : client->peers[i].address;
+        const char *name =
+            needs_seeds(client, operation) ? client->peers[i].address : operation->ask.config->members[i].id.text;
         if (denial_of(client, operation, i, 0) == denial && used_bytes + 2 + strlen(name) + tail_bytes <= room_bytes)
             used_bytes +=
                 (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s", named_count++ ? ", " : "", name);

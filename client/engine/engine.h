@@ -19,6 +19,7 @@
  *   chain.c        runs writes to one key in order
  *   confirm.c      queues confirmations, to send them along with other requests
  *   listing.c      merges the pages of a key listing
+ *   forget.c       forgets configurations and peers that are no longer of use
  *   locate.c       asks hosts for the latest configuration of a shard
  *   pool.c         the client's copy of the map, and the pool that it uses by name
  *   sequence.c     the configurations of a shard, as far as this client knows them
@@ -62,7 +63,9 @@ static inline void peer_set_remove(struct peer_set *set, unsigned peer_index)
 
 struct client_peer {
     char address[ADDRESS_BYTES_MAX + 1];
-    bool is_up; /* as reported by the transport */
+    uint32_t view_count; /* of the views that name it */
+    bool is_idle;        /* it was in no view at the last sweep, and was not needed since */
+    bool is_up;          /* as reported by the transport */
     bool speaks_other_version;
     uint64_t silent_since_ns;  /* time of the first request after the last reply; 0: none */
     uint64_t awaited_since_ns; /* the same, greetings included, and without requests that are known to be lost */
@@ -95,6 +98,7 @@ struct view {
     struct slice descriptor; /* canonical encoding, counted */
     struct codec *codec;
     uint16_t peers[MEMBER_COUNT_MAX]; /* peer index of each member */
+    struct client_peer *all_peers;    /* the client's */
     struct view *successor;           /* pending, one reference; NULL: none is known */
     struct voters slow;               /* members that were not in the first quorum to answer the last question */
     uint32_t question_count;
@@ -110,6 +114,7 @@ struct view {
 struct known_shard {
     struct view *current;     /* the last configuration that is known to be finalized, one reference; NULL: none */
     uint64_t compared_serial; /* of the last map whose wanted members were compared with it */
+    bool is_in_use;           /* during a sweep: by an operation */
     /* The last round of HINT requests. */
     uint32_t shard;
     uint64_t hinted_ns; /* 0: there was none */
@@ -287,8 +292,9 @@ struct operation {
     union {
         /* PUT, DEL. */
         struct {
-            struct slice value;    /* counted */
-            struct client_cut cut; /* the value's digest, and its fragments if the caller encoded it */
+            struct slice value;         /* counted */
+            struct slice genesis_value; /* counted; until the shard is known */
+            struct client_cut cut;      /* the value's digest, and its fragments if the caller encoded it */
             bool is_conditional;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
             struct tag tag_floor;    /* the caller's; the new tag will be larger, */
@@ -391,6 +397,9 @@ struct client {
 
     unsigned peer_count;
     unsigned seed_count;
+    uint64_t peer_births;
+    uint64_t sweep_ns;         /* when to look for unused peers */
+    unsigned sweep_peer;       /* the sweep goes on below this peer; 0: none runs */
     struct client_peer *peers; /* room for HOST_COUNT_MAX seeds and as many hosts */
     enum role role;            /* the most limited one among the connections */
     uint64_t forget_ns;        /* when to forget old refusals; UINT64_MAX: no refusals */
@@ -453,6 +462,11 @@ bool peer_is_other(const struct client *client, const struct view *view, unsigne
 bool peer_is_reachable(const struct client *client, const struct view *view, unsigned member_index);
 /** Call after a connection has come up or gone down. */
 void peer_update_role(struct client *client);
+/** Whether the client's role forbids it to write in this shard. */
+static inline bool peer_may_only_read(const struct client *client, uint32_t shard)
+{
+    return shard == MAP_SHARD ? role_is_limited(client->role) : client->role == ROLE_READ;
+}
 void peer_forget_refusals(struct client *client, uint64_t now_ns);
 bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now_ns);
 /** Whether the peer has long been silent. Operations then wait for it only if they need its answer. */

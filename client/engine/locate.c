@@ -57,7 +57,8 @@ void sequence_want_hint(struct client *client, uint32_t shard, uint64_t now_ns)
     for (unsigned i = 0; known && i < client->map->host_count; i++)
         ask_host(client, known, &client->map->hosts[i]);
     for (unsigned i = 0; known && i < client->peer_count; i++)
-        ask_peer(known, (int)i);
+        if (client->peers[i].address[0])
+            ask_peer(known, (int)i);
 }
 
 void locate_nearby(struct client *client, uint32_t shard, uint64_t now_ns)

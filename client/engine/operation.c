@@ -55,7 +55,8 @@ static struct voters near_members(const struct operation *operation)
 
 bool operation_is_of_reader(const struct client *client, const struct operation *operation)
 {
-    return client->role == ROLE_READ && !operation_is_write(operation) && !PLANTED(PLANT_READER_WRITES_BACK);
+    return peer_may_only_read(client, operation->shard) && !operation_is_write(operation) &&
+           !PLANTED(PLANT_READER_WRITES_BACK);
 }
 
 static bool leads_elsewhere(const struct client *client, const struct view *view, unsigned member_index)
@@ -350,6 +351,7 @@ static void release_means(struct operation *operation)
 {
     if (operation_is_write(operation)) {
         slice_unref(&operation->write.value);
+        slice_unref(&operation->write.genesis_value);
         client_cut_fini(&operation->write.cut);
     }
     if (operation->kind == CLIENT_LIST) {

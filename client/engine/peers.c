@@ -4,7 +4,6 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/ask.h"
-#include "client/engine/moved.h"
 #include "core/check.h"
 #include "core/digest.h"
 #include "core/minmax.h"
@@ -15,16 +14,25 @@
 
 int peer_add(struct client *client, const char *address)
 {
-    for (unsigned i = 0; i < client->peer_count; i++)
-        if (strcmp(client->peers[i].address, address) == 0)
+    unsigned place = client->peer_count;
+    for (unsigned i = client->peer_count; i-- > 0;) {
+        struct client_peer *peer = &client->peers[i];
+        if (strcmp(peer->address, address) == 0) {
+            peer->is_idle = false;
             return (int)i;
-    if (client->peer_count == CLIENT_PEER_COUNT_MAX)
+        }
+        place = peer->address[0] ? place : i;
+    }
+    if (place == CLIENT_PEER_COUNT_MAX) {
+        client->sweep_ns = 0;
         return -1;
-    CHECK(strlen(address) <= ADDRESS_BYTES_MAX);
-    struct client_peer *peer = &client->peers[client->peer_count];
-    *peer = (struct client_peer){.hello_ns = UINT64_MAX};
-    memcpy(peer->address, address, strlen(address) + 1);
-    return (int)client->peer_count++;
+    }
+    CHECK(address[0] && strlen(address) <= ADDRESS_BYTES_MAX);
+    client->peers[place] = (struct client_peer){.hello_ns = UINT64_MAX};
+    memcpy(client->peers[place].address, address, strlen(address) + 1);
+    client->peer_count += place == client->peer_count;
+    client->peer_births++;
+    return (int)place;
 }
 
 bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index)
@@ -144,8 +152,6 @@ static bool set_cluster(struct client *client, struct cluster *cluster, struct m
     }
     client->map = map;
     client->cluster = cluster;
-    for (unsigned i = 0; i < cluster->host_count; i++)
-        peer_add(client, client_address_of(client, &cluster->hosts[i].id, cluster->hosts[i].address));
     return true;
 }
 
@@ -161,9 +167,11 @@ bool peer_learn_cluster(struct client *client, struct slice encoded)
 enum areg_error client_inherit(struct client *client, const struct client *model)
 {
     for (unsigned i = 0; i < model->peer_count; i++) {
-        CHECK(peer_add(client, model->peers[i].address) == (int)i);
-        client->peers[i].moved = model->peers[i].moved;
-        client->peers[i].hello_ns_min = model->peers[i].hello_ns_min;
+        if (i >= model->seed_count && !model->peers[i].moved.text[0])
+            continue;
+        struct client_peer *peer = &client->peers[peer_add(client, model->peers[i].address)];
+        peer->moved = model->peers[i].moved;
+        peer->hello_ns_min = model->peers[i].hello_ns_min;
     }
     client->seed_count = model->seed_count;
     client->pool = model->pool;

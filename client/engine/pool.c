@@ -7,6 +7,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "codec/checksum.h"
 #include "core/key.h"
 #include "core/minmax.h"
 
@@ -175,6 +176,17 @@ struct map *pool_take_lookup(struct client *client, const struct client_done *do
     return map;
 }
 
+static void choose_value(struct operation *operation)
+{
+    if (shard_is_genesis(operation->shard)) {
+        slice_unref(&operation->write.value);
+        operation->write.value = slice_ref(operation->write.genesis_value);
+        client_cut_fini(&operation->write.cut);
+        operation->write.cut.value_digest = checksum_value(operation->write.value);
+    }
+    slice_unref(&operation->write.genesis_value);
+}
+
 enum areg_error pool_route(const struct client *client, struct operation *operation)
 {
     const struct pool *pool = client_pool(client);
@@ -182,6 +194,8 @@ enum areg_error pool_route(const struct client *client, struct operation *operat
     if (shard < 0)
         return refuse(operation, AREG_EINVAL, "no pool matches this key");
     operation->shard = (uint32_t)shard;
+    if (operation->kind == CLIENT_PUT && operation->write.genesis_value.bytes > 0)
+        choose_value(operation);
     if (!pool || operation->shard - pool->shard_first < pool->shard_count)
         return AREG_OK;
     snprintf(operation->outcome.detail, sizeof operation->outcome.detail,

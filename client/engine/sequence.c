@@ -24,6 +24,8 @@ void view_unref(struct view *view)
 {
     while (view && --view->reference_count == 0) {
         struct view *successor = view->successor;
+        for (unsigned i = 0; i < view->config.member_count; i++)
+            view->all_peers[view->peers[i]].view_count--;
         slice_unref(&view->descriptor);
         free(view);
         view = successor;
@@ -66,6 +68,9 @@ static bool complete_view(struct client *client, struct view *view)
         memcpy(member->address, client->peers[peer_index].address, sizeof member->address); /* for messages */
         view->peers[i] = (uint16_t)peer_index;
     }
+    view->all_peers = client->peers;
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        client->peers[view->peers[i]].view_count++;
     return true;
 }
 

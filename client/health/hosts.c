@@ -196,13 +196,16 @@ enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, uns
 
 void hosts_find_silent(struct inquiry *inquiry, uint64_t until_ns)
 {
-    const unsigned count = client_peer_count(inquiry->client->engine);
-    struct host_asked *hosts = calloc(count, sizeof *hosts);
+    const unsigned peer_count = client_peer_count(inquiry->client->engine);
+    struct host_asked *hosts = calloc(peer_count, sizeof *hosts);
     if (!hosts)
         return;
-    for (unsigned i = 0; i < count; i++) {
-        hosts[i] = host_query(&(struct host_id){{0}}, client_peer_address(inquiry->client->engine, i), DIRECT_AWAITED);
-        hosts[i].request = (struct request){0};
+    unsigned count = 0;
+    for (unsigned i = 0; i < peer_count; i++) {
+        const char *address = client_peer_address(inquiry->client->engine, i);
+        hosts[count] = host_query(&(struct host_id){{0}}, address, DIRECT_AWAITED);
+        hosts[count].request = (struct request){0};
+        count += address[0] != 0;
     }
     const enum areg_error error = hosts_ask(inquiry, hosts, count, until_ns);
     (void)error; /* It only costs time. */

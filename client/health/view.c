@@ -188,11 +188,11 @@ static const char *lend_address(const struct client *engine, const char *address
 static enum areg_error find_at_unnamed_seeds(struct inquiry *inquiry, struct cluster_view *view)
 {
     const struct client *engine = inquiry->client->engine;
-    struct host_asked *seeds = calloc(client_peer_count(engine), sizeof *seeds);
+    struct host_asked *seeds = calloc(client_seed_count(engine), sizeof *seeds);
     if (!seeds)
         return AREG_ENOMEM;
     unsigned count = 0;
-    for (unsigned i = 0; i < client_peer_count(engine); i++)
+    for (unsigned i = 0; i < client_seed_count(engine); i++)
         if (!client_peer_name(engine, i).host.text[0] && !has_address(view, client_peer_address(engine, i)))
             seeds[count++] = host_query(&(struct host_id){{0}}, client_peer_address(engine, i), DIRECT_OPTIONAL);
     const uint64_t until_ns = inquiry_polling_end_ns(inquiry, GREETING_NS);

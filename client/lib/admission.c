@@ -103,7 +103,8 @@ static struct lane *lane_of(struct calls *calls, const struct client_op *op)
     if (lane_count_of(calls) == 1 || op->kind == CLIENT_FIND_POOL)
         return calls->lanes;
     const int64_t shard = op->kind == CLIENT_LIST ? op->shard : client_shard_of_key(calls->cluster, pool, op->key);
-    return shard < 0 ? &calls->first_lane : &calls->lanes[shard - calls->pool.shard_first];
+    const int64_t index = shard - calls->pool.shard_first; /* An export lists other pools than the handle's. */
+    return index >= 0 && index < lane_count_of(calls) ? &calls->lanes[index] : &calls->first_lane;
 }
 
 static bool has_room(const struct areg_client *client, const struct lane *lane)
@@ -172,6 +173,13 @@ void admission_take_cluster(struct calls *calls)
     ring_remove(&calls->first_lane.blocked);
     for (struct handle_call *call; (call = ring_first(&waiting));)
         wait_in(lane_of(calls, &call->machine.step.op), call);
+}
+
+void admission_forget_cluster(struct calls *calls)
+{
+    free(calls->lanes);
+    calls->lanes = NULL;
+    calls->cluster = NULL;
 }
 
 /* The lanes are served in a circle, one call each, until none of them can go on. */

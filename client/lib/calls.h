@@ -153,6 +153,8 @@ void calls_destroy(struct areg_client *client);
 void admission_init(struct calls *calls);
 /** The cluster map is known: give each shard its lane. */
 void admission_take_cluster(struct calls *calls);
+/** The handle has another pool. No call may be attached. */
+void admission_forget_cluster(struct calls *calls);
 /** Whether the call has its turn, or needs none. Otherwise it is queued, and becomes ready when it has the turn. */
 bool admission_take_turn(struct handle_call *call);
 void admission_leave_turn(struct handle_call *call);

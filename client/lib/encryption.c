@@ -115,7 +115,7 @@ static bool generate_salt(uint8_t salt[ENVELOPE_SALT_BYTES])
     return is_done;
 }
 
-enum areg_error encryption_seal(struct encryption *encryption, struct slice key, struct slice value,
+enum areg_error encryption_seal(struct encryption *encryption, const char *pool, struct slice key, struct slice value,
                                 struct slice *stored)
 {
     *stored = (struct slice){0};
@@ -137,7 +137,8 @@ enum areg_error encryption_seal(struct encryption *encryption, struct slice key,
     if (!buffer)
         return AREG_ENOMEM;
     const struct value_key *sealing = &encryption->keys.keys[encryption->keys.sealing_index];
-    envelope_seal(&(struct envelope_context){encryption->cipher, sealing, key}, salt, value, buffer_at(buffer));
+    const struct envelope_context context = {encryption->cipher, sealing, key, slice_borrow(pool, strlen(pool))};
+    envelope_seal(&context, salt, value, buffer_at(buffer));
     *stored = slice_of(buffer, 0, ENVELOPE_HEADER_BYTES + value.bytes);
     return AREG_OK;
 }
@@ -182,7 +183,7 @@ static const struct value_key *find_key(struct encryption *encryption, const uin
 }
 
 /* Not in place: the engine may still send the pieces to slow hosts. */
-static void reveal_value(struct encryption *encryption, struct slice key, struct client_done *done)
+static void reveal_value(struct encryption *encryption, const char *pool, struct slice key, struct client_done *done)
 {
     struct envelope envelope;
     if (!envelope_parse(done->pieces, done->piece_count, &envelope)) {
@@ -190,7 +191,7 @@ static void reveal_value(struct encryption *encryption, struct slice key, struct
         return;
     }
     const struct envelope_context context = {encryption->cipher, find_key(encryption, envelope.header.key_id, done),
-                                             key};
+                                             key, slice_borrow(pool, strlen(pool))};
     if (!context.key)
         return;
     const uint32_t plain_bytes = done->value_bytes - ENVELOPE_HEADER_BYTES;
@@ -207,13 +208,13 @@ static void reveal_value(struct encryption *encryption, struct slice key, struct
     done->value_bytes = plain_bytes;
 }
 
-void encryption_reveal(struct encryption *encryption, struct slice key, struct client_done *done)
+void encryption_reveal(struct encryption *encryption, const char *pool, struct slice key, struct client_done *done)
 {
     if (done->error)
         return;
     reload_if_due(encryption);
     if (done->kind == CLIENT_GET)
-        reveal_value(encryption, key, done);
+        reveal_value(encryption, pool, key, done);
     else
         done->value_bytes -= done->value_bytes < ENVELOPE_HEADER_BYTES ? done->value_bytes : ENVELOPE_HEADER_BYTES;
     if (done->error)

@@ -22,8 +22,11 @@ enum areg_error encryption_copy(struct encryption **encryption, const struct enc
 /** Wipes the keys. NULL is allowed. */
 void encryption_close(struct encryption *encryption);
 
-/** The form in which `value` (borrowed) is stored in register `key`, counted. AREG_ETOOBIG, AREG_ENOMEM, AREG_EIO. */
-enum areg_error encryption_seal(struct encryption *encryption, struct slice key, struct slice value,
+/**
+ * The form in which `value` (borrowed) is stored in register `key`, counted. `pool` is "" for the pools of the cluster
+ * file. AREG_ETOOBIG, AREG_ENOMEM, AREG_EIO.
+ */
+enum areg_error encryption_seal(struct encryption *encryption, const char *pool, struct slice key, struct slice value,
                                 struct slice *stored) MUST_USE;
 /** The detail for an error of encryption_seal(), or for any other one; static. */
 const char *encryption_sentence(enum areg_error error);
@@ -33,6 +36,6 @@ bool encryption_accepts_plain(const struct encryption *encryption);
  * Turn the outcome of a GET or a STAT of the register `key` into the application's: the plaintext and its size, or else
  * AREG_EACCES, AREG_ECORRUPT or AREG_ENOMEM with a detail. The caller drops pieces that are left after an error.
  */
-void encryption_reveal(struct encryption *encryption, struct slice key, struct client_done *done);
+void encryption_reveal(struct encryption *encryption, const char *pool, struct slice key, struct client_done *done);
 
 #endif

@@ -1,6 +1,8 @@
 #include "client/lib/envelope.h"
 
+#include "core/bytes.h"
 #include "core/check.h"
+#include "core/limits.h"
 
 #include <sodium/crypto_generichash.h>
 #include <sodium/utils.h>
@@ -15,8 +17,12 @@ static const uint8_t no_log_mark[] = {'d', 'a', 't', 'a'};
 static void derive_key(const struct envelope_context *context, const struct envelope_header *header)
 {
     uint8_t key[CIPHER_KEY_BYTES];
-    CHECK(crypto_generichash(key, sizeof key, (const uint8_t *)header, offsetof(struct envelope_header, tag),
-                             context->key->secret, sizeof context->key->secret) == 0);
+    uint8_t input[offsetof(struct envelope_header, tag) + POOL_NAME_BYTES_MAX];
+    struct bytes_writer writer = bytes_writer_on(input, sizeof input);
+    bytes_put_raw(&writer, header, offsetof(struct envelope_header, tag));
+    bytes_put_raw(&writer, context->pool.at, context->pool.bytes);
+    CHECK(!writer.failed && crypto_generichash(key, sizeof key, input, writer.used_bytes, context->key->secret,
+                                               sizeof context->key->secret) == 0);
     cipher_set_key(context->cipher, key);
     sodium_memzero(key, sizeof key);
 }

@@ -5,7 +5,8 @@
  *
  * Each value has an AES-256-GCM key of its own: BLAKE2b of the bytes before the tag, keyed with the ring's key. So any
  * number of clients may share a ring without agreeing on nonces. The tag also covers the register's key, so that a
- * value cannot be moved to another register.
+ * value cannot be moved to another register. Outside the pools of the cluster file, the pool's name follows those bytes
+ * in the hash.
  *
  * The salt is random, except that it begins with "data" if the value is no part of a log. So an import without the keys
  * can tell which values it may overwrite. Release 0.1.0 marks no value.
@@ -37,6 +38,7 @@ struct envelope_context {
     struct cipher *cipher; /* its key is replaced */
     const struct value_key *key;
     struct slice register_key;
+    struct slice pool; /* its name; empty for the pools of the cluster file */
 };
 
 /** Write ENVELOPE_HEADER_BYTES + `plain.bytes` bytes to `to`. `salt` is random. */

@@ -57,8 +57,10 @@ static enum areg_error make_engine(struct areg_client *client, const struct wher
     client->engine = client_create(&options, clock_now_ns());
     if (!client->engine)
         return AREG_ENOMEM;
+    memcpy(client->pool, where ? where->pool : model->pool, sizeof client->pool);
     if (!where)
         return client_inherit(client->engine, model->engine);
+    CHECK(client_use_pool(client->engine, client->pool[0] ? client->pool : NULL) == AREG_OK);
     return client_add_moved(client->engine, &where->moved, clock_now_ns()) ? AREG_OK : AREG_ETOOBIG;
 }
 
@@ -172,6 +174,17 @@ static enum areg_error add_moved_of_environment(struct where *where, char why[WH
     return AREG_OK;
 }
 
+static enum areg_error add_pool_of_environment(struct where *where, char why[WHY_BYTES])
+{
+    const char *name = getenv("AREG_POOL");
+    if (where->pool[0] || !name || !name[0])
+        return AREG_OK;
+    if (!name_is_valid(name, POOL_NAME_BYTES_MAX))
+        return why_fail(why, AREG_EINVAL, "AREG_POOL: a name must have " POOL_NAME_RULE);
+    snprintf(where->pool, sizeof where->pool, "%s", name);
+    return AREG_OK;
+}
+
 static enum areg_error open_handle(struct areg_client **client, const char *where, const struct areg_options *options,
                                    const struct areg_keys *keys)
 {
@@ -182,6 +195,8 @@ static enum areg_error open_handle(struct areg_client **client, const char *wher
     enum areg_error error = parsed ? where_parse(where, parsed, why) : AREG_ENOMEM;
     if (!error)
         error = add_moved_of_environment(parsed, why);
+    if (!error)
+        error = add_pool_of_environment(parsed, why);
     if (!error && options->inflight_max > INFLIGHT_MAX)
         error = why_fail(why, AREG_EINVAL, "inflight_max must be 1..%d", INFLIGHT_MAX);
     if (!error && !throttle_is("on") && !throttle_is("off"))
@@ -243,6 +258,27 @@ enum areg_error areg_clone(struct areg_client **copy, struct areg_client *client
         (*copy)->encryption = encryption;
     pthread_setcancelstate(cancel_state, NULL);
     return error ? handle_detail(client, error, areg_strerror(error)) : AREG_OK;
+}
+
+enum areg_error areg_use_pool(struct areg_client *client, const char *name)
+{
+    enum areg_error error = client ? handle_may_block(client) : AREG_EINVAL;
+    if (error)
+        return error;
+    name = name && name[0] ? name : NULL;
+    if (name && !name_is_valid(name, POOL_NAME_BYTES_MAX))
+        return handle_detail(client, AREG_EINVAL, "the name of a pool must have " POOL_NAME_RULE);
+    const bool has_calls = client->call_depth > 0 || (client->calls && client->calls->attached_count > 0);
+    hub_lock(client);
+    error = has_calls ? AREG_EBUSY : client_use_pool(client->engine, name);
+    hub_unlock(client);
+    if (error)
+        return handle_detail(client, error, "operations are under way; wait for them, or use another handle");
+    snprintf(client->pool, sizeof client->pool, "%s", name ? name : "");
+    client->new_pool = NULL;
+    if (client->calls)
+        admission_forget_cluster(client->calls);
+    return handle_detail(client, AREG_OK, "");
 }
 
 enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
@@ -310,6 +346,19 @@ void areg_close(struct areg_client *client)
 }
 
 /* ---------------------------------------------------------------- what the other files share */
+
+const char *handle_new_pool(struct areg_client *client)
+{
+    if (client->new_pool || !client->pool[0])
+        return client->pool[0] ? client->new_pool : "";
+    hub_lock(client);
+    const struct map *map = client_map(client->engine);
+    const struct map_pool *pool = map ? map_pool_named(map, client->pool) : NULL;
+    if (map)
+        client->new_pool = pool && shard_is_genesis(pool->pool.shard_first) ? "" : client->pool;
+    hub_unlock(client);
+    return client->new_pool;
+}
 
 uint64_t handle_deadline_ns(const struct areg_client *client, uint32_t timeout_ms)
 {
@@ -395,7 +444,7 @@ enum areg_error handle_why_no_cluster(struct areg_client *client, char detail[HA
         return denial ? AREG_EACCES : limit;
     }
     size_t used_bytes = (size_t)snprintf(detail, HANDLE_DETAIL_BYTES, "no answer from");
-    for (unsigned i = 0; i < client_peer_count(client->engine) && used_bytes < HANDLE_DETAIL_BYTES; i++)
+    for (unsigned i = 0; i < client_seed_count(client->engine) && used_bytes < HANDLE_DETAIL_BYTES; i++)
         used_bytes += (size_t)snprintf(detail + used_bytes, HANDLE_DETAIL_BYTES - used_bytes, "%s %s", i > 0 ? "," : "",
                                        client_peer_address(client->engine, i));
     return AREG_EUNAVAIL;

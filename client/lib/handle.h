@@ -69,6 +69,7 @@ struct areg_client {
     uint64_t lease_end_wall_ms;
     uint32_t timeout_ms;
     char pool[POOL_NAME_BYTES_MAX + 1]; /* of areg_use_pool(); "": none */
+    const char *new_pool;               /* handle_new_pool(), once it is known */
     bool may_throttle; /* AREG_THROTTLE=on: its small operations may slow down the large values of the process */
 
     uint32_t ticket_max;
@@ -95,6 +96,8 @@ struct areg_client {
 /** For the project's own programs. The keyring is referenced; NULL: open connections. Errors as areg_open(). */
 enum areg_error handle_open_sealed(struct areg_client **client, const char *const *seeds, unsigned seed_count,
                                    struct keyring *keyring) MUST_USE;
+/** The name of the handle's pool, or "" for the pools of the cluster file; NULL until that file is known. */
+const char *handle_new_pool(struct areg_client *client);
 /** The deadline of an operation that begins now with this timeout. */
 uint64_t handle_deadline_ns(const struct areg_client *client, uint32_t timeout_ms);
 /**

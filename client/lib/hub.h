@@ -49,8 +49,9 @@ struct hub_seat {
     bool is_event_set;
     int cancel_state;                 /* its thread's pthread cancel state before it took the lock */
     atomic_bool is_interrupted;       /* end its current wait, or else its next one */
-    unsigned line_count;              /* how many of the engine's peers have a connection; these are the first ones */
-    uint16_t lines[DEALER_COUNT_MAX]; /* line of each of these peers */
+    uint64_t peer_births;             /* client_peer_births() when all peers last had their lines */
+    unsigned line_count;              /* of the entries of `lines` that are set */
+    uint16_t lines[DEALER_COUNT_MAX]; /* line of each peer; LINE_NONE: it has none */
     uint16_t peers[DEALER_COUNT_MAX]; /* peer of each line; LINE_NONE: this handle does not use the line */
     uint64_t packets_sent;
     uint64_t overhead_sent; /* bytes of headers, counted for the handle with the first message in the packet */

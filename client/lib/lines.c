@@ -102,23 +102,41 @@ static void tell_up(struct areg_client *client, unsigned line_index)
     client_peer_up(client->engine, clock_now_ns(), client->seat.peers[line_index]);
 }
 
+static void disconnect_unused(struct areg_client *client, uint64_t now_ns)
+{
+    struct hub_seat *seat = &client->seat;
+    for (unsigned peer_index; client_forget_peer(client->engine, now_ns, &peer_index);) {
+        if (peer_index >= seat->line_count || seat->lines[peer_index] == LINE_NONE)
+            continue;
+        seat->peers[seat->lines[peer_index]] = LINE_NONE;
+        hub_give_line(client, seat->lines[peer_index]);
+        seat->lines[peer_index] = LINE_NONE;
+    }
+}
+
 /* If there is no descriptor or memory for a connection, this host and all after it are tried again later. */
 static void connect_peers(struct areg_client *client)
 {
     struct hub_seat *seat = &client->seat;
-    while (seat->line_count < client_peer_count(client->engine)) {
-        const unsigned peer_index = seat->line_count;
-        const uint16_t line = hub_take_line(client, client_peer_address(client->engine, peer_index));
+    if (seat->peer_births == client_peer_births(client->engine))
+        return;
+    while (seat->line_count < client_peer_count(client->engine))
+        seat->lines[seat->line_count++] = LINE_NONE;
+    for (unsigned peer_index = 0; peer_index < seat->line_count; peer_index++) {
+        const char *address = client_peer_address(client->engine, peer_index);
+        if (!address[0] || seat->lines[peer_index] != LINE_NONE)
+            continue;
+        const uint16_t line = hub_take_line(client, address);
         if (line == LINE_NONE)
             return;
         seat->lines[peer_index] = line;
         seat->peers[line] = (uint16_t)peer_index;
-        seat->line_count++;
         if (hub_line_is_up(client, line))
             tell_up(client, line);
         else /* Another handle's failed attempts must not delay this handle's connection, or its refusal. */
             dealers_retry_soon(seat->hub->dealers, line);
     }
+    seat->peer_births = client_peer_births(client->engine);
 }
 
 /* ---------------------------------------------------------------- requests out */
@@ -165,11 +183,12 @@ void hub_post(struct areg_client *client)
     struct hub_seat *seat = &client->seat;
     if (seat->hub->is_inherited)
         return;
+    disconnect_unused(client, clock_now_ns());
     connect_peers(client);
     const uint64_t now_ns = clock_now_ns();
     struct client_send send;
     while (client_next_send(client->engine, now_ns, &send))
-        if (send.peer_index < seat->line_count)
+        if (send.peer_index < seat->line_count && seat->lines[send.peer_index] != LINE_NONE)
             post(client, seat->lines[send.peer_index], now_ns, &send.request);
     seat->wake_ns = client_wake_ns(client->engine);
     seat->hub->wake_ns = u64_min(seat->hub->wake_ns, seat->wake_ns);

@@ -26,7 +26,7 @@ enum areg_error listing_create(struct listing **listing, struct areg_client *cli
     const enum areg_error error = blocking_run(&(*listing)->blocking, client, request, &more);
     const struct areg_call *call = (*listing)->blocking.call;
     (*listing)->error = error;
-    if (call && client->calls->cluster)
+    if (call && (!error || client->calls->cluster))
         return AREG_OK;
     listing_destroy(listing);
     return error;

@@ -78,7 +78,7 @@ static void choose_seeds(struct search *search)
 {
     const struct client *engine = search->client->engine;
     hub_lock(search->client);
-    for (unsigned i = 0; i < client_peer_count(engine) && search->seed_count < SEED_COUNT_MAX; i++) {
+    for (unsigned i = 0; i < client_seed_count(engine) && search->seed_count < SEED_COUNT_MAX; i++) {
         const char *address = client_peer_address(engine, i);
         bool is_in_map = false;
         for (unsigned j = 0; j < search->cluster->host_count; j++)
@@ -194,6 +194,39 @@ static bool ask_members(struct search *search)
     return has_asked;
 }
 
+/* ---------------------------------------------------------------- the map */
+
+static enum direct_verdict hear_map(struct direct *direct, struct direct_request *asked)
+{
+    struct map *map = NULL;
+    if (asked->reply.payload.bytes > 0 && map_decode(asked->reply.payload, &map) == AREG_OK)
+        client_adopt_map(direct->client->engine, clock_now_ns(), map);
+    map_unref(map);
+    return DIRECT_ACCEPT;
+}
+
+/* Returns whether a map lists the hosts. The handle's copy may be old, so the seeds are asked for theirs. */
+static bool meet_map(struct search *search)
+{
+    struct map *map = handle_await_map(search->client, search->until_ns);
+    const struct request request = {.kind = MESSAGE_READ_MAP, .map_serial = map->serial};
+    map_unref(map);
+    if (request.map_serial == 0)
+        return false;
+    search->direct.on_reply = hear_map;
+    for (unsigned i = 0; i < search->seed_count; i++)
+        add_request(search, search->seeds[i], &request);
+    run(search);
+    map = handle_map(search->client);
+    for (unsigned i = 0; i < map->host_count; i++) {
+        struct found_host *host = meet(search, &map->hosts[i].id, map->hosts[i].address);
+        if (host)
+            host->is_member = true;
+    }
+    map_unref(map);
+    return true;
+}
+
 /* ---------------------------------------------------------------- the search */
 
 static void mark_members(struct search *search, uint32_t shard)
@@ -233,8 +266,10 @@ enum areg_error members_find(struct areg_client *client, const struct cluster *c
     search.shards = hosts->at ? calloc(cluster->shard_count, sizeof *search.shards) : NULL;
     if (!search.shards)
         return AREG_ENOMEM;
-    meet_cluster_map(&search);
     choose_seeds(&search);
+    if (meet_map(&search))
+        return search.error;
+    meet_cluster_map(&search);
     while (ask_members(&search))
         continue;
     for (uint32_t shard = 0; shard < cluster->shard_count; shard++)

@@ -1,6 +1,7 @@
 /*
- * Finds the hosts that the cluster has now: the members of each shard's latest finalized configuration, and of its
- * pending successor. One reply is enough to go on to a later configuration, so this needs no quorum.
+ * Finds the hosts that the cluster has now: those of its map. Without one, they are the members of each shard's latest
+ * finalized configuration, and of its pending successor. One reply is enough to go on to a later configuration, so this
+ * needs no quorum.
  */
 #ifndef CLIENT_LIB_MEMBERS_H
 #define CLIENT_LIB_MEMBERS_H

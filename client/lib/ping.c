@@ -66,7 +66,7 @@ static enum areg_error ping_hosts(struct areg_client *client, const struct clust
 /* No host has sent the list of hosts: report the seeds. */
 static void tell_seeds(struct areg_client *client, areg_host_fn *each, void *arg)
 {
-    for (unsigned i = 0; i < client_peer_count(client->engine); i++) {
+    for (unsigned i = 0; i < client_seed_count(client->engine); i++) {
         const struct areg_host_status host = {
             .id = "?",
             .address = client_peer_address(client->engine, i),

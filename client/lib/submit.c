@@ -123,7 +123,7 @@ static void tell_outcome(struct areg_client *client, struct ticket *ticket, stru
     CHECK(ticket->id != 0 && ticket->engine_id == done->id);
     const bool is_wanted = (ticket->done || ticket->outcome) && !ticket->is_as_stored;
     if (client->encryption && is_wanted && (done->kind == CLIENT_GET || done->kind == CLIENT_STAT))
-        encryption_reveal(client->encryption, ticket->key, done);
+        encryption_reveal(client->encryption, handle_new_pool(client), ticket->key, done);
     slice_unref(&ticket->key);
     if (!ticket->outcome && ticket->done == AREG_KEEP) {
         keep_outcome(client, ticket, done);
@@ -208,12 +208,25 @@ static enum areg_error validate(struct areg_client *client, const struct areg_re
     return AREG_OK;
 }
 
+/* Until the cluster file is known, the pool may be one of it or not. Then the engine gets a value for either case. */
+static enum areg_error encrypt_value(struct areg_client *client, struct client_op *op, struct slice *stored)
+{
+    const char *pool = handle_new_pool(client);
+    enum areg_error error =
+        pool ? AREG_OK : encryption_seal(client->encryption, "", op->key, op->value, &op->genesis_value);
+    if (!error)
+        error = encryption_seal(client->encryption, pool ? pool : client->pool, op->key, op->value, stored);
+    if (error)
+        slice_unref(&op->genesis_value);
+    return error;
+}
+
 /* The bytes to store for the value of a PUT, counted. Encryption takes the place of the copy. */
-static enum areg_error stored_value(struct areg_client *client, const struct client_op *op, const struct ticket *how,
+static enum areg_error stored_value(struct areg_client *client, struct client_op *op, const struct ticket *how,
                                     struct slice *stored)
 {
     if (client->encryption && !how->is_as_stored)
-        return encryption_seal(client->encryption, op->key, op->value, stored);
+        return encrypt_value(client, op, stored);
     *stored = op->value.owner ? slice_ref(op->value) : slice_copy(op->value);
     return stored->owner || op->value.bytes == 0 ? AREG_OK : AREG_ENOMEM;
 }
@@ -247,6 +260,7 @@ static enum areg_error begin_put(struct areg_client *client, struct client_op op
     }
     error = ticket_begin(client, &op, how, id);
     client_cut_fini(&cut);
+    slice_unref(&op.genesis_value);
     slice_unref(&stored); /* the engine holds its own reference */
     return error;
 }

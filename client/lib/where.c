@@ -113,6 +113,15 @@ static enum areg_error read_timeout(const config_setting_t *setting, struct wher
     return AREG_OK;
 }
 
+static enum areg_error read_pool(const config_setting_t *setting, struct where *where, char why[WHERE_WHY_BYTES])
+{
+    const char *name = config_setting_get_string(setting);
+    if (!name || !name_is_valid(name, POOL_NAME_BYTES_MAX))
+        return conf_blame(setting, why, "pool: a name must have " POOL_NAME_RULE);
+    snprintf(where->pool, sizeof where->pool, "%s", name);
+    return AREG_OK;
+}
+
 static enum areg_error read_path(const config_setting_t *group, const char *name, char path[PATH_MAX],
                                  char why[WHERE_WHY_BYTES])
 {
@@ -124,14 +133,16 @@ static enum areg_error read_path(const config_setting_t *group, const char *name
 
 static enum areg_error read_settings(const config_setting_t *root, struct where *where, char why[WHERE_WHY_BYTES])
 {
-    static const char *const names[] = {"seeds", "timeout", "security", "moved", NULL};
+    static const char *const names[] = {"seeds", "timeout", "security", "moved", "pool", NULL};
     static const char *const security_names[] = {"secret", "values", NULL};
     const config_setting_t *seeds = config_setting_get_member(root, "seeds");
     const config_setting_t *timeout = config_setting_get_member(root, "timeout");
     const config_setting_t *security = config_setting_get_member(root, "security");
     const config_setting_t *moved = config_setting_get_member(root, "moved");
+    const config_setting_t *pool = config_setting_get_member(root, "pool");
     if (conf_check_names(root, names, why) || (seeds && read_seeds(seeds, where, why)) ||
-        (timeout && read_timeout(timeout, where, why)) || (moved && read_moved(moved, where, why)))
+        (timeout && read_timeout(timeout, where, why)) || (moved && read_moved(moved, where, why)) ||
+        (pool && read_pool(pool, where, why)))
         return AREG_EINVAL;
     if (security &&
         (conf_check_names(security, security_names, why) || read_path(security, "secret", where->secret_path, why) ||
@@ -160,7 +171,7 @@ static enum areg_error parse_file(const char *path, struct where *where, char wh
 enum areg_error where_parse_partial(const char *text, struct where *where, char why[WHERE_WHY_BYTES])
 {
     where->seed_count = where->host_key_count = where->moved.count = 0;
-    where->secret_path[0] = where->values_path[0] = 0;
+    where->secret_path[0] = where->values_path[0] = where->pool[0] = 0;
     where->timeout_ms = 0;
     why[0] = 0;
     if (!text || !*text)

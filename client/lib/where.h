@@ -11,7 +11,8 @@
 struct where {
     unsigned seed_count; /* at least 1 after where_parse() */
     char seeds[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
-    uint32_t timeout_ms; /* 0: not set */
+    uint32_t timeout_ms;                /* 0: not set */
+    char pool[POOL_NAME_BYTES_MAX + 1]; /* "": not set */
     unsigned host_key_count;
     struct public_key host_keys[HOST_COUNT_MAX]; /* of the seeds */
     unsigned host_key_seeds[HOST_COUNT_MAX];     /* for each key, an index into `seeds` */
@@ -19,6 +20,9 @@ struct where {
     char values_path[PATH_MAX];
     struct moved moved; /* of that setting, and of seeds with an id */
 };
+
+/** What a pool's name must be like, for messages. */
+#define POOL_NAME_RULE "1 to 32 letters, digits, '-', '_' and '.', and begin with a letter or digit"
 
 enum { WHERE_WHY_BYTES = CONF_WHY_BYTES };
 

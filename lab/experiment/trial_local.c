@@ -164,6 +164,7 @@ static enum areg_error start_load(struct local_trial *run)
     struct load_options options = {
         .where = run->seeds,
         .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
+        .pool = "",
         .prefix = "",
         .owns_cluster = true,
         .reader_count = trial->reader_count,

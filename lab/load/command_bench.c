@@ -381,6 +381,7 @@ static int settle_and_run(struct bench_flags *bench, const struct cluster_choice
         return exit_code;
     options.where = where;
     options.key_files = choice->keys;
+    options.pool = choice->pool;
     if (!bench->common.is_timeout_given && choice->timeout_ms > 0)
         options.timeout_ms = choice->timeout_ms;
     struct bench_result *result = calloc(1, sizeof *result);
@@ -427,6 +428,8 @@ static enum exit_code run_bench(struct call *call)
         {"config", 'c', FLAG_TEXT, &bench.cluster.config, "FILE", "client settings: seeds, timeout, security", 0, 0},
         {"secret", 0, FLAG_TEXT, &bench.cluster.secret, "FILE",
          "the key file, if the seeds have keys: tcp://h1:7600/KEY", 0, 0},
+        {"pool", 0, FLAG_TEXT, &bench.cluster.pool, "NAME", "use this pool (default: the setting, else $AREG_POOL)", 0,
+         0},
         {"dir", 0, FLAG_TEXT, &bench.dir, "DIR",
          "a local cluster, whose CPU is measured, too (default: $AREG_LAB_DIR, else ./areg-cluster)", 0, 0},
         {"mix", 0, FLAG_TEXT, &bench.mix, "MIX",

@@ -32,6 +32,7 @@ enum {
 struct load_options {
     const char *where; /* as for areg_open() */
     struct areg_keys key_files;
+    const char *pool; /* as for areg_use_pool(), but NULL leaves it to AREG_POOL */
     struct key_choice keys;
     const char *prefix;    /* of all keys; up to LOAD_PREFIX_BYTES_MAX */
     bool owns_cluster;     /* there are no users, so keys go without LOAD_KEY_SUFFIX */

@@ -53,10 +53,13 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
         .detail = why,
         .detail_bytes = LOAD_WHY_BYTES,
     };
-    /* Loads without key files also run with the library of an older release, which has only areg_open(). */
-    if (!load->key_files.secret && !load->key_files.values)
-        return areg_open(&client->handle, load->where, &options);
-    return areg_open_with_keys(&client->handle, load->where, &options, &load->key_files);
+    /* Loads without key files and a pool also run with the library of an older release, which has only areg_open(). */
+    enum areg_error error = load->key_files.secret || load->key_files.values
+                                ? areg_open_with_keys(&client->handle, load->where, &options, &load->key_files)
+                                : areg_open(&client->handle, load->where, &options);
+    if (!error && load->pool && (error = areg_use_pool(client->handle, load->pool)) != AREG_OK)
+        snprintf(why, LOAD_WHY_BYTES, "%s", areg_detail(client->handle));
+    return error;
 }
 
 void load_client_fini(struct load_client *client)

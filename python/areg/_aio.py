@@ -146,6 +146,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
         self,
         seeds: Seeds = None,
         *,
+        pool: str | None = None,
         secret: c.Path | None = None,
         values: c.Path | None = None,
         timeout: float | None = None,
@@ -153,7 +154,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     ) -> None:
         seeds = seeds if seeds is None or isinstance(seeds, (str, os.PathLike)) else list(seeds)
         keys = [path and pathlib.Path(path).absolute() for path in (secret, values)]
-        self._options = seeds, keys, timeout, inflight_max
+        self._options = seeds, pool, keys, timeout, inflight_max
         self._handle, self._fd = Handle(), -1
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one

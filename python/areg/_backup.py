@@ -15,7 +15,7 @@ from ._errors import BY_CODE, Corrupt, Error, Incomplete, Stale
 File = Union[c.Path, int]
 
 _PROBLEM_COUNT_MAX = 100_000
-_PROBLEM_KINDS = {1: "unreadable", 2: "damaged", 3: "skipped", 4: "plain_pool", 5: "file_kept"}
+_PROBLEM_KINDS = {1: "unreadable", 2: "damaged", 3: "skipped", 4: "plain_pool", 5: "file_kept", 6: "pool"}
 _KEEP_EXISTING, _FORCE = 1, 2
 
 
@@ -23,7 +23,7 @@ class Problem(NamedTuple):
     """
     Something that has not stopped an export or an import.
 
-    kind    "unreadable", "damaged", "skipped", "plain_pool" or "file_kept"
+    kind    "unreadable", "damaged", "skipped", "plain_pool", "file_kept" or "pool"
     key     None if it concerns the file
     offset  of damage in the file
     """
@@ -91,7 +91,7 @@ class _Copy(Work[Report]):
         code = self._function(*([handle] if handle else []), self._path, options, raw)
         report = self._report_of(raw)
         for problem in report.problems:
-            if problem.kind == "plain_pool":
+            if problem.kind == "plain_pool" or (problem.kind == "pool" and not code):
                 warnings.warn(problem.message, RuntimeWarning)
         if not code:
             return report
@@ -144,7 +144,7 @@ def export_to(
     unreadable; the file then has all others.
 
     since     an earlier export: write only what differs from it
-    pool      write only the pool of this name, so that the others may be down; not with `since`
+    pool      write only this pool, so that the others may be down (default: the client's pool, else all)
     progress  called about ten times a second; an exception in it ends the call
     timeout   for each operation
     """

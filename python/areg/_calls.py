@@ -79,7 +79,9 @@ class Handle:
         self.at, self._owned = ctypes.c_void_p(), ctypes.c_void_p()
         self._closer: Finalizer | None = Finalizer(functools.partial(lib.areg_close, self._owned))
 
-    def open(self, seeds: Seeds, keys: Iterable[c.Path | None], timeout: float | None, inflight_max: int) -> Handle:
+    def open(
+        self, seeds: Seeds, pool: str | None, keys: Iterable[c.Path | None], timeout: float | None, inflight_max: int
+    ) -> Handle:
         where = os.environ.get("AREG_SEEDS", "") if seeds is None else seeds
         where = where if isinstance(where, (str, os.PathLike)) else ",".join(where)
         detail = ctypes.create_string_buffer(512)
@@ -87,6 +89,8 @@ class Handle:
         paths = c.CKeys(*map(c.path_bytes, keys))
         if code := lib.areg_open_with_keys(self._owned, c.path_bytes(where), options, paths):
             raise c.error_of(code, detail.value)
+        if pool is not None:
+            check(lib.areg_use_pool(self._owned, c.path_bytes(pool)), self._owned)
         self.at.value = self._owned.value
         return self
 

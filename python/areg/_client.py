@@ -161,6 +161,8 @@ class Client(BaseClient[Lock, Queue, Log]):
 
     seeds         addresses of some hosts, "tcp://h1:7600,tcp://h2:7600" or a list of them; or the path of a settings
                   file; without it, $AREG_SEEDS
+    pool          the name of the pool that holds the keys; without it, from the settings file or $AREG_POOL; "" for the
+                  pools of the cluster file
     secret        the path of this client's key file, for a secured cluster; without it, from the settings file or
                   $AREG_SECURITY_SECRET
     values        the path of a file of value keys, with which values are encrypted; without it, from the settings file
@@ -175,6 +177,7 @@ class Client(BaseClient[Lock, Queue, Log]):
         self,
         seeds: Seeds = None,
         *,
+        pool: str | None = None,
         secret: c.Path | None = None,
         values: c.Path | None = None,
         timeout: float | None = None,
@@ -182,7 +185,7 @@ class Client(BaseClient[Lock, Queue, Log]):
     ) -> None:
         self._users: dict[int, int] = {}  # holds the thread that is using the handle
         self._works: set[Work[Any]] = set()
-        self._handle = Handle().open(seeds, (secret, values), timeout, inflight_max)
+        self._handle = Handle().open(seeds, pool, (secret, values), timeout, inflight_max)
 
     def close(self) -> None:
         """Cancel the operations in progress, stop renewing leases, and release the connections."""

@@ -216,6 +216,7 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_version": (c_char_p, []),
     "areg_strerror": (c_char_p, [c_int]),
     "areg_open_with_keys": (c_int, [POINTER(c_void_p), c_char_p, POINTER(COptions), POINTER(CKeys)]),
+    "areg_use_pool": (c_int, [c_void_p, c_char_p]),
     "areg_clone": (c_int, [POINTER(c_void_p), c_void_p]),
     "areg_close": (None, [c_void_p]),
     "areg_detail": (c_char_p, [c_void_p]),

@@ -282,11 +282,9 @@ static enum exit_code run_export(struct call *call)
 {
     const char *output = "-";
     const char *since = NULL;
-    const char *pool = NULL;
     const struct flag flags[] = {
         {"output", 'o', FLAG_TEXT, &output, "FILE", "write to FILE (default: -, which is stdout)", 0, 0},
         {"since", 0, FLAG_TEXT, &since, "FILE", "export only what differs from this earlier export", 0, 0},
-        {"pool", 0, FLAG_TEXT, &pool, "NAME", "export only this pool; the others may be down", 0, 0},
         {0}};
     enum exit_code code;
     struct areg_client *client;
@@ -308,7 +306,7 @@ static enum exit_code run_export(struct call *call)
         .prefix = prefix,
         .prefix_bytes = strlen(prefix),
         .since = since && strcmp(since, "-") == 0 ? "/dev/stdin" : since,
-        .pool = pool,
+        .pool = call->flags.pool,
         .progress = show_progress,
         .problem = show_problem,
         .arg = &display,

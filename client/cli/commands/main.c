@@ -31,6 +31,7 @@ static const struct program program = {
     .timeout_default = "5000",
     .verbose_help = "also print time, round trips and bytes",
     .has_cluster_flags = true,
+    .has_pool_flag = true,
     .names_errors = true,
     .commands = commands,
     .unsupported_commands = unsupported_commands,

@@ -125,7 +125,7 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
                                                                       .value_bytes = (uint32_t)value_bytes};
     for (; done.piece_count < piece_count; done.piece_count++)
         done.pieces[done.piece_count] = slice_ref(pieces[done.piece_count]);
-    encryption_reveal(backup->client->encryption, key, &done);
+    encryption_reveal(backup->client->encryption, "", key, &done);
     return done.error ? PART_ENCRYPTED : decode_plain(backup, done.pieces, done.piece_count, done.value_bytes, part);
 }
 

@@ -167,9 +167,9 @@ static void another_version_at_more_members_than_can_be_spared_is_told(void **st
     open_client(4);
     client_peer_up(client, START_NS, 0);
     greet(START_NS, 0, map);
+    submit(START_NS, "k", UINT64_MAX);
     client_peer_up(client, START_NS, 2);
     client_peer_up(client, START_NS, 3);
-    submit(START_NS, "k", UINT64_MAX);
     take_sends(START_NS);
     client_peer_speaks_other_version(client, START_NS, 2);
     assert_false(client_next_done(client, &done));
@@ -191,6 +191,10 @@ static void open_connected(void)
     client_peer_up(client, START_NS, 0);
     take_sends(START_NS);
     greet(START_NS, 0, map);
+    uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
+    struct config first;
+    cluster_genesis_config(client_cluster(client), 0, &first);
+    client_adopt_config(client, START_NS, slice_borrow(encoded, config_encode(&first, encoded, sizeof encoded)));
     client_peer_up(client, START_NS, 2);
     client_peer_up(client, START_NS, 3);
     slice_unref(&map);

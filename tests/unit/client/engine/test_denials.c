@@ -12,6 +12,16 @@
 static const struct client_op get = {.kind = CLIENT_GET};
 static const struct client_op del = {.kind = CLIENT_DEL};
 
+/* The search for a map makes all hosts peers. */
+static void open_connected(const char *code, const char *hosts)
+{
+    world_open(code, hosts);
+    const struct client_op op = {.kind = CLIENT_GET, .is_in_shard = true, .shard = MAP_SHARD};
+    assert_int_equal(world_do(op, MAP_KEY), AREG_ENOTFOUND);
+    world_settle();
+    world_clear_log();
+}
+
 static void disconnect(const char *hosts)
 {
     for (; *hosts; hosts++)
@@ -47,7 +57,7 @@ static void assert_denied(enum areg_error error, const char *what, enum denial d
 static void refusals_that_leave_no_quorum_end_an_operation_at_once(void **state)
 {
     (void)state;
-    world_open("repl:3", "012");
+    open_connected("repl:3", "012");
     disconnect("01234567");
     const uint64_t id = world_submit(del, "k");
     refuse("034567", DENIAL_REMOVED);
@@ -61,7 +71,7 @@ static void refusals_that_leave_no_quorum_end_an_operation_at_once(void **state)
 static void a_write_that_has_sent_its_value_ends_as_unknown_with_the_reason(void **state)
 {
     (void)state;
-    world_open("repl:3", "012");
+    open_connected("repl:3", "012");
     const uint64_t id = world_submit(del, "k");
     struct client_send sends[3];
     for (unsigned i = 0; i < 3; i++)
@@ -82,7 +92,7 @@ static void a_write_that_has_sent_its_value_ends_as_unknown_with_the_reason(void
 static void an_old_refusal_counts_only_at_the_deadline_and_only_for_a_while(void **state)
 {
     (void)state;
-    world_open("repl:3", "012");
+    open_connected("repl:3", "012");
     disconnect("01234567");
     refuse("01234567", DENIAL_UNLISTED);
     const uint64_t deadline_ns = world.now_ns + 900 * MS;
@@ -104,7 +114,7 @@ static void members_that_have_left_the_cluster_do_not_end_an_operation(void **st
 {
     (void)state;
     for (unsigned has_moved = 0; has_moved <= 1; has_moved++) {
-        world_open("repl:3", "012");
+        open_connected("repl:3", "012");
         const unsigned next = world_describe(0, "repl:3", "345");
         world_install(next, "");
         world_finalize(next, has_moved ? "345" : "");
@@ -190,7 +200,7 @@ static bool judge(unsigned host_index, const struct request *request)
 
 static void open_with(const char *code, const char *hosts, struct grant given)
 {
-    world_open(code, hosts);
+    open_connected(code, hosts);
     grant = given;
     world.on_request = judge;
     for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
@@ -248,7 +258,7 @@ static void limited_roles_may_look_but_not_reconfigure(void **state)
 static void a_host_with_another_id_is_neither_asked_nor_counted(void **state)
 {
     (void)state;
-    world_open("repl:3", "012");
+    open_connected("repl:3", "012");
     const uint64_t id =
         world_submit((struct client_op){.kind = CLIENT_GET, .deadline_ns = world.now_ns + 900 * MS}, "k");
     struct client_send send;

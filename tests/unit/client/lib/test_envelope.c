@@ -14,7 +14,8 @@ static int seal_hello(void **state)
     write_file("ring", "key = \"1111111111111111111111111111111111111111111111111111111111111111\";");
     assert_int_equal(value_keys_read("ring", &keys, why), AREG_OK);
     assert_int_equal(cipher_load(why), AREG_OK);
-    context = (struct envelope_context){cipher_create(keys.keys[0].secret), &keys.keys[0], slice_borrow("greeting", 8)};
+    context =
+        (struct envelope_context){cipher_create(keys.keys[0].secret), &keys.keys[0], slice_borrow("greeting", 8), {0}};
     envelope_seal(&context, (const uint8_t *)"twenty bytes of salt", slice_borrow("hello", 5), stored);
     return 0;
 }
