@@ -73,7 +73,7 @@ const char *denial_sentence(enum denial denial)
     case DENIAL_ROLE:
         return "the role of this client's key does not allow the request; see areg-reconfig allow list";
     case DENIAL_PREFIX:
-        return "this client's key is limited to other prefixes; see areg-reconfig allow list";
+        return "this client's key is limited to other prefixes or pools; see areg-reconfig allow list";
     case DENIAL_UNLISTED:
         return "this client's key is not on the allow-list; an admin adds it with areg-reconfig allow add";
     case DENIAL_REMOVED:

@@ -261,7 +261,8 @@ static enum areg_error pass_to_tasks(struct sim *sim, const struct caller *from,
 
 bool access_intercept(struct sim *sim, const struct caller *from, const struct request *request)
 {
-    const enum denial denial = guard_judge(&sim->clients[from->client_index].access.grant, request);
+    const enum denial denial = guard_judge(&sim->clients[from->client_index].access.grant,
+                                           sim->hosts[from->host_index].snapshot->map, request);
     if (denial == DENIAL_NONE && request->kind != MESSAGE_SETTLE)
         return false;
     if (denial == DENIAL_NONE && pass_to_tasks(sim, from, request) == AREG_OK)

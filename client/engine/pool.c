@@ -60,7 +60,7 @@ void pool_note_copy(struct client *client, unsigned peer_index, uint64_t serial,
 bool pool_next_send(struct client *client, struct client_send *send)
 {
     struct map_news *news = &client->news;
-    if (news->is_due) {
+    if (news->is_due && client->peers[news->holder].is_up) {
         news->is_due = false;
         *send = (struct client_send){news->holder, {.kind = MESSAGE_READ_MAP, .map_serial = client->map->serial}};
         return true;

@@ -1,6 +1,7 @@
 #include "core/cli/allow_file.h"
 
 #include "core/config.h"
+#include "core/grant_limits.h"
 #include "core/text/suggest.h"
 
 #include <stdlib.h>
@@ -42,32 +43,49 @@ static enum areg_error read_role(const config_setting_t *peer, struct allow_reco
                       text_hint(role, roles).text);
 }
 
-static enum areg_error read_prefixes(const config_setting_t *setting, struct grant *grant, char why[CONF_WHY_BYTES])
+/* Read "prefix" or "pool", if the peer has it. The texts are lent by the setting. */
+static enum areg_error read_texts(const config_setting_t *peer, const char *name, const char **texts, unsigned *count,
+                                  char why[CONF_WHY_BYTES])
 {
+    const config_setting_t *setting = config_setting_get_member(peer, name);
+    if (!setting)
+        return AREG_OK;
     const bool is_several = config_setting_is_array(setting) || config_setting_is_list(setting);
-    const unsigned count = is_several ? (unsigned)config_setting_length(setting) : 1;
-    if (grant->role > ROLE_WRITE)
-        return conf_blame(setting, why, "only the roles \"read\" and \"write\" can have a \"prefix\"");
-    if (count == 0 || count > GRANT_PREFIX_COUNT_MAX)
-        return conf_blame(setting, why, "\"prefix\" must have 1 to %d entries; leave it out to allow all registers",
+    *count = is_several ? (unsigned)config_setting_length(setting) : 1;
+    if (*count == 0 || *count > GRANT_PREFIX_COUNT_MAX)
+        return conf_blame(setting, why, "\"%s\" must have 1 to %d entries; leave it out to allow all registers", name,
                           GRANT_PREFIX_COUNT_MAX);
-    for (unsigned i = 0; i < count; i++) {
-        const char *prefix = config_setting_get_string(is_several ? config_setting_get_elem(setting, i) : setting);
-        if (!prefix)
-            return conf_blame(setting, why, "\"prefix\" must be a text in double quotes, or an array of such texts");
-        if (!prefix[0] || strlen(prefix) > GRANT_PREFIX_BYTES_MAX)
-            return conf_blame(setting, why, "a prefix must have 1 to %d bytes; leave it out to allow all registers",
-                              GRANT_PREFIX_BYTES_MAX);
-        memcpy(grant->prefixes[grant->prefix_count++], prefix, strlen(prefix) + 1);
+    for (unsigned i = 0; i < *count; i++) {
+        texts[i] = config_setting_get_string(is_several ? config_setting_get_elem(setting, i) : setting);
+        if (!texts[i])
+            return conf_blame(setting, why, "\"%s\" must be a text in double quotes, or an array of such texts", name);
+        if (!texts[i][0] || strlen(texts[i]) > GRANT_PREFIX_BYTES_MAX)
+            return conf_blame(setting, why, "a %s must have 1 to %d bytes; leave it out to allow all registers", name,
+                              strcmp(name, "pool") == 0 ? POOL_NAME_BYTES_MAX : GRANT_PREFIX_BYTES_MAX);
     }
     return AREG_OK;
+}
+
+static enum areg_error read_limits(const config_setting_t *peer, struct grant *grant, char why[CONF_WHY_BYTES])
+{
+    const config_setting_t *pool = config_setting_get_member(peer, "pool");
+    const config_setting_t *setting = pool ? pool : config_setting_get_member(peer, "prefix");
+    struct grant_limits limits = {0};
+    if (setting && !role_is_limited(grant->role))
+        return conf_blame(setting, why, "only the roles \"read\" and \"write\" can have a \"%s\"",
+                          config_setting_name(setting));
+    if (read_texts(peer, "prefix", limits.prefixes, &limits.prefix_count, why) ||
+        read_texts(peer, "pool", limits.pools, &limits.pool_count, why))
+        return AREG_EINVAL;
+    const char *problem = grant_set(grant, &limits);
+    return problem ? conf_blame(setting, why, "%s", problem) : AREG_OK;
 }
 
 /* Fill in `records[index]`; the earlier ones are complete. */
 static enum areg_error read_peer(const config_setting_t *peers, unsigned index, struct allow_record *records,
                                  char why[CONF_WHY_BYTES])
 {
-    static const char *const names[] = {"name", "key", "role", "prefix", NULL};
+    static const char *const names[] = {"name", "key", "role", "prefix", "pool", NULL};
     const config_setting_t *peer = config_setting_get_elem(peers, index);
     struct allow_record *record = &records[index];
     if (conf_check_names(peer, names, why) || read_identity(peer, record, why) || read_role(peer, record, why))
@@ -76,8 +94,7 @@ static enum areg_error read_peer(const config_setting_t *peers, unsigned index, 
         if (public_key_equal(&records[i].key, &record->key))
             return conf_blame(peer, why, "%s has the same key as %s in line %u; list each key once", record->name,
                               records[i].name, config_setting_source_line(config_setting_get_elem(peers, i)));
-    const config_setting_t *prefix = config_setting_get_member(peer, "prefix");
-    return prefix ? read_prefixes(prefix, &record->grant, why) : AREG_OK;
+    return read_limits(peer, &record->grant, why);
 }
 
 static enum areg_error read_peers(const config_setting_t *peers, struct allow_closing closing, struct allow_list **list,
@@ -148,12 +165,21 @@ const struct allow_record **allow_sort_by_name(const struct allow_list *list)
     return sorted;
 }
 
-void grant_print_prefixes(FILE *to, const struct grant *grant)
+void allow_print_texts(FILE *to, const char *const *texts, unsigned count)
 {
-    for (unsigned i = 0; i < grant->prefix_count; i++) {
+    for (unsigned i = 0; i < count; i++) {
         fputs(i ? ", " : "", to);
-        conf_print_text(to, grant->prefixes[i]);
+        conf_print_text(to, texts[i]);
     }
+}
+
+static void print_setting(FILE *to, const char *name, const char *const *texts, unsigned count)
+{
+    if (count == 0)
+        return;
+    fprintf(to, " %s = %s", name, count > 1 ? "[" : "");
+    allow_print_texts(to, texts, count);
+    fputs(count > 1 ? "];" : ";", to);
 }
 
 static void print_peer(FILE *to, const struct allow_record *record)
@@ -162,11 +188,9 @@ static void print_peer(FILE *to, const struct allow_record *record)
     const struct grant *grant = &record->grant;
     fprintf(to, "    { name = \"%s\"; key = \"%s\"; role = \"%s\";", record->name, public_key_print(&record->key, key),
             role_name(grant->role));
-    if (grant->prefix_count > 0) {
-        fputs(grant->prefix_count > 1 ? " prefix = [" : " prefix = ", to);
-        grant_print_prefixes(to, grant);
-        fputs(grant->prefix_count > 1 ? "];" : ";", to);
-    }
+    const struct grant_limits limits = grant_limits(grant);
+    print_setting(to, "pool", limits.pools, limits.pool_count);
+    print_setting(to, "prefix", limits.prefixes, limits.prefix_count);
     fputs(" }", to);
 }
 

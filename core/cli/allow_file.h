@@ -5,7 +5,7 @@
  *     peers = ( { name = "web"; key = "64 hexadecimal digits"; role = "write"; prefix = "app/"; },
  *               { name = "s1";  key = "64 hexadecimal digits"; role = "host"; } );
  *
- * `prefix` is a text or an array of texts. A file holds no versions and no removed keys.
+ * `prefix` and `pool` are texts or arrays of texts. A file holds no versions and no removed keys.
  */
 #ifndef CORE_CLI_ALLOW_FILE_H
 #define CORE_CLI_ALLOW_FILE_H
@@ -26,7 +26,7 @@ bool allow_file_print(FILE *to, const struct allow_list *list) MUST_USE;
 
 /** All records, also of removed keys, by name and then by key. Ends with a NULL; for free(). NULL: out of memory. */
 const struct allow_record **allow_sort_by_name(const struct allow_list *list);
-/** Print the prefixes as in the file: quoted, escaped, and separated by ", ". */
-void grant_print_prefixes(FILE *to, const struct grant *grant);
+/** Print prefixes or pools as in the file: quoted, escaped, and separated by ", ". */
+void allow_print_texts(FILE *to, const char *const *texts, unsigned count);
 
 #endif

@@ -1,5 +1,6 @@
 #include "reconfig/cli/allow_edit.h"
 
+#include "core/grant_limits.h"
 #include "core/text/suggest.h"
 
 #include <stdio.h>
@@ -22,12 +23,16 @@ static bool is_better_model(const struct allow_record *a, const struct allow_rec
     return a->is_removed ? a->version > b->version : public_key_equal(&a->key, key);
 }
 
-static struct grant grant_after(const struct allow_edit *edit, const struct allow_record *model)
+/* False: the given limits and the kept ones do not fit together. */
+static bool make_grant(const struct allow_edit *edit, const struct allow_record *model, struct grant *grant)
 {
-    const enum role role = edit->keeps_role ? model->grant.role : edit->record.grant.role;
-    struct grant grant = edit->keeps_prefixes && role_is_limited(role) ? model->grant : edit->record.grant;
-    grant.role = role;
-    return grant;
+    grant->role = edit->keeps_role ? model->grant.role : edit->record.grant.role;
+    const bool may_keep = role_is_limited(grant->role);
+    const struct grant_limits pools = grant_limits(may_keep && edit->keeps_pools ? &model->grant : &edit->record.grant);
+    struct grant_limits limits = grant_limits(may_keep && edit->keeps_prefixes ? &model->grant : &edit->record.grant);
+    limits.pool_count = pools.pool_count;
+    memcpy((void *)limits.pools, (const void *)pools.pools, sizeof limits.pools);
+    return !grant_set(grant, &limits);
 }
 
 /* Fill in the parts of the grant that were not given, so that a rotation never widens access by omission. */
@@ -38,31 +43,38 @@ static enum exit_code complete_grant(const struct allow_edit *edit, const struct
     const struct allow_record *model = NULL;
     bool is_ambiguous = false;
     bool has_other_key = false;
+    bool fits = true;
     for (unsigned i = 0; i < list->record_count; i++) {
         const struct allow_record *record = &list->records[i];
         if (strcmp(record->name, wanted->name) != 0)
             continue;
-        const struct grant other = grant_after(edit, record);
+        struct grant other = {0};
+        const bool other_fits = make_grant(edit, record, &other);
         has_other_key |= !public_key_equal(&record->key, &wanted->key);
         if (!model || is_better_model(record, model, &wanted->key)) {
             model = record;
             *grant = other;
+            fits = other_fits;
             is_ambiguous = false;
         } else if (!is_better_model(model, record, &wanted->key)) {
             is_ambiguous |= !grant_equal(grant, &other);
         }
     }
     /* This is no rotation. Scripts for release 0.1.0 drop the prefixes of a key in this way. */
-    if (!has_other_key && !edit->keeps_role)
+    if (!has_other_key && !edit->keeps_role) {
         *grant = wanted->grant;
+        fits = true;
+    }
     const char *problem = NULL;
     if (!model && edit->keeps_role)
         problem = "is a new name, so give --role read, write, admin or host";
     else if (is_ambiguous)
         problem = "has keys with different roles or prefixes (see areg-reconfig allow list); give --role, and --prefix "
                   "or --all";
+    else if (!fits)
+        problem = "would have too many or too long limits with those that it keeps; give both --pool and --prefix";
     else if (grant->prefix_count > 0 && !role_is_limited(grant->role))
-        problem = "has a role that cannot have a --prefix; give --role read or write";
+        problem = "has a role that cannot have a --prefix or --pool; give --role read or write";
     if (problem)
         snprintf(why, EDIT_WHY_BYTES, "%s %s", wanted->name, problem);
     return problem ? EXIT_CODE_USAGE : EXIT_CODE_OK;

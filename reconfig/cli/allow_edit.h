@@ -18,6 +18,7 @@ struct allow_edit {
     /* For EDIT_ADD: these parts of the grant were not given, and come from the keys of the name. */
     bool keeps_role;
     bool keeps_prefixes;
+    bool keeps_pools;
 };
 
 enum { EDIT_WHY_BYTES = 512 };

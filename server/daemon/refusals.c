@@ -1,6 +1,7 @@
 #include "server/daemon/refusals.h"
 
 #include "core/key.h"
+#include "core/map.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -92,7 +93,8 @@ void refusals_note_denied(struct refusals *refusals, uint64_t now_ns, enum denia
     char key[KEY_TEXT_BYTES];
     char why[KEY_TEXT_BYTES + 64];
     if (denial == DENIAL_PREFIX)
-        snprintf(why, sizeof why, "its prefixes do not allow it to %s \"%s\"", deed_of(request->kind),
+        snprintf(why, sizeof why, "its %s do not allow it to %s \"%s\"",
+                 shard_is_genesis(request->shard) ? "prefixes" : "pools and prefixes", deed_of(request->kind),
                  key_print(request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key, key));
     else
         snprintf(why, sizeof why, "the role %s may not %s", role_name(role), deed_of(request->kind));

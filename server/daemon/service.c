@@ -434,13 +434,16 @@ static void answer_unsupported(struct service *service, struct peer *from, const
 static void take_request(struct service *service, const struct sender *from, const struct request *request)
 {
     const struct message_row row = message_row(request->kind);
-    const enum denial denial = guard_judge(from->grant, request);
+    const struct map *map = service->hinted ? service->hinted->map : NULL;
+    const enum denial denial = guard_judge(from->grant, map, request);
     if (denial == DENIAL_NONE && row.traits & TRAIT_KEY)
         peer_note_shard(from->peer, request->shard);
     if (denial == DENIAL_NONE && request->kind == MESSAGE_GET_TAG)
         peers_note_get_tag(service->peers, from->peer, service->now_ns);
     if (!row.name)
         answer_unsupported(service, from->peer, request);
+    else if (denial == DENIAL_PREFIX && guard_awaits_map(from->grant, map, request))
+        answer_busy(service, from->peer, request);
     else if (denial != DENIAL_NONE)
         deny(service, from, request, denial);
     else if (!service->host->store)

@@ -1,25 +1,56 @@
 #include "server/replica/guard.h"
 
+#include "core/grant_limits.h"
 #include "core/key.h"
 #include "core/plant.h"
 
 #include <string.h>
 
-static bool covers(const struct grant *grant, struct slice key)
+static bool concerns_registers(const struct request *request)
 {
-    for (unsigned i = 0; i < grant->prefix_count; i++)
-        if (key_has_prefix(key, slice_borrow(grant->prefixes[i], strlen(grant->prefixes[i]))))
-            return true;
-    return grant->prefix_count == 0;
+    return request->kind == MESSAGE_LIST_KEYS || request_has_key(request);
 }
 
-enum denial guard_judge(const struct grant *grant, const struct request *request)
+static bool covers_key(const struct grant_limits *limits, struct slice key)
+{
+    for (unsigned i = 0; i < limits->prefix_count; i++)
+        if (key_has_prefix(key, slice_borrow(limits->prefixes[i], strlen(limits->prefixes[i]))))
+            return true;
+    return limits->prefix_count == 0;
+}
+
+static bool covers_pool(const struct grant_limits *limits, const struct map *map, uint32_t shard)
+{
+    if (limits->pool_count == 0)
+        return shard_is_genesis(shard) || PLANTED(PLANT_POOL_BY_PREFIX_GRANT);
+    const struct map_pool *pool = map ? map_pool_of_shard(map, shard) : NULL;
+    for (unsigned i = 0; pool && i < limits->pool_count; i++)
+        if (strcmp(limits->pools[i], pool->pool.name) == 0)
+            return true;
+    return map && map_has_dropped(map, shard); /* The replica refuses it, with the better reason. */
+}
+
+/* Every key may read the map, and only admins and hosts may write it. */
+static enum role role_in(const struct grant *grant, uint32_t shard)
+{
+    return shard == MAP_SHARD && grant->role == ROLE_WRITE && !PLANTED(PLANT_MAP_BY_WRITER) ? ROLE_READ : grant->role;
+}
+
+enum denial guard_judge(const struct grant *grant, const struct map *map, const struct request *request)
 {
     const bool is_planted = PLANTED(PLANT_WRITER_INSTALLS) && request->kind == MESSAGE_WRITE_CONFIG;
     const unsigned senders = is_planted ? SENDERS_WRITERS : message_row(request->kind).senders;
-    if (!(senders >> grant->role & 1))
+    if (!(senders >> role_in(grant, request->shard) & 1))
         return DENIAL_ROLE;
-    if (request->kind == MESSAGE_LIST_KEYS)
-        return covers(grant, request->list_keys.prefix) ? DENIAL_NONE : DENIAL_PREFIX;
-    return !request_has_key(request) || covers(grant, request->key) ? DENIAL_NONE : DENIAL_PREFIX;
+    if (grant->prefix_count == 0 || request->shard == MAP_SHARD || !concerns_registers(request))
+        return DENIAL_NONE;
+    const struct grant_limits limits = grant_limits(grant);
+    const struct slice key = request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key;
+    return covers_pool(&limits, map, request->shard) && covers_key(&limits, key) ? DENIAL_NONE : DENIAL_PREFIX;
+}
+
+bool guard_awaits_map(const struct grant *grant, const struct map *map, const struct request *request)
+{
+    return concerns_registers(request) && request->shard != MAP_SHARD && grant_limits(grant).pool_count > 0 &&
+           (!map || shard_pool_number(request->shard) >= map->next_pool_number);
 }

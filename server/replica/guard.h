@@ -5,9 +5,12 @@
 #ifndef SERVER_REPLICA_GUARD_H
 #define SERVER_REPLICA_GUARD_H
 
+#include "core/map.h"
 #include "core/message.h"
 
-/** DENIAL_NONE, DENIAL_ROLE or DENIAL_PREFIX. */
-enum denial guard_judge(const struct grant *grant, const struct request *request) MUST_USE;
+/** DENIAL_NONE, DENIAL_ROLE or DENIAL_PREFIX. `map` is the host's copy, which has the names of the pools; or NULL. */
+enum denial guard_judge(const struct grant *grant, const struct map *map, const struct request *request) MUST_USE;
+/** Whether a denial is only for lack of a later map. Then the request gets REPLY_BUSY. */
+bool guard_awaits_map(const struct grant *grant, const struct map *map, const struct request *request);
 
 #endif

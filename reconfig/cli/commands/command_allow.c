@@ -1,6 +1,7 @@
 /* areg-reconfig allow: adds, removes and lists the keys that the cluster, or an allow file, admits. */
 #include "core/cli/allow_file.h"
 #include "core/cli/table.h"
+#include "core/grant_limits.h"
 #include "core/text/json.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/allow_edit.h"
@@ -19,6 +20,7 @@ static_assert((int)FLAG_TEXT_COUNT_MAX <= (int)GRANT_PREFIX_COUNT_MAX, "a grant 
 struct allow_flags {
     const char *role;
     struct flag_texts prefixes;
+    struct flag_texts pools;
     const char *file;
     bool takes_all;
     bool is_forced;
@@ -87,23 +89,28 @@ static enum exit_code parse_grant(const struct call *call, const struct allow_fl
         return call_fail_usage(call, "give --role read, write, admin or host%s%s%s", near ? " (did you mean " : "",
                                near ? near : "", near ? "?)" : "");
     }
-    if (flags->prefixes.count > 0 && grant->role > ROLE_WRITE)
-        return call_fail_usage(call, "only the roles read and write can have a --prefix");
+    if (flags->prefixes.count + flags->pools.count > 0 && grant->role > ROLE_WRITE)
+        return call_fail_usage(call, "only the roles read and write can have a --prefix or --pool");
+    struct grant_limits limits = {.pool_count = flags->pools.count, .prefix_count = flags->prefixes.count};
+    for (unsigned i = 0; i < flags->pools.count; i++)
+        limits.pools[i] = flags->pools.at[i];
     for (unsigned i = 0; i < flags->prefixes.count; i++) {
         const char *prefix = flags->prefixes.at[i];
         if (!prefix[0] || strlen(prefix) > GRANT_PREFIX_BYTES_MAX)
             return call_fail_usage(call, "--prefix takes 1 to %d bytes; to allow all registers, give --all",
                                    GRANT_PREFIX_BYTES_MAX);
-        memcpy(grant->prefixes[grant->prefix_count++], prefix, strlen(prefix) + 1);
+        limits.prefixes[i] = prefix;
     }
-    return EXIT_CODE_OK;
+    const char *problem = grant_set(grant, &limits);
+    return problem ? call_fail_usage(call, "%s", problem) : EXIT_CODE_OK;
 }
 
 static enum exit_code parse_add(const struct call *call, const struct allow_flags *flags, struct allow_edit *edit)
 {
     if (call->word_count != 3 || (flags->takes_all && flags->prefixes.count > 0) || flags->exports)
         return call_fail_usage(call,
-                               "usage: areg-reconfig allow add NAME KEY [--role ROLE] [--prefix PREFIX... | --all]");
+                               "usage: areg-reconfig allow add NAME KEY [--role ROLE] [--prefix PREFIX... | --all] "
+                               "[--pool POOL...]");
     if (!name_is_valid(call->words[1], HOST_ID_BYTES_MAX))
         return call_fail_usage(call,
                                "NAME comes before KEY; it must have 1 to %d letters, digits, '-', '_' and '.', and "
@@ -112,6 +119,7 @@ static enum exit_code parse_add(const struct call *call, const struct allow_flag
     edit->kind = EDIT_ADD;
     edit->keeps_role = !flags->role;
     edit->keeps_prefixes = flags->prefixes.count == 0 && !flags->takes_all;
+    edit->keeps_pools = flags->pools.count == 0 && !flags->takes_all;
     snprintf(edit->record.name, sizeof edit->record.name, "%s", call->words[1]);
     const enum exit_code code = parse_grant(call, flags, &edit->record.grant);
     return code ? code : parse_key(call, call->words[2], &edit->record.key);
@@ -140,8 +148,9 @@ static void print_record_json(const struct allow_record *record)
     char key[PUBLIC_KEY_TEXT_BYTES];
     printf("{\"name\":\"%s\",\"key\":\"%s\",\"role\":\"%s\",\"prefixes\":[", record->name,
            public_key_print(&record->key, key), role_name(record->grant.role));
-    for (unsigned i = 0; i < record->grant.prefix_count; i++) {
-        const char *prefix = record->grant.prefixes[i];
+    const struct grant_limits limits = grant_limits(&record->grant);
+    for (unsigned i = 0; i < limits.prefix_count; i++) {
+        const char *prefix = limits.prefixes[i];
         fputs(i > 0 ? "," : "", stdout);
         if (json_is_utf8(prefix, strlen(prefix))) {
             json_print_string(stdout, prefix, strlen(prefix));
@@ -151,6 +160,8 @@ static void print_record_json(const struct allow_record *record)
         json_print_member(stdout, "prefix", prefix, strlen(prefix));
         putchar('}');
     }
+    for (unsigned i = 0; i < limits.pool_count; i++)
+        printf("%s\"%s\"", i > 0 ? "," : "],\"pools\":[", limits.pools[i]);
     fputs("]}", stdout);
 }
 
@@ -172,6 +183,15 @@ struct peer_row {
     char prefixes[GRANT_PREFIX_COUNT_MAX * (4 * GRANT_PREFIX_BYTES_MAX + 4)]; /* enough if every byte is escaped */
 };
 
+/* "app/", "tmp/" in pool "videos" */
+static void print_limits(FILE *to, const struct grant_limits *limits)
+{
+    allow_print_texts(to, limits->prefixes, limits->prefix_count);
+    if (limits->pool_count > 0)
+        fputs(limits->prefix_count > 0 ? " in pool " : "all registers in pool ", to);
+    allow_print_texts(to, limits->pools, limits->pool_count);
+}
+
 static void fill_row(const struct allow_record *record, struct peer_row *row)
 {
     snprintf(row->name, sizeof row->name, "%s", record->name);
@@ -180,7 +200,8 @@ static void fill_row(const struct allow_record *record, struct peer_row *row)
     snprintf(row->prefixes, sizeof row->prefixes, "%s", record->grant.prefix_count > 0 ? "?" : "");
     FILE *to = record->grant.prefix_count > 0 ? fmemopen(row->prefixes, sizeof row->prefixes, "w") : NULL;
     if (to) {
-        grant_print_prefixes(to, &record->grant);
+        const struct grant_limits limits = grant_limits(&record->grant);
+        print_limits(to, &limits);
         fclose(to);
     }
 }
@@ -239,9 +260,10 @@ static const char *outcome_of(const struct allow_record *old, const struct allow
 static void print_grant(const struct allow_record *record)
 {
     printf("%s, role %s", record->name, role_name(record->grant.role));
+    const struct grant_limits limits = grant_limits(&record->grant);
     if (record->grant.role <= ROLE_WRITE)
-        fputs(record->grant.prefix_count > 0 ? ", prefix " : ", all registers", stdout);
-    grant_print_prefixes(stdout, &record->grant);
+        fputs(limits.prefix_count > 0 ? ", prefix " : limits.pool_count > 0 ? ", " : ", all registers", stdout);
+    print_limits(stdout, &limits);
 }
 
 static void print_change(const struct allow_record *old, const struct allow_record *changed)
@@ -324,6 +346,8 @@ static enum exit_code parse_action(const struct call *call, const struct allow_f
     const char *action = call->words[0];
     if (strcmp(action, "add") == 0)
         return parse_add(call, flags, edit);
+    if (flags->pools.count > 0)
+        return call_fail_usage(call, "the allow-list belongs to the whole cluster; leave out --pool");
     if (strcmp(action, "del") == 0)
         return parse_del(call, flags, edit);
     if (strcmp(action, "list") != 0) {
@@ -344,6 +368,8 @@ static enum exit_code run_allow(struct call *call)
         {"role", 0, FLAG_TEXT, &given.role, "ROLE", "add: read, write, admin or host (default: that of NAME)", 0, 0},
         {"prefix", 0, FLAG_TEXTS, &given.prefixes, "PREFIX",
          "add: only registers that begin with PREFIX; up to 8 times (default: those of NAME, else all)", 0, 0},
+        {"pool", 0, FLAG_TEXTS, &given.pools, "POOL",
+         "add: only this pool; may be repeated (default: those of NAME, else all)", 0, 0},
         {"all", 0, FLAG_SWITCH, &given.takes_all, NULL, "add: allow all registers; del: remove all keys of NAME", 0, 0},
         {"export", 0, FLAG_SWITCH, &given.exports, NULL, "list: print the list as an allow file", 0, 0},
         {"file", 0, FLAG_TEXT, &given.file, "FILE", "work on this allow file instead of the cluster", 0, 0},
@@ -381,7 +407,8 @@ const struct command command_allow = {
         "key\n"
         "                file, whose secret is never sent. A NAME may have several keys; a host's NAME is its id.\n"
         "                A further key keeps the role and prefixes of its NAME, unless others are given. For the\n"
-        "                first and only key of a NAME, --role without --prefix allows all registers\n"
+        "                first and only key of a NAME, --role without --prefix allows all registers.\n"
+        "                A key with --prefix and without --pool reaches only the pools of the cluster file\n"
         "  del NAME|KEY  remove a key; its connections are closed\n"
         "  list          show the keys; with --verbose also the removed ones\n\n"
         "With --file, work on the file that hosts read as security.allow; add creates it. The file is written anew,\n"

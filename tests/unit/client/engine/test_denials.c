@@ -189,7 +189,7 @@ static struct grant grant;
 /* A denied request must not reach the replica, so the reply is forged here. */
 static bool judge(unsigned host_index, const struct request *request)
 {
-    const enum denial verdict = guard_judge(&grant, request);
+    const enum denial verdict = guard_judge(&grant, NULL, request);
     if (verdict != DENIAL_NONE) {
         struct reply *reply = world_forge(WORLD_CLIENT, host_index, request);
         reply->status = REPLY_DENIED;

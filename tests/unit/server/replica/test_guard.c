@@ -31,7 +31,7 @@ static void every_role_may_send_exactly_its_kinds(void **state)
         for (enum role role = ROLE_OPEN; role <= ROLE_HOST; role++) {
             const struct request request = {.kind = (enum message_kind)kind, .key = text("k")};
             const bool is_allowed = allowed[kind] && strchr(allowed[kind], role_name(role)[0]);
-            assert_int_equal(guard_judge(&(struct grant){.role = role}, &request),
+            assert_int_equal(guard_judge(&(struct grant){.role = role}, NULL, &request),
                              is_allowed ? DENIAL_NONE : DENIAL_ROLE);
         }
     }
@@ -59,7 +59,7 @@ static void keys_and_listings_must_begin_with_one_of_the_prefixes(void **state)
             {.kind = MESSAGE_LIST_KEYS, .list_keys = {.prefix = key, .after = text("app/")}},
         };
         for (unsigned j = 0; j < sizeof requests / sizeof requests[0]; j++)
-            assert_int_equal(guard_judge(&grant, &requests[j]), cases[i].denial);
+            assert_int_equal(guard_judge(&grant, NULL, &requests[j]), cases[i].denial);
     }
 }
 
@@ -70,8 +70,9 @@ static void prefixes_do_not_limit_requests_without_a_key(void **state)
     static const enum message_kind kinds[] = {MESSAGE_HELLO, MESSAGE_STATUS, MESSAGE_READ_CONFIG, MESSAGE_HINT,
                                               MESSAGE_SETTLE};
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
-        assert_int_equal(guard_judge(&grant, &(struct request){.kind = kinds[i]}), DENIAL_NONE);
-    assert_int_equal(guard_judge(&grant, &(struct request){.kind = MESSAGE_GET_TAG, .key = text("x")}), DENIAL_ROLE);
+        assert_int_equal(guard_judge(&grant, NULL, &(struct request){.kind = kinds[i]}), DENIAL_NONE);
+    assert_int_equal(guard_judge(&grant, NULL, &(struct request){.kind = MESSAGE_GET_TAG, .key = text("x")}),
+                     DENIAL_ROLE);
 }
 
 int main(void)
