@@ -142,6 +142,8 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
         python3 tests/cluster/test_night_watch.py
     run_long many_leases env AREG_TEST_SECONDS=60 AREG_BIN_DIR="$PWD/build/release/bin" \
         AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_many_leases.py
+    run_long many_shards env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
+        python3 tests/cluster/test_many_shards.py
     run_long backup_size env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 tests/cluster/test_backup_size.py
     run_long fence env AREG_TEST_SECONDS=10 AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \

@@ -330,7 +330,7 @@ static bool lists_shard(const struct host_asked *host, const char *figure, uint3
     struct json_reader reader = json_reader_on(shards.text, shards.text_bytes);
     uint64_t shard;
     for (struct json_field element; json_next_element(&reader, &element);)
-        if (json_get_count(&element, &shard) && shard == wanted)
+        if (!json_get_count(&element, &shard) || shard == wanted) /* "*" ends a long list, and stands for the rest */
             return true;
     return false;
 }

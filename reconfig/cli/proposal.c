@@ -436,19 +436,20 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
                  host->id.text, units_print_bytes(room_bytes, room), units_print_bytes((uint64_t)needed_bytes, needed));
 }
 
-/* A host at its limit would refuse to join, perhaps after the change is made in some shards. */
+/* A host before 0.2.0 would refuse to join at its limit, perhaps after the change is made in some shards. */
 static void check_memberships(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
+    enum { COUNT_MAX = 4096 };
     uint64_t count;
-    if (!host_number(host, FIGURE_MEMBERSHIPS, &count))
+    if (host->hello.knows_maps || !host_number(host, FIGURE_MEMBERSHIPS, &count))
         return;
     for (unsigned i = 0; i < proposal->plan_count; i++)
         count += config_member_index(&proposal->plans[i].wanted, &host->id) >= 0;
-    if (count > MEMBERSHIP_COUNT_MAX)
+    if (count > COUNT_MAX)
         problems_add(problems, EXIT_CODE_UNAVAILABLE,
                      "%s would be a member of more than %d configurations, counting retired ones: restart it, which "
                      "drops those",
-                     host->id.text, MEMBERSHIP_COUNT_MAX);
+                     host->id.text, COUNT_MAX);
 }
 
 /* Members without their data answer greetings, so the change would be decided, and then never finish. Those that are

@@ -26,7 +26,7 @@ static void find_latest(struct host *host, struct member *own)
     struct config config;
     uint64_t latest_ns = 0;
     for (uint32_t i = 0; configs && i < configs->joined_count; i++) {
-        if (!config_snapshot_is_final(configs, &configs->joined[i]))
+        if (!configs->joined[i].is_final)
             continue;
         config_entry_decode(&configs->joined[i], &config);
         if (config.time_ns <= latest_ns)

@@ -2,6 +2,7 @@
  * aregd: one host of a cluster. Reads flags and settings, starts the threads, and handles signals.
  */
 #include "core/check.h"
+#include "core/cli/cluster_file.h"
 #include "core/cli/command_line.h"
 #include "core/cli/exit_code.h"
 #include "core/cli/standard_fds.h"
@@ -171,6 +172,16 @@ static bool parse(struct options *options, int argc, char **argv)
     return true;
 }
 
+static void advise_shards(const struct cluster *cluster, const struct pool *pool)
+{
+    const unsigned advised = cluster_advised_shard_count(cluster->host_count, pool->code);
+    if (2 * pool->shard_count <= advised && cluster->shard_count - pool->shard_count + advised <= SHARD_COUNT_MAX)
+        printf("    advice: with so few shards, the pool cannot spread evenly over added hosts. Before the cluster's "
+               "first start, write: shards = %u;\n    After that start this file must not change; \"areg-reconfig pool "
+               "create\" then makes pools with more shards.\n",
+               advised);
+}
+
 static void print_cluster(const struct cluster *cluster, const char *path)
 {
     printf("\n%s: cluster \"%s\", %u hosts, %u shards\n", path, cluster->name, cluster->host_count,
@@ -181,6 +192,7 @@ static void print_cluster(const struct cluster *cluster, const char *path)
         printf("  pool \"%s\": keys that begin with \"%s\", %s%s, delta %u, shards %u, tolerates the loss of %u\n",
                pool->name, pool->prefix, code_print(pool->code, code), pool->is_decided ? ", decided" : "", pool->delta,
                pool->shard_count, code_tolerance(pool->code));
+        advise_shards(cluster, pool);
     }
 }
 

@@ -12,6 +12,12 @@
 #include <stdarg.h>
 #include <string.h>
 
+/*
+ * The room of a status, at most: 12 KiB for names and numbers, 14 KiB for texts with small limits, 22 KiB for two lists
+ * of shards, and the transfers. The figures of other hosts come last, and are left out if they do not fit.
+ */
+enum { TEXTS_BYTES_MAX = STATUS_BYTES_MAX - (12 << 10), TRANSFERS_BYTES_MAX = 15 << 10 };
+
 /** Returns `text`. */
 __attribute__((format(printf, 2, 3))) static struct status_text *add(struct status_text *text, const char *format, ...)
 {
@@ -102,27 +108,25 @@ static const char *print_numbers(struct status_text *text, const struct settings
 }
 
 /** The host's unfinished transfers. NULL: there are too many, or they cannot be read. */
-static const char *print_transfers(struct status_text *text, struct store_txn *txn)
+static const char *print_transfers(struct status_text *text, const struct config_snapshot *configs,
+                                   struct store_txn *txn)
 {
-    struct stored_transfer job;
-    enum areg_error error;
+    bool is_whole = true;
     add(text, "{");
-    for (uint32_t slot = 1; (error = store_transfer_next(txn, &slot, &job)) == AREG_OK; slot++) {
-        const struct transfer_progress *progress = &job.progress;
-        struct slice descriptor;
-        struct config config;
-        uint32_t found = slot;
-        if ((progress->parts_given & ~progress->parts_moved) == 0)
+    for (uint32_t i = 0; i < configs->joined_count && is_whole; i++) {
+        const struct config_entry *entry = &configs->joined[i];
+        struct stored_transfer job;
+        if (!config_entry_is_pending(entry))
             continue;
-        if (store_config_next(txn, &found, &descriptor) != AREG_OK || found != slot ||
-            config_decode(descriptor, &config) != AREG_OK ||
-            text->used_bytes - text->begin_bytes >= STATUS_BYTES_MAX / 4)
-            break;
-        const char *state = progress->is_paused ? "paused" : progress->stuck_count > 0 ? "stuck" : "moving";
-        add(text, "%s\"%" PRIu32 "/c%" PRIu32 "\":\"%s\"", comma(text), config.shard, config.index, state);
+        is_whole = store_transfer_get(txn, entry->slot, &job) == AREG_OK &&
+                   text->used_bytes - text->begin_bytes < TRANSFERS_BYTES_MAX;
+        if (!is_whole || (job.progress.parts_given & ~job.progress.parts_moved) == 0)
+            continue;
+        const char *state = job.progress.is_paused ? "paused" : job.progress.stuck_count > 0 ? "stuck" : "moving";
+        add(text, "%s\"%" PRIu32 "/c%" PRIu32 "\":\"%s\"", comma(text), entry->shard, entry->index, state);
     }
     const char *transfers = take(add(text, "}"));
-    return error == AREG_ENOTFOUND ? transfers : NULL;
+    return is_whole ? transfers : NULL;
 }
 
 /* ---------------------------------------------------------------- completing a sample */
@@ -186,6 +190,7 @@ static void derive_configs(struct metrics *sample, struct host *host, struct sto
     struct config_snapshot *configs = host_configs(host);
     struct shard_table shards = restore_find_shards(txn, configs);
     sample->map_serial = configs->map->serial;
+    sample->transfers = print_transfers(texts, configs, txn);
     config_snapshot_unref(configs);
     sample->restored_shards = print_shard_set(texts, &shards, false);
     sample->kept_shards = print_shard_set(texts, &shards, true);
@@ -209,8 +214,6 @@ static void derive_work(struct metrics *sample, struct status_text *texts)
     sample->held_up = take(add(texts, "%s", sample->repair.rebalancer.held_up));
     sample->repair_shards = print_shards(texts, &sample->repair);
     sample->repair_keys = print_examples(texts, sample->repair.example_shard, &sample->repair.examples);
-    if (sample->heard)
-        sample->heard = take(add(texts, "{%s}", sample->heard));
 }
 
 static void derive_security(struct metrics *sample, struct status_text *texts)
@@ -238,8 +241,9 @@ void status_complete(struct status_sample *sample, struct host *host, struct sto
     if (txn) {
         replica_counters(host->replica, &metrics->replica);
         derive_configs(metrics, host, txn, texts);
-        metrics->transfers = print_transfers(texts, txn);
     }
+    const bool has_room = metrics->heard && texts->used_bytes + strlen(metrics->heard) < TEXTS_BYTES_MAX;
+    metrics->heard = has_room ? take(add(texts, "{%s}", metrics->heard)) : NULL;
 }
 
 /* ---------------------------------------------------------------- printing the table */

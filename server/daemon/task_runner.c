@@ -20,6 +20,9 @@
 /* Tasks load at least this often, because the writer drops their notes without notice if the disk is full. */
 #define LOAD_NS UINT64_C(60000000000)
 
+/* A load walks through all configurations. The pause for each of them bounds the share of time that loads take. */
+#define LOAD_PAUSE_NS UINT64_C(10000)
+
 struct lane {
     struct task_runner *runner;
     enum task_lane id;
@@ -27,6 +30,7 @@ struct lane {
     bool is_started;
     int wake_fd;
     _Atomic uint64_t load_ns; /* of the next load */
+    uint64_t rested_ns;       /* but not before */
     struct log_limit trouble;
 };
 
@@ -59,8 +63,8 @@ void task_runner_nudge(struct task_runner *runner)
 void task_runner_wake(struct task_runner *runner)
 {
     for (unsigned i = 0; i < TASK_LANE_COUNT; i++) {
-        atomic_store(&runner->lanes[i].load_ns, 0);
-        nudge(&runner->lanes[i]);
+        if (atomic_exchange(&runner->lanes[i].load_ns, 0) != 0) /* Otherwise the lane is about to load anyway. */
+            nudge(&runner->lanes[i]);
     }
 }
 
@@ -211,6 +215,7 @@ static void load(struct lane *lane)
     if (error == AREG_OK)
         error = tasks_load(lane->runner->tasks, lane->id, &input, txn, &failed);
     store_abort(txn);
+    lane->rested_ns = clock_now_ns() + input.configs->joined_count * LOAD_PAUSE_NS;
     config_snapshot_unref(input.configs);
     if (error == AREG_OK)
         return;
@@ -265,12 +270,17 @@ static void sleep_until(struct lane *lane, uint64_t wake_ns)
         eventfd_read(lane->wake_fd, &count);
 }
 
+static uint64_t next_load_ns(struct lane *lane)
+{
+    return u64_max(atomic_load(&lane->load_ns), lane->rested_ns);
+}
+
 static void *run(void *arg)
 {
     struct lane *lane = arg;
     struct task_runner *runner = lane->runner;
     while (!atomic_load(&runner->is_stopping)) {
-        if (clock_now_ns() >= atomic_load(&lane->load_ns))
+        if (clock_now_ns() >= next_load_ns(lane))
             load(lane);
         struct task_turn turn = {.lane = lane->id,
                                  .is_fenced = host_is_fenced(runner->with.host),
@@ -282,7 +292,7 @@ static void *run(void *arg)
             run_client(runner, &turn);
         const bool is_delivered = tasks_deliver(runner->tasks, lane->id, take_effect, runner);
         publish(lane);
-        const uint64_t wake_ns = is_delivered ? atomic_load(&lane->load_ns) : clock_now_ns() + AGAIN_NS;
+        const uint64_t wake_ns = is_delivered ? next_load_ns(lane) : clock_now_ns() + AGAIN_NS;
         sleep_until(lane, u64_min(wake_ns, tasks_wake_ns(runner->tasks, &turn)));
     }
     return NULL;

@@ -54,12 +54,6 @@ const struct config_entry *config_snapshot_final(const struct config_snapshot *s
     return bsearch(&shard, snapshot->final, snapshot->final_count, sizeof *snapshot->final, compare_shard);
 }
 
-bool config_snapshot_is_final(const struct config_snapshot *snapshot, const struct config_entry *entry)
-{
-    const struct config_entry *final = config_snapshot_final(snapshot, entry->shard);
-    return final && config_id_equal(final->id, entry->id);
-}
-
 void config_entry_decode(const struct config_entry *entry, struct config *config)
 {
     CHECK(config_decode(entry->descriptor, config) == AREG_OK);
@@ -93,8 +87,9 @@ static enum areg_error describe(struct config_entry *entry, struct slice descrip
 }
 
 /* AREG_ENOTFOUND: the configuration has been deleted. */
-static enum areg_error load_state(struct config_entry *entry, struct store_txn *txn)
+static enum areg_error load_state(struct config_entry *entry, const struct config_snapshot *made, struct store_txn *txn)
 {
+    const struct config_entry *final = config_snapshot_final(made, entry->shard);
     uint64_t incarnations[MEMBER_COUNT_MAX];
     struct link next;
     uint32_t slot;
@@ -104,6 +99,7 @@ static enum areg_error load_state(struct config_entry *entry, struct store_txn *
     if (error != AREG_OK)
         return error;
     entry->next = next.status;
+    entry->is_final = next.status != LINK_FINALIZED && final && config_id_equal(final->id, entry->id);
     if (entry->must_register && (error = store_incarnations_get(txn, slot, incarnations)) == AREG_OK)
         entry->must_register = incarnations[entry->member_index] == 0;
     return error;
@@ -114,7 +110,7 @@ static enum areg_error keep_joined(struct config_snapshot *made, const struct co
     for (uint32_t i = 0; i < source->earlier->joined_count; i++) {
         struct config_entry entry = source->earlier->joined[i];
         const bool has_changed = shard_table_find(source->changed, entry.shard) != NULL;
-        const enum areg_error error = has_changed ? load_state(&entry, source->txn) : AREG_OK;
+        const enum areg_error error = has_changed ? load_state(&entry, made, source->txn) : AREG_OK;
         if (error == AREG_OK)
             append(made->joined, &made->joined_count, &entry);
         else if (error != AREG_ENOTFOUND)
@@ -131,7 +127,7 @@ static enum areg_error add_joined(struct config_snapshot *made, const struct con
     if (error != AREG_OK)
         return error;
     entry.slot = slot;
-    error = load_state(&entry, source->txn);
+    error = load_state(&entry, made, source->txn);
     if (error == AREG_OK)
         append(made->joined, &made->joined_count, &entry);
     slice_unref(&entry.descriptor);
@@ -206,9 +202,9 @@ static enum areg_error load_changes(struct config_snapshot **snapshot, const str
         return AREG_ENOMEM;
     atomic_init(&made->reference_count, 1);
     made->map = map_ref(source->map);
-    enum areg_error error = load_joined(made, source);
+    enum areg_error error = load_final(made, source);
     if (error == AREG_OK)
-        error = load_final(made, source);
+        error = load_joined(made, source);
     if (error == AREG_OK)
         *snapshot = made;
     else

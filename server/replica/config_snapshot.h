@@ -24,6 +24,7 @@ struct config_entry {
     uint32_t slot;
     unsigned member_index;
     enum link_status next; /* LINK_FINALIZED: it is retired. A pending successor alone makes no new snapshot. */
+    bool is_final;         /* it is the latest finalized configuration of its shard, and not retired */
     bool must_register;    /* the host does not serve it yet (docs/internals/protocol.md, "Who may answer") */
 };
 
@@ -55,8 +56,11 @@ void config_snapshot_unref(struct config_snapshot *snapshot);
 const struct config_entry *config_snapshot_find(const struct config_snapshot *snapshot, uint32_t slot);
 /** NULL: the host has stored no finalized configuration of this shard. */
 const struct config_entry *config_snapshot_final(const struct config_snapshot *snapshot, uint32_t shard);
-/** Whether a configuration is the latest finalized one of its shard. */
-bool config_snapshot_is_final(const struct config_snapshot *snapshot, const struct config_entry *entry);
+/** Whether a transfer into a joined configuration may be under way: neither it nor a later one is finalized. */
+static inline bool config_entry_is_pending(const struct config_entry *entry)
+{
+    return !entry->is_final && entry->next != LINK_FINALIZED;
+}
 void config_entry_decode(const struct config_entry *entry, struct config *config);
 
 #endif

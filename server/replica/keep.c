@@ -105,16 +105,29 @@ enum areg_error keep_on_finalize(struct memberships *memberships, struct store_t
     return error == AREG_ENOTFOUND ? store_meta_put(txn, name, earlier) : error;
 }
 
-enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot)
+static bool note_register(struct slice key, const struct stored_register *found, void *arg)
+{
+    (void)key;
+    (void)found;
+    *(bool *)arg = true;
+    return false;
+}
+
+enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot, bool is_deleted)
 {
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];
     struct link link;
     uint32_t last_slot;
     enum areg_error error = keep_last_slot(txn, &last_slot);
-    if (error != AREG_OK || slot > last_slot)
-        return error == AREG_ENOTFOUND ? AREG_OK : error;
-    error = store_link_get(txn, slot, &link);
-    return error ? error : store_kept_put(txn, slot, copy_descriptor(link.descriptor, room));
+    if (error != AREG_OK && error != AREG_ENOTFOUND)
+        return error;
+    bool keeps = slot <= last_slot;
+    error = keeps || is_deleted
+                ? AREG_OK
+                : store_register_scan(txn, slot, (struct slice){0}, (struct slice){0}, note_register, &keeps);
+    if (error == AREG_OK && keeps)
+        error = store_link_get(txn, slot, &link);
+    return error || !keeps ? error : store_kept_put(txn, slot, copy_descriptor(link.descriptor, room));
 }
 
 enum areg_error keep_forget(struct store_txn *txn, uint32_t shard)

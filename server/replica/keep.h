@@ -22,10 +22,11 @@ enum areg_error keep_last_slot(struct store_txn *txn, uint32_t *last_slot) MUST_
 enum areg_error keep_on_finalize(struct memberships *memberships, struct store_txn *txn, const struct config *final,
                                  struct slice earlier) MUST_USE;
 /**
- * Call it when the map drops a membership's pool, before the membership retires. The map may come from a host that was
- * not restored, so the configurations of the copy are kept, and keep_accept() then deletes the map.
+ * Call it when a map drops a membership's pool, before the membership retires. The map may come from a host that was
+ * not restored, and so belong to another history. So the registers are kept if they came with a restored directory, or
+ * if no map has shown that their pool `is_deleted`. keep_accept() then deletes the map.
  */
-enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot) MUST_USE;
+enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot, bool is_deleted) MUST_USE;
 /** Delete what is stored of a dropped shard that has no kept configuration. */
 enum areg_error keep_forget(struct store_txn *txn, uint32_t shard) MUST_USE;
 /** Whether the registers of a retired configuration must stay. */

@@ -71,6 +71,14 @@ static bool drops(const struct map *map, uint32_t shard)
     return map_has_dropped(map, shard);
 }
 
+/* A pool leaves the map only after all hosts have stored it as deleted, or if it has never had data. */
+static bool is_deleted(const struct map *map, const struct map *before, uint32_t shard)
+{
+    const struct map_pool *pool = map_pool_of_shard(map, shard);
+    const struct map_pool *known = map_pool_of_shard(before, shard);
+    return pool && (!known || strcmp(known->pool.name, pool->pool.name) == 0);
+}
+
 static enum areg_error drop(struct replica *replica, struct membership *membership, struct store_txn *txn)
 {
     const struct seat seat = seat_of(membership, txn);
@@ -80,7 +88,8 @@ static enum areg_error drop(struct replica *replica, struct membership *membersh
     memberships_retire(&replica->memberships, membership);
     enum areg_error error = configurations_touch(replica, membership->shard);
     if (error == AREG_OK)
-        error = keep_on_drop(txn, seat.slot);
+        error = keep_on_drop(txn, seat.slot,
+                             is_deleted(replica->map.written, atomic_load(&replica->map.stored), membership->shard));
     if (error == AREG_OK)
         error = transfer_end(&seat, &is_news);
     return error ? error : config_retire(&seat, (struct slice){0});

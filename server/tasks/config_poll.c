@@ -4,27 +4,35 @@
 
 /* The delay of the first poll: soon after the start, but not while the host is busy starting. */
 #define FIRST_NS UINT64_C(2000000000)
+/* The list of shards follows the configurations at most this often, since each time costs a walk through them. */
+#define FOLLOW_NS UINT64_C(1000000000)
 /* The timeout of one poll. A failed poll is repeated at the next interval. */
 #define PATIENCE_NS UINT64_C(10000000000)
 
 struct shard_poll {
-    bool is_polled;      /* otherwise it is removed when no operation runs */
-    bool is_refused;     /* the latest configuration names another incarnation of the host */
-    uint32_t next_index; /* the host knows the finalized configurations before this one */
-    uint64_t due_ns;     /* 0: not chosen yet */
-    uint64_t id;         /* of the running operation; 0: none */
+    bool is_polled;       /* otherwise it is removed when no operation runs */
+    bool is_refused;      /* the latest configuration names another incarnation of the host */
+    uint32_t noted_index; /* of the finalized configuration in its last note, */
+    uint64_t noted_load;  /* and the load before that. The writer may have dropped notes from before a load */
+    uint64_t due_ns;      /* 0: not chosen yet */
+    uint64_t id;          /* of the running operation; 0: none */
 };
 
 struct config_poll {
     struct task task;
-    bool is_blank;             /* the host has no configuration at all */
-    struct shard_table shards; /* of struct shard_poll */
-    uint64_t due_ns;           /* of the earliest */
+    bool is_blank;                   /* the host has no configuration at all */
+    struct shard_table shards;       /* of struct shard_poll */
+    uint64_t due_ns;                 /* of the earliest */
+    struct config_snapshot *configs; /* counted */
+    uint64_t load_count;
+    bool must_follow;
+    uint64_t follow_ns; /* not before */
 };
 
 static void fini(struct task *task)
 {
     shard_table_fini(&((struct config_poll *)task)->shards);
+    config_snapshot_unref(((struct config_poll *)task)->configs);
 }
 
 static struct shard_poll *want(struct config_poll *poll, uint32_t number)
@@ -37,15 +45,28 @@ static struct shard_poll *want(struct config_poll *poll, uint32_t number)
     return shard;
 }
 
-/* A host that has lost its disk has not joined the shards that name it. Without a map, any shard may be such a one. */
-static bool want_named(struct config_poll *poll, const struct map *map)
+/* Clients without a map ask any host for the shards of the cluster file. And members of a stale one stay contacts. */
+static bool is_stale(const struct config_snapshot *configs, uint32_t shard)
 {
+    const struct config_entry *final = config_snapshot_final(configs, shard);
+    struct config config;
+    if (!final)
+        return shard_is_genesis(shard);
+    config_entry_decode(final, &config);
+    return !map_is_content_with(configs->map, &config);
+}
+
+/* A host that has lost its disk has not joined the shards that name it. Without a map, any shard may be such a one. */
+static bool want_others(struct config_poll *poll, const struct config_snapshot *configs)
+{
+    const struct map *map = configs->map;
     const int own = map_host_index(map, &poll->task.host->self.host);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         for (uint32_t i = 0; i < pool->pool.shard_count && pool->state == POOL_READY; i++) {
+            const uint32_t shard = pool->pool.shard_first + i;
             const bool is_named =
                 pool->shards ? own >= 0 && memchr(pool->shards[i].members, own, pool->pool.code.n) : poll->is_blank;
-            if (is_named && !want(poll, pool->pool.shard_first + i))
+            if ((is_named || (pool->shards && is_stale(configs, shard))) && !want(poll, shard))
                 return false;
         }
     }
@@ -56,25 +77,33 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
 {
     (void)txn;
     struct config_poll *poll = (struct config_poll *)task;
-    const struct config_snapshot *configs = input->configs;
+    poll->shards.slot_bytes = sizeof(struct shard_poll);
+    config_snapshot_unref(poll->configs);
+    poll->configs = config_snapshot_ref(input->configs);
+    poll->load_count++;
+    poll->must_follow = true;
+    return AREG_OK;
+}
+
+/* False: out of memory. */
+static bool follow(struct config_poll *poll)
+{
+    const struct config_snapshot *configs = poll->configs;
     struct shard_table *shards = &poll->shards;
-    shards->slot_bytes = sizeof(struct shard_poll);
     poll->is_blank = configs->joined_count == 0;
     for (uint32_t i = 0; i < shards->count; i++) {
         struct shard_poll *shard = shards->entries[i].slot;
         shard->is_polled = shard->is_refused && !map_has_dropped(configs->map, shards->entries[i].shard);
     }
-    bool has_memory = want_named(poll, configs->map);
+    bool has_memory = want_others(poll, configs);
     for (uint32_t i = 0; i < configs->joined_count && has_memory; i++)
         has_memory = map_has_dropped(configs->map, configs->joined[i].shard) || want(poll, configs->joined[i].shard);
     for (uint32_t i = shards->count; i-- > 0 && has_memory;) {
         struct shard_poll *shard = shards->entries[i].slot;
-        const struct config_entry *final = config_snapshot_final(configs, shards->entries[i].shard);
-        shard->next_index = final ? final->index + 1 : 0;
         if (!shard->is_polled && shard->id == 0)
             shard_table_remove(shards, shards->entries[i].shard);
     }
-    return has_memory ? AREG_OK : AREG_ENOMEM;
+    return has_memory;
 }
 
 static void poll_shard(struct task *task, struct client *client, uint64_t now_ns, const struct shard_entry *entry)
@@ -94,6 +123,12 @@ static void poll_shard(struct task *task, struct client *client, uint64_t now_ns
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct config_poll *poll = (struct config_poll *)task;
+    if (poll->must_follow && poll->follow_ns <= now_ns) {
+        poll->follow_ns = now_ns + FOLLOW_NS;
+        poll->must_follow = !follow(poll);
+    }
+    if (poll->must_follow)
+        task_wake_at(task, poll->follow_ns);
     if (poll->is_blank && !client_cluster(client)) {
         task_wake_at(task, now_ns + FIRST_NS);
         return;
@@ -129,8 +164,12 @@ static void hear(struct task *task, struct slice descriptor)
 
     const struct request note = {
         .kind = MESSAGE_FINALIZE, .shard = current.shard, .config = current.id, .descriptor = descriptor};
-    if (current.index >= shard->next_index && task_note(task, &note))
-        shard->next_index = current.index + 1;
+    const struct config_entry *final = config_snapshot_final(poll->configs, current.shard);
+    const bool is_noted = shard->noted_load == poll->load_count && shard->noted_index >= current.index;
+    if ((final && final->index >= current.index) || is_noted || !task_note(task, &note))
+        return;
+    shard->noted_index = current.index;
+    shard->noted_load = poll->load_count;
 }
 
 void config_poll_hear(struct task *other, const struct client_done *done)

@@ -37,6 +37,7 @@ struct ward {
     struct post post;
     bool is_stored; /* if not, it is dropped when its last operation has ended */
     bool is_final;
+    bool is_active;    /* it is in the mender's `active` */
     bool is_unchecked; /* it was there at the host's start, and has not been surveyed */
     bool is_catching_up;
     bool is_asked;       /* the next survey serves tasks_ask() */
@@ -70,7 +71,10 @@ struct mender {
     struct task task;
     unsigned ward_count;
     struct ward **wards; /* ascending by slot */
-    unsigned turn;       /* the ward that is served first */
+    unsigned active_count;
+    struct ward **active; /* those with something to do or to report; the others cost no time */
+    uint64_t plan_ns;     /* no survey is due before */
+    unsigned turn;        /* the ward that is served first */
     unsigned survey_count;
     unsigned job_count;
     struct job jobs[REPAIR_COUNT_MAX];
@@ -93,6 +97,19 @@ static bool is_idle(const struct ward *ward)
     return ward->survey.state == SURVEY_OFF && total_of(ward->repair_counts) == 0;
 }
 
+static void activate(struct mender *mender, struct ward *ward)
+{
+    if (!ward->is_active)
+        mender->active[mender->active_count++] = ward;
+    ward->is_active = true;
+}
+
+static void set_due(struct mender *mender, struct ward *ward, uint64_t due_ns)
+{
+    ward->due_ns = due_ns;
+    mender->plan_ns = u64_min(mender->plan_ns, due_ns);
+}
+
 static void ward_destroy(struct ward *ward)
 {
     survey_fini(&ward->survey);
@@ -108,6 +125,7 @@ static void fini(struct task *task)
     for (unsigned i = 0; i < mender->ward_count; i++)
         ward_destroy(mender->wards[i]);
     free(mender->wards);
+    free(mender->active);
 }
 
 /* ---------------------------------------------------------------- loading */
@@ -132,14 +150,17 @@ static struct ward *find_ward(const struct mender *mender, uint32_t slot)
     return at < mender->ward_count && mender->wards[at]->post.slot == slot ? mender->wards[at] : NULL;
 }
 
-static enum areg_error add_ward(struct mender *mender, const struct config_entry *entry)
+static enum areg_error add_ward(struct mender *mender, unsigned at, const struct config_entry *entry)
 {
     struct config config;
-    const unsigned at = position_of(mender, entry->slot);
     struct ward **wards = realloc(mender->wards, (mender->ward_count + 1) * sizeof(struct ward *));
     if (!wards)
         return AREG_ENOMEM;
     mender->wards = wards;
+    struct ward **active = realloc(mender->active, (mender->ward_count + 1) * sizeof(struct ward *));
+    if (!active)
+        return AREG_ENOMEM;
+    mender->active = active;
     struct ward *ward = calloc(1, sizeof *ward);
     if (!ward)
         return AREG_ENOMEM;
@@ -160,29 +181,37 @@ static enum areg_error add_ward(struct mender *mender, const struct config_entry
     return AREG_OK;
 }
 
+static void set_state(struct mender *mender, struct ward *ward, bool is_stored, bool is_final)
+{
+    if (ward->is_stored == is_stored && ward->is_final == is_final)
+        return;
+    set_due(mender, ward, is_final && !ward->is_final ? 0 : ward->due_ns);
+    activate(mender, ward);
+    ward->is_stored = is_stored;
+    ward->is_final = is_final;
+}
+
+/* Both the wards and the snapshot ascend by slot. */
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     (void)txn;
     struct mender *mender = (struct mender *)task;
+    unsigned at = 0;
     task->wake_ns = 0;
     mender->returns = input->returns;
-    for (unsigned i = 0; i < mender->ward_count; i++)
-        if (!config_snapshot_find(input->configs, mender->wards[i]->post.slot))
-            mender->wards[i]->is_stored = mender->wards[i]->is_final = false;
     for (uint32_t i = 0; i < input->configs->joined_count; i++) {
         const struct config_entry *entry = &input->configs->joined[i];
-        const bool is_served = entry->next != LINK_FINALIZED && !entry->must_register;
-        if (is_served && !find_ward(mender, entry->slot) && add_ward(mender, entry) != AREG_OK)
-            return AREG_ENOMEM;
-        struct ward *ward = find_ward(mender, entry->slot);
-        if (!ward)
+        if (entry->next == LINK_FINALIZED || entry->must_register)
             continue;
-        const bool is_final = entry->next != LINK_FINALIZED && config_snapshot_is_final(input->configs, entry);
-        if (is_final && !ward->is_final)
-            ward->due_ns = 0;
-        ward->is_stored = is_served;
-        ward->is_final = is_final;
+        while (at < mender->ward_count && mender->wards[at]->post.slot < entry->slot)
+            set_state(mender, mender->wards[at++], false, false);
+        const bool has_ward = at < mender->ward_count && mender->wards[at]->post.slot == entry->slot;
+        if (!has_ward && add_ward(mender, at, entry) != AREG_OK)
+            return AREG_ENOMEM;
+        set_state(mender, mender->wards[at++], true, entry->is_final);
     }
+    while (at < mender->ward_count)
+        set_state(mender, mender->wards[at++], false, false);
     return AREG_OK;
 }
 
@@ -196,7 +225,7 @@ static bool needs_surveys(const struct ward *ward)
 
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
 {
-    ward->due_ns = u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns));
+    set_due(mender, ward, u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns)));
     mender->task.wake_ns = 0;
 }
 
@@ -225,12 +254,14 @@ static void take_ask(struct mender *mender)
     mender->task.is_asked = false;
     for (unsigned i = 0; i < mender->ward_count; i++) {
         mender->wards[i]->is_asked = mender->wards[i]->is_final;
-        mender->wards[i]->due_ns = 0;
+        set_due(mender, mender->wards[i], 0);
+        activate(mender, mender->wards[i]);
     }
 }
 
 static void begin_survey(struct mender *mender, struct ward *ward)
 {
+    activate(mender, ward);
     survey_begin(&ward->survey);
     ward->survey.is_filling = !ward->is_final;
     mender->survey_count++;
@@ -275,7 +306,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
     ward->rested_ns = now_ns + shared_rest_ns(mender, ward, now_ns);
-    ward->due_ns = ward->is_asked ? now_ns : u64_max(u64_min(ward->due_ns, now_ns + pause_ns), ward->rested_ns);
+    set_due(mender, ward, ward->is_asked ? now_ns : u64_max(u64_min(ward->due_ns, now_ns + pause_ns), ward->rested_ns));
     ward->is_asked |= ward->is_serving_ask && !is_whole;
     ward->is_serving_ask = false;
     survey_fini(&ward->survey);
@@ -328,6 +359,7 @@ static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, s
 /* There must be a free job. */
 static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack lack, bool is_of_survey)
 {
+    activate(mender, ward);
     for (struct job *job = mender->jobs; job < mender->jobs + REPAIR_COUNT_MAX; job++) {
         if (job->repair.state == REPAIR_FREE || job->ward != ward || !slice_equal(job->repair.key, key))
             continue;
@@ -452,7 +484,7 @@ static void watch_examples(struct mender *mender, struct ward *ward, struct stor
         for (size_t cursor = 0; examples_next(examples, &cursor, &key);)
             sum += tag_sum_of(mender, ward, key, txn);
         if (sum != examples->tag_sum)
-            ward->due_ns = now_ns;
+            set_due(mender, ward, now_ns);
         ward->watch_ns = now_ns + WATCH_NS;
     }
     task_wake_at(&mender->task, ward->watch_ns);
@@ -501,28 +533,44 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
 
 static void plan_surveys(struct mender *mender, uint64_t now_ns)
 {
-    for (unsigned i = 0; i < mender->ward_count && mender->survey_count < SURVEY_COUNT_MAX; i++) {
+    uint64_t next_ns = mender->plan_ns > now_ns ? mender->plan_ns : UINT64_MAX;
+    for (unsigned i = 0; i < mender->ward_count && mender->plan_ns <= now_ns; i++) {
         struct ward *ward = mender->wards[(mender->turn + i) % mender->ward_count];
-        if (!needs_surveys(ward) || ward->survey.state != SURVEY_OFF)
+        if (mender->survey_count == SURVEY_COUNT_MAX)
+            return;
+        if (ward->survey.state != SURVEY_OFF || !needs_surveys(ward))
             continue;
         if (ward->due_ns <= now_ns)
             begin_survey(mender, ward);
         else
-            task_wake_at(&mender->task, ward->due_ns);
+            next_ns = u64_min(next_ns, ward->due_ns);
     }
+    mender->plan_ns = next_ns;
+    task_wake_at(&mender->task, next_ns);
 }
 
-static void drop_retired(struct mender *mender)
+static bool is_quiet(const struct ward *ward)
+{
+    return is_idle(ward) && !ward->is_catching_up && !ward->is_asked && ward->left.examples.lack == LACK_NOTHING &&
+           ward->rebuilt_count == 0 && total_of(ward->told_counts) == 0;
+}
+
+/* Take the quiet wards out of `active`, and destroy the retired ones. */
+static void drop_quiet(struct mender *mender)
 {
     unsigned kept_count = 0;
-    for (unsigned i = 0; i < mender->ward_count; i++) {
-        struct ward *ward = mender->wards[i];
-        if (ward->is_stored || !is_idle(ward))
-            mender->wards[kept_count++] = ward;
-        else
+    for (unsigned i = 0; i < mender->active_count; i++) {
+        struct ward *ward = mender->active[i];
+        ward->is_active = ward->is_stored ? !is_quiet(ward) : !is_idle(ward);
+        if (ward->is_active) {
+            mender->active[kept_count++] = ward;
+        } else if (!ward->is_stored) {
+            const unsigned at = position_of(mender, ward->post.slot);
+            memmove(mender->wards + at, mender->wards + at + 1, (--mender->ward_count - at) * sizeof(struct ward *));
             ward_destroy(ward);
+        }
     }
-    mender->ward_count = kept_count;
+    mender->active_count = kept_count;
 }
 
 static void tell_news(struct mender *mender, struct ward *ward, uint64_t now_ns)
@@ -557,12 +605,12 @@ static void inspect(struct task *task, const struct task_turn *turn, struct stor
     }
     take_suspects(mender, txn, now_ns);
     mender->turn++;
-    for (unsigned i = 0; i < mender->ward_count; i++)
-        inspect_ward(mender, mender->wards[(mender->turn + i) % mender->ward_count], txn, now_ns, &lookup_count);
-    drop_retired(mender);
+    for (unsigned i = 0; i < mender->active_count; i++)
+        inspect_ward(mender, mender->active[(mender->turn + i) % mender->active_count], txn, now_ns, &lookup_count);
     plan_surveys(mender, now_ns);
-    for (unsigned i = 0; i < mender->ward_count; i++)
-        tell_news(mender, mender->wards[i], now_ns);
+    for (unsigned i = 0; i < mender->active_count; i++)
+        tell_news(mender, mender->active[i], now_ns);
+    drop_quiet(mender);
 }
 
 /* Returns false if the engine has had no room. */
@@ -589,8 +637,8 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     if (!mender->has_work)
         return;
     bool has_room = submit_repairs(mender, client, now_ns);
-    for (unsigned i = 0; i < mender->ward_count && has_room; i++) {
-        struct ward *ward = mender->wards[i];
+    for (unsigned i = 0; i < mender->active_count && has_room; i++) {
+        struct ward *ward = mender->active[i];
         const uint64_t patience_ns = LISTING_NS << u64_min(ward->listing_failure_count, LISTING_DOUBLINGS_MAX);
         if (ward->survey.state == SURVEY_DUE && ward->survey.rested_ns > now_ns)
             task_wake_at(&mender->task, ward->survey.rested_ns);
@@ -610,10 +658,10 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         if (repair->state == REPAIR_RUNNING && repair->id == done->id)
             repair_done(repair, done);
     }
-    for (unsigned i = 0; i < mender->ward_count && done->kind == CLIENT_LIST; i++) {
-        struct survey *survey = &mender->wards[i]->survey;
+    for (unsigned i = 0; i < mender->active_count && done->kind == CLIENT_LIST; i++) {
+        struct survey *survey = &mender->active[i]->survey;
         if (survey->state == SURVEY_LISTING && survey->id == done->id)
-            survey_done(survey, &mender->wards[i]->post, now_ns, done);
+            survey_done(survey, &mender->active[i]->post, now_ns, done);
     }
 }
 
@@ -664,8 +712,8 @@ static void fill_status(const struct task *task, struct task_status *status)
         return;
     }
     for (int has_lost = 1; has_lost >= 0; has_lost--) { /* These come first, in case not all fit. */
-        for (unsigned i = 0; i < mender->ward_count; i++) {
-            const struct ward *ward = mender->wards[i];
+        for (unsigned i = 0; i < mender->active_count; i++) {
+            const struct ward *ward = mender->active[i];
             status->is_asked |= ward->is_final && (ward->is_asked || ward->is_serving_ask);
             if (!ward->is_stored || (is_idle(ward) && !ward->is_catching_up && !ward->left.examples.lack))
                 continue;

@@ -209,7 +209,7 @@ static void a_dropped_pool_is_refused_at_once_and_nothing_of_it_stays(void **sta
 static void a_dropped_configuration_is_never_served_again(void **state)
 {
     (void)state;
-    store_map(5, GONE);
+    store_map(5, DELETING);
     test_host_pass(&host, SECOND);
     store_map(6, READY);
     test_host_restart(&host);
@@ -225,17 +225,49 @@ static void accept_data(void)
     test_host_restart(&host);
 }
 
-static void a_restored_host_keeps_a_pool_that_a_later_map_has_dropped(void **state)
+static void expect_kept_after(struct map *map)
 {
-    (void)state;
-    store_map(3, READY);
-    accept_data();
-    store_map(5, GONE);
+    assert_int_equal(write_map(sealed(map, 5), true), REPLY_OK);
     test_host_pass(&host, 60 * SECOND);
     assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &first)), REPLY_DELETED);
     accept_data();
     assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &first)), REPLY_OK);
     assert_int_equal(reply.tag.newest.z, 1);
+    expect_snapshot(3, 3);
+}
+
+static void a_restored_host_keeps_a_pool_that_a_later_map_deletes(void **state)
+{
+    (void)state;
+    store_map(3, READY);
+    accept_data();
+    expect_kept_after(draft(DELETING));
+}
+
+static void data_is_kept_if_a_map_only_lacks_its_pool(void **state)
+{
+    (void)state;
+    expect_kept_after(draft(GONE));
+}
+
+static void data_is_kept_if_a_map_deletes_another_pool_under_its_number(void **state)
+{
+    (void)state;
+    struct map *other = draft(DELETING);
+    other->pools[1].pool.name[0] = 'x';
+    store_map(3, READY);
+    expect_kept_after(other);
+}
+
+static void an_empty_pool_that_was_given_up_goes(void **state)
+{
+    (void)state;
+    static struct described abandoned;
+    struct map *map = draft(READY);
+    create(&abandoned, 2 * POOL_SHARD_SPAN);
+    map->next_pool_number = 3;
+    assert_int_equal(write_map(sealed(map, 5), true), REPLY_OK);
+    test_host_pass(&host, 60 * SECOND);
     expect_snapshot(3, 3);
 }
 
@@ -299,7 +331,10 @@ int main(void)
         CASE(a_map_from_before_a_pool_leaves_it_alone),
         CASE(a_dropped_pool_is_refused_at_once_and_nothing_of_it_stays),
         CASE(a_dropped_configuration_is_never_served_again),
-        CASE(a_restored_host_keeps_a_pool_that_a_later_map_has_dropped),
+        CASE(a_restored_host_keeps_a_pool_that_a_later_map_deletes),
+        CASE(data_is_kept_if_a_map_only_lacks_its_pool),
+        CASE(data_is_kept_if_a_map_deletes_another_pool_under_its_number),
+        CASE(an_empty_pool_that_was_given_up_goes),
         CASE(a_host_fetches_one_copy_and_sends_one_only_to_a_contact_that_stays_behind),
         CASE(the_largest_map_gives_a_host_eight_contacts),
     };
