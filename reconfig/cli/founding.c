@@ -80,6 +80,7 @@ static bool take_member(struct map *map, const struct cluster *cluster, const st
     return true;
 }
 
+/* After an interrupted change, the shards differ in their codes. The first one then stands for the others. */
 static bool take_pool(struct map *map, const struct cluster *cluster, const struct cluster_view *view,
                       struct map_pool *pool)
 {
@@ -89,7 +90,7 @@ static bool take_pool(struct map *map, const struct cluster *cluster, const stru
     pool->on = (struct host_set){0};
     pool->shards = calloc(pool->pool.shard_count, sizeof *pool->shards);
     for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++) {
-        const struct config *config = &first[i].current;
+        const struct config *config = &first[first[i].current.member_count == pool->pool.code.n ? i : 0].current;
         pool->pool.is_decided |= config->is_decided;
         for (unsigned j = 0; j < config->member_count; j++) {
             if (!take_member(map, cluster, view, config, j))
@@ -119,25 +120,12 @@ static bool take_configs(struct map *map, const struct cluster *cluster, const s
     return true;
 }
 
-static enum exit_code check_configs(const struct admin *admin, const struct shards *shards)
-{
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
-        const enum exit_code code = shard_is_genesis(shard->shard) ? shard_check_settled(admin, shard) : EXIT_CODE_OK;
-        if (code)
-            return code;
-        if (shard->shard > shard->pool->shard_first && !code_equal(shard->current.code, shard[-1].current.code))
-            return call_fail(admin->call, EXIT_CODE_CONFLICT,
-                             "the shards of pool %s have different codes; repeat the change that was interrupted",
-                             shard->pool->name);
-    }
-    return EXIT_CODE_OK;
-}
-
 enum exit_code founding_forecast(const struct admin *admin, const struct cluster_view *view, struct map **map)
 {
-    enum exit_code code = check_configs(admin, &view->shards);
-    if (code)
-        return code;
+    enum exit_code code = EXIT_CODE_OK;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->error || !shard->has_current)
+            return shard_check_settled(admin, shard);
     struct map *genesis = map_of_genesis(admin->inquiry->cluster);
     struct map *present = genesis ? map_copy(genesis) : NULL;
     map_unref(genesis);
@@ -169,14 +157,19 @@ void founding_check(const struct cluster_view *view, struct problems *problems)
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (host->membership_count > 0 && host_is_there(host) && !host->hello.knows_maps)
             problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_NO_MAP_FORMAT, host->id.text);
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
-        if (shard_is_genesis(shard->shard) &&
-            shard_health(shard, view->hosts, view->host_count, NULL, 0).spare_count < 0) {
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (shard->has_pending)
+            problems_add(problems, EXIT_CODE_CONFLICT,
+                         "pool %s, shard %u: the change to c%u is pending; complete it first: areg-reconfig resume",
+                         shard->pool->name, shard->shard, shard->pending.index);
+        else if (shard_health(shard, view->hosts, view->host_count, NULL, 0).spare_count < 0)
             problems_add(problems, EXIT_CODE_UNAVAILABLE,
                          "pool %s, shard %u has no quorum; for the next step, run: areg-reconfig status",
                          shard->pool->name, shard->shard);
-            return;
-        }
+        else
+            continue;
+        return;
+    }
 }
 
 enum exit_code founding_run(const struct admin *admin, const struct map *forecast)
