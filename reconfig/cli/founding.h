@@ -6,8 +6,7 @@
 
 /**
  * The map that the founding would give now, sealed. Its hosts, weighted by capacity, are the members and the spare
- * hosts of the cluster file. A pool that has all of them is on all hosts. It fails if a configuration is unknown or
- * pending.
+ * hosts of the cluster file. A pool that has all of them is on all hosts. It fails if a configuration is unknown.
  */
 enum exit_code founding_forecast(const struct admin *admin, const struct cluster_view *view, struct map **map) MUST_USE;
 /** Add the reasons why the map cannot be founded now. */
