@@ -37,7 +37,7 @@ enum { LOST_COUNT_ENOUGH = KEY_PAGE_COUNT_MAX - PAGE_KEY_COUNT, LOST_BYTES_ENOUG
  */
 #define QUEUED_NS UINT64_C(50000000)
 enum { MOVING_COUNT_FIRST = 4 };
-/* A job that has fallen below its rate limit may catch up by this much time. */
+/* A host that has fallen below its rate limit may catch up by this much time. */
 #define PACE_SLACK_NS UINT64_C(100000000)
 /*
  * A batch keeps the writers of all members busy, and clients wait behind it. So workers take turns: each rests
@@ -106,7 +106,6 @@ struct job {
     uint64_t register_count;                           /* since the last note */
     uint64_t bytes;
     uint64_t note_ns; /* when the next note is due */
-    uint64_t pace_ns; /* the rate limit allows the next move at this time */
 };
 
 /** A running LIST or MOVE. */
@@ -115,7 +114,7 @@ struct running {
     struct job *job;
     struct slice key; /* MOVE: lent by the job's page */
     unsigned key_index;
-    uint64_t charged_ns; /* estimate added to the job's `pace_ns`; corrected when the register's size is known */
+    uint64_t charged_ns; /* estimate added to `pace_ns`; corrected when the register's size is known */
 };
 
 struct transfers {
@@ -131,6 +130,7 @@ struct transfers {
     unsigned batch_count;      /* moves of small values that this step has begun */
     uint64_t batch_ns;         /* when the last batch began */
     uint64_t rested_ns;        /* the next one may begin */
+    uint64_t pace_ns;          /* the rate limit, which the jobs share, allows the next move at this time */
 };
 
 static void drop_page(struct job *job)
@@ -190,6 +190,8 @@ static enum areg_error add_job(struct transfers *all, const struct config_entry 
         job_destroy(job);
         return AREG_ENOMEM;
     }
+    if (all->job_count == 0)
+        all->pace_ns = 0;
     all->jobs[all->job_count++] = job;
     all->least_ns = UINT64_MAX; /* the new job's registers may have another size */
     return AREG_OK;
@@ -201,7 +203,7 @@ static bool is_done(const struct stored_transfer *stored)
 }
 
 /* Reload the assigned parts and the rate limit. Keep the progress, which may be ahead of the stored one. */
-static void refresh_job(struct job *job, const struct stored_transfer *stored)
+static void refresh_job(struct transfers *all, struct job *job, const struct stored_transfer *stored)
 {
     job->is_known = !is_done(stored);
     job->progress.parts_given |= stored->progress.parts_given;
@@ -209,7 +211,7 @@ static void refresh_job(struct job *job, const struct stored_transfer *stored)
     /* A note is lost if its commit fails for lack of room. */
     job->unrecorded_parts = job->progress.parts_moved & ~stored->progress.parts_moved;
     if (job->progress.bytes_per_s != stored->progress.bytes_per_s)
-        job->pace_ns = 0;
+        all->pace_ns = 0;
     job->progress.bytes_per_s = stored->progress.bytes_per_s;
 }
 
@@ -253,7 +255,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         error = store_transfer_get(txn, all->jobs[i]->target.slot, &stored);
         if (error != AREG_OK)
             return error;
-        refresh_job(all->jobs[i], &stored);
+        refresh_job(all, all->jobs[i], &stored);
     }
     drop_ended_jobs(all);
     for (uint32_t slot = 1; error == AREG_OK && all->job_count < JOB_COUNT_MAX; slot++) {
@@ -309,7 +311,7 @@ static bool submit(struct transfers *all, struct job *job, struct client *client
     }
     const uint64_t charged_ns = op.kind == CLIENT_MOVE ? paced_ns(job, all->usual_bytes) : 0;
     *find_running(all, 0) = (struct running){id, job, op.key, job->key_count - 1, charged_ns};
-    job->pace_ns += charged_ns;
+    all->pace_ns += charged_ns;
     return true;
 }
 
@@ -326,15 +328,15 @@ static bool next_key(struct job *job)
 }
 
 /* Whether the rate limit allows another move now. If not, wake the task when it does. */
-static bool may_go_on(struct task *task, struct job *job, uint64_t now_ns)
+static bool may_go_on(struct transfers *all, const struct job *job, uint64_t now_ns)
 {
     if (job->progress.bytes_per_s == 0)
         return true;
-    if (job->pace_ns + PACE_SLACK_NS < now_ns)
-        job->pace_ns = now_ns - PACE_SLACK_NS; /* unused allowance does not accumulate */
-    if (job->pace_ns > now_ns)
-        task_wake_at(task, job->pace_ns);
-    return job->pace_ns <= now_ns;
+    if (all->pace_ns + PACE_SLACK_NS < now_ns)
+        all->pace_ns = now_ns - PACE_SLACK_NS; /* unused allowance does not accumulate */
+    if (all->pace_ns > now_ns)
+        task_wake_at(&all->task, all->pace_ns);
+    return all->pace_ns <= now_ns;
 }
 
 /* The job's next move may begin while fewer than this many are running. */
@@ -359,7 +361,7 @@ static bool has_rested(struct transfers *all, const struct job *job, uint64_t no
 static void move_some(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
     while (next_key(job) && all->moving_count < window_of(all, job) && has_rested(all, job, now_ns) &&
-           may_go_on(&all->task, job, now_ns)) {
+           may_go_on(all, job, now_ns)) {
         const struct client_op op = {
             .kind = CLIENT_MOVE, .key = job->key.key, .listed = job->key.has_content ? &job->key : NULL};
         if (!submit(all, job, client, now_ns, op))
@@ -377,8 +379,9 @@ static void move_some(struct transfers *all, struct job *job, struct client *cli
 static bool note_progress(struct task *task, struct job *job, uint64_t now_ns, struct transferred progress)
 {
     /* Bytes that have gone ahead of the rate limit are reported as it catches up. */
+    const uint64_t pace_ns = ((const struct transfers *)task)->pace_ns;
     const bool is_last = progress.parts != 0 && progress.after.bytes == 0;
-    const uint64_t ahead_ns = job->pace_ns > now_ns && !is_last ? job->pace_ns - now_ns : 0;
+    const uint64_t ahead_ns = pace_ns > now_ns && !is_last ? pace_ns - now_ns : 0;
     progress.register_count = job->register_count;
     progress.bytes = job->bytes - u64_min(job->bytes, ahead_ns / 1000000 * job->progress.bytes_per_s / 1000);
     const struct request note = {
@@ -583,7 +586,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- outcomes */
 
-static void take_page(struct job *job, uint64_t now_ns, const struct client_done *done)
+static void take_page(struct transfers *all, struct job *job, uint64_t now_ns, const struct client_done *done)
 {
     job->is_listing = false;
     if (done->error != AREG_OK) {
@@ -591,7 +594,7 @@ static void take_page(struct job *job, uint64_t now_ns, const struct client_done
         return;
     }
     job->bytes += done->value_bytes;
-    job->pace_ns += paced_ns(job, done->value_bytes);
+    all->pace_ns += paced_ns(job, done->value_bytes);
     job->ahead = (struct listed_page){.is_there = true,
                                       .keys = slice_ref(done->page),
                                       .end = slice_ref(done->more_after),
@@ -650,7 +653,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     config_poll_hear(task, done);
     job->is_superseded |= done->error == AREG_ESTALE;
     if (done->kind == CLIENT_LIST) {
-        take_page(job, now_ns, done);
+        take_page(all, job, now_ns, done);
         return;
     }
     job->moving_count--;
@@ -658,7 +661,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         all->rested_ns = u64_min(all->rested_ns, now_ns + rest_ns_of(job, now_ns - all->batch_ns));
     /* Failed moves have sent bytes, too. But to fail again is no progress. */
     job->bytes += done->error == AREG_OK || job->failure_count == 0 ? done->value_bytes : 0;
-    job->pace_ns += paced_ns(job, done->value_bytes) - u64_min(running->charged_ns, job->pace_ns);
+    all->pace_ns += paced_ns(job, done->value_bytes) - u64_min(running->charged_ns, all->pace_ns);
     if (done->error == AREG_OK) {
         job->register_count++;
         adapt_limits(all, now_ns - done->begin_ns, done->value_bytes);
