@@ -5,6 +5,7 @@
 
 #include <limits.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define RETRY_NS UINT64_C(500000000)
 #define RETRY_SOON_NS UINT64_C(20000000)
@@ -30,6 +31,16 @@ void direct_add_host(struct direct *direct, const char *address, enum direct_wai
     }
     direct->hosts = hosts;
     hosts[direct->host_count++] = (struct direct_host){.address = address, .wait = wait, .line = LINE_NONE};
+}
+
+unsigned direct_host_at(struct direct *direct, const char *address, enum direct_wait wait)
+{
+    unsigned host = 0;
+    while (host < direct->host_count && strcmp(direct->hosts[host].address, address) != 0)
+        host++;
+    if (host == direct->host_count)
+        direct_add_host(direct, address, wait);
+    return host;
 }
 
 void direct_add(struct direct *direct, unsigned host, const struct request *request, void *context)

@@ -86,6 +86,8 @@ struct direct {
 
 /** Add a host; they are numbered from 0. This function and the next one leave their errors to direct_run(). */
 void direct_add_host(struct direct *direct, const char *address, enum direct_wait wait);
+/** The number of the host at this address, which is added if necessary. */
+unsigned direct_host_at(struct direct *direct, const char *address, enum direct_wait wait);
 /** Queue a request. Its `op` and `phase` are overwritten, its payload is referenced, its other slices are borrowed. */
 void direct_add(struct direct *direct, unsigned host, const struct request *request, void *context);
 /** End the host's requests that have no final reply. */

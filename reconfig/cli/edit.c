@@ -46,6 +46,18 @@ enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluste
     return founding_forecast(admin, view, map);
 }
 
+enum exit_code admin_complete_founding(struct admin *admin)
+{
+    struct map *map;
+    struct cluster_view view;
+    enum exit_code code = admin_survey(admin, &map, &view);
+    if (!code && map->serial == 0)
+        code = founding_run(admin, map);
+    view_drop(&view);
+    map_unref(map);
+    return code;
+}
+
 static bool is_founded(const struct edit *edit)
 {
     return edit->base->serial > 0;
@@ -90,7 +102,7 @@ static enum exit_code ask_newcomers(struct edit *edit, struct host_asked *asked)
     for (unsigned i = 0; i < edit->newcomer_count && !error; i++) {
         struct map_host *host = &edit->newcomers[i];
         host->incarnation = host_is_there(&asked[i]) ? asked[i].hello.incarnation : 0;
-        host->weight = host->weight ? host->weight : default_weight(edit->base, &asked[i]);
+        host->weight = host->weight ? host->weight : default_weight(edit->base, &edit->view, &asked[i]);
         problems_check_newcomer(&edit->problems, &asked[i], edit->view.list, edit->base->cluster);
     }
     return admin_fail(edit->admin, error);
@@ -163,6 +175,7 @@ static enum exit_code prepare(struct edit *edit)
         founding_check(&edit->view, &edit->problems);
     if (!code) {
         struct outlook *outlook = &edit->outlook;
+        outlook->inquiry = admin->inquiry;
         outlook->before = edit->base;
         outlook->after = edit->made.map;
         outlook->is_forced = edit->flags->is_forced;

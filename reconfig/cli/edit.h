@@ -42,5 +42,7 @@ enum exit_code edit_verdict(const struct edit *edit, bool is_made) MUST_USE;
 
 /** Read the map and the hosts. Without a map, `*map` is what the founding would give. Drop both in any case. */
 enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view) MUST_USE;
+/** Complete the founding that another command has begun. */
+enum exit_code admin_complete_founding(struct admin *admin) MUST_USE;
 
 #endif

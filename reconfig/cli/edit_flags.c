@@ -19,7 +19,7 @@ static struct rows rows_of(struct edit_flags *to)
         {EDIT_HOST_ADD | EDIT_HOST_SET,
          {"rack", 0, FLAG_TEXT, &to->rack, "RACK", "the hosts' rack; a shard's members are in different racks", 0, 0}},
         {EDIT_HOST_ADD | EDIT_HOST_SET,
-         {"weight", 0, FLAG_COUNT, &to->weight, "N", "each host's share of the data (default: its capacity in GiB)", 0,
+         {"weight", 0, FLAG_COUNT, &to->weight, "N", "each host's share of the data (default: by its capacity)", 0,
           HOST_WEIGHT_MAX}},
         {EDIT_POOL_CREATE | EDIT_POOL_SET, {"code", 0, FLAG_TEXT, &to->code, "CODE", CODE_FORMS, 0, 0}},
         {EDIT_POOL_CREATE | EDIT_POOL_SET,

@@ -71,15 +71,6 @@ struct pool_progress follow_sum_up(const struct follow *follow, const struct map
 
 /* ---------------------------------------------------------------- polling */
 
-static unsigned add_worker(struct direct *direct, const char *address)
-{
-    for (unsigned i = 0; i < direct->host_count; i++)
-        if (strcmp(direct->hosts[i].address, address) == 0)
-            return i;
-    direct_add_host(direct, address, DIRECT_OPTIONAL);
-    return direct->host_count - 1;
-}
-
 /* Ask the workers of all pending changes at once. A worker that is late only makes the figures lag. */
 static void ask_workers(struct follow *follow)
 {
@@ -88,7 +79,7 @@ static void ask_workers(struct follow *follow)
         const struct config *pending = &run->progress.target;
         const struct request request = {.kind = MESSAGE_TRANSFER, .shard = pending->shard, .config = pending->id};
         for (unsigned i = 0; run->state == RUN_UNDER_WAY && i < pending->member_count; i++)
-            direct_add(&direct, add_worker(&direct, pending->members[i].address), &request, run);
+            direct_add(&direct, direct_host_at(&direct, pending->members[i].address, DIRECT_OPTIONAL), &request, run);
     }
     const bool is_asked = direct_run(&direct, clock_now_ns() + POLL_PATIENCE_NS) == AREG_OK;
     struct transfer_progress sum = {0};
@@ -246,7 +237,7 @@ void follow_find_obstacles(struct follow *follow)
     struct problems *obstacles = &follow->obstacles;
     *obstacles = (struct problems){0};
     if (follow->latest->is_paused)
-        problems_add(obstacles, EXIT_CODE_UNAVAILABLE, "the rebalancing is paused: run \"areg-reconfig resume\"");
+        problems_add(obstacles, EXIT_CODE_UNAVAILABLE, "the transfers are paused until areg-reconfig resume");
     find_host_obstacles(follow);
     for (const struct shard *shard = follow->shards->at; shard < follow->shards->at + follow->shards->count; shard++)
         if (shard->is_selected && shard->error) {
@@ -363,13 +354,11 @@ enum exit_code follow_report(const struct follow *follow)
     watch_print_results(&follow->runs);
     print_discarded(follow);
     for (unsigned i = 0; i < follow->obstacles.count; i++)
-        call_warn(call, "%s%s", follow->latest->is_paused ? "" : "no progress: ", follow->obstacles.texts[i]);
+        call_warn(call, "no progress: %s", follow->obstacles.texts[i]);
     if (follow->obstacles.count > 0 || follow->runs.was_interrupted) {
-        call_warn(call,
-                  "%sthe change is in the map, and hosts continue it%s (no data is lost); to wait again, run: "
-                  "areg-reconfig resume",
-                  follow->runs.was_interrupted ? "interrupted; " : "",
-                  follow->runs.was_interrupted ? "" : " when they can");
+        call_warn(call, "%s (no data is lost); to wait again, run: areg-reconfig resume",
+                  follow->runs.was_interrupted ? "interrupted; the change is in the map, and hosts continue it"
+                                               : "the change is in the map, and hosts continue it when they can");
         return EXIT_CODE_UNKNOWN_OUTCOME;
     }
     for (const struct map_host *host = follow->map->hosts; host < follow->map->hosts + follow->map->host_count; host++)

@@ -1,7 +1,6 @@
 #include "reconfig/cli/founding.h"
 
 #include "client/health/health.h"
-#include "core/minmax.h"
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/plan/map_change.h"
@@ -18,17 +17,26 @@ uint64_t capacity_bytes(const struct host_asked *host)
     return is_known ? used_bytes + free_bytes : 0;
 }
 
-uint32_t default_weight(const struct map *map, const struct host_asked *host)
+static uint32_t round_weight(double weight)
 {
-    uint64_t sum = 0;
+    return weight < 1 ? 1 : weight < HOST_WEIGHT_MAX ? (uint32_t)(weight + 0.5) : HOST_WEIGHT_MAX;
+}
+
+uint32_t default_weight(const struct map *map, const struct cluster_view *view, const struct host_asked *host)
+{
+    double weight_sum = 0;
+    double bytes_sum = 0;
     unsigned count = 0;
-    for (unsigned i = 0; i < map->host_count; i++) {
-        sum += map->hosts[i].weight;
-        count += map->hosts[i].weight > 0;
+    for (const struct map_host *other = map->hosts; other < map->hosts + map->host_count; other++) {
+        const uint64_t bytes = capacity_bytes(hosts_find(view->hosts, view->host_count, &other->id));
+        if (bytes == 0 || other->weight == 0)
+            continue;
+        weight_sum += other->weight;
+        bytes_sum += (double)bytes;
+        count++;
     }
-    const uint64_t bytes = capacity_bytes(host);
-    const uint64_t weight = bytes > 0 ? (bytes + (1 << 29)) >> 30 : sum / u64_max(count, 1);
-    return (uint32_t)u64_min(u64_max(weight, 1), HOST_WEIGHT_MAX);
+    const double bytes = (double)capacity_bytes(host);
+    return count == 0 ? 1 : round_weight(bytes > 0 ? bytes * weight_sum / bytes_sum : weight_sum / count);
 }
 
 /* ---------------------------------------------------------------- the forecast */
@@ -40,8 +48,9 @@ static struct map_host *take_host(struct map *map, const struct cluster *cluster
     const int first = cluster_host_index(cluster, &asked->id);
     if (known >= 0 || map->host_count == HOST_COUNT_MAX)
         return known >= 0 ? &map->hosts[known] : NULL;
+    const double bytes = (double)capacity_bytes(asked);
     struct map_host *host = &map->hosts[map->host_count++];
-    *host = (struct map_host){.id = asked->id, .weight = capacity_bytes(asked) > 0 ? default_weight(map, asked) : 0};
+    *host = (struct map_host){.id = asked->id, .weight = bytes > 0 ? round_weight(bytes / (1 << 30)) : 0};
     memcpy(host->address, asked->address, sizeof host->address);
     if (first >= 0)
         memcpy(host->rack, cluster->hosts[first].rack, sizeof host->rack);
@@ -111,7 +120,7 @@ static bool take_configs(struct map *map, const struct cluster *cluster, const s
     take_spares(map, cluster, view);
     for (unsigned i = 0; i < map->host_count; i++)
         if (map->hosts[i].weight == 0)
-            map->hosts[i].weight = default_weight(map, NULL);
+            map->hosts[i].weight = default_weight(map, view, NULL);
     for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         pool->is_on_all = host_set_count(&pool->on) == map->host_count;
         if (pool->is_on_all)

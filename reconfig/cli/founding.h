@@ -14,8 +14,11 @@ void founding_check(const struct cluster_view *view, struct problems *problems);
 /** Found the map, or complete its founding. */
 enum exit_code founding_run(const struct admin *admin, const struct map *forecast) MUST_USE;
 
-/** A host's default weight: its capacity in GiB, or the mean weight of the map's hosts if it has reported none. */
-uint32_t default_weight(const struct map *map, const struct host_asked *host);
+/**
+ * A host's default weight is its capacity, in the unit that the weights of the map's hosts have: at first GiB. If
+ * `host` is NULL or has reported no capacity, it is their mean weight.
+ */
+uint32_t default_weight(const struct map *map, const struct cluster_view *view, const struct host_asked *host);
 /** The used and the free bytes together; 0: unknown. `host` may be NULL. */
 uint64_t capacity_bytes(const struct host_asked *host);
 

@@ -4,7 +4,6 @@
 #include "core/text/units.h"
 #include "reconfig/cli/edit.h"
 #include "reconfig/cli/follow.h"
-#include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
 
@@ -81,18 +80,6 @@ enum exit_code map_progress_print(struct admin *admin, struct shards *shards)
 
 /* ---------------------------------------------------------------- pause, throttle, resume */
 
-static enum exit_code complete_founding(struct admin *admin)
-{
-    struct map *map;
-    struct cluster_view view;
-    enum exit_code code = admin_survey(admin, &map, &view);
-    if (!code && map->serial == 0)
-        code = founding_run(admin, map);
-    view_drop(&view);
-    map_unref(map);
-    return code;
-}
-
 /* Time, author and reason stay, because the configurations of the unfinished change take them from the map. */
 static enum areg_error edit_pace(const struct map *base, struct map **edited, void *arg)
 {
@@ -112,7 +99,7 @@ static enum areg_error edit_pace(const struct map *base, struct map **edited, vo
 static enum exit_code write_pace(struct admin *admin, struct pace pace)
 {
     struct map_job *job;
-    const enum exit_code code = map_is_founded(admin->inquiry->map) ? EXIT_CODE_OK : complete_founding(admin);
+    const enum exit_code code = map_is_founded(admin->inquiry->map) ? EXIT_CODE_OK : admin_complete_founding(admin);
     if (code)
         return code;
     const enum areg_error error = map_update(admin->inquiry->client, MAP_WRITE, edit_pace, &pace, &job);

@@ -6,6 +6,7 @@
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_print.h"
+#include "reconfig/cli/sizes.h"
 #include "reconfig/plan/map_change.h"
 
 #include <inttypes.h>
@@ -33,22 +34,14 @@ static bool is_changed(const struct outlook *outlook, const struct map_pool *poo
 static enum areg_error count_cost(struct outlook *outlook, const struct cluster_view *view)
 {
     struct shard_table sizes = {.slot_bytes = sizeof(double)};
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        double *bytes = shard_table_take(&sizes, shard->shard);
-        if (!bytes) {
-            shard_table_fini(&sizes);
-            return AREG_ENOMEM;
-        }
-        if (shard->shard == MAP_SHARD)
-            continue;
-        *bytes = shard_share(shard, view->hosts, view->host_count, FIGURE_USED_BYTES);
-        if (shard->has_current && !map_is_content_with(outlook->after, &shard->current) &&
-            map_pool_of_shard(outlook->after, shard->shard))
-            outlook->register_count += shard_share(shard, view->hosts, view->host_count, FIGURE_REGISTER_COUNT);
-    }
-    map_cost(outlook->before, outlook->after, &sizes, &outlook->lost, &outlook->cost);
+    const enum areg_error error = sizes_estimate(outlook->inquiry, view, &sizes);
+    if (!error)
+        map_cost(outlook->before, outlook->after, &sizes, &outlook->lost, &outlook->cost);
     shard_table_fini(&sizes);
-    return AREG_OK;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(outlook->after, &shard->current))
+            outlook->register_count += shard_share(shard, view->hosts, view->host_count, FIGURE_REGISTER_COUNT);
+    return error;
 }
 
 static bool replaces_lost(const struct outlook *outlook)

@@ -6,8 +6,9 @@
 #include "reconfig/cli/proposal.h"
 #include "reconfig/plan/map_cost.h"
 
-/** The caller sets the first four fields, and zeroes the others. Hosts have the same positions in both maps. */
+/** The caller sets the first five fields, and zeroes the others. Hosts have the same positions in both maps. */
 struct outlook {
+    struct inquiry *inquiry;
     const struct map *before; /* borrowed; its serial number is 0 before the founding */
     const struct map *after;  /* borrowed */
     struct host_set lost;     /* the hosts that do not serve their data */

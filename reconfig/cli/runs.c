@@ -53,6 +53,7 @@ static void end_run(struct areg_client *client, struct client_done *done, void *
         run->progress.register_count = done->moved_count;
         run->progress.bytes = done->moved_bytes;
     }
+    run->has_met_map = done->later_serial > 0;
     run->needs_force = done->needs_force;
     run->is_forced = done->is_forced;
     shard_take(run->shard, done);
@@ -278,6 +279,14 @@ static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns
         return has_cause || stands_still;
     *stall = cut;
     return true;
+}
+
+bool runs_have_met_map(const struct runs *runs)
+{
+    for (unsigned i = 0; i < runs->count; i++)
+        if (runs->at[i].has_met_map)
+            return true;
+    return false;
 }
 
 bool runs_find_cause(const struct runs *runs, struct run *run)

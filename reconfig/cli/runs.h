@@ -37,6 +37,7 @@ struct run {
     uint64_t stored_count; /* registers on the new members at the last check; only with workers of older releases */
     bool needs_force;      /* a rescue has found too few survivors */
     bool is_forced;        /* a rescue has used force */
+    bool has_met_map;      /* hosts have refused it, because a map is founded, or its founding has begun */
     bool is_decided;       /* the decision has been printed */
     bool is_told;          /* the end has been printed */
 };
@@ -67,6 +68,7 @@ void run_skip(struct run *run);
  * with AREG_EUNAVAIL.
  */
 void runs_run(struct runs *runs);
+bool runs_have_met_map(const struct runs *runs);
 /** For a transfer that hosts run by themselves: whether a cause of its halt is found, which `run->detail` then has. */
 bool runs_find_cause(const struct runs *runs, struct run *run);
 

@@ -274,6 +274,7 @@ static bool restore_pool(struct map_edit *edit, const struct map *earlier, struc
         if (!map_edit_want(edit, &wanted))
             return false;
     }
+    edit->pools[pool - edit->map->pools].is_loose = false; /* Placement might find another solution. */
     return true;
 }
 

@@ -212,8 +212,8 @@ const struct command command_host = {
         "  list    show racks, weights, slots and space\n\n"
         "Clients go on reading and writing, and the codes stay. Put \"plan\" before a command to see what it would "
         "do.\n"
-        "The first add, remove or set founds the map. With a map, hosts complete the work also after Ctrl-C. Every\n"
-        "command can be repeated.\n\n"
+        "The first add, remove or set founds the map. With a map, hosts complete the work also after Ctrl-C;\n"
+        "without one, repeat an interrupted move.\n\n"
         "Exit code: 0 done, 3 no such host, 4 hosts do not answer (nothing was changed), 5 conflict, 6 interrupted, "
         "or\n"
         "no progress (the change stays), 7 no admin's key, 9 refused as unsafe.",

@@ -2,6 +2,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/edit.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_progress.h"
@@ -314,7 +315,10 @@ static enum exit_code settle(struct admin *admin, struct shards *shards, unsigne
         if (shards->at[i].is_selected && !shards->at[i].error && !shards->at[i].has_pending)
             runs_add(&runs, &shards->at[i], NULL);
     runs_run(&runs);
-    for (unsigned i = 0; i < runs.count; i++) {
+    const bool has_met_map = runs_have_met_map(&runs);
+    if (has_met_map)
+        code = admin_complete_founding(admin);
+    for (unsigned i = 0; i < runs.count && !has_met_map; i++) {
         const struct shard *shard = runs.at[i].shard;
         if (runs.at[i].error && !shard->has_pending) {
             watch_say_failure(admin, &runs.at[i]);
@@ -339,6 +343,8 @@ static enum exit_code resume(struct admin *admin, struct shards *shards, const s
     unsigned settled_count = 0;
     kept_configs_add(admin, shards);
     const enum exit_code settle_code = settle(admin, shards, &settled_count);
+    if (!settle_code && admin_has_map(admin))
+        return map_resume(admin, shards, pace);
     code = code ? code : settle_code;
     if (count_pending(shards) > 0) {
         (void)set_pace(admin, shards, pace); /* hosts that are down are reported, and others do their work */
