@@ -74,7 +74,7 @@ bool runs_find_cause(const struct runs *runs, struct run *run);
 
 enum {
     /* Kept small, because the transfers of different shards mostly use the same hosts. */
-    RUNS_AT_ONCE = 8,
+    RUNS_AT_ONCE = 16,
     WATCH_MS = 100,
 };
 

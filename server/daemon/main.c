@@ -192,7 +192,8 @@ static void print_cluster(const struct cluster *cluster, const char *path)
         printf("  pool \"%s\": keys that begin with \"%s\", %s%s, delta %u, shards %u, tolerates the loss of %u\n",
                pool->name, pool->prefix, code_print(pool->code, code), pool->is_decided ? ", decided" : "", pool->delta,
                pool->shard_count, code_tolerance(pool->code));
-        advise_shards(cluster, pool);
+        if (!pool->prefix[0]) /* A pool for a prefix is usually small. */
+            advise_shards(cluster, pool);
     }
 }
 

@@ -258,16 +258,15 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         refresh_job(all, all->jobs[i], &stored);
     }
     drop_ended_jobs(all);
-    for (uint32_t slot = 1; error == AREG_OK && all->job_count < JOB_COUNT_MAX; slot++) {
-        error = store_transfer_next(txn, &slot, &stored);
-        if (error != AREG_OK || is_done(&stored) || has_job(all, slot))
+    /* If the transaction is ahead of the snapshot, another load follows. */
+    for (uint32_t i = 0; i < input->configs->joined_count && error == AREG_OK && all->job_count < JOB_COUNT_MAX; i++) {
+        const struct config_entry *target = &input->configs->joined[i];
+        if (!config_entry_is_pending(target) || has_job(all, target->slot))
             continue;
-        /* If the transaction is ahead of the snapshot, another load follows. */
-        const struct config_entry *target = config_snapshot_find(input->configs, slot);
-        if (target)
+        error = store_transfer_get(txn, target->slot, &stored);
+        if (error == AREG_OK && !is_done(&stored))
             error = add_job(all, target, &stored);
     }
-    error = error == AREG_ENOTFOUND ? AREG_OK : error;
     for (unsigned i = 0; i < all->job_count; i++) {
         const enum areg_error order_error = load_order(all->jobs[i], txn);
         all->jobs[i]->is_known &= order_error == AREG_OK; /* It must not run without its order. */
