@@ -2,6 +2,7 @@
 
 import json
 import unittest
+import unittest.mock
 from typing import Any
 
 import harness
@@ -35,6 +36,20 @@ class Spread(unittest.TestCase):
             self.assertIn(b"if that is impossible: run: areg-reconfig host remove s6\n", result.stdout)
             must(cluster.reconfig("host", "remove", "s6"))
             wait_until(lambda: cluster.reconfig("scrub").returncode == 0, 30, "the other hosts have all data")
+
+    def test_status_warns_when_the_other_hosts_could_not_hold_the_data_of_the_largest(self) -> None:
+        with Cluster(4, "repl:3", "spread-full", spare=False, shards=4, sync="none") as cluster:
+            for key in range(4):
+                must(cluster.areg("put", key, "-", stdin=bytes(1 << 20)))
+            self.assertNotIn(b"could not be repaired", cluster.reconfig("status").stdout)
+            cluster.stop()
+            variables = harness.environment() | {"AREG_STORAGE_QUOTA": "1 MiB"}
+            with unittest.mock.patch("harness.environment", return_value=variables):
+                cluster.start_hosts()
+            self.assertRegex(cluster.reconfig("status").stdout.decode(), r"the loss of s\d could not be repaired")
+            document = status(cluster)
+            self.assertGreater(document["capacity"]["shortfall_bytes"], 0)
+            self.assertTrue(any(host["nearly_full"] for host in document["hosts"]))
 
 
 if __name__ == "__main__":
