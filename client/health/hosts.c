@@ -121,13 +121,13 @@ static enum direct_verdict hear_list(struct host_asked *host, struct direct_requ
 }
 
 /* A host that has just started gets some time to begin serving. BUSY counts only if it waits for other members. */
-static enum direct_verdict hear_probe(const struct host_asked *host, struct host_probe *probe,
-                                      const struct reply *reply)
+static enum direct_verdict hear_probe(struct host_asked *host, struct host_probe *probe, const struct reply *reply)
 {
     if (reply->status == REPLY_BUSY && reply->fence != FENCE_WAITING)
         return DIRECT_RETRY;
     const bool is_serving = reply->status != REPLY_UNKNOWN_CONFIG && reply->status != REPLY_BUSY;
     probe->status = reply->status;
+    host->has_refused |= !is_serving;
     slice_unref(&probe->next.descriptor);
     if (reply->next.descriptor.bytes > 0)
         probe->next = (struct link){reply->next.status, slice_copy(reply->next.descriptor)};
@@ -365,10 +365,11 @@ bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
     return host_genesis(host, &digest) && !config_id_equal(digest, cluster);
 }
 
+/* Only a refusal matters, so the many probes of a host without one are not searched. */
 static enum reply_status probed_status(const struct config *config, const struct host_asked *host)
 {
-    for (unsigned i = 0; i < host->probe_count; i++)
-        if (config_id_equal(host->probes[i].config, config->id))
+    for (unsigned i = 0; host->has_refused && i < host->probe_count; i++)
+        if (host->probes[i].shard == config->shard && config_id_equal(host->probes[i].config, config->id))
             return host->probes[i].status;
     return REPLY_OK;
 }

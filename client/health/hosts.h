@@ -44,6 +44,7 @@ struct host_asked {
     uint64_t heard_ns; /* when it answered HELLO */
     bool is_hurried;   /* the timeout is used up, so a host that is starting is not asked again */
     bool has_answered; /* the host answered `request` */
+    bool has_refused;  /* a probe, at some time */
     enum reply_status status;
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
     char *text;                        /* STATUS: a JSON object, to be freed with hosts_fini(); or NULL */

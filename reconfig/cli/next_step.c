@@ -252,7 +252,7 @@ static bool is_removal(const struct next_step *next, const struct remedy *remedy
 {
     const struct map *map = shards_founded_map(&next->view->shards);
     struct host_set lost = {0};
-    if (!map || remedy->step != REMEDY_REPLACE_HOSTS)
+    if (!map || (remedy->step != REMEDY_REPLACE_HOSTS && !remedy->needs_rescue))
         return false;
     for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++) {
         const int position = map_host_index(map, &host->id);
@@ -267,7 +267,8 @@ static bool is_removal(const struct next_step *next, const struct remedy *remedy
 static void print_command(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
     const bool is_change = remedy->step == REMEDY_REPLACE_HOSTS;
-    if (is_removal(next, remedy)) {
+    const bool needs_successors = !is_removal(next, remedy);
+    if (is_change && !needs_successors) {
         fputs("areg-reconfig host remove", to);
         for (unsigned i = 0; i < remedy->host_count; i++)
             fprintf(to, " %s", remedy->hosts[i].id.text);
@@ -279,7 +280,7 @@ static void print_command(FILE *to, const struct next_step *next, const struct r
           to);
     for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++) {
         fprintf(to, is_change ? " replace %s" : " %s", host->id.text);
-        if (host->successor != SUCCESSOR_NONE)
+        if (host->successor != SUCCESSOR_NONE && needs_successors)
             fprintf(to, is_change ? " %s" : "=%s", host->successor == SUCCESSOR_OTHER ? "NEW@ADDRESS" : host->id.text);
     }
     if (next->pool)
