@@ -153,6 +153,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long upgrade env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]upgrade'
     run_long wheel env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]wheel$'
     run_long packages env AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_packages.py
+    run_long growth env AREG_TEST_SLOW=1 build/release/tests/unit/sim/test_sim_growth
     run_long disasters build/release/bin/areg-lab sim -q --disaster --seeds 5000 --ops 200 --clients 3
     export AREG_TEST_SECONDS=${AREG_TEST_SECONDS:-3600}
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"

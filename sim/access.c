@@ -45,6 +45,8 @@ bool access_allows(const struct sim *sim, uint32_t client_index, enum client_op_
     bool is_inside = grant->prefix_count == 0 || kind == CLIENT_LIST;
     for (unsigned i = 0; i < grant->prefix_count; i++)
         is_inside |= strncmp(sim->keys[key_index].text, grant->prefixes[i], strlen(grant->prefixes[i])) == 0;
+    if (grant->prefix_count > 0 && !shard_is_genesis(sim->keys[key_index].sequence->shard))
+        return false;
     return is_inside && (grant->role != ROLE_READ || !op_is_write(kind));
 }
 
@@ -56,17 +58,18 @@ struct slice access_prefix(const struct sim *sim, uint32_t client_index)
 
 /* ---------------------------------------------------------------- faults */
 
-void access_forge(struct sim *sim, uint32_t client_index, uint32_t host_index, enum message_kind kind)
+static void forge(struct sim *sim, uint32_t client_index, uint32_t host_index, enum message_kind kind,
+                  const struct sequence *sequence)
 {
     static uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
-    const struct config *current = &sim->configs[sim->sequence->numbers[sim->sequence->base]]->config;
+    const struct config *current = &sim->configs[sequence_base(sequence)]->config;
     struct config forged = *current;
     forged.index++;
     forged.parent = current->id;
     snprintf(forged.reason, sizeof forged.reason, "forged");
     const struct slice descriptor = slice_borrow(encoded, config_encode(&forged, encoded, sizeof encoded));
     const struct tag tag = {.z = TAG_Z_MAX / 2, .w = 1};
-    struct request request = {.kind = kind, .op = FORGED_OP, .config = current->id};
+    struct request request = {.kind = kind, .op = FORGED_OP, .shard = sequence->shard, .config = current->id};
     if (kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE)
         request.descriptor = descriptor;
     if (kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE)
@@ -91,12 +94,26 @@ void access_forge(struct sim *sim, uint32_t client_index, uint32_t host_index, e
     process_drain(sim, client_index);
 }
 
-/* A writer may destroy its registers, so only readers forge the last two kinds. */
+void access_forge(struct sim *sim, uint32_t client_index, uint32_t host_index, enum message_kind kind)
+{
+    forge(sim, client_index, host_index, kind, sim->sequence);
+}
+
+void access_forge_map(struct sim *sim, uint32_t client_index, uint32_t host_index)
+{
+    forge(sim, client_index, host_index, MESSAGE_PUT_DATA, sequence_from(sim, MAP_SHARD));
+}
+
+/* A writer may destroy its registers, so only readers forge the last two kinds, except in the map's shard. */
 static void strike_forge(struct sim *sim, uint32_t client_index, enum role role)
 {
     static const enum message_kind kinds[] = {MESSAGE_WRITE_CONFIG, MESSAGE_WRITE_CONFIG, MESSAGE_PREPARE,
                                               MESSAGE_ACCEPT,       MESSAGE_JOIN,         MESSAGE_FINALIZE,
                                               MESSAGE_SETTLE,       MESSAGE_PUT_DATA,     MESSAGE_CONFIRM};
+    if (sim->maps.latest && random_below(&sim->random, 2)) {
+        access_forge_map(sim, client_index, (uint32_t)random_below(&sim->random, sim->host_count));
+        return;
+    }
     const uint64_t which = random_below(&sim->random, sizeof kinds / sizeof kinds[0] - (role == ROLE_READ ? 0 : 2));
     access_forge(sim, client_index, (uint32_t)random_below(&sim->random, sim->host_count), kinds[which]);
 }
@@ -320,6 +337,7 @@ void access_watch_outcome(struct sim *sim, const struct sim_op *op)
     const bool is_excused = op->is_refused || (op->is_limited && sim->clients[op->client_index].access.was_refused);
     if (is_allowed && op->error == AREG_EACCES && !is_excused)
         broken(sim, "access", "an operation within its client's grant ended with AREG_EACCES");
-    if (!is_allowed && op->error != AREG_EACCES && op->error != AREG_EUNAVAIL && op->error != AREG_ECANCELED)
+    if (!is_allowed && op->error != AREG_EACCES && op->error != AREG_EUNAVAIL && op->error != AREG_ECANCELED &&
+        !(op->error == AREG_EINVAL && sim->keys[op->key_index].sequence->is_dropped))
         broken(sim, "access", "an operation outside its client's grant ended with %s", error_name(op->error));
 }

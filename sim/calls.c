@@ -113,6 +113,16 @@ static void check_outcome(struct sim *sim, const struct sim_call *call)
                error_name(error), call->machine.result.detail);
 }
 
+static void cancel_operations(struct sim *sim, const struct sim_call *call)
+{
+    const uint64_t now_ns = process_now(sim, call->client_index);
+    for (const uint64_t *id = call->engine_ids; id < call->engine_ids + MACHINE_SLOT_COUNT; id++) {
+        const enum areg_error error =
+            *id ? client_cancel(sim->clients[call->client_index].engine, now_ns, *id) : AREG_OK;
+        CHECK(error == AREG_OK || error == AREG_EINVAL); /* The outcome may be waiting in the engine. */
+    }
+}
+
 static void end_call(struct sim *sim, struct sim_call *call)
 {
     const struct areg_call *result = &call->machine.result;
@@ -122,6 +132,8 @@ static void end_call(struct sim *sim, struct sim_call *call)
     if (!call->is_lost)
         check_outcome(sim, call);
     workload_count(&sim->report->decided.calls, result->error);
+    cancel_operations(sim, call); /* A listing may fail while it has others. */
+    memset(call->engine_ids, 0, sizeof call->engine_ids);
     machine_fini(&call->machine);
     call->subject = NULL;
     sim->clients[call->client_index].outstanding_count--;
@@ -147,10 +159,8 @@ static void cancel(struct sim *sim, struct sim_call *call)
     call->is_canceled = true;
     call->cancel_ns = UINT64_MAX;
     trace_note(sim, "c%u cancels its call", call->client_index + 1);
-    if (!machine_cancel(&call->machine, time))
-        return;
-    const enum areg_error error = client_cancel(sim->clients[call->client_index].engine, time.now_ns, call->engine_id);
-    CHECK(error == AREG_OK || error == AREG_EINVAL); /* The outcome may be waiting in the engine. */
+    if (machine_cancel(&call->machine, time))
+        cancel_operations(sim, call);
 }
 
 static void submit(struct sim *sim, struct sim_call *call)
@@ -160,7 +170,7 @@ static void submit(struct sim *sim, struct sim_call *call)
     if (op.kind == CLIENT_LIST)
         op.key_count_max = (uint32_t)draw_scale(sim, 1, PAGE_KEY_COUNT_MAX);
     CHECK(client_submit(sim->clients[call->client_index].engine, process_now(sim, call->client_index), &op,
-                        &call->engine_id) == AREG_OK);
+                        &call->engine_ids[call->machine.step.slot]) == AREG_OK);
     machine_submitted(&call->machine);
 }
 
@@ -221,6 +231,12 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
 {
     struct sim_call *call = call_of(sim, client_index);
     struct slice value = {0};
+    unsigned slot = 0;
+    while (call && slot < MACHINE_SLOT_COUNT && call->engine_ids[slot] != done->id)
+        slot++;
+    if (!call || slot == MACHINE_SLOT_COUNT || call->machine.step.kind == MACHINE_DONE)
+        return;
+    call->engine_ids[slot] = 0;
     if (done->kind == CLIENT_GET && !done->error)
         CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &value) == AREG_OK);
     if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE))
@@ -228,7 +244,7 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     if (value.bytes > 0 && call->subject->watch)
         call->subject->watch(sim, call, done->kind, value);
     slice_unref(&value);
-    machine_take_done(&call->machine, calls_now(sim, client_index), 0, done);
+    machine_take_done(&call->machine, calls_now(sim, client_index), slot, done);
 }
 
 /* ---------------------------------------------------------------- the workload */

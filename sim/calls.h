@@ -14,10 +14,10 @@ struct sim_call {
     const struct call_subject *subject; /* NULL: no call is running */
     void *state;                        /* of the subject */
     uint32_t client_index;
-    uint64_t begin_ns;         /* by the true clock */
-    struct machine_time begin; /* by its client's clock, like `cancel_ns` */
-    uint64_t cancel_ns;        /* UINT64_MAX: never, or already */
-    uint64_t engine_id;
+    uint64_t begin_ns;                       /* by the true clock */
+    struct machine_time begin;               /* by its client's clock, like `cancel_ns` */
+    uint64_t cancel_ns;                      /* UINT64_MAX: never, or already */
+    uint64_t engine_ids[MACHINE_SLOT_COUNT]; /* of its operations; 0: the slot is free */
     bool is_canceled;
     bool is_final;       /* it reads everything at the end of the run */
     bool is_lost;        /* its client died; the result is AREG_EMAYBE */

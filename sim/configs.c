@@ -29,6 +29,8 @@ struct sequence *sequence_of_shard(struct sim *sim, uint32_t shard)
     if (sequence->hosts)
         return sequence;
     sequence->shard = shard;
+    sequence->first = CONFIG_NONE;
+    sequence->is_dropped = pools_is_dropped(sim, shard);
     sequence->key_room = shard_pool_number(shard) > 0 ? POOL_KEY_COUNT : 0;
     sequence->keys = calloc(sequence->key_room + 1, sizeof *sequence->keys);
     sequence->hosts = calloc(sim->host_count, sizeof *sequence->hosts);

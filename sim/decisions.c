@@ -343,8 +343,8 @@ static bool has_unfinished_base(const struct sim *sim, const struct sim_op *op)
 
 static void check_unknown(struct sim *sim, const struct sim_op *op)
 {
-    const bool is_cut_short =
-        op->is_canceled || op->is_refused || process_now(sim, op->client_index) >= op->deadline_ns;
+    const bool is_cut_short = op->is_canceled || op->is_refused || sim->keys[op->key_index].sequence->is_dropped ||
+                              process_now(sim, op->client_index) >= op->deadline_ns;
     if (tag_is_zero(op->sent.first) && tag_is_zero(op->sent.plain))
         broken(sim, "outcome", "a write has an unknown outcome, but has never sent its value");
     else if (!is_cut_short && sim->report->fault_counts[FAULT_FULL] == 0 && !is_crowded_out(sim, op) &&

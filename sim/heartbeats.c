@@ -48,10 +48,7 @@ static bool is_listening(struct sim *sim, uint32_t host_index)
 
 static uint32_t host_of_contact(const struct sim *sim, const struct contact *contact)
 {
-    for (uint32_t i = 0; i < sim->host_count; i++)
-        if (strcmp(sim->hosts[i].address, contact->address) == 0)
-            return i;
-    return PROCESS_NONE;
+    return host_of_address(sim, contact->address);
 }
 
 /* A connection has the number of the other host's life. */
@@ -102,14 +99,19 @@ static void commit_copy(struct sim *sim, uint32_t host_index, bool is_numbered)
     state->has_stored_verdict = fence_state(state->fence) == FENCE_WENT_BACK;
 }
 
-static void schedule(struct sim *sim, uint32_t host_index)
+static void wake_at(struct sim *sim, uint32_t host_index, uint64_t wake_ns)
 {
     struct sim_heartbeat *state = state_of(sim, host_index);
-    const uint64_t wake_ns = clock_global(&sim->hosts[host_index].clock, heartbeat_wake_ns(state->engine));
     if (wake_ns >= state->wake_ns)
         return;
     state->wake_ns = wake_ns > sim->now_ns ? wake_ns : sim->now_ns;
     sim_push(sim, wake_ns, (struct event){.kind = EVENT_FENCE_WAKE, .a = host_index, .b = ++state->timer_count});
+}
+
+static void schedule(struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    wake_at(sim, host_index, clock_global(&host->clock, heartbeat_wake_ns(host->heartbeat.engine)));
 }
 
 void heartbeats_take_turn(struct sim *sim, uint32_t host_index)
@@ -163,7 +165,7 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
         reply.hello = (struct hello_reply){.host = host->id, .incarnation = host->incarnation};
     if (request->kind == MESSAGE_HELLO && heartbeat)
         fence_answer(heartbeat->fence, local_now(sim, host_index), ROLE_HOST, request, &reply);
-    else if (request->kind != MESSAGE_HELLO && !host->replica)
+    else if (request->kind == MESSAGE_WRITE_MAP || (request->kind != MESSAGE_HELLO && !host->replica))
         reply.status = REPLY_BUSY;
     else if (request->kind == MESSAGE_ALLOW)
         allow_sync_answer(heartbeat->allow, local_now(sim, host_index), &(struct public_key){{0}}, request, &reply);
@@ -172,6 +174,8 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
     CHECK(packet_add_reply(sim->fence_writer, &reply) == AREG_OK);
     slice_unref(&reply.payload);
     store_abort(txn);
+    if (request->kind == MESSAGE_WRITE_MAP && host->replica) /* The sender learns the outcome from the next greeting. */
+        host_queue_note(sim, host_index, request);
 }
 
 static struct contact *contact_of(struct sim *sim, uint32_t host_index, uint32_t other_index)
@@ -210,6 +214,9 @@ static bool take_packet(struct sim *sim, const struct transit *transit, uint32_t
     return has_numbers;
 }
 
+/* A turn visits all contacts. With more than these, one turn follows several packets, as in a busy thread. */
+enum { FEW_CONTACTS = 32 };
+
 void heartbeats_deliver(struct sim *sim, struct transit *transit)
 {
     const uint32_t asker_index = agent_host(sim, transit->client_index);
@@ -229,7 +236,10 @@ void heartbeats_deliver(struct sim *sim, struct transit *transit)
     if (has_numbers && exposes && fence_state(state->fence) != FENCE_WENT_BACK)
         broken(sim, "fence", "the old copy of %s has heard from %s, which knows a later commit, and is not fenced",
                sim->hosts[to_index].id.text, sim->hosts[from_index].id.text);
-    heartbeats_take_turn(sim, to_index);
+    if (state->engine->contacts.count <= FEW_CONTACTS)
+        heartbeats_take_turn(sim, to_index);
+    else
+        wake_at(sim, to_index, sim->now_ns + MS);
 }
 
 /* ---------------------------------------------------------------- requests and commits */
@@ -348,7 +358,7 @@ static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
 void heartbeats_start(struct sim *sim, uint32_t host_index)
 {
     struct sim_heartbeat *state = state_of(sim, host_index);
-    if (!fault_is_on(sim, FAULT_RESTORE))
+    if (!fault_is_on(sim, FAULT_RESTORE) && !sim_has_map(sim))
         return;
     state->life++;
     /* A scenario has no links, and no older releases. */

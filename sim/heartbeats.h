@@ -1,6 +1,6 @@
 /*
- * The heartbeat of each simulated host (server/replica/heartbeat.h), in runs with FAULT_RESTORE: its driver, the checks
- * of its fence, and old copies of disks.
+ * The heartbeat of each simulated host (server/replica/heartbeat.h), in runs with FAULT_RESTORE or a map: its driver,
+ * the checks of its fence, and old copies of disks.
  *
  * A copy runs in place of its host, which is down meanwhile. It exchanges numbers with the other hosts, and commits
  * once it may. Clients do not reach it: a check asks its fence whether it would vote. So the run can go on after a copy

@@ -29,6 +29,18 @@ uint32_t host_of_id(const struct sim *sim, const struct host_id *id)
     return host_index;
 }
 
+uint32_t host_of_address(const struct sim *sim, const char *address)
+{
+    static const char prefix[] = "tcp://10.0.";
+    uint32_t number = 0;
+    if (strncmp(address, prefix, sizeof prefix - 1) != 0)
+        return PROCESS_NONE;
+    for (const char *digit = address + sizeof prefix + 1; *digit != ':'; digit++)
+        number = 10 * number + (uint32_t)(*digit - '0');
+    number += 256 * (uint32_t)(address[sizeof prefix - 1] - '0');
+    return number - 1 < sim->host_count ? number - 1 : PROCESS_NONE;
+}
+
 uint64_t host_now(const struct sim *sim, uint32_t host_index)
 {
     return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
@@ -144,7 +156,7 @@ static void append(struct sim_host *host, struct host_job *job)
     host->waiting_count += job->item_count;
 }
 
-static void queue_note(struct sim *sim, uint32_t host_index, const struct request *note)
+void host_queue_note(struct sim *sim, uint32_t host_index, const struct request *note)
 {
     struct host_job *job = job_create(note, 1);
     CHECK(note_copy(&job->items[0].request, &job->header, note) == AREG_OK);
@@ -153,7 +165,7 @@ static void queue_note(struct sim *sim, uint32_t host_index, const struct reques
 
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note)
 {
-    queue_note(sim, host_index, note);
+    host_queue_note(sim, host_index, note);
     host_wake(sim, host_index);
 }
 
@@ -200,7 +212,7 @@ static void answer_read(struct sim *sim, const struct request *request, const st
     store_abort(txn);
     struct request note;
     if (sim->options.repairs == SIM_REPAIRS_ON && replica_damage_note(request, &reply, &note))
-        queue_note(sim, host_index, &note);
+        host_queue_note(sim, host_index, &note);
 }
 
 /* Keep the replies in `reply_writer` until the job's commit. */
@@ -224,6 +236,8 @@ static void watch_reply(struct sim *sim, uint32_t host_index, const struct host_
         watch_put_reply(sim, host_index, number, key_index, request->put_data.entry.tag);
     if (request->kind == MESSAGE_ADOPT && item->status == REPLY_OK && item->is_granted)
         watch_put_reply(sim, host_index, number, key_index, request->adopt.entry.tag);
+    if (request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK && maps_is_register(request))
+        maps_stored(sim, host_index, number, &request->put_data.entry);
     if (request->kind == MESSAGE_CLAIM && item->status == REPLY_OK)
         decisions_promised(sim, host_index, item);
     watch_config_reply(sim, host_index, item);
@@ -328,6 +342,8 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             watch_refusal(sim, host, &job->items[i].request);
         if (reply.kind == MESSAGE_ADOPT && reply.status == REPLY_OK && reply.adopt.is_adopted)
             watch_adoption(sim, host, &job->items[i].request);
+        if (job->caller.client_index != PROCESS_NONE)
+            maps_handled(sim, &job->caller, &job->items[i].request, &reply);
         heartbeats_note_write(sim, host_index, &job->items[i].request, &reply);
         note_reply(sim, host_index, &job->items[i], &reply);
         if (job->caller.client_index < sim->options.client_count)
@@ -440,6 +456,7 @@ void host_commit(struct sim *sim, uint32_t host_index)
     sim->report->commit_count++;
     trace(sim, TRACE_COMMIT, host_index, error, 0, 0);
     replica_settle(host->replica, error == AREG_OK);
+    const uint64_t serial = host->snapshot->map->serial;
     const bool has_news = replica_has_news_for_worker(host->replica);
     if (replica_has_changed_configs(host->replica))
         publish_configs(host);
@@ -450,6 +467,8 @@ void host_commit(struct sim *sim, uint32_t host_index)
     }
     if (error == AREG_OK)
         watch_commit(sim, host_index);
+    if (host->snapshot->map->serial != serial)
+        maps_watch_copy(sim, host->id.text, host->snapshot->map);
     heartbeats_settle(sim, host_index, error == AREG_OK);
     if (sim->listener)
         sim->listener->on_commit(host_index, sim->listener->arg);

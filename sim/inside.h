@@ -14,6 +14,7 @@
  *   allow_lists.c   changes of the allow-list, and their invariants
  *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
+ *   maps.c          the map and its invariants; editors.c has its admins, and pools.c its clients
  *   workload.c      client operations and their outcomes
  *   nemesis.c       injection and repair of faults
  *   disaster.c      faults beyond the fault model
@@ -56,6 +57,7 @@
 #include "sim/disaster.h"
 #include "sim/heartbeats.h"
 #include "sim/losses.h"
+#include "sim/maps.h"
 #include "sim/repairs.h"
 #include "sim/sequence.h"
 #include "sim/sim.h"
@@ -85,6 +87,7 @@ enum event_kind {
     EVENT_REPAIR,      /* a: class of the fault to end, b: target, c: depends on the class */
     EVENT_FENCE_WAKE,  /* a: host, b: the number of its timer */
     EVENT_ADMIN,       /* an admin sends a change of the allow-list */
+    EVENT_SWITCH_OFF,  /* a: a host that has left the map */
     EVENT_STUDY,       /* a: enum study_step, b: its argument */
 };
 
@@ -352,6 +355,8 @@ void host_fini(struct sim *sim, uint32_t host_index);
 bool host_is_up(const struct sim *sim, uint32_t host_index);
 const char *host_name(const struct sim *sim, uint32_t host_index);
 uint32_t host_of_id(const struct sim *sim, const struct host_id *id);
+/** PROCESS_NONE: it is that of no host. */
+uint32_t host_of_address(const struct sim *sim, const char *address);
 /** The time by the host's own clock. */
 uint64_t host_now(const struct sim *sim, uint32_t host_index);
 /** Begin a transaction on the host's disk. */
@@ -367,6 +372,8 @@ void host_wake(struct sim *sim, uint32_t host_index);
 void host_commit(struct sim *sim, uint32_t host_index);
 /** Queue a note from the host's worker for the next commit. Copies the note's slices. */
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note);
+/** The same, for a caller that calls host_wake() later. */
+void host_queue_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** UINT32_MAX for a register of a log, and for a key with a flipped bit. */
 uint32_t host_key_index(const struct sim *sim, struct slice key);
 /** Read a register's committed state in one configuration. False: it is missing, or its record is corrupt. */
@@ -383,6 +390,9 @@ void host_forget(struct sim *sim, uint32_t host_index);
 struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
     struct sim_access access;
+    struct sim_binding binding;
+    uint64_t map_serial; /* of its engine's map at the last check */
+    bool is_old;         /* a reconfigurer: it proposes like a release before the map */
     uint32_t life;
     bool has_links;        /* see struct sim_host */
     uint32_t doomed_life;  /* a reconfigurer: in this life it sends nothing more, and soon dies */
@@ -394,7 +404,8 @@ struct sim_client {
     struct throttle throttle;
     unsigned idle_count; /* operations that it did not begin because of `op_count_max` */
     unsigned peers_told;
-    uint32_t peer_hosts[2 * SIM_HOST_MAX];
+    uint64_t peer_births;
+    uint32_t peer_hosts[2 * SIM_HOST_MAX]; /* UINT32_MAX: forgotten */
     uint32_t outstanding_count;
     uint64_t think_ns;               /* mean pause between operations */
     struct nic nic;                  /* an agent uses its host's interface instead */
@@ -498,7 +509,7 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
 /** Start a random reconfiguration: a change, a look or a finish. */
 void reconfigurer_strike(struct sim *sim);
 /** Whether the process sends this request. Now and then a reconfigurer dies after the first ACCEPT of a proposal. */
-bool reconfigurer_sends(struct sim *sim, uint32_t client_index, const struct request *request);
+bool reconfigurer_sends(struct sim *sim, uint32_t client_index, struct request *request);
 /** It dies now, if it is still in this life, and its admin runs a finish. */
 void reconfigurer_resume(struct sim *sim, uint32_t client_index, uint32_t life);
 /** Restart a reconfigurer and let it finish any pending change. Returns the index of the change. */
@@ -681,6 +692,8 @@ void nemesis_heal(struct sim *sim);
 bool nemesis_has_begun(const struct sim *sim);
 /** Whether a host may start with an empty disk, and is sure not to be taken for a founding member. */
 bool nemesis_may_renew(const struct sim *sim, uint32_t host_index);
+/** A host's tasks send this request. Now and then a rebalancer is paused until another one has taken over. */
+void nemesis_meet_task(struct sim *sim, uint32_t host_index, const struct request *request);
 bool fault_is_on(const struct sim *sim, enum fault fault);
 
 /* ---------------------------------------------------------------- the world */
@@ -718,6 +731,8 @@ struct sim {
     uint32_t process_count;
     struct sim_client clients[PROCESS_MAX];
     struct changes changes;
+    struct sim_maps maps;
+    struct sim_editor *editors;
     struct sim_link *links; /* by process, then host */
     struct sim_key keys[SIM_KEY_MAX];
     uint32_t key_count; /* options.key_count in the genesis pools, and then those of later pools */
@@ -744,6 +759,11 @@ struct sim {
     void *on_done_arg;
     const struct listener *listener;
 };
+
+static inline bool sim_has_map(const struct sim *sim)
+{
+    return sim->options.map == SIM_MAP_ON;
+}
 
 /** Create the world. Options that are not set are chosen from the seed. */
 struct sim *sim_create(const struct sim_options *options, struct sim_report *report);

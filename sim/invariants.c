@@ -121,6 +121,11 @@ void watch_cluster(struct sim *sim, uint32_t client_index)
     const struct cluster *known = client_cluster(sim->clients[client_index].engine);
     if (known && memcmp(&known->digest, &sim->cluster.digest, sizeof known->digest) != 0)
         broken(sim, "I3", "client c%u has the wrong cluster identity", client_index + 1);
+    const struct map *map = client_map(sim->clients[client_index].engine);
+    char name[PROCESS_NAME_BYTES];
+    if (map && map->serial != sim->clients[client_index].map_serial)
+        maps_watch_copy(sim, process_name(sim, client_index, name), map);
+    sim->clients[client_index].map_serial = map ? map->serial : 0;
 }
 
 /* ---------------------------------------------------------------- I7: what a host keeps */
@@ -401,6 +406,7 @@ void watch_turn(struct sim *sim, const struct sim_op *op)
 
 void watch_outcome(struct sim *sim, const struct sim_op *op)
 {
+    const bool is_dropped = sim->keys[op->key_index].sequence->is_dropped;
     bool is_possible = false;
     switch (op->error) {
     case AREG_OK:
@@ -410,6 +416,9 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
     case AREG_ENOTFOUND:
         is_possible = !op_is_write(op->kind) && op->kind != CLIENT_LIST;
         break;
+    case AREG_EINVAL:
+        is_possible = is_dropped;
+        break;
     case AREG_ESTALE:
         is_possible = op->has_base;
         break;
@@ -418,7 +427,7 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         break;
     case AREG_EMAYBE: /* decisions_ended() has the rule for decided configurations. */
         is_possible =
-            op_is_write(op->kind) && (op->is_decided || sim->losses.remnants[op->key_index].is_damaged ||
+            op_is_write(op->kind) && (op->is_decided || is_dropped || sim->losses.remnants[op->key_index].is_damaged ||
                                       op->is_limited || op->is_refused || sim->report->fault_counts[FAULT_FULL] > 0);
         break;
     case AREG_EUNAVAIL:

@@ -96,7 +96,7 @@ static void draw_links(struct sim *sim)
     const bool is_steady = !weather->reorders && weather->loss_permyriad + weather->corrupt_permyriad < 300;
     sim->piece_bytes = PIECE_BYTES_MAX;
     sim->room_bytes = 16 * (uint64_t)AREG_VALUE_BYTES_MAX;
-    if (has_faults && !sim->options.has_disaster && random_below(&sim->random, 4) == 0)
+    if (has_faults && !sim->options.has_disaster && !sim_has_map(sim) && random_below(&sim->random, 4) == 0)
         sim->old_permyriad = (unsigned)draw_between(sim, 1000, 9000);
     if (!has_faults || !is_steady || random_below(&sim->random, 2))
         return;
@@ -104,6 +104,8 @@ static void draw_links(struct sim *sim)
     sim->room_bytes = value_bytes * draw_scale(sim, 1, 64);
     if (sim->options.has_disaster)
         sim->room_bytes = u64_max(sim->room_bytes, RESCUE_ORDER_BYTES_MAX);
+    if (sim_has_map(sim))
+        calls_expect_value(sim, 1024 + 128 * sim->host_count + 64 * sim->cluster.shard_count);
 }
 
 void nemesis_init(struct sim *sim)
@@ -122,7 +124,7 @@ void nemesis_init(struct sim *sim)
     /* About as long as an operation: two rounds and a commit. */
     const uint64_t operation_ns = 2 * (sim->weather.delay_min_ns + sim->weather.delay_max_ns) + 300 * US;
     for (unsigned fault = 0; fault < FAULT_RECONFIG; fault++) {
-        nemesis->pace_ns[fault] = operation_ns * draw_scale(sim, 8, 1024);
+        nemesis->pace_ns[fault] = operation_ns * draw_scale(sim, 8, 1024) * (sim_has_map(sim) ? 8 : 1);
         if (strikes((enum fault)fault) && fault_is_on(sim, (enum fault)fault))
             schedule(sim, (enum fault)fault);
     }
@@ -131,6 +133,10 @@ void nemesis_init(struct sim *sim)
         nemesis->pace_ns[FAULT_RECONFIG] = draw_scale(sim, 20 * MS, 500 * MS);
         if (sim->options.has_disaster && random_below(&sim->random, 2)) /* The first code is then mostly the last. */
             nemesis->pace_ns[FAULT_RECONFIG] *= 100;
+        if (sim_has_map(sim)) {
+            nemesis->keeps_retired = false;
+            nemesis->pace_ns[FAULT_RECONFIG] *= 3;
+        }
         schedule(sim, FAULT_RECONFIG);
     }
     if (fault_is_on(sim, FAULT_RESTORE)) {
@@ -182,7 +188,7 @@ static void strike_crash(struct sim *sim, enum fault fault)
 static void revive(struct sim *sim, uint32_t host_index)
 {
     if (!host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost &&
-        !(sim->disaster.off & disaster_bit(host_index)))
+        !(sim->disaster.off & disaster_bit(host_index)) && !host_set_has(&sim->maps.off, host_index))
         host_start(sim, host_index);
 }
 
@@ -361,6 +367,15 @@ static void strike_pause(struct sim *sim)
         sim->hosts[whom].paused_until_ns = host_is_up(sim, whom) ? until_ns : 0;
     else
         sim->clients[whom - sim->host_count].paused_until_ns = until_ns;
+}
+
+void nemesis_meet_task(struct sim *sim, uint32_t host_index, const struct request *request)
+{
+    const bool is_proposing = request->kind == MESSAGE_JOIN || request->kind == MESSAGE_PREPARE;
+    if (!is_proposing || sim->nemesis.is_over || !fault_is_on(sim, FAULT_PAUSE) || random_below(&sim->random, 100))
+        return;
+    count(sim, FAULT_PAUSE, host_index);
+    sim->hosts[host_index].paused_until_ns = sim->now_ns + draw_scale(sim, SECOND, 30 * SECOND);
 }
 
 static void strike_clock(struct sim *sim)
@@ -673,7 +688,7 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
         store_set_quota(sim->hosts[whom].store, 0, 0);
         break;
     case FAULT_LOST:
-        if (!sim->disaster.has_begun)
+        if (!sim->disaster.has_begun && !host_set_has(&sim->maps.off, whom))
             host_renew(sim, whom);
         break;
     default:
@@ -728,7 +743,7 @@ void nemesis_heal(struct sim *sim)
     if (sim->options.has_disaster || !nemesis_has_begun(sim))
         spared_count = 0;
     struct host_set spared = {0};
-    const bool discards = !nemesis->keeps_retired && random_below(&sim->random, 2);
+    const bool discards = !nemesis->keeps_retired && !sim_has_map(sim) && random_below(&sim->random, 2);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         struct sim_host *host = &sim->hosts[i];
         store_memory_fail_commit(host->store, (struct store_fault){.error = AREG_EIO, .commits_before = UINT32_MAX});
@@ -752,7 +767,7 @@ void nemesis_heal(struct sim *sim)
         }
     }
     if (!nemesis->keeps_retired) /* All their old hosts may be gone, so they need current seeds. */
-        process_crash_all(sim, 0);
+        process_crash_all(sim, sim_has_map(sim) ? sim->options.client_count : 0);
     reconfigurer_heal(sim);
     for (uint32_t i = 0; i < sim->process_count; i++) {
         sim->clients[i].paused_until_ns = 0;

@@ -213,7 +213,7 @@ void numbers_watch_telling(struct sim *sim, uint32_t host_index, bool has_commit
         const struct sequence *sequence = host->sequences[state->probe_count % host->sequence_count];
         state->probe_config = sequence_base(sequence->count > 0 && !sequence->is_dropped ? sequence : sim->sequence);
     }
-    if (state->probe_count == 0 || sim->now_ns < state->probe_ns + telling_ns(sim))
+    if (state->probe_count == 0 || telling_ns(sim) == 0 || sim->now_ns < state->probe_ns + telling_ns(sim))
         return;
     const struct sim_config *config = sim->configs[state->probe_config];
     for (unsigned i = 0; i < config->config.member_count && has_served(sim, host_index, state); i++) {

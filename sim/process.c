@@ -45,15 +45,6 @@ uint64_t process_paused_until(const struct sim *sim, uint32_t client_index)
     return sim->clients[client_index].paused_until_ns;
 }
 
-static uint32_t host_of_address(const struct sim *sim, const char *address)
-{
-    for (uint32_t i = 0; i < sim->host_count; i++)
-        if (strcmp(sim->hosts[i].address, address) == 0)
-            return i;
-    CHECK(!"the address belongs to no simulated host");
-    return 0;
-}
-
 static unsigned peer_of_host(const struct sim_client *client, uint32_t host_index)
 {
     for (unsigned i = 0; i < client->peers_told; i++)
@@ -67,12 +58,34 @@ static unsigned peer_of_host(const struct sim_client *client, uint32_t host_inde
 static void meet_peers(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
-    for (; client->peers_told < client_peer_count(client->engine); client->peers_told++) {
-        const uint32_t host_index = host_of_address(sim, client_peer_address(client->engine, client->peers_told));
-        CHECK(client->peers_told < 2 * SIM_HOST_MAX);
-        client->peer_hosts[client->peers_told] = host_index;
+    if (client->peer_births == client_peer_births(client->engine))
+        return;
+    client->peer_births = client_peer_births(client->engine);
+    CHECK(client_peer_count(client->engine) <= 2 * SIM_HOST_MAX);
+    while (client->peers_told < client_peer_count(client->engine))
+        client->peer_hosts[client->peers_told++] = UINT32_MAX;
+    for (unsigned i = 0; i < client->peers_told; i++) {
+        const char *address = client_peer_address(client->engine, i);
+        if (client->peer_hosts[i] != UINT32_MAX || !address[0])
+            continue;
+        client->peer_hosts[i] = host_of_address(sim, address);
+        CHECK(client->peer_hosts[i] != PROCESS_NONE);
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 1 * MS),
-                 (struct event){.kind = EVENT_CONNECTION, .a = client_index, .b = host_index, .c = 1});
+                 (struct event){.kind = EVENT_CONNECTION, .a = client_index, .b = client->peer_hosts[i], .c = 1});
+    }
+}
+
+/* As libareg does. Runs without a map keep their connections, on which their scenarios and bounds rely. */
+static void forget_peers(struct sim *sim, uint32_t client_index)
+{
+    struct sim_client *client = &sim->clients[client_index];
+    unsigned peer_index;
+    while (sim_has_map(sim) && client_forget_peer(client->engine, process_now(sim, client_index), &peer_index)) {
+        struct sim_link *link = link_of(sim, client_index, client->peer_hosts[peer_index]);
+        link->is_connected = false;
+        link->connection++;
+        client->access.is_misled[client->peer_hosts[peer_index]] = false;
+        client->peer_hosts[peer_index] = UINT32_MAX;
     }
 }
 
@@ -85,6 +98,9 @@ static void send_requests(struct sim *sim, uint32_t client_index)
         meet_peers(sim, client_index);
         if (!reconfigurer_sends(sim, client_index, &send.request))
             continue;
+        if (process_role(sim, client_index) == ROLE_AGENT)
+            nemesis_meet_task(sim, agent_host(sim, client_index), &send.request);
+        maps_sent(sim, &send.request);
         decisions_sent(sim, client_index, &send.request);
         access_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
         sim->report->payload_bytes_sent += send.request.payload.bytes;
@@ -97,14 +113,16 @@ static void send_requests(struct sim *sim, uint32_t client_index)
 /* The process's end of the connection to a peer; NULL: there is none now. */
 static struct peer_link *link_to(struct sim *sim, uint32_t client_index, unsigned peer_index)
 {
-    const struct sim_link *link = link_of(sim, client_index, sim->clients[client_index].peer_hosts[peer_index]);
-    return link->is_connected ? link->asks : NULL;
+    const uint32_t host_index = sim->clients[client_index].peer_hosts[peer_index];
+    const struct sim_link *link = host_index == UINT32_MAX ? NULL : link_of(sim, client_index, host_index);
+    return link && link->is_connected ? link->asks : NULL;
 }
 
 static void schedule_wake(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
     uint64_t local_ns = u64_min(client_wake_ns(client->engine), calls_wake_ns(sim, client_index));
+    local_ns = u64_min(local_ns, editor_wake_ns(sim, client_index));
     if (process_role(sim, client_index) == ROLE_AGENT)
         local_ns = u64_min(local_ns, agent_wake_ns(sim, client_index));
     for (unsigned i = 0; i < client->peers_told; i++) {
@@ -137,6 +155,10 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
             throttle_renew(&client->throttle, now_ns, client_hurry_ns(client->engine));
         if (sim->calls && done.context == sim->calls)
             calls_done(sim, client_index, &done);
+        else if (editor_is(sim, client_index))
+            editor_done(sim, client_index, &done);
+        else if (done.kind == CLIENT_FIND_POOL)
+            pools_found(sim, client_index, &done);
         else if (role == ROLE_CLIENT)
             workload_done(sim, client_index, &done);
         else if (role == ROLE_RECONFIGURER)
@@ -162,12 +184,14 @@ void process_drain(struct sim *sim, uint32_t client_index)
         while (take_outcomes(sim, client_index))
             agent_step(sim, client_index);
     } else {
-        do
+        do {
             calls_step(sim, client_index);
-        while (take_outcomes(sim, client_index));
+            editor_step(sim, client_index);
+        } while (take_outcomes(sim, client_index));
     }
     /* An operation that ended may have allowed the next one to start. */
     send_requests(sim, client_index);
+    forget_peers(sim, client_index);
     client_check(client->engine);
     watch_cluster(sim, client_index);
     schedule_wake(sim, client_index);
@@ -277,6 +301,11 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     client->life++;
     client->has_links = connection_draw_links(sim);
     client->peers_told = 0;
+    client->peer_births = 0;
+    client->binding = (struct sim_binding){0};
+    client->map_serial = 0;
+    client->is_old = sim_has_map(sim) && process_role(sim, client_index) == ROLE_RECONFIGURER &&
+                     !editor_is(sim, client_index) && random_below(&sim->random, 2);
     client->wake_ns = UINT64_MAX;
     client->outstanding_count = client->idle_count = 0;
     memset(client->written, 0, sizeof client->written);
@@ -304,7 +333,9 @@ static unsigned seeds_of_today(const struct sim *sim, const char *seeds[SIM_HOST
 {
     struct host_set seen = {0};
     unsigned seed_count = 0;
-    for (uint32_t shard = 0; shard < sim->cluster.shard_count; shard++) {
+    const bool is_founded = sim->maps.latest && map_is_founded(sim->maps.latest); /* One shard leads to all. */
+    for (uint32_t shard = is_founded ? MAP_SHARD : 0; shard < (is_founded ? MAP_SHARD + 1 : sim->cluster.shard_count);
+         shard++) {
         const struct sim_config *config = sim->configs[sequence_base(sequence_from(sim, shard))];
         for (unsigned i = 0; i < config->config.member_count; i++) {
             if (!host_set_has(&seen, config->hosts[i]))
@@ -346,6 +377,8 @@ void process_crash(struct sim *sim, uint32_t client_index)
         workload_client_died(sim, client_index);
     else
         reconfigurer_died(sim, client_index);
+    sim->open_op_count -= client->binding.is_finding;
+    editor_stop(sim, client_index);
     client_destroy(client->engine);
     client->paused_until_ns = 0;
     process_start(sim, client_index);

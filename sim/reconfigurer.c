@@ -263,6 +263,11 @@ static uint64_t draw_timeout(struct sim *sim)
 void reconfigurer_strike(struct sim *sim)
 {
     const uint32_t client_index = draw_reconfigurer(sim);
+    if (editor_is(sim, client_index)) {
+        if (sim->clients[client_index].paused_until_ns <= sim->now_ns)
+            editor_strike(sim, client_index);
+        return;
+    }
     const uint64_t dice = random_below(&sim->random, 10);
     const struct sequence *sequence = draw_sequence(sim);
     if (sim->clients[client_index].outstanding_count >= 2 || sim->clients[client_index].paused_until_ns > sim->now_ns ||
@@ -286,14 +291,19 @@ void reconfigurer_strike(struct sim *sim)
 }
 
 /* Random crashes hardly ever fall between two requests of one round. */
-bool reconfigurer_sends(struct sim *sim, uint32_t client_index, const struct request *request)
+bool reconfigurer_sends(struct sim *sim, uint32_t client_index, struct request *request)
 {
     struct sim_client *client = &sim->clients[client_index];
+    if (client->is_old && request->kind != MESSAGE_HELLO)
+        request->knows_maps = false;
     if (sim->nemesis.is_over || process_role(sim, client_index) != ROLE_RECONFIGURER)
         return true;
     if (client->doomed_life == client->life)
         return false;
-    if (request->kind == MESSAGE_ACCEPT && fault_is_on(sim, FAULT_CLIENT) && random_below(&sim->random, 4) == 0) {
+    const bool is_fatal =
+        editor_is(sim, client_index) ? !message_is_read_only(request->kind) : request->kind == MESSAGE_ACCEPT;
+    if (is_fatal && fault_is_on(sim, FAULT_CLIENT) &&
+        random_below(&sim->random, editor_is(sim, client_index) ? 150 : 4) == 0) {
         client->doomed_life = client->life;
         client->doomed_shard = request->shard;
         sim_push(sim, sim->now_ns + draw_scale(sim, 1 * MS, 100 * MS),
@@ -309,6 +319,8 @@ void reconfigurer_resume(struct sim *sim, uint32_t client_index, uint32_t life)
     const struct sequence *sequence = sequence_from(sim, sim->clients[client_index].doomed_shard);
     sim->report->fault_counts[FAULT_CLIENT]++;
     process_crash(sim, client_index);
+    if (editor_is(sim, client_index))
+        return;
     struct sim_change *change = add_change(sim, client_index, RECONFIGURE_FINISH);
     submit(sim, change, sequence_last(sequence), 0, draw_timeout(sim), NULL);
 }
@@ -395,7 +407,7 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
     if (done->pending.bytes)
         watch_known(sim, change->client_index, pending, false);
     /* Without a deadline, the outcome may be unknown only if the sequence has advanced by three or more. */
-    if (done->error == AREG_EMAYBE && !change->is_limited &&
+    if (done->error == AREG_EMAYBE && !change->is_limited && !done->later_serial &&
         (current == CONFIG_NONE ||
          sim->configs[current]->config.index < sim->configs[change->expected]->config.index + 3))
         broken(sim, "outcome", "\"%s\" ended with an unknown outcome, without a cause", change->wanted.reason);
@@ -446,7 +458,8 @@ void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct clie
     trace(sim, TRACE_CHANGED, client_index, (uintptr_t)done->context, done->error, 0);
     if (sim->losses.has_struck && done->detail[0])
         trace_note(sim, "%s", done->detail);
-    check_error(sim, change);
+    if (!done->later_serial || !sim_has_map(sim))
+        check_error(sim, change);
     check_end(sim, change, done);
 }
 

@@ -12,6 +12,8 @@
 #define LIVENESS_NS (120 * SECOND)
 /* The first phase ends after this time without progress. A single fault lasts a few minutes at most. */
 #define STALL_NS (3600 * SECOND)
+/* With a map, it ends after this time in any case: hosts are never idle, and clients may know only removed ones. */
+#define MAP_FAULTS_NS (90 * SECOND)
 /* The first phase also has a step limit. If hosts crash every few milliseconds, few operations end, and waiting clients
  * start no new ones. */
 enum { FAULT_STEP_COUNT_MAX = 5000000, FAULT_STEP_COUNT_PER_OP = 2000 };
@@ -19,12 +21,13 @@ enum { FAULT_STEP_COUNT_MAX = 5000000, FAULT_STEP_COUNT_PER_OP = 2000 };
 /* Run until all operations have started, or until progress stalls. The liveness phase then checks that they end. */
 static void run_under_faults(struct sim *sim)
 {
+    const uint64_t until_ns = sim_has_map(sim) ? sim->now_ns + MAP_FAULTS_NS : UINT64_MAX;
     uint64_t progress_ns = sim->now_ns;
     uint32_t open_op_count = sim->open_op_count;
     uint64_t op_count = sim->report->op_count;
     uint64_t steps_left = FAULT_STEP_COUNT_MAX + (uint64_t)FAULT_STEP_COUNT_PER_OP * sim->options.op_count;
     while (!sim->is_broken && sim->report->op_count < sim->op_count_max && steps_left-- > 0 &&
-           sim_step(sim, UINT64_MAX)) {
+           sim_step(sim, until_ns)) {
         if (sim->open_op_count != open_op_count || sim->report->op_count != op_count)
             progress_ns = sim->now_ns;
         else if (sim->now_ns - progress_ns > STALL_NS)
@@ -105,12 +108,61 @@ static void write_all(struct sim *sim)
     }
 }
 
+/* ---------------------------------------------------------------- pools */
+
+static enum areg_error try_op(struct sim *sim, uint32_t client_index, enum client_op_kind kind, uint32_t key_index)
+{
+    const struct op_request request = {
+        .kind = kind, .key_index = key_index, .value_bytes = 8, .timeout_ns = UINT64_MAX};
+    const uint32_t op_index = workload_submit(sim, client_index, &request);
+    await_ends(sim, "final operations in a pool");
+    return sim->ops[op_index].error;
+}
+
+/* A client with an old map may first find a deleted pool of this name. */
+static void use_pool(struct sim *sim, uint32_t client_index, const struct sim_pool_record *record)
+{
+    const struct sim_binding *binding = &sim->clients[client_index].binding;
+    for (unsigned i = 0; i < 2 && !sim->is_broken; i++) {
+        pools_use(sim, client_index, record->pool.name);
+        await_ends(sim, "finding a pool");
+        if (binding->record && &sim->maps.pools[binding->record - 1] == record)
+            break;
+        if (binding->record)
+            try_op(sim, client_index, CLIENT_GET, sim->maps.pools[binding->record - 1].key_first);
+    }
+    if (!binding->record || &sim->maps.pools[binding->record - 1] != record)
+        broken(sim, "liveness", "c%u does not find the pool %s", client_index + 1, record->pool.name);
+    for (uint32_t i = record->key_first; i < record->key_first + record->key_count && !sim->is_broken; i++) {
+        const enum areg_error error = try_op(sim, client_index, CLIENT_GET, i);
+        if ((error != AREG_OK && error != AREG_ENOTFOUND) ||
+            (access_allows(sim, client_index, CLIENT_PUT, i) && try_op(sim, client_index, CLIENT_PUT, i) != AREG_OK))
+            broken(sim, "liveness", "%s cannot be read and written after the faults ended", sim->keys[i].text);
+    }
+}
+
+/* Each client tries the pool that it has, which may be deleted (P5), and then all ready ones. */
+static void use_pools(struct sim *sim)
+{
+    const struct sim_maps *maps = &sim->maps;
+    for (uint32_t i = 0; i < sim->options.client_count && !sim->is_broken; i++) {
+        if (sim->clients[i].binding.record)
+            try_op(sim, i, CLIENT_PUT, maps->pools[sim->clients[i].binding.record - 1].key_first);
+        for (const struct sim_pool_record *record = maps->pools; record < maps->pools + maps->pool_count; record++)
+            if (!pools_is_dropped(sim, record->pool.shard_first) &&
+                access_allows(sim, i, CLIENT_GET, record->key_first))
+                use_pool(sim, i, record);
+        if (!sim->is_broken)
+            pools_use(sim, i, NULL);
+    }
+}
+
 /* ---------------------------------------------------------------- configurations */
 
 /* Check that a new reconfigurer can finish a pending change, and that another change is possible afterwards. */
 static void finish_configurations(struct sim *sim)
 {
-    if (sim->options.reconfigurer_count == 0 || sim->is_broken)
+    if (sim->options.reconfigurer_count == 0 || sim_has_map(sim) || sim->is_broken)
         return;
     FOR_EACH_SEQUENCE (sequence, sim) {
         reconfigurer_finish(sim, sequence);
@@ -263,9 +315,13 @@ static void run_without_faults(struct sim *sim)
     sim->is_submitting = false;
     if (!sim->nemesis.is_over)
         nemesis_heal(sim);
+    if (sim_has_map(sim) && !sim->is_broken)
+        editors_settle(sim);
     await_ends(sim, "started during the faults");
     finish_configurations(sim);
     repairs_await(sim);
+    if (sim_has_map(sim))
+        use_pools(sim);
     if (!sim->is_broken)
         read_all(sim);
     if (!sim->is_broken)

@@ -47,6 +47,8 @@ bool sequence_is_live(const struct sim *sim, uint32_t number)
     const struct sim_config *config = sim->configs[number];
     const struct sequence *sequence = config->sequence;
     const uint32_t base = sequence_base(sequence);
+    if (sequence->count == 0)
+        return !sequence->is_dropped;
     if (sequence->is_dropped || (!sequence_contains(sim, number) && !sequence_has_chosen(sim, number)))
         return false;
     if (!is_known(sim, number, true))
@@ -89,6 +91,9 @@ static void choose(struct sim *sim, uint32_t number, uint32_t successor)
 {
     struct sim_config *config = sim->configs[number];
     if (config->chosen == successor)
+        return;
+    maps_watch_decision(sim, number, successor);
+    if (index_of(sim, successor) == 0)
         return;
     if (config->chosen != CONFIG_NONE) {
         broken(sim, "I9", "two successors of c%u have been decided: %s and %s", config->config.index,
@@ -273,6 +278,8 @@ static void watch_final(struct sim *sim, uint32_t host_index, uint32_t number, u
 {
     const char *host = host_name(sim, host_index);
     admit(sim, host_index, number);
+    if (number != CONFIG_NONE && number >= sim->cluster.shard_count && index_of(sim, number) == 0)
+        maps_watch_first(sim, number, true);
     if (number == CONFIG_NONE || !sequence_contains(sim, number))
         broken(sim, "I1", "host %s records %s as finalized, but no host has stored it as a successor", host,
                number == CONFIG_NONE ? "an invalid configuration" : sequence_describe(sim, number).text);
@@ -294,6 +301,13 @@ static void watch_link(struct sim *sim, uint32_t host_index, uint32_t number, st
                               slice_equal(link.descriptor, sim->configs[shadow->next]->descriptor);
     if (is_as_before)
         return;
+    if (link.status == LINK_FINALIZED && link.descriptor.bytes == 0) {
+        if (!sequence_of(sim, number)->is_dropped)
+            broken(sim, "I10", "host %s deletes %s, but no map has dropped its pool", host_name(sim, host_index),
+                   sequence_describe(sim, number).text);
+        shadow->link = LINK_FINALIZED;
+        return;
+    }
     const uint32_t next = link.status == LINK_NONE ? CONFIG_NONE : sequence_number(sim, link.descriptor);
     /* A rival that an interrupted rescue has filled is retired by the configuration with its own index. */
     const uint32_t index_min = shadow->next == CONFIG_NONE ? index_of(sim, number) + sequence_contains(sim, number)
@@ -365,7 +379,7 @@ static void watch_transfer(struct sim *sim, uint32_t host_index, uint32_t number
     const uint32_t moved = now.progress.parts_moved & ~before->parts_moved;
     const bool is_known = final != CONFIG_NONE && index_of(sim, final) >= index_of(sim, number);
     /* Skip the check after finalization: all parts then count as moved, and operations may complete in a successor. */
-    if (moved && !is_known && !sim->configs[number]->is_finalized)
+    if (moved && index_of(sim, number) > 0 && !is_known && !sim->configs[number]->is_finalized)
         check_moved(sim, host_index, number, moved);
     sim->report->reconfigurations.registers_moved += now.progress.register_count - before->register_count;
     sim->report->reconfigurations.bytes_moved += now.progress.bytes - before->bytes;
@@ -444,6 +458,8 @@ static uint32_t watch_joined(struct sim *sim, uint32_t host_index, uint32_t slot
         list_config(sim, host_index, number);
     }
     shadow->slot = slot;
+    if (number >= sim->cluster.shard_count && config->config.index == 0)
+        maps_watch_first(sim, number, false);
     return number;
 }
 
@@ -480,6 +496,12 @@ static void watch_registers(struct sim *sim, uint32_t host_index, uint32_t numbe
                 broken(sim, "P2", "host %s freed a fragment of %s that %s still names", host_name(sim, host_index),
                        sim->keys[i].text, sequence_describe(sim, number).text);
         is_empty = is_empty && error != AREG_OK;
+    }
+    if (sequence->shard == MAP_SHARD &&
+        store_register_get(txn, shadow->slot, slice_borrow(MAP_KEY, strlen(MAP_KEY)), &found) == AREG_OK) {
+        for (uint32_t i = 0; i < found.entry_count; i++)
+            maps_stored(sim, host_index, number, &found.entries[i].entry);
+        is_empty = false;
     }
     shadow->is_empty = is_empty;
 }

@@ -63,6 +63,7 @@ struct sequence {
     uint32_t numbers[CONFIG_COUNT_MAX]; /* maps an index in the sequence to a configuration number */
     uint32_t count;                     /* 0: no host has recorded a c0 as finalized */
     uint32_t base;                      /* index of the last finalized configuration */
+    uint32_t first;                     /* the c0 that hosts have joined, outside the cluster file; or CONFIG_NONE */
     uint32_t floor;                     /* largest finalized index that a reconfiguration has returned */
     uint32_t config_count;              /* with the proposals */
     bool is_dropped;                    /* a map has dropped its pool, so hosts may delete it */

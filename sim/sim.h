@@ -96,6 +96,12 @@ enum sim_shards {
     SIM_SHARDS_ANY,   /* the seed chooses one of the above */
 };
 
+enum sim_map_use {
+    SIM_MAP_OFF,
+    SIM_MAP_ON,  /* admins found and edit the map, and the hosts rebalance; brings FAULT_RECONFIG and repairs */
+    SIM_MAP_ANY, /* the seed chooses */
+};
+
 /** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
@@ -105,6 +111,7 @@ struct sim_options {
     enum sim_restores restores;
     enum sim_call_use calls;
     bool has_disaster; /* one fault beyond the fault model, and an admin who recovers from it; needs one shard */
+    enum sim_map_use map;
     enum sim_shards shards;
     unsigned pool_count;  /* in genesis */
     unsigned shard_count; /* of the first pool; the others have at most as many */
@@ -118,6 +125,7 @@ struct sim_options {
     unsigned depth; /* concurrent operations of each client */
     /* Processes that change configurations. If set, a random choice of faults always includes FAULT_RECONFIG. */
     unsigned reconfigurer_count;
+    unsigned editor_count; /* those among them that work with the map */
     unsigned key_count;
     uint32_t op_count;
     uint32_t value_bytes_max;
@@ -131,7 +139,7 @@ struct sim_options {
 
 enum { SIM_NAME_BYTES = 40, SIM_WHY_BYTES = 400 };
 
-/* A campaign adds up the next six structs field by field, so they may contain only uint64_t counters. */
+/* A campaign adds up the next seven structs field by field, so they may contain only uint64_t counters. */
 struct sim_outcomes {
     uint64_t ok;
     uint64_t not_found;
@@ -200,6 +208,18 @@ struct sim_disasters {
     uint64_t hosts_fenced;       /* that returned after a forced rescue */
 };
 
+/** Counts of runs with a map. */
+struct sim_map_counts {
+    uint64_t runs;
+    uint64_t maps; /* that took effect */
+    struct sim_outcomes commands;
+    uint64_t hosts_removed;
+    uint64_t pools_created;
+    uint64_t pools_deleted;
+    uint64_t pool_op_count;    /* operations in these pools */
+    uint64_t refused_op_count; /* because the pool was deleted */
+};
+
 struct sim_report {
     /* The failed check as named in docs/research/simulator.md, such as "I5" or "liveness"; "" if all passed. */
     char broken[SIM_NAME_BYTES];
@@ -235,6 +255,7 @@ struct sim_report {
     struct sim_role_counts roles;
     struct sim_copies copies;
     struct sim_disasters disasters;
+    struct sim_map_counts maps;
     uint64_t trims_forced;   /* entries that hosts dropped though nothing newer was known to be complete */
     uint64_t latency_max_ns; /* over completed operations */
     uint64_t latency_min_ns;

@@ -124,6 +124,9 @@ static void print(const struct sim *sim, enum trace_kind kind, uint64_t a, uint6
     case TRACE_CALL_DONE:
         print_call(log, kind, a, b, c, d);
         break;
+    case TRACE_MAP:
+        fprintf(log, "map      %" PRIu64 " (%s: %s)\n", a, sim->maps.latest->author, sim->maps.latest->reason);
+        break;
     case TRACE_BROKEN:
         fprintf(log, "BROKEN   %s: %s\n", sim->report->broken, sim->report->why);
         break;

@@ -28,6 +28,7 @@ enum trace_kind {
     TRACE_MOVED,      /* host, number, parts */
     TRACE_CALL_BEGIN, /* client, kind, token or position */
     TRACE_CALL_DONE,  /* client, kind, token or position, outcome */
+    TRACE_MAP,        /* serial number */
 };
 
 /** Record an event. The meaning of a, b, c and d depends on `kind`. */

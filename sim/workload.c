@@ -160,12 +160,13 @@ void workload_next(struct sim *sim, uint32_t client_index)
         client->idle_count++;
         return;
     }
-    if (calls_try_next(sim, client_index))
+    if (pools_try_next(sim, client_index) || (!client->binding.record && calls_try_next(sim, client_index)))
         return;
     struct op_request request = {.kind = draw_kind(sim),
                                  .key_index = (uint32_t)random_below(&sim->random, sim->options.key_count),
                                  .timeout_ns = UINT64_MAX};
     access_shape(sim, client_index, &request);
+    pools_shape(sim, client_index, &request);
     disaster_shape(sim, &request);
     if (request.kind == CLIENT_PUT)
         request.value_bytes = draw_value_bytes(sim);
@@ -284,6 +285,7 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
     trace(sim, TRACE_DONE, client_index, (uintptr_t)done->context, done->error, done->tag.z);
     access_watch_outcome(sim, op);
     watch_outcome(sim, op);
+    pools_watch_outcome(sim, op);
     losses_watch_read(sim, op);
     watch_turn(sim, op);
     watch_base(sim, op);

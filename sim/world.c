@@ -134,6 +134,9 @@ static void handle(struct sim *sim, const struct event *event)
     case EVENT_ADMIN:
         allow_lists_act(sim);
         break;
+    case EVENT_SWITCH_OFF:
+        editors_switch_off(sim, event->a);
+        break;
     case EVENT_STUDY:
         sim->listener->on_event(event->a, event->b, sim->listener->arg);
         break;
@@ -263,11 +266,36 @@ static void draw_shards(struct sim_options *options)
     CHECK(!options->has_disaster || (options->pool_count == 1 && options->shard_count == 1));
 }
 
+static void draw_map(struct sim_options *options)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x6d6170)};
+    const bool can_change = !options->has_faults || options->faults >> FAULT_RECONFIG & 1;
+    if (options->map == SIM_MAP_ANY)
+        options->map = can_change && random_below(&random, 5) == 0 ? SIM_MAP_ON : SIM_MAP_OFF;
+    if (options->map == SIM_MAP_OFF)
+        return;
+    CHECK(!options->has_disaster);
+    options->repairs = SIM_REPAIRS_ON;
+    options->shards = SIM_SHARDS_MANY;
+    if (options->reconfigurer_count == 0)
+        options->reconfigurer_count = 1 + (unsigned)random_below(&random, 3);
+    if (options->editor_count == 0)
+        options->editor_count =
+            options->reconfigurer_count - (options->reconfigurer_count > 1 && random_below(&random, 3));
+    if (options->client_count == 0)
+        options->client_count = 2 + (unsigned)random_below(&random, 5);
+    if (options->op_count == 0)
+        options->op_count = 100 + (unsigned)random_below(&random, 500);
+    if (!options->has_spares && options->spare_count == 0)
+        options->spare_count = (unsigned)u64_min(1 + random_below(&random, 4), SIM_HOST_MAX - options->host_count);
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
     options->pool = draw_pool(options);
     options->roles = draw_roles(options);
+    draw_map(options);
     draw_shards(options);
     options->repairs = options->has_disaster ? SIM_REPAIRS_ON : draw_repairs(options);
     while (options->code.n == 0 || (options->pool == SIM_POOL_DECIDED && !code_can_decide(options->code)))
@@ -290,6 +318,8 @@ static void draw_options(struct sim *sim)
         options->faults =
             draw_restores(options, (uint32_t)random_next(&sim->random) & FAULTS_ALL) |
             (options->reconfigurer_count || options->pool == SIM_POOL_SWITCHED ? UINT32_C(1) << FAULT_RECONFIG : 0);
+    if (sim_has_map(sim))
+        options->faults |= UINT32_C(1) << FAULT_RECONFIG;
     if (options->has_disaster)
         options->faults |= UINT32_C(1) << FAULT_RECONFIG | UINT32_C(1) << FAULT_RESTORE;
     if (!(options->faults >> FAULT_RECONFIG & 1)) {
@@ -369,6 +399,10 @@ static void found_cluster(struct sim *sim)
 /* With reconfigurers, clients pause longer, because changes take longer than reads and writes. So do fences. */
 static uint64_t draw_think(struct sim *sim)
 {
+    if (sim_has_map(sim)) /* The run must last long enough for one rebalancer to take over from another. */
+        return draw_scale(sim, 2 * SECOND, 60 * SECOND) * sim->options.client_count * sim->options.depth /
+                   sim->options.op_count +
+               1;
     if (sim->options.reconfigurer_count > 0 || fault_is_on(sim, FAULT_RESTORE))
         return draw_scale(sim, 100 * US, 100 * MS);
     return random_below(&sim->random, 2) ? draw_scale(sim, 10 * US, 20 * MS) : 0;
@@ -390,6 +424,9 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sim->queue_max = (unsigned)draw_scale(sim, 1, 1024);
     sim->host_count = sim->options.host_count + sim->options.spare_count;
     sim->process_count = sim->options.client_count;
+    sim->maps.founding = CONFIG_NONE;
+    sim->editors = calls_allocate(SIM_RECONFIGURER_MAX * sizeof *sim->editors);
+    report->maps.runs = sim_has_map(sim);
     report->roles.runs = sim->options.roles == SIM_ROLES_ON;
     if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON ||
         sim->options.repairs == SIM_REPAIRS_ON || sim->options.faults >> FAULT_RESTORE & 1)
@@ -433,6 +470,7 @@ void sim_destroy(struct sim *sim)
     free(sim->held);
     events_fini(&sim->events);
     for (uint32_t i = 0; i < sim->process_count; i++) {
+        editor_stop(sim, i);
         connection_drop(sim, i);
         client_destroy(sim->clients[i].engine);
     }
@@ -447,9 +485,11 @@ void sim_destroy(struct sim *sim)
     allow_unref(sim->allow_lists.file);
     for (uint32_t i = 0; i < sim->key_count; i++)
         free(sim->keys[i].chain.versions);
+    maps_fini(&sim->maps);
     names_fini(&sim->names);
     sequence_fini(sim);
     free(sim->links);
+    free(sim->editors);
     free(sim->ops);
     free(sim);
 }

@@ -48,6 +48,7 @@ struct sim_flags {
     bool has_restores;
     bool has_repairs;
     bool has_disaster;
+    bool has_map;
     bool lists_plants;
     bool logs;
 };
@@ -139,6 +140,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
     options->repairs = flags->has_repairs ? SIM_REPAIRS_ON : is_narrowed ? SIM_REPAIRS_OFF : SIM_REPAIRS_ANY;
     options->shards = is_narrowed || flags->shard_count || flags->pool_count ? SIM_SHARDS_GIVEN : SIM_SHARDS_ANY;
+    options->map = flags->has_map ? SIM_MAP_ON : is_narrowed ? SIM_MAP_OFF : SIM_MAP_ANY;
     options->has_disaster = flags->has_disaster;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     return true;
@@ -167,12 +169,13 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
-    fprintf(to, "%s%s%s%s%s\n",
+    fprintf(to, "%s%s%s%s%s%s\n",
             flags->has_calls    ? " --calls"
             : flags->is_decided ? " --decided"
                                 : "",
             flags->has_roles ? " --roles" : "", flags->has_repairs ? " --repairs" : "",
-            flags->has_restores ? " --restores" : "", flags->has_disaster ? " --disaster" : "");
+            flags->has_restores ? " --restores" : "", flags->has_disaster ? " --disaster" : "",
+            flags->has_map ? " --map" : "");
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -305,6 +308,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.pool = pool_for(plant);
     campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.shards = SIM_SHARDS_GIVEN;
+    campaign.sim.map = plant_info(plant)->needs_map || flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
@@ -433,7 +437,8 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->pool_count || flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count ||
            flags->depth || flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
-           flags->is_decided || flags->has_restores || flags->has_roles || flags->has_repairs || flags->has_disaster;
+           flags->is_decided || flags->has_restores || flags->has_roles || flags->has_repairs || flags->has_disaster ||
+           flags->has_map;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -453,10 +458,13 @@ static int settle_and_run(struct sim_flags *flags)
         options.restores = SIM_RESTORES_ON;
     if (plant_info(plant)->needs_calls)
         options.calls = SIM_CALLS_ON;
+    if (plant_info(plant)->needs_map)
+        options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
-    if (options.has_disaster &&
-        (flags->shard_count > 1 || flags->pool_count > 1 || flags->host_count > SIM_DISASTER_HOST_MAX))
-        return program_fail_usage("a run with a disaster has one shard, and at most %d hosts", SIM_DISASTER_HOST_MAX);
+    if (options.has_disaster && (options.map == SIM_MAP_ON || flags->shard_count > 1 || flags->pool_count > 1 ||
+                                 flags->host_count > SIM_DISASTER_HOST_MAX))
+        return program_fail_usage("a run with a disaster has one shard, no map, and at most %d hosts",
+                                  SIM_DISASTER_HOST_MAX);
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
         return program_fail_usage("--log, --diff and --history are for a single run");
@@ -490,6 +498,8 @@ static enum exit_code run_sim(struct call *call)
         {"repairs", 0, FLAG_SWITCH, &flags.has_repairs, NULL, "let hosts scrub and repair their fragments", 0, 0},
         {"disaster", 0, FLAG_SWITCH, &flags.has_disaster, NULL,
          "add a fault beyond the fault model, and an admin who follows status", 0, 0},
+        {"map", 0, FLAG_SWITCH, &flags.has_map, NULL,
+         "let admins add and remove hosts and pools, and the hosts rebalance", 0, 0},
         {"hosts", 0, FLAG_COUNT, &flags.host_count, "N",
          "number of hosts; requires --code (default: as many as the code needs)", 1, SIM_HOST_MAX},
         {"shards", 0, FLAG_COUNT, &flags.shard_count, "N",

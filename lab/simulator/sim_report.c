@@ -33,6 +33,8 @@ static void sim_report_setting(const struct sim_options *drawn, FILE *to)
         fprintf(to, "; roles");
     if (drawn->repairs == SIM_REPAIRS_ON)
         fprintf(to, "; repairs");
+    if (drawn->map == SIM_MAP_ON)
+        fprintf(to, "; a map with %u admins", drawn->editor_count);
     fputc('\n', to);
 }
 
@@ -58,7 +60,7 @@ static void print_outcomes(const char *name, const struct sim_outcomes *outcomes
 static void print_reconfigurations(const struct sim_reconfigurations *counts, FILE *to)
 {
     char bytes[UNITS_TEXT_BYTES];
-    if (counts->begun == 0)
+    if (counts->begun == 0 && counts->decided == 0)
         return;
     fprintf(to,
             "changes   started %" PRIu64 ": ok %" PRIu64 ", stale plan %" PRIu64 ", failed %" PRIu64
@@ -100,6 +102,18 @@ static void print_roles(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_NOTHING]);
 }
 
+static void print_maps(const struct sim_map_counts *counts, FILE *to)
+{
+    if (counts->runs == 0)
+        return;
+    fprintf(to,
+            "maps      runs %" PRIu64 "; maps %" PRIu64 ", hosts removed %" PRIu64 ", pools created %" PRIu64
+            ", deleted %" PRIu64 "; operations in them %" PRIu64 " (%" PRIu64 " refused)\n",
+            counts->runs, counts->maps, counts->hosts_removed, counts->pools_created, counts->pools_deleted,
+            counts->pool_op_count, counts->refused_op_count);
+    print_outcomes("commands", &counts->commands, to);
+}
+
 static void print_disasters(const struct sim_disasters *counts, FILE *to)
 {
     if (counts->runs == 0)
@@ -129,6 +143,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_reconfigurations(&report->reconfigurations, to);
     print_decided(&report->decided, to);
     print_roles(&report->roles, to);
+    print_maps(&report->maps, to);
     print_disasters(&report->disasters, to);
     if (report->rebuilt_count > 0)
         fprintf(to, "repairs   fragments rebuilt %" PRIu64 "\n", report->rebuilt_count);
@@ -210,6 +225,14 @@ static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
             counts->settled[SETTLED_SAME] + counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT]);
 }
 
+static void print_maps_json(const struct sim_map_counts *counts, FILE *to)
+{
+    fprintf(to,
+            ",\"maps\":{\"runs\":%" PRIu64 ",\"maps\":%" PRIu64 ",\"hosts_removed\":%" PRIu64
+            ",\"pools_created\":%" PRIu64 ",\"pools_deleted\":%" PRIu64 "}",
+            counts->runs, counts->maps, counts->hosts_removed, counts->pools_created, counts->pools_deleted);
+}
+
 static void print_disasters_json(const struct sim_disasters *counts, FILE *to)
 {
     fprintf(to,
@@ -236,6 +259,7 @@ static void print_counts_json(const struct sim_report *report, FILE *to)
     print_decided_json(&report->decided, to);
     print_roles_json(&report->roles, to);
     print_disasters_json(&report->disasters, to);
+    print_maps_json(&report->maps, to);
     fprintf(to, ",\"copies\":{\"fenced\":%" PRIu64 ",\"unnoticed\":%" PRIu64 "}", report->copies.fenced,
             report->copies.unnoticed);
 }

@@ -40,6 +40,10 @@ struct calm_options {
     unsigned host_count;   /* default: as many as the code needs; extra hosts can become members later */
     unsigned reconfigurer_count;
     bool has_repairs;
+    unsigned editor_count; /* of the reconfigurers; with any, the run has a map */
+    unsigned spare_count;  /* with a map: hosts outside the cluster file */
+    unsigned shard_count;  /* default: 1 */
+    bool has_roles;
     uint64_t delay_min_ns; /* message delay; default: 100 us */
     uint64_t delay_max_ns; /* 0: constant */
     uint64_t quota_bytes;  /* of each host's disk; 0: none */

@@ -1,0 +1,159 @@
+/*
+ * Pools that are created during a run, and the clients that use them by name. A client keeps its pool, and whatever map
+ * its engine has, also when the pool is deleted and its name is given to another one.
+ */
+#include "sim/inside.h"
+
+#include <string.h>
+
+/* ---------------------------------------------------------------- the pools of the maps */
+
+static struct sim_pool_record *record_of(const struct sim *sim, uint32_t shard)
+{
+    for (uint32_t i = 0; i < sim->maps.pool_count; i++)
+        if (shard_pool_number(sim->maps.pools[i].pool.shard_first) == shard_pool_number(shard))
+            return &sim->maps.pools[i];
+    return NULL;
+}
+
+/* Each key extends one of genesis, so that the prefixes of grants match it. */
+static void add_keys(struct sim *sim, struct sim_pool_record *record)
+{
+    const struct pool *pool = &record->pool;
+    record->key_first = sim->key_count;
+    for (uint32_t i = 0; i < u64_max(POOL_KEY_COUNT, pool->shard_count / 4) && sim->key_count < SIM_KEY_MAX; i++) {
+        struct sim_key *key = &sim->keys[sim->key_count];
+        key->text_bytes = (uint32_t)snprintf(key->text, sizeof key->text, "k%u.%u", i % 8, sim->key_count);
+        key->written_ns = UINT64_MAX;
+        const uint64_t place = key_hash(slice_borrow(key->text, key->text_bytes)) % pool->shard_count;
+        struct sequence *sequence = sequence_of_shard(sim, pool->shard_first + (uint32_t)place);
+        if (sequence->key_count == sequence->key_room)
+            break;
+        sequence_add_key(sim, sequence, sim->key_count++);
+        record->key_count++;
+    }
+}
+
+void pools_follow(struct sim *sim, const struct map *map)
+{
+    struct sim_maps *maps = &sim->maps;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        const uint32_t first = pool->pool.shard_first;
+        if (pool->state != POOL_READY || shard_pool_number(first) == 0)
+            continue;
+        if (sequence_of_shard(sim, first)->is_dropped)
+            broken(sim, "P1", "pool %s is ready in map %llu, but an earlier map has dropped its number",
+                   pool->pool.name, (unsigned long long)map->serial);
+        if (record_of(sim, first))
+            continue;
+        CHECK(array_grow((void **)&maps->pools, maps->pool_count, &maps->pool_room, sizeof *maps->pools));
+        maps->pools[maps->pool_count] = (struct sim_pool_record){.pool = pool->pool, .freed_ns = UINT64_MAX};
+        add_keys(sim, &maps->pools[maps->pool_count++]);
+        sim->report->maps.pools_created++;
+    }
+    for (struct sim_pool_record *record = maps->pools; record < maps->pools + maps->pool_count; record++) {
+        if (record->freed_ns == UINT64_MAX && !map_pool_of_shard(map, record->pool.shard_first)) {
+            record->freed_ns = sim->now_ns;
+            sim->report->maps.pools_deleted++;
+        }
+    }
+    FOR_EACH_SEQUENCE (sequence, sim)
+        sequence->is_dropped |= pools_is_dropped(sim, sequence->shard);
+}
+
+bool pools_is_dropped(const struct sim *sim, uint32_t shard)
+{
+    const struct map *map = sim->maps.latest;
+    if (!map || shard_pool_number(shard) == 0 || shard_pool_number(shard) >= map->next_pool_number)
+        return false;
+    const struct map_pool *pool = map_pool_of_shard(map, shard);
+    return !pool || pool->state == POOL_DELETING;
+}
+
+/* ---------------------------------------------------------------- clients */
+
+void pools_use(struct sim *sim, uint32_t client_index, const char *name)
+{
+    struct sim_client *client = &sim->clients[client_index];
+    CHECK(client_use_pool(client->engine, name) == AREG_OK);
+    client->binding = (struct sim_binding){.is_finding = name != NULL};
+    if (!name)
+        return;
+    const struct client_op op = {.kind = CLIENT_FIND_POOL, .deadline_ns = UINT64_MAX};
+    uint64_t id;
+    snprintf(client->binding.name, sizeof client->binding.name, "%s", name);
+    client->binding.serial = sim->maps.latest->serial;
+    client->outstanding_count++;
+    sim->open_op_count++;
+    trace_note(sim, "c%u looks for pool %s", client_index + 1, name);
+    CHECK(client_submit(client->engine, process_now(sim, client_index), &op, &id) == AREG_OK);
+    process_drain(sim, client_index);
+}
+
+/* The first client stays with the pools of the cluster file. */
+bool pools_try_next(struct sim *sim, uint32_t client_index)
+{
+    struct sim_client *client = &sim->clients[client_index];
+    const struct sim_maps *maps = &sim->maps;
+    if (maps->pool_count == 0 || client_index == 0)
+        return false;
+    if (client->outstanding_count == 0 && random_below(&sim->random, client->binding.record ? 40 : 5) == 0) {
+        const uint64_t which = random_below(&sim->random, maps->pool_count + 1);
+        pools_use(sim, client_index, which < maps->pool_count ? maps->pools[which].pool.name : NULL);
+    }
+    client->binding.waiting_count += client->binding.is_finding;
+    return client->binding.is_finding;
+}
+
+/* Whether every map since the client began to look has a ready pool of this name. */
+static bool was_ready(const struct sim_maps *maps, const struct sim_binding *binding)
+{
+    for (const struct sent_map *sent = maps->sent; sent < maps->sent + maps->sent_count; sent++) {
+        const struct map_pool *pool = map_pool_named(sent->map, binding->name);
+        if (sent->is_chosen && sent->map->serial >= binding->serial && (!pool || pool->state != POOL_READY))
+            return false;
+    }
+    return true;
+}
+
+void pools_found(struct sim *sim, uint32_t client_index, const struct client_done *done)
+{
+    struct sim_client *client = &sim->clients[client_index];
+    struct sim_binding *binding = &client->binding;
+    const struct sim_pool_record *record = done->error == AREG_OK ? record_of(sim, done->shard_first) : NULL;
+    binding->is_finding = false;
+    client->outstanding_count--;
+    sim->open_op_count--;
+    if (record && strcmp(record->pool.name, binding->name) == 0)
+        binding->record = (uint32_t)(record - sim->maps.pools) + 1;
+    else if (done->error == AREG_OK)
+        broken(sim, "P1", "c%u has found a pool %s that was never ready", client_index + 1, binding->name);
+    else if (done->error == AREG_EINVAL ? was_ready(&sim->maps, binding) : done->error != AREG_EACCES)
+        broken(sim, "outcome", "c%u cannot find the pool %s: %s", client_index + 1, binding->name, done->detail);
+    if (!binding->record)
+        CHECK(client_use_pool(client->engine, NULL) == AREG_OK);
+    for (; binding->waiting_count > 0; binding->waiting_count--)
+        workload_think(sim, client_index);
+}
+
+void pools_shape(struct sim *sim, uint32_t client_index, struct op_request *request)
+{
+    const uint32_t record = sim->clients[client_index].binding.record;
+    if (record)
+        request->key_index = sim->maps.pools[record - 1].key_first +
+                             (uint32_t)random_below(&sim->random, sim->maps.pools[record - 1].key_count);
+}
+
+void pools_watch_outcome(struct sim *sim, const struct sim_op *op)
+{
+    const uint32_t shard = sim->keys[op->key_index].sequence->shard;
+    const struct sim_pool_record *record = shard_pool_number(shard) > 0 ? record_of(sim, shard) : NULL;
+    if (!record)
+        return;
+    sim->report->maps.pool_op_count++;
+    sim->report->maps.refused_op_count += op->error == AREG_EINVAL;
+    const bool has_result = op->error == AREG_OK || op->error == AREG_ENOTFOUND || op->error == AREG_ESTALE;
+    if (has_result && op->start_ns > record->freed_ns && !sim->maps.has_lingerer)
+        broken(sim, "P5", "%s: an operation ended with %s in pool %s, whose name was free when it began",
+               sim->keys[op->key_index].text, error_name(op->error), record->pool.name);
+}

@@ -1,0 +1,338 @@
+/*
+ * The schedules that break the rules of the map (docs/internals/map.md). Each passes as it is, and fails with its
+ * planted bug.
+ */
+#include "calm.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+/* The processes. The hosts' tasks follow. */
+enum { CLIENT, ALICE, BOB, MAPLESS, TASKS };
+enum { RULE_COUNT = 2, ALL_HOSTS = UINT32_MAX };
+
+/* Hold these messages of a process. */
+struct rule {
+    uint32_t process; /* TASKS: those of every host */
+    enum message_kind kind;
+    uint32_t hosts; /* bitmap; 0: the rule is off */
+    enum { REQUESTS, REPLIES } way;
+};
+
+struct play {
+    struct calm calm;
+    struct sim *sim;
+    struct rule rules[RULE_COUNT];
+};
+
+static bool is_held(const struct transit *transit, void *arg)
+{
+    const struct play *play = arg;
+    const uint32_t process = transit->client_index < TASKS ? transit->client_index : TASKS;
+    for (const struct rule *rule = play->rules; rule < play->rules + RULE_COUNT; rule++)
+        if (rule->process == process && rule->kind == transit->kind && (rule->way == REQUESTS) == transit->to_host &&
+            rule->hosts >> transit->host_index & 1)
+            return true;
+    return false;
+}
+
+static void hold(struct play *play, unsigned which, struct rule rule)
+{
+    play->rules[which] = rule;
+    play->sim->holds = is_held;
+    play->sim->holds_arg = play;
+}
+
+/* End a rule, and deliver or lose what it has held. */
+static void release(struct play *play, unsigned which, bool is_lost)
+{
+    struct sim *sim = play->sim;
+    size_t kept_count = 0;
+    play->rules[which].hosts = 0;
+    for (size_t i = 0; i < sim->held_count; i++) {
+        if (is_held(sim->held[i], play))
+            sim->held[kept_count++] = sim->held[i];
+        else if (is_lost)
+            transit_free(sim->held[i]);
+        else
+            sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_PACKET, .packet = sim->held[i]});
+    }
+    assert_true(kept_count < sim->held_count || sim->is_broken);
+    sim->held_count = kept_count;
+}
+
+/* Run until a further message is held, and a moment longer. */
+static void await_hold(struct play *play)
+{
+    struct sim *sim = play->sim;
+    const size_t held_count = sim->held_count;
+    const uint64_t until_ns = sim->now_ns + 5 * SECOND;
+    while (sim->held_count == held_count && !sim->is_broken && sim_step(sim, until_ns))
+        ;
+    sim_pass(sim, 5 * MS);
+}
+
+static void begin(struct play *play, uint32_t admin, struct sim_edit edit)
+{
+    editor_begin(play->sim, admin, &edit, 30 * SECOND);
+    await_hold(play);
+}
+
+static void run(struct play *play, struct sim_edit edit)
+{
+    assert_true(editors_run(play->sim, &edit) == AREG_OK || play->sim->is_broken);
+}
+
+static struct sim_edit creation(const char *name, unsigned copy_count)
+{
+    struct sim_edit edit = {.kind = EDIT_CREATE_POOL, .pool = {.code = code_plain(copy_count, 1), .shard_count = 1}};
+    snprintf(edit.pool.name, sizeof edit.pool.name, "%s", name);
+    return edit;
+}
+
+static const struct sim_edit founding = {.kind = EDIT_NOTHING};
+static const struct sim_edit new_delta = {.kind = EDIT_SET_DELTA, .pool = {.name = "default", .delta = 2}};
+static const struct sim_edit fourth_host = {.kind = EDIT_ADD_HOST, .host_index = 3, .number = 1};
+
+/* Replace s3 by s4, as a command without a map does. */
+static const struct sim_change *begin_change(struct play *play, uint32_t shard)
+{
+    const struct wish wish = {.code = code_plain(3, 1), .count = 3, .hosts = {0, 1, 3}};
+    const struct change_request request = {
+        .goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = shard, .timeout_ns = UINT64_MAX};
+    const uint32_t change_index = reconfigurer_submit(play->sim, MAPLESS, &request);
+    await_hold(play);
+    return play->sim->changes.items[change_index];
+}
+
+static enum areg_error use_pool(struct play *play, enum client_op_kind kind)
+{
+    if (!play->sim->clients[CLIENT].binding.record) {
+        pools_use(play->sim, CLIENT, "a");
+        sim_pass(play->sim, SECOND);
+    }
+    return calm_do(&play->calm, CLIENT, kind, play->sim->maps.pools[0].key_first, 100)->error;
+}
+
+/* ---------------------------------------------------------------- founding */
+
+static void two_admins_found_at_once(struct play *play)
+{
+    editor_begin(play->sim, ALICE, &founding, 30 * SECOND);
+    editor_begin(play->sim, BOB, &founding, 30 * SECOND);
+    sim_pass(play->sim, 5 * SECOND);
+    assert_true(play->sim->is_broken || play->sim->maps.latest->serial == 2);
+}
+
+static void a_change_meets_a_decided_founding(struct play *play)
+{
+    hold(play, 0, (struct rule){ALICE, MESSAGE_FINALIZE, ALL_HOSTS, REQUESTS});
+    begin(play, ALICE, founding);
+    for (unsigned i = 0; i < 2 && !play->sim->is_broken; i++) {
+        play->sim->clients[MAPLESS].is_old = i == 0;
+        assert_true(begin_change(play, 0)->error == AREG_ESTALE || play->sim->is_broken);
+    }
+    release(play, 0, false);
+}
+
+static void a_founding_meets_a_decided_change(struct play *play)
+{
+    play->sim->clients[MAPLESS].is_old = true;
+    hold(play, 0, (struct rule){MAPLESS, MESSAGE_WRITE_CONFIG, ALL_HOSTS, REQUESTS});
+    begin_change(play, 1);
+    run(play, founding);
+    release(play, 0, false);
+}
+
+/* ---------------------------------------------------------------- hosts */
+
+static void a_proposal_arrives_after_a_later_map(struct play *play)
+{
+    hold(play, 0, (struct rule){TASKS, MESSAGE_ACCEPT, ALL_HOSTS, REQUESTS});
+    run(play, fourth_host);
+    await_hold(play);
+    run(play, (struct sim_edit){.kind = EDIT_REMOVE_HOST, .host_index = 3});
+    release(play, 0, false);
+}
+
+static void a_host_is_removed_after_a_decision_that_nobody_knows(struct play *play)
+{
+    hold(play, 0, (struct rule){TASKS, MESSAGE_WRITE_CONFIG, ALL_HOSTS, REQUESTS});
+    run(play, fourth_host);
+    await_hold(play);
+    run(play, (struct sim_edit){.kind = EDIT_REMOVE_HOST, .host_index = 3});
+    for (uint32_t i = 0; i < 3; i++)
+        calm_crash_host(&play->calm, i);
+    release(play, 0, true);
+    for (uint32_t i = 0; i < 3; i++)
+        calm_start_host(&play->calm, i);
+}
+
+/* Each host shares shards with more hosts than it greets in turn within a second. */
+static void many_hosts_commit(struct play *play)
+{
+    const struct pool pool = {.name = "a", .code = code_plain(24, 12), .shard_count = 8};
+    run(play, (struct sim_edit){.kind = EDIT_CREATE_POOL, .pool = pool});
+    sim_pass(play->sim, 2 * SECOND);
+    use_pool(play, CLIENT_PUT);
+    sim_pass(play->sim, 2 * SECOND);
+}
+
+/* ---------------------------------------------------------------- pools */
+
+static void two_admins_create_pools_at_once(struct play *play)
+{
+    run(play, founding);
+    hold(play, 0, (struct rule){ALICE, MESSAGE_FINALIZE, ALL_HOSTS, REQUESTS});
+    begin(play, ALICE, creation("a", 3));
+    begin(play, BOB, creation("b", 3));
+    release(play, 0, false);
+    sim_pass(play->sim, SECOND);
+    assert_true(play->sim->is_broken || play->sim->maps.pool_count == 2);
+}
+
+static void a_reservation_is_replaced(struct play *play)
+{
+    run(play, founding);
+    hold(play, 0, (struct rule){ALICE, MESSAGE_FINALIZE, ALL_HOSTS, REPLIES});
+    hold(play, 1, (struct rule){BOB, MESSAGE_JOIN, ALL_HOSTS, REQUESTS});
+    begin(play, ALICE, creation("a", 3));
+    begin(play, BOB, creation("a", 3));
+    release(play, 0, false);
+    sim_pass(play->sim, 100 * MS);
+    release(play, 1, false);
+    sim_pass(play->sim, SECOND);
+    assert_true(play->sim->is_broken || play->sim->maps.pool_count == 1);
+}
+
+static void an_old_map_reaches_a_member_of_a_new_pool(struct play *play)
+{
+    run(play, founding);
+    for (uint32_t i = 0; i < 2; i++) { /* so that no host hands it a later one */
+        disaster_cut_link(play->sim, TASKS + i, 2, 1);
+        disaster_cut_link(play->sim, TASKS + 2, i, 1);
+    }
+    hold(play, 0, (struct rule){ALICE, MESSAGE_WRITE_MAP, 1 << 2, REQUESTS});
+    hold(play, 1, (struct rule){BOB, MESSAGE_FINALIZE, ALL_HOSTS, REQUESTS});
+    begin(play, ALICE, (struct sim_edit){.kind = EDIT_SET_WEIGHT, .number = 2});
+    begin(play, BOB, creation("a", 3));
+    release(play, 0, false);
+    sim_pass(play->sim, 30 * MS);
+    release(play, 1, false);
+    network_heal(play->sim);
+}
+
+static void only_a_client_reaches_the_host_of_a_deleted_pool(struct play *play)
+{
+    struct sim *sim = play->sim;
+    run(play, creation("a", 1));
+    assert_int_equal(use_pool(play, CLIENT_PUT), AREG_OK);
+    const uint32_t member = sim->configs[sequence_base(sequence_from(sim, POOL_SHARD_SPAN))]->hosts[0];
+    hold(play, 0, (struct rule){0}); /* In a run that holds messages, the fence's numbers may take any time. */
+    for (uint32_t i = ALICE; i < sim->process_count; i++)
+        for (uint32_t j = 0; j < sim->host_count; j++)
+            if ((j == member) != (i == TASKS + member))
+                disaster_cut_link(sim, i, j, 1);
+    run(play, (struct sim_edit){.kind = EDIT_DELETE_POOL, .pool.name = "a"});
+    sim_pass(sim, 30 * SECOND);
+    use_pool(play, CLIENT_PUT);
+    network_heal(sim);
+    editors_await_hosts(sim);
+    assert_true(sim->is_broken || use_pool(play, CLIENT_PUT) == AREG_EINVAL);
+}
+
+/* ---------------------------------------------------------------- roles */
+
+static void a_writer_puts_in_the_shard_of_the_map(struct play *play)
+{
+    run(play, new_delta);
+    calm_do(&play->calm, CLIENT, CLIENT_PUT, 0, 100);
+    access_forge_map(play->sim, CLIENT, 0);
+    sim_pass(play->sim, 30 * MS);
+}
+
+static void a_key_with_a_prefix_reads_in_a_new_pool(struct play *play)
+{
+    play->sim->clients[CLIENT].access.grant = (struct grant){.role = ROLE_WRITE, .prefix_count = 1, .prefixes = {"k"}};
+    run(play, creation("a", 3));
+    assert_true(use_pool(play, CLIENT_GET) == AREG_EACCES || play->sim->is_broken);
+}
+
+/* ---------------------------------------------------------------- the test */
+
+static const struct schedule {
+    void (*play)(struct play *play);
+    const char *check; /* that fails with the bug */
+    enum plant plant;
+    unsigned host_count;
+} schedules[] = {
+    {two_admins_found_at_once, "P1", PLANT_FOUND_UNDECIDED, 3},
+    {a_change_meets_a_decided_founding, "P1", PLANT_FOUND_IGNORED, 3},
+    {a_founding_meets_a_decided_change, "wanted", PLANT_FOUND_UNSWEPT, 3},
+    {a_proposal_arrives_after_a_later_map, "serial", PLANT_CHANGE_OLD_MAP, 3},
+    {a_host_is_removed_after_a_decision_that_nobody_knows, "P3", PLANT_REMOVE_UNSWEPT, 3},
+    {many_hosts_commit, "fence", PLANT_GREET_ONLY_IN_TURN, 56},
+    {two_admins_create_pools_at_once, "P1", PLANT_POOL_NUMBER_LATE, 3},
+    {a_reservation_is_replaced, "P1", PLANT_POOL_PUBLISH_BLIND, 3},
+    {an_old_map_reaches_a_member_of_a_new_pool, "I10", PLANT_CLEANUP_FUTURE_NUMBER, 3},
+    {only_a_client_reaches_the_host_of_a_deleted_pool, "P5", PLANT_POOL_NAME_EARLY, 3},
+    {a_writer_puts_in_the_shard_of_the_map, "access", PLANT_MAP_BY_WRITER, 3},
+    {a_key_with_a_prefix_reads_in_a_new_pool, "access", PLANT_POOL_BY_PREFIX_GRANT, 3},
+};
+enum { SCHEDULE_COUNT = sizeof schedules / sizeof schedules[0] };
+
+/* Returns whether the expected check, or none, has failed. */
+static bool perform(const struct schedule *schedule, bool is_planted)
+{
+    struct play play = {0};
+    plant_set(is_planted ? schedule->plant : PLANT_NONE);
+    calm_init(&play.calm, &(struct calm_options){.code = "repl:3",
+                                                 .host_count = schedule->host_count,
+                                                 .spare_count = 1,
+                                                 .shard_count = 4,
+                                                 .reconfigurer_count = 3,
+                                                 .editor_count = 2,
+                                                 .has_roles = strcmp(schedule->check, "access") == 0});
+    play.sim = play.calm.sim;
+    schedule->play(&play);
+    sim_pass(play.sim, 100 * MS);
+    if (!play.sim->is_broken && schedule->host_count == 3)
+        editors_settle(play.sim);
+    const struct sim_report *report = &play.calm.report;
+    printf("%-22s %-9s %s\n", plant_info(is_planted ? schedule->plant : PLANT_NONE)->name, report->broken, report->why);
+    sim_destroy(play.sim);
+    plant_set(PLANT_NONE);
+    return strcmp(report->broken, is_planted ? schedule->check : "") == 0;
+}
+
+static void each_schedule_fails_only_with_its_planted_bug(void **state)
+{
+    (void)state;
+    unsigned wrong_count = 0;
+    for (const struct schedule *schedule = schedules; schedule < schedules + SCHEDULE_COUNT; schedule++)
+        wrong_count += !perform(schedule, false) + !perform(schedule, true);
+    assert_int_equal(wrong_count, 0);
+}
+
+static void every_planted_bug_of_the_map_has_a_schedule(void **state)
+{
+    (void)state;
+    for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++) {
+        bool has_schedule = false;
+        for (unsigned i = 0; i < SCHEDULE_COUNT; i++)
+            has_schedule |= schedules[i].plant == plant;
+        assert_int_equal(has_schedule, plant_info(plant)->needs_map);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_schedule_fails_only_with_its_planted_bug),
+        cmocka_unit_test(every_planted_bug_of_the_map_has_a_schedule),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
