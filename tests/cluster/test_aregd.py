@@ -173,6 +173,7 @@ class AregdTest(unittest.TestCase):
         self.assertRegex(result.stdout, r"log.level +debug +--log-level")
         self.assertRegex(result.stdout, r"storage.sync +batch +default")
         self.assertIn('cluster "c", 1 hosts', result.stdout)
+        self.assertIn("write: shards = 64;", result.stdout)
         self.write("aregd.conf", '\nid = "s1";\nstorage: { quta = "1 GiB"; };\n')
         result = self.run_aregd("--check", "-c", self.path("aregd.conf"))
         self.assertEqual(result.returncode, 2)

@@ -16,21 +16,26 @@ class Copies(unittest.TestCase):
 
                 harness.wait_until(is_latest, 30, f"{host} has the map")
 
-            harness.must(cluster.reconfig("pool", "create", "videos", "--plain", "--code", "repl:3", "--shards", 2))
-            before = cluster.own_status("s3")["store"]["fragment_bytes"]
-            harness.must(cluster.areg("put", "--pool", "videos", "intro", "-", stdin=bytes(1 << 20)))
-            harness.wait_until(lambda: cluster.own_status("s3")["store"]["fragment_bytes"] >= before + (1 << 20), 30,
-                               "s3 has the value")  # fmt: skip
+            def stored_bytes(host: str) -> int:
+                return int(cluster.own_status(host)["store"]["fragment_bytes"])
+
+            # A write to this code ends only when all three hosts have it.
+            create = ("pool", "create", "videos", "--plain", "--code", "rs:3,2", "--shards", 1, "--force")
+            harness.must(cluster.reconfig(*create))
+            harness.must(cluster.areg("put", "--pool", "videos", "intro", "-", stdin=bytes(2 << 20)))
+            self.assertGreaterEqual(stored_bytes("s3"), 1 << 20)
             cluster.kill("s3")
             harness.must(cluster.reconfig("pool", "delete", "videos", "--yes", "--no-wait"))
             cluster.start_hosts("s3")
+            harness.wait_until(lambda: stored_bytes("s3") < 1 << 20, 30, "s3 has deleted the pool")
             await_copy("s3")
-            harness.wait_until(lambda: cluster.own_status("s3")["store"]["fragment_bytes"] < 1 << 20, 30, "space")
 
-            cluster.kill("s2")
-            shutil.rmtree(cluster.dir / "s2")
-            cluster.start_hosts("s2")
-            await_copy("s2")
+            harness.must(cluster.reconfig("host", "add", *cluster.add_hosts("s4")))
+            await_copy("s4")
+            cluster.kill("s4")
+            shutil.rmtree(cluster.dir / "s4")
+            cluster.start_hosts("s4")
+            await_copy("s4")
 
 
 if __name__ == "__main__":

@@ -82,6 +82,7 @@ static void finalized_configurations_outlive_their_deletion_and_restarts(void **
         assert_int_equal(join(&host, &chain[i]), REPLY_OK);
         assert_int_equal(finalize(&host, &chain[i]), REPLY_OK);
     }
+    test_host_pass(&host, 2 * REPLICA_LINGER_NS);
     test_host_restart(&host);
     assert_int_equal(test_host_counters(&host).retired, 0);
     expect_kept(3, 1);
