@@ -325,6 +325,8 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
         memberships_find(&replica->memberships, membership->config.shard, membership->config.parent);
     const struct seat parent_seat = parent ? seat_of(parent, txn) : (struct seat){0};
     struct adopt_effect effect;
+    /* Otherwise a full cluster could not grow. The rebalancer changes few shards at a time, and each frees as much. */
+    seat.may_exceed_quota |= map_copy_latest(&replica->map)->serial > 0;
     seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, request->key);
     const enum areg_error error = transfer_adopt(&seat, parent ? &parent_seat : NULL, request, reply, &effect);
     if (error != AREG_OK)
