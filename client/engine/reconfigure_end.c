@@ -68,7 +68,8 @@ void reconfigure_end_founded(struct client *client, struct operation *operation)
         return;
     }
     outcome->later_serial = 1;
-    snprintf(outcome->detail, sizeof outcome->detail, "another admin has begun to found the map");
+    snprintf(outcome->detail, sizeof outcome->detail,
+             "another admin has begun to found the map; complete that with: areg-reconfig resume");
     reconfigure_end(client, operation, AREG_ESTALE);
 }
 

@@ -156,6 +156,18 @@ static enum exit_code check_as_apply(struct edit *edit)
     return code;
 }
 
+/* Another admin may have deleted the pool meanwhile, and created one with its name. */
+static enum exit_code check_pool(struct edit *edit)
+{
+    const struct map_pool *pool = edit->pool_name ? map_pool_named(edit->base, edit->pool_name) : NULL;
+    const uint32_t end = pool ? pool->pool.shard_first + pool->pool.shard_count : 0;
+    if (edit->is_repeated && end != 0 && end != edit->pool_end)
+        return call_fail(edit->admin->call, EXIT_CODE_CONFLICT,
+                         "another command has created pool %s meanwhile; nothing was changed", edit->pool_name);
+    edit->pool_end = end;
+    return EXIT_CODE_OK;
+}
+
 static enum exit_code prepare(struct edit *edit)
 {
     struct admin *admin = edit->admin;
@@ -165,6 +177,8 @@ static enum exit_code prepare(struct edit *edit)
     enum exit_code code = admin_survey(admin, &edit->base, &edit->view);
     if (!code && !edit->is_plan)
         code = hosts_check_admin(admin, edit->view.hosts, edit->view.host_count);
+    if (!code)
+        code = check_pool(edit);
     if (!code)
         code = ask_newcomers(edit, newcomers);
     if (!code)
@@ -273,7 +287,6 @@ static enum exit_code carry_out(struct edit *edit, bool *is_again)
         (struct map_job_options){.goal = creates ? MAP_CREATE_POOL : MAP_WRITE, .base = edit->base, .edited = edited});
     enum exit_code code = EXIT_CODE_OK;
     *is_again = written.error == AREG_ESTALE && !written.is_written && !edit->is_once;
-    edit->has_conflicted = *is_again;
     if (!written.error && !call->flags.quiet && !call->flags.json)
         outlook_print(&edit->outlook, stderr);
     if (!written.error)
@@ -320,6 +333,7 @@ enum exit_code edit_run(struct edit *edit)
         bool is_again = false;
         const enum exit_code code = attempt(edit, &is_again);
         forget(edit);
+        edit->is_repeated = true;
         if (!is_again)
             return code;
     }

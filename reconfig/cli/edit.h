@@ -26,7 +26,8 @@ struct edit {
     unsigned newcomer_count;
     struct map_host named[HOST_COUNT_MAX]; /* the newcomers; address and weight are optional */
 
-    bool has_conflicted;
+    bool is_repeated;  /* after the founding, or after a conflict */
+    uint32_t pool_end; /* after the shards that `pool_name` had at the first attempt; 0: there was no such pool */
     struct map_host newcomers[HOST_COUNT_MAX]; /* the same, with addresses, weights and incarnations */
     struct map *base;                          /* the register's, or that which the founding would give */
     struct map_edit made;

@@ -111,10 +111,6 @@ static enum exit_code carry_out(struct apply *apply, struct shards *shards, stru
         runs_add(&runs, shards_find(shards, proposal->plans[i].base.shard), &proposal->plans[i]);
     code = watch_runs(shards, &runs, proposal, proposal->register_count);
     moves_advise(apply->admin, &apply->change, code);
-    if (runs_have_met_map(&runs))
-        call_warn(apply->admin->call,
-                  "run \"areg-reconfig resume\", which completes the founding of the map, and repeat "
-                  "this command");
     runs_fini(&runs);
     return code;
 }

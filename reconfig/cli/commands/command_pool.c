@@ -30,9 +30,6 @@ static enum exit_code make(struct edit *edit)
     const struct map_pool *known = map_pool_named(edit->base, name);
     struct map_edit *made = &edit->made;
     const bool creates = words->verb == EDIT_POOL_CREATE;
-    /* A reservation that was there from the start is that of an interrupted command, or else the later one wins. */
-    if (creates && known && known->state == POOL_CREATING && edit->has_conflicted)
-        return call_fail(edit->admin->call, EXIT_CODE_CONFLICT, "another command is creating pool %s", name);
     if (words->verb == EDIT_POOL_SET && known && known->state == POOL_CREATING)
         return call_fail(edit->admin->call, EXIT_CODE_CONFLICT, "pool %s is not ready: repeat its pool create", name);
     bool is_made = true;
