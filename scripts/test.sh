@@ -138,6 +138,10 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
         AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py
+    for name in growth hosts_and_pools; do
+        run_long "cluster_$name" env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/release/bin" \
+            AREG_WORK_DIR="$PWD/build/long" python3 "tests/cluster/test_$name.py"
+    done
     run_long night_watch env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 tests/cluster/test_night_watch.py
     run_long many_leases env AREG_TEST_SECONDS=60 AREG_BIN_DIR="$PWD/build/release/bin" \

@@ -1,0 +1,213 @@
+"""areg-reconfig host and pool, and the older commands in a cluster with a map. AREG_TEST_SLOW=1 runs all cases."""
+
+import contextlib
+import json
+import signal
+import time
+import unittest
+from typing import Any
+
+import harness
+from test_admin import Newcomer
+from test_growth import slow_only
+
+USAGE, NOT_FOUND, UNAVAILABLE, CONFLICT, UNFINISHED, DENIED, REFUSED = 2, 3, 4, 5, 6, 7, 9
+CREATE = ("pool", "create", "p", "--plain", "--code")
+
+
+class MapTest(unittest.TestCase):
+    cluster: Any
+
+    def start(self, **options: Any) -> None:
+        self.cluster = self.enterContext(harness.Cluster(name="map", sync="none", **({"shards": 8} | options)))
+
+    def fill(self, count: int, size: str, *flags: Any) -> None:
+        keys = ["--keys", count, "--ops", count, "--value", size, "--dist", "in-turn", "--clients", 1]
+        self.cluster.bench("--mix", "w", *keys, *flags)
+
+    def admin(self, exit_code: int, *words: Any) -> str:
+        result = self.cluster.reconfig(*words)
+        output = str((result.stdout + result.stderr).decode())
+        self.assertEqual(result.returncode, exit_code, output)
+        return output
+
+    def document(self, *words: Any) -> Any:
+        return json.loads(harness.must(self.cluster.reconfig(*words, "--json")).stdout)
+
+    def slots(self) -> dict[str, int]:
+        return {host["id"]: host["slots"] for host in self.document("host", "list")["hosts"]}
+
+    def pools(self) -> dict[str, Any]:
+        return {pool["name"]: pool for pool in self.document("pool", "list")["pools"]}
+
+
+class Commands(MapTest):
+    def test_plans_and_refusals_found_no_map(self) -> None:
+        self.start()
+        (s6,) = self.cluster.add_hosts("s6")
+        plan = self.document("plan", "host", "add", s6, "--rack", "r2")
+        self.assertEqual((plan["problems"], plan["pools"][0]["hosts"][-1]), ([], "s6"))
+        self.assertIn(plan["moved_slots"], (6, 7))
+        self.assertIn("too few to spread", self.admin(0, "plan", *CREATE, "repl:3", "--shards", 1))
+        for exit_code, text, words in (
+            (REFUSED, "host move", ["host", "add", s6.replace("s6@", "s5@")]),
+            (REFUSED, "address of s7 is missing", ["host", "add", "s7"]),
+            (REFUSED, "first add a host", ["host", "remove", "s1"]),
+            (NOT_FOUND, "no host s9", ["host", "set", "s9", "--rack", "r1"]),
+            (USAGE, "named twice", ["host", "add", s6, s6]),
+            (USAGE, "--rack does not apply", ["host", "remove", "s1", "--rack", "r1"]),
+            (USAGE, "--plain", ["pool", "create", "p", "--code", "repl:3"]),
+            (USAGE, "--on takes", ["pool", "set", "default", "--on", "s1,,s2"]),
+            (USAGE, "leave out --no-wait", ["apply", "delta", 1, "--no-wait"]),
+            (CONFLICT, "exists already", ["pool", "create", "default", "--code", "repl:3", "--plain"]),
+            (REFUSED, "tolerates no failure", ["pool", "set", "default", "--code", "rs:5,4"]),
+            (REFUSED, "cannot be deleted", ["pool", "delete", "default", "--yes"]),
+        ):
+            self.assertIn(text, self.admin(exit_code, *words))
+        if not self.cluster.is_secure:
+            self.assertIn("is s6, not s7", self.admin(UNAVAILABLE, "host", "add", s6.replace("s6@", "s7@")))
+        self.assertEqual(self.document("host", "list")["serial"], 0)
+
+    def test_the_older_commands_edit_the_map(self) -> None:
+        self.start()
+        self.fill(20, "4KiB")
+        s6, s7 = self.cluster.add_hosts("s6", "s7")
+        self.admin(0, "pool", "create", "few", "--code", "repl:3", "--decided", "--shards", 2, "--on", "s1,s2,s3")
+        self.assertIn("pool few keeps its hosts", self.admin(0, "host", "add", s6))
+        before = self.slots()
+
+        replaced = self.document("apply", self.document("plan", "replace", "s1", s7)["plan"], "-m", "a new machine")
+        self.assertEqual(replaced["discard"], ["s1"])
+        self.assertEqual([result["outcome"] for result in replaced["results"]], ["finalized"] * before["s1"])
+        self.assertEqual([shard["comes"] for shard in replaced["shards"]], [["s7"]] * before["s1"])
+        self.assertEqual(self.document("undo")["discard"], ["s7"])
+        self.assertEqual(self.slots(), before)
+        self.admin(0, "apply", "--pool", "few", "add", "s4")
+        self.admin(REFUSED, "apply", "--pool", "few", "add", "s4")
+        self.assertEqual([pool["code"] for pool in self.pools().values()], ["rs:5,3", "repl:4"])
+
+        self.admin(0, "pause")
+        self.assertIn("paused", self.admin(UNFINISHED, "apply", "--pool", "default", "recode", "rs:6,2"))
+        progress = self.document("progress")
+        self.assertEqual((progress["paused"], progress["pools"][0]["shards_left"]), (True, 8))
+        output = self.admin(0, "resume", "-q")
+        self.assertEqual(output, "finalized: pool default: rs:6,2 on 6 hosts; 8 of 8 shards changed\n")
+        self.assertRegex(self.admin(0, "history"), r"removes s1; adds s7 at .*: a new machine\n")
+
+        self.admin(REFUSED, "pool", "delete", "few")
+        self.assertIn("deleted: pool few", self.admin(0, "pool", "delete", "few", "--yes"))
+        self.assertIn("cannot be undone", self.admin(REFUSED, "undo"))
+        self.assertEqual(list(self.pools()), ["default"])
+
+    @slow_only
+    def test_the_rate_limits_a_host_and_not_each_shard_and_ctrl_c_leaves_the_work_to_the_hosts(self) -> None:
+        self.start(shards=32)
+        self.fill(300, "96KiB")
+        (s6,) = self.cluster.add_hosts("s6")
+        began = time.monotonic()
+        command = self.cluster.reconfig_begin("host", "add", s6, "--rate", "1 MiB/s")
+        while b"moving registers" not in (line := command.stderr.readline()):
+            self.assertTrue(line)
+        command.send_signal(signal.SIGINT)
+        self.assertEqual(harness.finish(command, 30).returncode, UNFINISHED)
+        harness.wait_until(lambda: self.document("progress")["done"], 60, "the hosts complete the change")
+        self.assertGreater(time.monotonic() - began, 5)  # s6 gets 8 MiB.
+
+    @slow_only
+    def test_a_plan_tells_a_large_pool_from_an_empty_one(self) -> None:
+        self.start()
+        self.admin(0, "pool", "create", "empty", "--code", "rs:5,3", "--plain")
+        self.fill(300, "96KiB")
+        self.assertLess(self.document("plan", "pool", "set", "empty", "--code", "repl:5")["moved_bytes"], 1 << 20)
+        copies = self.document("plan", "pool", "set", "default", "--code", "repl:5")["moved_bytes"] / (300 * 96 << 10)
+        self.assertAlmostEqual(copies, 5, delta=1)
+
+
+class Troubles(MapTest):
+    @slow_only
+    def test_a_dead_host_is_named_until_it_is_removed(self) -> None:
+        self.start()
+        self.fill(20, "4KiB")
+        self.cluster.kill("s3")
+        self.assertIn("s3 does not answer", self.admin(UNAVAILABLE, *CREATE, "repl:5"))
+        output = self.admin(UNFINISHED, "host", "add", *self.cluster.add_hosts("s6"), "--timeout", "5s")
+        self.assertIn("no progress: s3 does not answer: start it, or run: areg-reconfig host remove s3", output)
+        self.assertIn("held up: s3", self.admin(0, "progress"))
+        self.assertIn("can be decommissioned: s3", self.admin(0, "host", "remove", "s3"))
+        self.assertEqual(self.slots(), dict.fromkeys(("s1", "s2", "s4", "s5", "s6"), 8))
+
+    @slow_only
+    def test_no_map_is_founded_while_a_shard_lacks_its_quorum(self) -> None:
+        self.start()
+        self.fill(100, "1KiB")
+        self.cluster.kill("s2", "s3")
+        self.assertIn("has no quorum", self.admin(UNAVAILABLE, "host", "add", *self.cluster.add_hosts("s6")))
+        self.assertEqual(self.document("host", "list")["serial"], 0)
+
+    @slow_only
+    def test_host_add_rebuilds_a_host_that_has_lost_its_disk(self) -> None:
+        self.start()
+        self.fill(20, "4KiB")
+        for host in ("s2", "s4"):  # before the founding, and after it
+            self.cluster.kill(host)
+            for file in (self.cluster.dir / host).iterdir():
+                file.unlink()
+            self.cluster.start_hosts(host)
+            self.assertIn(f"rebuilds {host}", self.admin(0, "host", "add", host))
+            self.assertGreaterEqual(self.cluster.own_status(host)["store"]["register_count"], 20)
+
+    @slow_only
+    def test_the_changes_of_admins_who_act_at_once_all_take_effect(self) -> None:
+        self.start()
+        self.fill(20, "4KiB")
+        commands = [("host", "add", word) for word in self.cluster.add_hosts("s6", "s7", "s8")]
+        running = [self.cluster.reconfig_begin(*words) for words in commands]
+        running.append(self.cluster.reconfig_begin(*CREATE, "repl:3"))
+        for command in running:
+            harness.must(harness.finish(command, 120))
+        self.admin(0, "resume")
+        self.assertEqual(len([count for count in self.slots().values() if count > 0]), 8)
+        self.assertEqual(self.pools()["p"]["state"], "ready")
+
+    @slow_only
+    def test_a_closed_cluster_needs_an_admin_and_a_listed_host(self) -> None:
+        self.start(secure=True)
+        (s6,) = self.cluster.add_hosts("s6")
+        self.admin(0, "allow", "add", "web", harness.keygen(self.cluster.dir, "web"), "--role", "write")
+        for words in (["host", "add", s6], ["plan", "host", "add", s6], [*CREATE, "repl:3"]):
+            self.assertEqual(self.cluster.with_key("web").reconfig(*words).returncode, DENIED, words)
+        self.admin(0, "host", "add", s6)
+        self.assertEqual(self.cluster.with_key("web").reconfig("pause").returncode, DENIED)
+        self.assertIn("allow del", self.admin(0, "host", "remove", "s6"))
+        self.admin(0, "allow", "del", "s6")
+        self.assertIn("not on the allow-list", self.admin(REFUSED, "host", "add", s6))
+
+    def grow_when_full(self, count: int, value_bytes: int, *, decided: bool) -> None:
+        self.cluster = self.enterContext(harness.Clients("map", secure=False))
+        stack = self.enterContext(contextlib.ExitStack())
+        settings = self.cluster.dir / "aregd.conf"
+        settings.write_text('storage.quota = "8 MiB";')
+        addresses = {f"s{i}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(1, 6)}
+        harness.start_genesis(stack, self.cluster, addresses, "-c", str(settings), "--sync", "none", shards=64,
+                              decided=decided)  # fmt: skip
+        self.cluster.ids = list(addresses)
+        load = f"bench --mix w --keys {count} --ops {count} --value {value_bytes} --dist in-turn --clients 1 --depth 32"
+        harness.run([harness.program("areg-lab"), *load.split()], self.cluster.seeds, seconds_max=120)
+        self.assertNotEqual(self.cluster.areg("put", "more", "-", stdin=bytes(256 << 10)).returncode, 0)
+        words = [stack.enter_context(Newcomer(self.cluster, host, "-c", str(settings))).word for host in ("s6", "s7")]
+        self.admin(0, "host", "add", *words)
+        harness.wait_until(lambda: self.cluster.areg("put", "more", "x").returncode == 0, 30, "there is room again")
+        self.assertIn("% full, above 90 %", self.admin(REFUSED, "host", "remove", "s6", "s7"))
+        self.assertIn("% full, above 90 %", self.admin(REFUSED, "plan", "recode", "repl:5"))
+
+    @slow_only
+    def test_a_full_cluster_grows_but_does_not_shrink_above_90_percent(self) -> None:
+        self.grow_when_full(450, 64 << 10, decided=False)
+
+    @slow_only
+    def test_the_same_with_small_values_in_a_decided_pool(self) -> None:
+        self.grow_when_full(17000, 1000, decided=True)
+
+
+if __name__ == "__main__":
+    harness.main()
