@@ -13,7 +13,6 @@
 #include "core/plant.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 /*
  * The limit of keys on all pages together bounds the memory of a listing over many shards. The minimum per page takes
@@ -241,12 +240,11 @@ static void add_shards(struct machine *machine, uint32_t shard_first, uint32_t s
             (struct key_stream){.shard = shard, .has_more = true, .after = slice_ref(after)};
 }
 
-/* The outcome has the cluster file, or the shards of the engine's pool. */
-static bool add_streams(struct machine *machine, const struct machine_outcome *outcome)
+/* Without `cluster`, the options have the shards. */
+static bool add_streams(struct machine *machine, const struct cluster *cluster)
 {
     const struct list_options *options = &machine->list_options;
-    const struct cluster *cluster = outcome->cluster;
-    const uint32_t shard_count = cluster ? cluster->shard_count : outcome->done->shard_count;
+    const uint32_t shard_count = cluster ? cluster->shard_count : options->shard_count;
     struct key_merge *merge = machine->merge;
     struct slice after = slice_copy(machine->data);
     merge->streams = calloc(shard_count, sizeof *merge->streams);
@@ -256,11 +254,10 @@ static bool add_streams(struct machine *machine, const struct machine_outcome *o
         return false;
     }
     if (!cluster)
-        add_shards(machine, outcome->done->shard_first, shard_count, after);
+        add_shards(machine, options->shard_first, shard_count, after);
     for (unsigned i = 0; cluster && i < cluster->pool_count; i++) {
         const struct pool *pool = &cluster->pools[i];
-        if (cluster_pool_may_hold(cluster, pool, machine->key) &&
-            (!options->pool || strcmp(pool->name, options->pool) == 0))
+        if (cluster_pool_may_hold(cluster, pool, machine->key))
             add_shards(machine, pool->shard_first, pool->shard_count, after);
     }
     slice_unref(&after);
@@ -276,9 +273,13 @@ static void after_cluster(struct machine *machine, const struct machine_outcome 
         machine_end(machine, outcome->error, outcome->detail);
         return;
     }
+    if (outcome->done) {
+        machine->list_options.shard_first = outcome->done->shard_first;
+        machine->list_options.shard_count = outcome->done->shard_count;
+    }
     machine->merge = calloc(1, sizeof *machine->merge);
     machine_restart_timeout(machine);
-    if (machine->merge && add_streams(machine, outcome))
+    if (machine->merge && add_streams(machine, outcome->cluster))
         fetch_pages(machine);
     else
         machine_end(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
@@ -286,12 +287,14 @@ static void after_cluster(struct machine *machine, const struct machine_outcome 
 
 void key_merge_begin(struct machine *machine)
 {
-    if (machine->uses_pool) {
+    if (machine->list_options.shard_count > 0) {
+        after_cluster(machine, &(struct machine_outcome){.detail = ""});
+    } else if (machine->uses_pool) {
         machine_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_cluster);
-        return;
+    } else {
+        machine_sleep(machine, machine->deadline_ns, after_cluster);
+        machine->step.kind = MACHINE_GET_CLUSTER;
     }
-    machine_sleep(machine, machine->deadline_ns, after_cluster);
-    machine->step.kind = MACHINE_GET_CLUSTER;
 }
 
 void key_merge_fini(struct machine *machine)

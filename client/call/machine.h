@@ -43,7 +43,8 @@ struct machine_step {
 
 /** Options of a listing that areg.h does not offer. */
 struct list_options {
-    const char *pool;       /* the name of the only pool to list, borrowed; NULL: all */
+    uint32_t shard_first;   /* list these shards, */
+    uint32_t shard_count;   /* unless there are none: then those of the engine's pools */
     bool lists_deleted;     /* as in struct client_op */
     uint32_t key_count_max; /* on the pages of all shards together; 0: the default */
 };

@@ -19,7 +19,10 @@ enum areg_error listing_create(struct listing **listing, struct areg_client *cli
                                               .data = options->after.at,
                                               .data_bytes = options->after.bytes,
                                               .timeout_ms = options->timeout_ms};
-    const struct list_options more = {options->pool, options->lists_deleted, options->key_count_max};
+    const struct list_options more = {.shard_first = options->pool ? options->pool->shard_first : 0,
+                                      .shard_count = options->pool ? options->pool->shard_count : 0,
+                                      .lists_deleted = options->lists_deleted,
+                                      .key_count_max = options->key_count_max};
     *listing = calloc(1, sizeof **listing);
     if (!*listing)
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));

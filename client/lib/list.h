@@ -9,12 +9,12 @@
 struct listing;
 
 struct listing_options {
-    struct slice prefix;    /* copied */
-    struct slice after;     /* copied; empty: from the first key */
-    const char *pool;       /* the name of the only pool to list; NULL: all */
-    bool lists_deleted;     /* as in struct client_op */
-    uint32_t timeout_ms;    /* for each page */
-    uint32_t key_count_max; /* on the pages of all shards together; 0: the default */
+    struct slice prefix;     /* copied */
+    struct slice after;      /* copied; empty: from the first key */
+    const struct pool *pool; /* the only one to list; NULL: those of the handle */
+    bool lists_deleted;      /* as in struct client_op */
+    uint32_t timeout_ms;     /* for each page */
+    uint32_t key_count_max;  /* on the pages of all shards together; 0: the default */
 };
 
 /** Wait for the first keys. Fails, and sets the handle's detail, only if there is no cluster map. */

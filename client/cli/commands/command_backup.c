@@ -115,7 +115,7 @@ static const char *name_of(enum areg_problem_kind kind)
     static const char *const names[] = {
         [AREG_PROBLEM_UNREADABLE] = "unreadable", [AREG_PROBLEM_DAMAGED] = "damaged",
         [AREG_PROBLEM_SKIPPED] = "skipped",       [AREG_PROBLEM_PLAIN_POOL] = "plain_pool",
-        [AREG_PROBLEM_FILE_KEPT] = "file_kept",
+        [AREG_PROBLEM_FILE_KEPT] = "file_kept",   [AREG_PROBLEM_POOL] = "pool",
     };
     return (size_t)kind < sizeof names / sizeof names[0] ? names[kind] : "other";
 }
@@ -306,7 +306,6 @@ static enum exit_code run_export(struct call *call)
         .prefix = prefix,
         .prefix_bytes = strlen(prefix),
         .since = since && strcmp(since, "-") == 0 ? "/dev/stdin" : since,
-        .pool = call->flags.pool,
         .progress = show_progress,
         .problem = show_problem,
         .arg = &display,
@@ -327,7 +326,8 @@ const struct command command_export = {
     .synopsis = "export [FLAG...] [PREFIX] [-o FILE]",
     .summary = "write the registers that begin with PREFIX to a file, as a backup",
     .text = "Write the registers that begin with PREFIX (all without it) to a file, while the cluster is in use. Each\n"
-            "register, and each log, is as of one moment. Encrypted values stay encrypted, and need no value keys.\n\n"
+            "register, and each log, is as of one moment. Encrypted values stay encrypted, and need no value keys.\n"
+            "The export covers all pools, or the one of --pool; the others may then be down.\n\n"
             "FILE is replaced when the export is complete. Until then the export is in FILE.partial; to continue an\n"
             "interrupted export, repeat the command. --timeout is for each operation.\n\n"
             "An unreadable register is named, does not stop the export, and gives exit code 12.",
@@ -396,7 +396,8 @@ const struct command command_import = {
     .text =
         "Write the registers of an export to the cluster, which may have any code. They overwrite registers with\n"
         "the same keys; all others stay. To continue an interrupted import, repeat the command. --timeout is for\n"
-        "each operation.\n\n"
+        "each operation. The cluster needs the pools of the file. --pool imports only that pool; a file with a single\n"
+        "pool may have any name for it.\n\n"
         "Import a full export first, then each one that was made --since the last; another order is refused (exit\n"
         "code 5). A log is never set back: if the cluster's is further, the log is named and skipped (exit code 5).\n"
         "Damage in the file is reported with its position, and all intact records are imported (exit code 1).",

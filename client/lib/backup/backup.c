@@ -49,6 +49,7 @@ void backup_fini(struct backup *backup)
 {
     if (backup->client && backup->progress_ns)
         backup->client->call_depth--;
+    map_unref(backup->map);
 }
 
 enum areg_error backup_end(struct backup *backup, struct areg_backup_report *report)
@@ -105,9 +106,11 @@ void backup_problem(struct backup *backup, struct areg_problem problem, const ch
     backup->report.damage_count += problem.kind == AREG_PROBLEM_DAMAGED;
     backup->report.skipped_count += problem.kind == AREG_PROBLEM_SKIPPED;
     char detail[sizeof backup->report.detail];
+    const char *pool = problem.key ? backup_new_pool(backup) : "";
+    const size_t used_bytes = pool[0] ? (size_t)snprintf(detail, sizeof detail, "in pool %s: ", pool) : 0;
     va_list arguments;
     va_start(arguments, format);
-    vsnprintf(detail, sizeof detail, format, arguments);
+    vsnprintf(detail + used_bytes, sizeof detail - used_bytes, format, arguments);
     va_end(arguments);
     problem.detail = detail;
     if (backup->problem)
@@ -168,7 +171,7 @@ bool backup_await_fd(struct backup *backup, int fd, short events)
     return !backup->error;
 }
 
-/* ---------------------------------------------------------------- listings */
+/* ---------------------------------------------------------------- pools */
 
 const struct cluster *backup_cluster(struct backup *backup)
 {
@@ -178,8 +181,79 @@ const struct cluster *backup_cluster(struct backup *backup)
         const enum areg_error error = handle_no_cluster(client);
         backup_fail(backup, error, "%s", client->detail);
     }
-    return cluster;
+    return backup->cluster = cluster;
 }
+
+static uint64_t probe_deadline_ns(const struct backup *backup)
+{
+    const uint64_t now_ns = clock_now_ns();
+    return now_ns + (handle_deadline_ns(backup->client, backup->timeout_ms) - now_ns) / PROBE_TIME_SHARE;
+}
+
+static bool has_seen_map(struct backup *backup)
+{
+    struct map *map = handle_map(backup->client);
+    const bool is_founded = map->serial > 0;
+    map_unref(map);
+    return is_founded;
+}
+
+/* Without a map, no host has its register. Hosts that are down then must not use up the timeout. */
+static bool read_map(struct backup *backup, struct access *access)
+{
+    struct client_op op = {
+        .kind = CLIENT_GET, .key = slice_borrow(MAP_KEY, strlen(MAP_KEY)), .is_in_shard = true, .shard = MAP_SHARD};
+    if (!has_seen_map(backup)) {
+        op.deadline_ns = probe_deadline_ns(backup);
+        if (!access_run(backup, access, op) || access->error != AREG_EUNAVAIL)
+            return !backup->error;
+        access->error = AREG_ENOTFOUND;
+        op.deadline_ns = 0;
+    }
+    return (access->error == AREG_ENOTFOUND && !has_seen_map(backup)) || access_run(backup, access, op);
+}
+
+const struct map *backup_map(struct backup *backup)
+{
+    __attribute__((cleanup(access_clear))) struct access access = {0};
+    if (backup->map || !backup_cluster(backup))
+        return backup->map;
+    map_unref(handle_await_map(backup->client, handle_deadline_ns(backup->client, backup->timeout_ms)));
+    if (!read_map(backup, &access))
+        return NULL;
+    if (access.error == AREG_ENOTFOUND)
+        return backup->map = handle_map(backup->client);
+    if (!access.error && access_join(backup, &access))
+        access.error = map_decode(access.pieces[0], &backup->map);
+    if (access.error)
+        access_fail(backup, &access, "read the map of pools", (struct slice){0});
+    else if (backup->map)
+        handle_adopt_map(backup->client, backup->map);
+    return backup->map;
+}
+
+bool backup_use_own_pool(struct backup *backup)
+{
+    __attribute__((cleanup(access_clear))) struct access access = {0};
+    if (!backup_cluster(backup) || !access_run(backup, &access, (struct client_op){.kind = CLIENT_FIND_POOL}))
+        return false;
+    if (access.error)
+        return backup_fail(backup, access.error, "%s", access_why(&access));
+    backup->pool = *client_pool(backup->client->engine); /* Only this thread changes it from now on. */
+    return true;
+}
+
+const char *backup_new_pool(const struct backup *backup)
+{
+    return shard_is_genesis(backup->pool.shard_first) ? "" : backup->pool.name;
+}
+
+int64_t backup_shard_of_key(const struct backup *backup, struct slice key)
+{
+    return client_shard_of_key(backup->cluster, &backup->pool, key);
+}
+
+/* ---------------------------------------------------------------- listings */
 
 bool backup_fail_listing(struct backup *backup, enum areg_error error)
 {
@@ -193,16 +267,14 @@ bool backup_fail_listing(struct backup *backup, enum areg_error error)
 bool backup_probe(struct backup *backup, struct slice key)
 {
     const struct cluster *cluster = backup_cluster(backup);
-    const int64_t shard = cluster ? cluster_shard_of_key(cluster, key) : -1;
+    const int64_t shard = cluster ? backup_shard_of_key(backup, key) : -1;
     if (shard < 0)
         return cluster != NULL; /* The next operation on this key is refused at once. */
-    const uint64_t now_ns = clock_now_ns();
-    const uint64_t timeout_ns = handle_deadline_ns(backup->client, backup->timeout_ms) - now_ns;
     const struct client_op list = {.kind = CLIENT_LIST,
                                    .key = key,
                                    .shard = (uint32_t)shard,
                                    .key_count_max = 1,
-                                   .deadline_ns = now_ns + timeout_ns / PROBE_TIME_SHARE};
+                                   .deadline_ns = probe_deadline_ns(backup)};
     __attribute__((cleanup(access_clear))) struct access probe = {0};
     return access_run(backup, &probe, list) && probe.error != AREG_EUNAVAIL;
 }
@@ -221,6 +293,7 @@ bool backup_list(struct backup *backup, struct listing_options options, struct l
     listing_destroy(listing);
     if (!may_go_on(backup))
         return false;
+    options.pool = backup->pool.shard_count > 0 ? &backup->pool : NULL;
     options.lists_deleted = true;
     options.timeout_ms = backup->timeout_ms;
     const enum areg_error error = listing_create(listing, backup->client, &options);
@@ -277,6 +350,13 @@ bool access_begin(struct backup *backup, struct access *access, struct client_op
     access->client = backup->client;
     const struct ticket how = {.outcome = keep_outcome, .arg = access, .is_as_stored = true};
     const uint64_t deadline_ns = op.deadline_ns;
+    const bool is_routed = backup->pool.shard_count > 0 && op.kind <= CLIENT_DEL && !op.is_in_shard;
+    const int64_t shard = is_routed ? backup_shard_of_key(backup, op.key) : -1;
+    if (shard >= 0) {
+        op.is_in_shard = true;
+        op.shard = (uint32_t)shard;
+    }
+    access->is_in_shard = op.is_in_shard;
     while (may_go_on(backup)) {
         op.deadline_ns = deadline_ns ? deadline_ns : handle_deadline_ns(backup->client, backup->timeout_ms);
         const enum areg_error error = ticket_begin_register(backup->client, op, how, &access->id);
@@ -311,7 +391,8 @@ bool access_join(struct backup *backup, struct access *access)
 
 bool access_is_out_of_reach(const struct access *access)
 {
-    return access->error == AREG_EINVAL || (access->error == AREG_EACCES && access->denial == DENIAL_PREFIX);
+    return (access->error == AREG_EINVAL && !access->is_in_shard) ||
+           (access->error == AREG_EACCES && access->denial == DENIAL_PREFIX);
 }
 
 /* The usual sentences of these errors add that nothing was written, which is not true of the whole call. */
@@ -333,7 +414,6 @@ bool access_fail(struct backup *backup, const struct access *access, const char 
     /* The call is safe to repeat after an unknown outcome, and then also replaces a value that was lost meanwhile. */
     const bool is_passing = access->error == AREG_EMAYBE || access->error == AREG_ECORRUPT;
     const enum areg_error error = is_passing ? AREG_EUNAVAIL : access->error;
-    return backup_fail(backup, error, "cannot %s %s: %s%s%s", doing,
-                       key.bytes ? key_print(key, text) : "to the cluster", sentence_of(access->error),
-                       access->detail[0] ? ": " : "", access->detail);
+    return backup_fail(backup, error, "cannot %s%s%s: %s%s%s", doing, key.bytes ? " " : "", key_print(key, text),
+                       sentence_of(access->error), access->detail[0] ? ": " : "", access->detail);
 }

@@ -26,7 +26,10 @@ struct backup {
     areg_progress_fn *progress;
     areg_problem_fn *problem;
     void *arg;
-    uint64_t progress_ns; /* when `progress` is due; 0: the call has not begun */
+    uint64_t progress_ns;          /* when `progress` is due; 0: the call has not begun */
+    const struct cluster *cluster; /* lent by the engine, after backup_cluster() */
+    struct map *map;               /* of backup_map(), one reference */
+    struct pool pool;              /* of all operations and listings; without shards: the pools of the cluster file */
     enum areg_error error;
     struct areg_backup_report report;
 };
@@ -76,6 +79,14 @@ bool backup_await_fd(struct backup *backup, int fd, short events);
 
 /** Wait for the cluster map; NULL after a failure. */
 const struct cluster *backup_cluster(struct backup *backup);
+/** The map as of this call, or map 0; lent. NULL after a failure. */
+const struct map *backup_map(struct backup *backup);
+/** Make the handle's pool the call's. */
+bool backup_use_own_pool(struct backup *backup);
+/** The name of the call's pool, or "" for the pools of the cluster file. */
+const char *backup_new_pool(const struct backup *backup);
+/** After backup_cluster(); -1: no pool matches the key. */
+int64_t backup_shard_of_key(const struct backup *backup, struct slice key);
 /** Fail with the error of a listing. Returns false. */
 bool backup_fail_listing(struct backup *backup, enum areg_error error);
 /**
@@ -95,6 +106,7 @@ struct access {
     struct areg_client *client;
     uint64_t id; /* 0: the operation is not running */
     enum areg_error error;
+    bool is_in_shard; /* so AREG_EINVAL means that the pool was deleted */
     enum denial denial;
     uint64_t end_ns;
     struct tag tag;

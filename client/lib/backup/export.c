@@ -44,9 +44,15 @@ static uint32_t file_flags(const struct exporter *exporter)
     return exporter->backup->report.since_id ? EXPORT_INCREMENTAL : 0;
 }
 
+static void name_pool(const struct exporter *exporter, struct export_record *record)
+{
+    snprintf(record->pool.name, sizeof record->pool.name, "%s", backup_new_pool(exporter->backup));
+}
+
 bool export_record(struct exporter *exporter, struct export_record record)
 {
     record.flags |= file_flags(exporter);
+    name_pool(exporter, &record);
     return writer_put(&exporter->writer, &record, NULL, 0);
 }
 
@@ -68,6 +74,7 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
     } else if (!access->error) {
         record.kind = EXPORT_PUT;
         record.value.bytes = access->value_bytes;
+        name_pool(exporter, &record);
         return writer_put(&exporter->writer, &record, access->pieces, access->piece_count);
     } else {
         /* The tombstone of a decided pool bounds the tokens that its key has given out. */
@@ -203,6 +210,91 @@ static bool write_registers(struct exporter *exporter)
     return !exporter->backup->error;
 }
 
+/* ---------------------------------------------------------------- pools */
+
+static bool use_named_pool(struct backup *backup, const char *name)
+{
+    const struct cluster *cluster = backup_cluster(backup);
+    for (unsigned i = 0; cluster && i < cluster->pool_count; i++)
+        if (strcmp(cluster->pools[i].name, name) == 0)
+            backup->pool = cluster->pools[i];
+    const struct map *map = cluster && backup->pool.shard_count == 0 ? backup_map(backup) : NULL;
+    const struct map_pool *pool = map ? map_pool_named(map, name) : NULL;
+    if (pool && pool->state == POOL_READY && pool->pool.shard_first != MAP_SHARD)
+        backup->pool = pool->pool;
+    char text[KEY_TEXT_BYTES];
+    return backup->pool.shard_count > 0 || backup_fail(backup, AREG_EINVAL, "there is no pool \"%s\"",
+                                                       key_print(slice_borrow(name, strlen(name)), text));
+}
+
+/* A new pool must not break the backups of a key that is limited to prefixes. */
+static bool may_read(struct exporter *exporter, const struct pool *pool)
+{
+    struct backup *backup = exporter->backup;
+    const struct client_op list = {
+        .kind = CLIENT_LIST, .key = exporter->prefix, .shard = pool->shard_first, .key_count_max = 1};
+    __attribute__((cleanup(access_clear))) struct access probe = {0};
+    if (!backup->client->keyring || !access_run(backup, &probe, list) || probe.denial != DENIAL_PREFIX)
+        return true;
+    backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_POOL},
+                   "the pool %s is left out, because this client's key may not read it", pool->name);
+    return false;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const struct pool *)a)->name, ((const struct pool *)b)->name);
+}
+
+static bool choose_pools(struct exporter *exporter, const struct areg_export_options *options)
+{
+    struct backup *backup = exporter->backup;
+    exporter->pool_count = 1;
+    if (options->pool || backup->client->pool[0]) {
+        if (!(options->pool ? use_named_pool(backup, options->pool) : backup_use_own_pool(backup)))
+            return false;
+        exporter->pools[0] = backup->pool;
+        return !options->since || backup_new_pool(backup)[0] ||
+               backup_fail(backup, AREG_EINVAL, "an export of one pool of the cluster file cannot be incremental");
+    }
+    const struct map *map = backup_map(backup);
+    for (unsigned i = 0; map && i < map->pool_count; i++) {
+        const struct map_pool *pool = &map->pools[i];
+        if (pool->state == POOL_READY && shard_pool_number(pool->pool.shard_first) > 0 &&
+            may_read(exporter, &pool->pool))
+            exporter->pools[exporter->pool_count++] = pool->pool;
+    }
+    qsort(exporter->pools, exporter->pool_count, sizeof exporter->pools[0], compare_names);
+    return !backup->error;
+}
+
+static bool describe_pools(struct exporter *exporter)
+{
+    for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
+        struct export_record record = {
+            .kind = EXPORT_POOL,
+            .pool = {.code = pool->code, .shard_count = pool->shard_count, .is_decided = pool->is_decided}};
+        memcpy(record.pool.name, pool->name, sizeof pool->name);
+        if (!shard_is_genesis(pool->shard_first) && !writer_put(&exporter->writer, &record, NULL, 0))
+            return false;
+    }
+    return true;
+}
+
+static bool begin_pool(struct exporter *exporter, unsigned index)
+{
+    struct backup *backup = exporter->backup;
+    backup->pool = exporter->pools[index];
+    exporter->last_key.bytes = exporter->open_name.bytes = exporter->long_name.bytes = 0;
+    log_finder_fini(&exporter->finder);
+    if (!reader_enter(&exporter->earlier, backup_new_pool(backup)) ||
+        !reader_enter(&exporter->salvage, backup_new_pool(backup)) ||
+        !backup_list(backup, (struct listing_options){.prefix = exporter->prefix}, &exporter->listing))
+        return false;
+    exporter->has_listed = backup_next_key(backup, exporter->listing, &exporter->listed);
+    return !backup->error;
+}
+
 /* ---------------------------------------------------------------- the call */
 
 static bool open_earlier(struct exporter *exporter, const char *since, const char *path)
@@ -222,19 +314,6 @@ static bool open_earlier(struct exporter *exporter, const char *since, const cha
                            key_print(prefix, text));
     backup->report.since_id = exporter->earlier.id;
     return true;
-}
-
-static bool check_pool(struct backup *backup, const struct areg_export_options *options)
-{
-    if (options->since)
-        return backup_fail(backup, AREG_EINVAL, "an export of one pool cannot be incremental");
-    const struct cluster *cluster = backup_cluster(backup);
-    for (unsigned i = 0; cluster && i < cluster->pool_count; i++)
-        if (strcmp(cluster->pools[i].name, options->pool) == 0)
-            return true;
-    char text[KEY_TEXT_BYTES];
-    return backup_fail(backup, AREG_EINVAL, "there is no pool \"%s\"",
-                       key_print(slice_borrow(options->pool, strlen(options->pool)), text));
 }
 
 static bool write_header(struct exporter *exporter, const char *pool)
@@ -277,22 +356,21 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
     backup->report.prefix_bytes = options->prefix_bytes;
     if (options->prefix_bytes > 0)
         memcpy(backup->report.prefix, options->prefix, options->prefix_bytes);
-    exporter->finder.pool = options->pool;
     exporter->reads.backup = exporter->inner_reads.backup = backup;
     exporter->reads.salvage = exporter->inner_reads.salvage = &exporter->salvage;
     exporter->inner_reads.is_inside_log = true;
     backup->report.begin_ms = clock_wall_ns() / 1000000;
     struct writer *writer = &exporter->writer;
-    if ((options->pool && !check_pool(backup, options)) ||
-        (options->since && !open_earlier(exporter, options->since, path)) ||
+    if ((options->since && !open_earlier(exporter, options->since, path)) ||
         !writer_open(writer, backup, path, options->fd) ||
         (writer->has_salvage && !reader_open(&exporter->salvage, backup, READER_SALVAGE, writer->salvage_path, -1)) ||
-        !backup_list(backup, (struct listing_options){.prefix = exporter->prefix, .pool = options->pool},
-                     &exporter->listing))
+        !choose_pools(exporter, options) || !begin_pool(exporter, 0))
         return false;
-    exporter->has_listed = backup_next_key(backup, exporter->listing, &exporter->listed);
-    const char *pool = options->pool ? options->pool : "";
-    if (!write_header(exporter, pool) || !write_registers(exporter) || !finish(exporter, pool))
+    const char *pool = exporter->pools[0].name;
+    bool is_ok = write_header(exporter, pool) && describe_pools(exporter) && write_registers(exporter);
+    for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
+        is_ok = begin_pool(exporter, i) && write_registers(exporter);
+    if (!is_ok || !finish(exporter, pool))
         return false;
     return backup->report.unreadable_count == 0 ||
            backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable; the export has all others");

@@ -18,6 +18,9 @@ struct exporter {
     struct reads inner_reads;
     struct log_finder finder;
 
+    unsigned pool_count;
+    struct pool pools[POOL_COUNT_MAX + 1]; /* to export, in the file's order, as in struct backup */
+
     struct listing *listing;
     bool has_listed;
     struct listed_key listed; /* the next key of the listing */

@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/check.h"
+#include "core/config.h"
 #include "net/wire/field.h"
 
 #include <string.h>
@@ -12,8 +13,8 @@
 enum { MSGPACK_BIN32 = 0xc6, MSGPACK_UINT32 = 0xce, MSGPACK_UINT64 = 0xcf, HEAD_CHECKED_BYTES = 29 };
 
 static const char *const kind_names[] = {
-    [EXPORT_HEADER] = "areg-export", [EXPORT_PUT] = "put",   [EXPORT_DEL] = "del",
-    [EXPORT_SAME] = "same",          [EXPORT_LOST] = "lost", [EXPORT_END] = "end",
+    [EXPORT_HEADER] = "areg-export", [EXPORT_PUT] = "put",   [EXPORT_DEL] = "del", [EXPORT_SAME] = "same",
+    [EXPORT_LOST] = "lost",          [EXPORT_POOL] = "pool", [EXPORT_END] = "end",
 };
 
 /* ---------------------------------------------------------------- heads */
@@ -64,18 +65,35 @@ bool export_head_get(const uint8_t from[EXPORT_HEAD_BYTES], struct export_head *
 
 /* ---------------------------------------------------------------- records */
 
+static bool has_tail(const struct export_record *record)
+{
+    return record->kind >= EXPORT_PUT && record->kind <= EXPORT_LOST && record->pool.name[0];
+}
+
+static unsigned field_count_of(const struct export_record *record)
+{
+    if (record->kind == EXPORT_HEADER)
+        return record->header.pool[0] ? 6 : 5;
+    return record->kind == EXPORT_END ? 1 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
+}
+
 void export_record_put(struct bytes_writer *writer, const struct export_record *record)
 {
-    const bool has_pool = record->kind == EXPORT_HEADER && record->header.pool[0];
-    field_put_array(writer, record->kind == EXPORT_END ? 1 : record->kind == EXPORT_HEADER && !has_pool ? 5 : 6);
+    char code[CODE_TEXT_BYTES];
+    field_put_array(writer, field_count_of(record));
     field_put_text(writer, kind_names[record->kind]);
     if (record->kind == EXPORT_HEADER) {
         field_put_number(writer, record->header.version);
         field_put_bin(writer, record->key);
         field_put_number(writer, record->header.since_id);
         field_put_number(writer, record->header.begin_ms);
-        if (has_pool)
+        if (record->header.pool[0])
             field_put_text(writer, record->header.pool);
+    } else if (record->kind == EXPORT_POOL) {
+        field_put_text(writer, record->pool.name);
+        field_put_text(writer, code_print(record->pool.code, code));
+        field_put_number(writer, record->pool.shard_count);
+        field_put_number(writer, record->pool.is_decided ? EXPORT_DECIDED : 0);
     } else if (record->kind != EXPORT_END) {
         field_put_bin(writer, record->key);
         field_put_tag(writer, record->tag);
@@ -91,7 +109,39 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
     }
 }
 
+void export_record_put_tail(struct bytes_writer *writer, const struct export_record *record)
+{
+    if (has_tail(record))
+        field_put_text(writer, record->pool.name);
+}
+
 static const char malformed[] = "malformed";
+
+/* `text` must be zeroed. */
+static void get_string(struct field_reader *reader, char *text, size_t room_bytes)
+{
+    const struct slice found = field_get_text(reader, room_bytes - 1, malformed);
+    if (found.bytes > 0)
+        memcpy(text, found.at, found.bytes);
+}
+
+static void get_pool_name(struct field_reader *reader, char name[POOL_NAME_BYTES_MAX + 1])
+{
+    get_string(reader, name, POOL_NAME_BYTES_MAX + 1);
+    if (!name_is_valid(name, POOL_NAME_BYTES_MAX))
+        field_fail(reader, malformed);
+}
+
+static void get_pool(struct field_reader *reader, struct export_pool *pool)
+{
+    char code[CODE_TEXT_BYTES] = "";
+    get_pool_name(reader, pool->name);
+    get_string(reader, code, sizeof code);
+    if (code_parse(code, &pool->code) != AREG_OK)
+        field_fail(reader, malformed);
+    pool->shard_count = (uint16_t)field_get_number(reader, UINT16_MAX, malformed);
+    pool->is_decided = field_get_number(reader, UINT32_MAX, malformed) & EXPORT_DECIDED;
+}
 
 /* The version comes first, because a later one may define other fields. */
 static void get_header(struct field_reader *reader, struct export_record *record)
@@ -102,11 +152,8 @@ static void get_header(struct field_reader *reader, struct export_record *record
     record->key = field_get_bin(reader, 0, AREG_KEY_BYTES_MAX, malformed);
     record->header.since_id = field_get_number(reader, UINT64_MAX, malformed);
     record->header.begin_ms = field_get_number(reader, UINT64_MAX, malformed);
-    if (!field_has_more(reader) || field_take_nil(reader))
-        return;
-    const struct slice pool = field_get_text(reader, sizeof record->header.pool - 1, malformed);
-    if (pool.bytes > 0)
-        memcpy(record->header.pool, pool.at, pool.bytes);
+    if (field_has_more(reader) && !field_take_nil(reader))
+        get_string(reader, record->header.pool, sizeof record->header.pool);
 }
 
 static void get_register(struct field_reader *reader, struct export_record *record)
@@ -123,6 +170,8 @@ static void get_register(struct field_reader *reader, struct export_record *reco
         record->value = field_get_bin(reader, 0, AREG_VALUE_BYTES_MAX, malformed);
     else
         field_get_nil(reader, malformed);
+    if (field_has_more(reader) && !field_take_nil(reader))
+        get_pool_name(reader, record->pool.name);
 }
 
 bool export_record_get(struct slice bytes, struct export_record *record)
@@ -138,6 +187,8 @@ bool export_record_get(struct slice bytes, struct export_record *record)
     *record = (struct export_record){.kind = kind};
     if (kind == EXPORT_HEADER)
         get_header(&reader, record);
+    else if (kind == EXPORT_POOL)
+        get_pool(&reader, &record->pool);
     else if (kind != EXPORT_END)
         get_register(&reader, record);
     field_close_array(&reader);

@@ -6,6 +6,7 @@
 #define CLIENT_LIB_BACKUP_FORMAT_H
 
 #include "core/bytes.h"
+#include "core/code.h"
 #include "core/limits.h"
 #include "core/tag.h"
 
@@ -26,7 +27,7 @@ struct export_head {
     uint32_t record_checksum;
 };
 
-enum export_kind { EXPORT_HEADER, EXPORT_PUT, EXPORT_DEL, EXPORT_SAME, EXPORT_LOST, EXPORT_END };
+enum export_kind { EXPORT_HEADER, EXPORT_PUT, EXPORT_DEL, EXPORT_SAME, EXPORT_LOST, EXPORT_POOL, EXPORT_END };
 
 enum { EXPORT_DECIDED = 1, EXPORT_IN_LOG = 2, EXPORT_INCREMENTAL = 4 };
 
@@ -43,10 +44,19 @@ struct export_base {
     uint32_t checksum;
 };
 
+/** A pool that is not of the cluster file. Only the record of kind POOL has more than its name. */
+struct export_pool {
+    char name[POOL_NAME_BYTES_MAX + 1]; /* "": the pools of the cluster file */
+    struct code code;
+    uint16_t shard_count;
+    bool is_decided;
+};
+
 struct export_record {
     enum export_kind kind;
     struct slice key; /* HEADER: the prefix */
     struct export_header header;
+    struct export_pool pool;
     /* The kinds that describe a register. */
     struct tag tag;
     uint32_t flags;
@@ -57,8 +67,9 @@ struct export_record {
 void export_head_put(uint8_t to[EXPORT_HEAD_BYTES], const struct export_head *head);
 /** False: these bytes are no intact head. */
 bool export_head_get(const uint8_t from[EXPORT_HEAD_BYTES], struct export_head *head);
-/** Write a record. Of its value only the size is used: the caller appends the bytes. */
+/** Write a record up to the bytes of its value. The caller appends those, and then the tail. */
 void export_record_put(struct bytes_writer *writer, const struct export_record *record);
+void export_record_put_tail(struct bytes_writer *writer, const struct export_record *record);
 /** The record's slices point into `bytes`, and have the same owner. False: it is malformed. */
 bool export_record_get(struct slice bytes, struct export_record *record);
 

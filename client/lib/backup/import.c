@@ -78,11 +78,19 @@ static bool begin_or_resume(struct importer *importer)
     if (importer->is_forced || last.id != importer->reader.id || last.offset == JOURNAL_COMPLETE ||
         last.keeps_existing != importer->keeps_existing)
         return add_to_journal(importer, 0);
+    importer->resume_offset = last.offset;
+    return true;
+}
+
+static bool list_imported(struct importer *importer)
+{
+    if (importer->reader.record_offset >= importer->resume_offset)
+        return true;
     if (!backup_list(importer->backup, (struct listing_options){.prefix = importer->finder.prefix}, &importer->listing))
         return false;
     const enum areg_error error = listing_next(importer->listing, &importer->listed);
     importer->has_listed = !error;
-    importer->resume_offset = error ? 0 : last.offset;
+    importer->resume_offset = error && error != AREG_ENOTFOUND ? 0 : importer->resume_offset;
     return backup_survives_listing(importer->backup, error, key_copy_slice(&importer->journal.prefix));
 }
 
@@ -141,6 +149,23 @@ static bool import_next(struct importer *importer)
     return !importer->backup->error && reader_advance(reader);
 }
 
+/* Import the pool of the reader's record. */
+static bool import_pool(struct importer *importer)
+{
+    struct reader *reader = &importer->reader;
+    if (!reader_enter(reader, reader->record.pool.name) || !import_use_pool(importer)) {
+        while (reader->has_record && !importer->backup->error)
+            reader_advance(reader);
+        return !importer->backup->error;
+    }
+    log_finder_fini(&importer->finder);
+    if (!list_imported(importer))
+        return false;
+    while (reader->has_record && backup_tick(importer->backup) && note_progress(importer) && import_next(importer))
+        continue;
+    return writes_finish(&importer->writes, UINT64_MAX);
+}
+
 static bool import_all(struct importer *importer)
 {
     struct backup *backup = importer->backup;
@@ -149,13 +174,13 @@ static bool import_all(struct importer *importer)
     importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
     importer->finder.prefix = key_copy_slice(&reader->prefix);
     importer->begin_ns = clock_now_ns();
-    if ((reader->has_header && !journal_read(backup, &importer->journal, reader->id, importer->finder.prefix)) ||
+    if (!import_choose_pools(importer) ||
+        (reader->has_header && !journal_read(backup, &importer->journal, reader->id, importer->finder.prefix)) ||
         !check_order(importer) || !begin_or_resume(importer))
         return false;
-    while (reader->has_record && backup_tick(backup) && note_progress(importer) && import_next(importer))
+    while (reader->has_more && import_pool(importer))
         continue;
-    return writes_finish(&importer->writes, UINT64_MAX) &&
-           (backup->report.damage_count > 0 || add_to_journal(importer, JOURNAL_COMPLETE));
+    return !backup->error && (backup->report.damage_count > 0 || add_to_journal(importer, JOURNAL_COMPLETE));
 }
 
 /* ---------------------------------------------------------------- the calls */
@@ -173,9 +198,9 @@ static bool run(struct importer *importer, const char *path, int fd)
     report->total_bytes = reader->size_bytes;
     report->prefix_bytes = reader->prefix.bytes;
     memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
-    if (backup->client && (reader->has_record || report->damage_count == 0))
+    if (backup->client && (reader->has_more || report->damage_count == 0))
         import_all(importer);
-    for (; !backup->client && reader->has_record; reader_advance(reader))
+    for (; !backup->client && reader->has_more; reader_advance(reader))
         import_note(importer);
     if (report->id == 0)
         return backup_fail(backup, AREG_ECORRUPT, "%s has no intact record; if it is compressed, unpack it into a pipe",

@@ -1,5 +1,5 @@
 /*
- * The state of areg_import(), which import.c and import_log.c share.
+ * The state of areg_import(), which import.c, import_pools.c and import_log.c share.
  */
 #ifndef CLIENT_LIB_BACKUP_IMPORT_H
 #define CLIENT_LIB_BACKUP_IMPORT_H
@@ -13,6 +13,7 @@ struct importer {
     struct backup *backup;
     bool keeps_existing;
     bool is_forced;
+    const char *source; /* if the handle has a pool: the only pool to take from the file; else NULL */
     struct reader reader;
     struct writes writes;
     struct log_finder finder;
@@ -28,6 +29,10 @@ struct importer {
 
 /** Count the reader's record, which needs no write. */
 void import_note(struct importer *importer);
+/** Check that the cluster has the pools to import into, and make the one for the journal the call's pool. */
+bool import_choose_pools(struct importer *importer);
+/** Make the pool for the records of `reader.pool` the call's. Also false if these records are left out. */
+bool import_use_pool(struct importer *importer);
 /** Import the log that begins with the reader's record, and go on to the record after it. */
 bool import_log(struct importer *importer);
 

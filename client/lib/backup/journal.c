@@ -17,24 +17,25 @@ bool journal_owns(struct slice key)
            memcmp(key.at + key.bytes - ENTRY_TEXT_BYTES - MARK_BYTES, mark, MARK_BYTES) == 0;
 }
 
-static bool try_prefix(struct journal *journal, const struct cluster *cluster, struct slice prefix)
+static bool try_prefix(struct journal *journal, const struct backup *backup, struct slice prefix)
 {
     struct key_copy *own = &journal->prefix;
     key_copy_set(own, slice_borrow(prefix.at, u64_min(prefix.bytes, AREG_LOG_NAME_BYTES_MAX)));
     memcpy(own->at + own->bytes, mark, MARK_BYTES);
     own->bytes += MARK_BYTES;
-    if (cluster_shard_of_key(cluster, key_copy_slice(own)) < 0)
+    if (backup_shard_of_key(backup, key_copy_slice(own)) < 0)
         own->bytes = 0;
     return own->bytes > 0;
 }
 
 /* The journal lies below the export's prefix, because the client's key may be limited to that. */
-static bool choose_prefix(struct journal *journal, const struct cluster *cluster, struct slice prefix)
+static bool choose_prefix(struct journal *journal, const struct backup *backup, struct slice prefix)
 {
-    bool is_found = try_prefix(journal, cluster, prefix);
+    const struct cluster *cluster = backup->cluster;
+    bool is_found = try_prefix(journal, backup, prefix);
     for (unsigned i = 0; i < cluster->pool_count && !is_found; i++) {
         const struct slice pool = slice_borrow(cluster->pools[i].prefix, strlen(cluster->pools[i].prefix));
-        is_found = key_has_prefix(pool, prefix) && try_prefix(journal, cluster, pool);
+        is_found = key_has_prefix(pool, prefix) && try_prefix(journal, backup, pool);
     }
     return is_found;
 }
@@ -82,8 +83,8 @@ static void note_entry(struct journal *journal, const struct listed_key *listed)
 bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix)
 {
     journal->id = id;
-    const struct cluster *cluster = backup_cluster(backup);
-    if (!cluster || !choose_prefix(journal, cluster, prefix))
+    journal->pool = backup->pool;
+    if (!backup_cluster(backup) || !choose_prefix(journal, backup, prefix))
         return !backup->error;
     __attribute__((cleanup(listing_destroy))) struct listing *listing = NULL;
     if (!backup_list(backup, (struct listing_options){.prefix = key_copy_slice(&journal->prefix)}, &listing))
@@ -106,10 +107,14 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
                                   entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
     __attribute__((cleanup(access_clear))) struct access access = {0};
     const struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .tag_floor = journal->last_tag};
-    if (!access_run(backup, &access, op))
+    const struct pool imported = backup->pool;
+    backup->pool = journal->pool;
+    access_run(backup, &access, op);
+    backup->pool = imported;
+    if (backup->error)
         return false;
     if (access.error)
-        return access_fail(backup, &access, "write", (struct slice){0});
+        return access_fail(backup, &access, "write to the cluster", (struct slice){0});
     journal->last = entry;
     journal->last_tag = access.tag;
     return true;

@@ -21,6 +21,7 @@ struct journal_entry {
 struct journal {
     uint64_t id;            /* of the export that is being imported */
     struct key_copy prefix; /* of its keys; empty: this client cannot keep a journal */
+    struct pool pool;       /* that holds it: the call's pool at journal_read() */
     struct journal_entry last;
     struct tag last_tag;
     unsigned writer_count;

@@ -125,7 +125,7 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
                                                                       .value_bytes = (uint32_t)value_bytes};
     for (; done.piece_count < piece_count; done.piece_count++)
         done.pieces[done.piece_count] = slice_ref(pieces[done.piece_count]);
-    encryption_reveal(backup->client->encryption, "", key, &done);
+    encryption_reveal(backup->client->encryption, backup_new_pool(backup), key, &done);
     return done.error ? PART_ENCRYPTED : decode_plain(backup, done.pieces, done.piece_count, done.value_bytes, part);
 }
 
@@ -237,7 +237,7 @@ static bool finds_directly(struct backup *backup, struct slice name)
 static void restart(struct backup *backup, struct log_finder *finder, struct slice name)
 {
     const struct listing_options options = {
-        .prefix = finder->prefix, .pool = finder->pool, .after = name, .key_count_max = 2 * BACKUP_WINDOW_COUNT};
+        .prefix = finder->prefix, .after = name, .key_count_max = 2 * BACKUP_WINDOW_COUNT};
     finder->begin_ns = clock_now_ns();
     if (!backup_list(backup, options, &finder->listing))
         return;
@@ -282,4 +282,5 @@ bool log_finder_finds(struct backup *backup, struct log_finder *finder, struct s
 void log_finder_fini(struct log_finder *finder)
 {
     listing_destroy(&finder->listing);
+    *finder = (struct log_finder){.prefix = finder->prefix};
 }

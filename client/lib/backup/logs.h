@@ -87,7 +87,6 @@ void inner_table_fini(struct inner_table *table);
 /** Tells for many names, in ascending order, whether they have inner registers: with one listing instead of many. */
 struct log_finder {
     struct slice prefix; /* of all names */
-    const char *pool;    /* of all names; NULL: any */
     bool is_direct;      /* the prefix cannot be listed, so each name gets its own listing */
     struct listing *listing;
     uint64_t begin_ns; /* of the listing */
@@ -98,6 +97,7 @@ struct log_finder {
 
 /** Whether the cluster has an inner register of this log, deleted or not. Sees all that existed at `since_ns`. */
 bool log_finder_finds(struct backup *backup, struct log_finder *finder, struct slice name, uint64_t since_ns);
+/** Afterwards, the finder may be used for another pool. */
 void log_finder_fini(struct log_finder *finder);
 
 #endif

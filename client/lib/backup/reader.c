@@ -160,8 +160,15 @@ static bool read_record(struct reader *reader)
 
 static void take_record(struct reader *reader)
 {
-    reader->has_record = reader->record.kind != EXPORT_END;
-    if (reader->has_record) {
+    while (reader->record.kind == EXPORT_POOL) {
+        if (reader->pool_count < POOL_COUNT_MAX)
+            reader->pools[reader->pool_count++] = reader->record.pool;
+        if (!read_record(reader))
+            return;
+    }
+    reader->has_more = reader->record.kind != EXPORT_END;
+    reader->has_record = reader->has_more && strcmp(reader->record.pool.name, reader->pool) == 0;
+    if (reader->has_more) {
         key_copy_set(&reader->last_key, reader->record.key);
     } else if (need(reader, 1)) {
         char what[128];
@@ -172,12 +179,21 @@ static void take_record(struct reader *reader)
 
 bool reader_advance(struct reader *reader)
 {
-    reader->has_record = false;
+    reader->has_more = reader->has_record = false;
     if (read_record(reader))
         take_record(reader);
     if (reader->use == READER_IMPORT)
         reader->backup->report.file_bytes = reader->position;
     return !reader->backup->error;
+}
+
+bool reader_enter(struct reader *reader, const char *pool)
+{
+    snprintf(reader->pool, sizeof reader->pool, "%s", pool);
+    while (reader->has_more && strcmp(reader->record.pool.name, reader->pool) < 0)
+        reader_advance(reader);
+    reader->has_record = reader->has_more && strcmp(reader->record.pool.name, reader->pool) == 0;
+    return !reader->backup || !reader->backup->error;
 }
 
 /* ---------------------------------------------------------------- opening */
@@ -221,6 +237,6 @@ void reader_close(struct reader *reader)
 {
     if (reader->owns_fd)
         close(reader->fd);
-    reader->owns_fd = reader->has_record = false;
+    reader->owns_fd = reader->has_more = reader->has_record = false;
     slice_unref(&reader->unread);
 }

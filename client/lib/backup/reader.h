@@ -33,7 +33,12 @@ struct reader {
     struct key_copy prefix;
     struct key_copy last_key; /* of the last intact record */
 
-    bool has_record;             /* false: the file has ended, or the call has failed */
+    unsigned pool_count;
+    struct export_pool pools[POOL_COUNT_MAX];
+    char pool[POOL_NAME_BYTES_MAX + 1]; /* of reader_enter() */
+
+    bool has_more;               /* false: the file has ended, or the call has failed */
+    bool has_record;             /* the same, and the record is of `pool` */
     struct export_record record; /* of a register; lent until reader_advance() */
     uint64_t record_offset;
 };
@@ -44,5 +49,7 @@ bool reader_open(struct reader *reader, struct backup *backup, enum reader_use u
 void reader_close(struct reader *reader);
 /** Go on to the next record. */
 bool reader_advance(struct reader *reader);
+/** Go on to the records of this pool, if there are any. Pools follow in the order of their names, "" first. */
+bool reader_enter(struct reader *reader, const char *pool);
 
 #endif

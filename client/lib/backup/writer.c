@@ -80,7 +80,10 @@ bool writer_put(struct writer *writer, const struct export_record *record, const
     uint8_t begin[EXPORT_HEAD_BYTES + EXPORT_FIELDS_BYTES_MAX];
     struct bytes_writer fields = bytes_writer_on(begin + EXPORT_HEAD_BYTES, EXPORT_FIELDS_BYTES_MAX);
     export_record_put(&fields, record);
-    CHECK(!fields.failed);
+    uint8_t end[2 * POOL_NAME_BYTES_MAX];
+    struct bytes_writer tail = bytes_writer_on(end, sizeof end);
+    export_record_put_tail(&tail, record);
+    CHECK(!fields.failed && !tail.failed);
     struct export_head head = {
         .id = report->id,
         .offset = report->file_bytes,
@@ -92,10 +95,13 @@ bool writer_put(struct writer *writer, const struct export_record *record, const
         head.record_checksum = checksum_crc32(head.record_checksum, pieces[i]);
     }
     CHECK(head.record_bytes == fields.used_bytes + record->value.bytes);
+    head.record_bytes += (uint32_t)tail.used_bytes;
+    head.record_checksum = checksum_crc32(head.record_checksum, slice_borrow(end, tail.used_bytes));
     export_head_put(begin, &head);
     bool is_ok = !writer->backup->error && append(writer, slice_borrow(begin, EXPORT_HEAD_BYTES + fields.used_bytes));
     for (unsigned i = 0; i < piece_count && is_ok; i++)
         is_ok = append(writer, pieces[i]);
+    is_ok = is_ok && append(writer, slice_borrow(end, tail.used_bytes));
     if (is_ok) {
         report->file_bytes += EXPORT_HEAD_BYTES + head.record_bytes;
         backup_count(writer->backup, record);

@@ -1,6 +1,7 @@
 #include "client/lib/backup/writes.h"
 
 #include "client/lib/backup/logs.h"
+#include "client/lib/envelope.h"
 #include "core/minmax.h"
 
 /*
@@ -124,9 +125,10 @@ static void warn_of_plain_pool(struct writes *writes, struct slice key)
     const struct cluster *cluster = backup_cluster(backup);
     if (!cluster)
         return;
-    const struct pool *pool = cluster_pool_of_shard(cluster, (uint32_t)cluster_shard_of_key(cluster, key));
+    const struct pool *first = cluster_pool_of_shard(cluster, (uint32_t)backup_shard_of_key(backup, key));
+    const struct pool *pool = first ? first : &backup->pool;
     _Static_assert(POOL_COUNT_MAX <= 64, "one bit for each pool");
-    const uint64_t bit = UINT64_C(1) << (pool - cluster->pools);
+    const uint64_t bit = first ? UINT64_C(1) << (first - cluster->pools) : 1;
     if (!(writes->warned_pools & bit))
         backup_problem(backup, problem_of_key(AREG_PROBLEM_PLAIN_POOL, key),
                        "keys of a decided pool land in the plain pool %s, where locks, queues, counters and logs do "
@@ -225,6 +227,11 @@ bool writes_finish(struct writes *writes, uint64_t offset)
 bool writes_add(struct writes *writes, const struct export_record *record, uint64_t offset, enum write_rule rule,
                 struct tag base)
 {
+    struct envelope envelope;
+    if (writes->changes_pool && envelope_parse(&record->value, 1, &envelope))
+        return backup_fail(writes->backup, AREG_EINVAL,
+                           "the export has encrypted values, which only a pool of the same name can hold; the import "
+                           "has stopped at the first one. Copy such values with a client that has the value keys");
     const uint64_t end_offset = offset + record->value.bytes;
     if (!writes_finish(writes, end_offset - u64_min(end_offset, BACKUP_WINDOW_BYTES)) ||
         (writes->end - writes->first == BACKUP_WINDOW_COUNT && !finish_first(writes)))

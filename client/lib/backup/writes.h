@@ -28,14 +28,15 @@ struct write {
 
 struct writes {
     struct backup *backup;
-    uint64_t age_us; /* of the export */
-    uint64_t first;  /* these three count all writes that were ever added */
-    uint64_t begun;  /* the others wait for their first read */
+    bool changes_pool; /* the records are from a pool of another name */
+    uint64_t age_us;   /* of the export */
+    uint64_t first;    /* these three count all writes that were ever added */
+    uint64_t begun;    /* the others wait for their first read */
     uint64_t end;
     uint64_t read_bytes;        /* of all writes in the window */
     uint64_t conflict_count;    /* writes on a base that the register no longer had */
     enum areg_error skip_error; /* why the first register or log was skipped */
-    uint64_t warned_pools;      /* one bit for each */
+    uint64_t warned_pools;      /* one bit for each of the cluster file, or bit 0 for the call's pool */
     struct write window[BACKUP_WINDOW_COUNT];
 };
 
