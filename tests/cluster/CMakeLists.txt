@@ -75,6 +75,8 @@ areg_cluster_test(top WAITS)
 areg_cluster_test(outcomes WAITS SECURE)
 areg_cluster_test(plan WAITS LABELS repeats)
 # Its preloaded layer, which cluster.upgrade uses too, replaces the same functions as a sanitizer.
+# It loads the library into Python.
+areg_cluster_test(pools WAITS LABELS install)
 areg_cluster_test(power_cuts LABELS repeats)
 add_library(power_layer MODULE power_layer.c)
 areg_cluster_test(recover WAITS LABELS repeats)

@@ -1,6 +1,8 @@
 /* The guard's table of roles, and prefixes. */
 #include "server/replica/guard.h"
 
+#include "core/grant_limits.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -75,12 +77,51 @@ static void prefixes_do_not_limit_requests_without_a_key(void **state)
                      DENIAL_ROLE);
 }
 
+static enum denial judge_put(const struct grant *grant, const struct map *map, uint32_t shard, const char *key)
+{
+    return guard_judge(grant, map, &(struct request){.kind = MESSAGE_PUT_DATA, .shard = shard, .key = text(key)});
+}
+
+static void a_key_reaches_only_its_pools_and_cannot_write_the_map(void **state)
+{
+    (void)state;
+    static const struct map map = {
+        .next_pool_number = 3,
+        .pool_count = 3,
+        .pools = {{.pool = {.name = "default", .shard_count = 1}, .state = POOL_READY},
+                  {.pool = {.name = "a", .shard_first = POOL_SHARD_SPAN, .shard_count = 1}, .state = POOL_READY},
+                  {.pool = {.name = "b", .shard_first = 2 * POOL_SHARD_SPAN, .shard_count = 1}, .state = POOL_READY}}};
+    const struct request later = {.kind = MESSAGE_GET_DATA, .shard = 3 * POOL_SHARD_SPAN, .key = text("app/")};
+    const struct request read = {.kind = MESSAGE_GET_DATA, .shard = MAP_SHARD, .key = text(MAP_KEY)};
+    struct grant grant = {.role = ROLE_WRITE};
+    assert_int_equal(judge_put(&grant, &map, POOL_SHARD_SPAN, "k"), DENIAL_NONE);
+    assert_int_equal(judge_put(&grant, &map, MAP_SHARD, MAP_KEY), DENIAL_ROLE);
+
+    struct grant_limits limits = {.prefix_count = 1, .prefixes = {"app/"}};
+    assert_null(grant_set(&grant, &limits));
+    assert_int_equal(judge_put(&grant, &map, 0, "app/k"), DENIAL_NONE);
+    assert_int_equal(judge_put(&grant, &map, POOL_SHARD_SPAN, "app/k"), DENIAL_PREFIX);
+    assert_false(guard_awaits_map(&grant, &map, &later));
+
+    limits.pools[limits.pool_count++] = "a";
+    assert_null(grant_set(&grant, &limits));
+    assert_int_equal(judge_put(&grant, &map, POOL_SHARD_SPAN, "app/k"), DENIAL_NONE);
+    assert_int_equal(judge_put(&grant, &map, POOL_SHARD_SPAN, "k"), DENIAL_PREFIX);
+    assert_int_equal(judge_put(&grant, &map, 2 * POOL_SHARD_SPAN, "app/k"), DENIAL_PREFIX);
+    assert_int_equal(judge_put(&grant, &map, 0, "app/k"), DENIAL_PREFIX);
+    assert_int_equal(guard_judge(&grant, &map, &read), DENIAL_NONE);
+    assert_true(guard_awaits_map(&grant, &map, &later));
+    for (unsigned i = 0; i < grant.prefix_count; i++) /* as a host of 0.1.0 sees them */
+        assert_int_equal((uint8_t)grant.prefixes[i][0], 255);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_role_may_send_exactly_its_kinds),
         cmocka_unit_test(keys_and_listings_must_begin_with_one_of_the_prefixes),
         cmocka_unit_test(prefixes_do_not_limit_requests_without_a_key),
+        cmocka_unit_test(a_key_reaches_only_its_pools_and_cannot_write_the_map),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
