@@ -1,5 +1,5 @@
 /* Which hosts a client connects to, and which it forgets. */
-#include "pending.h"
+#include "world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -12,7 +12,7 @@ static void only_the_seed_and_the_members_become_peers(void **state)
     (void)state;
     world_open("repl:3", "012");
     assert_int_equal(client_peer_count(world.client), 1);
-    assert_int_equal(world_do(stat_op, "k"), AREG_ENOTFOUND);
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_STAT}, "k"), AREG_ENOTFOUND);
     assert_int_equal(client_peer_count(world.client), 4);
     world_close();
 }
