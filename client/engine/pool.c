@@ -118,12 +118,18 @@ static enum areg_error refuse(struct operation *operation, enum areg_error error
     return error;
 }
 
+/* A host that has left the cluster may still be a seed, and gets no later maps. */
+static bool has_fresh_copy(const struct client *client)
+{
+    const int holder = map_host_index(client->map, &client->peers[client->news.holder].name.host);
+    return client->map->serial > client->search.old_serial && holder >= 0 && !client->map->hosts[holder].is_leaving;
+}
+
 enum areg_error pool_find(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct pool_search *search = &client->search;
     const struct map_pool *pool = map_pool_named(client->map, client->pool.name);
-    if (pool && pool->state == POOL_READY &&
-        (shard_is_genesis(pool->pool.shard_first) || client->map->serial > search->old_serial)) {
+    if (pool && pool->state == POOL_READY && (shard_is_genesis(pool->pool.shard_first) || has_fresh_copy(client))) {
         client->pool = pool->pool;
         return AREG_OK;
     }
