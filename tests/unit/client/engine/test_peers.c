@@ -1,5 +1,5 @@
 /* Which hosts a client connects to, and which it forgets. */
-#include "world.h"
+#include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
