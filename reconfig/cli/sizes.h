@@ -7,6 +7,6 @@
 
 /** Give each shard of the view a slot of type double: what it takes on the disk of one member. AREG_ENOMEM. */
 enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_view *view,
-                               struct shard_table *sizes) MUST_USE;
+                               struct shard_table *table) MUST_USE;
 
 #endif

@@ -25,8 +25,9 @@ class GrowthTest(unittest.TestCase):
     def start(self, value_count: int, value_size: str, **options: Any) -> None:
         self.cluster = self.enterContext(harness.Cluster(name="growth", sync="none", **options))
         self.keys = ["--keys", value_count, "--value", value_size, "--dist", "in-turn", "--clients", 1, "--depth", 4]
+        self.keys += ["--timeout", "60s"]
         self.value_count = value_count
-        self.cluster.bench("--mix", "w", *self.keys, "--ops", value_count, "--timeout", "60s")
+        self.cluster.bench("--mix", "w", *self.keys, "--ops", value_count)
 
     def reconfig(self, *words: Any) -> Any:
         return json.loads(harness.must(self.cluster.reconfig(*words, "--json", seconds_max=600)).stdout)

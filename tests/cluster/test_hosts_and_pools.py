@@ -21,9 +21,9 @@ class MapTest(unittest.TestCase):
     def start(self, **options: Any) -> None:
         self.cluster = self.enterContext(harness.Cluster(name="map", sync="none", **({"shards": 8} | options)))
 
-    def fill(self, count: int, size: str, *flags: Any) -> None:
+    def fill(self, count: int, size: str) -> None:
         keys = ["--keys", count, "--ops", count, "--value", size, "--dist", "in-turn", "--clients", 1]
-        self.cluster.bench("--mix", "w", *keys, *flags)
+        self.cluster.bench("--mix", "w", *keys, "--timeout", "60s")
 
     def admin(self, exit_code: int, *words: Any) -> str:
         result = self.cluster.reconfig(*words)
@@ -44,6 +44,7 @@ class MapTest(unittest.TestCase):
 class Commands(MapTest):
     def test_plans_and_refusals_found_no_map(self) -> None:
         self.start()
+        self.fill(50, "1KiB")  # Now the hosts serve.
         (s6,) = self.cluster.add_hosts("s6")
         plan = self.document("plan", "host", "add", s6, "--rack", "r2")
         self.assertEqual((plan["problems"], plan["pools"][0]["hosts"][-1]), ([], "s6"))
