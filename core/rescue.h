@@ -8,6 +8,10 @@
 #include "core/config.h"
 #include "core/digest.h"
 
+/* The reasons of the configurations that a rescue makes. Only a rescue should complete these. */
+#define RESCUE_REASON "rescue"
+#define RESCUE_REASON_FORCED "rescue --force"
+
 /** What a worker writes in place of a lost value. The numbers are those in the encoding. */
 enum on_lost {
     ON_LOST_KEEP = 0,   /* nothing: the change stays pending */

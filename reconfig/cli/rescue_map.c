@@ -71,7 +71,7 @@ static bool make_edit(const struct rescue_map *rescue, const struct map *base, s
     for (unsigned i = 0; i < rescue->change->host_count && is_possible; i++)
         is_possible = edit_host(rescue, i, edit);
     if (is_possible)
-        map_sign(edit->map, "rescue");
+        map_sign(edit->map, RESCUE_REASON);
     return is_possible && map_edit_finish(edit);
 }
 
@@ -173,13 +173,16 @@ static enum areg_error edit_again(const struct map *base, struct map **edited, v
     return is_possible ? AREG_OK : AREG_EINVAL;
 }
 
-enum exit_code rescue_map_write(struct rescue_map *rescue)
+enum exit_code rescue_map_write(struct rescue_map *rescue, bool is_forced)
 {
     struct map_job *job;
     struct areg_client *client = rescue->admin->inquiry->client;
     /* The register may have gone back, behind the number that hosts have seen. This read mends that. */
     enum areg_error error =
-        map_run(client, &(struct map_job_options){.goal = MAP_READ, .serial = rescue->serial, .may_write = true}, &job);
+        map_run(client,
+                &(struct map_job_options){
+                    .goal = MAP_READ, .serial = rescue->serial, .may_write = true, .is_forced = is_forced},
+                &job);
     if (error == AREG_OK) {
         map_job_destroy(job, NULL, 0);
         error = map_update(client, MAP_WRITE, edit_again, rescue, &job);

@@ -30,7 +30,7 @@ void rescue_map_fini(struct rescue_map *rescue);
 /** Like rescue_plan(), for a shard with a named member. */
 enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struct config *last, struct plan *plan);
 
-/** Make the same edit in the map's register. */
-enum exit_code rescue_map_write(struct rescue_map *rescue) MUST_USE;
+/** Make the same edit in the map's register. @is_forced  Go on with the latest copy, also if later maps are lost. */
+enum exit_code rescue_map_write(struct rescue_map *rescue, bool is_forced) MUST_USE;
 
 #endif

@@ -7,6 +7,7 @@
  */
 #include "client/map/job.h"
 #include "core/plant.h"
+#include "server/replica/keep.h"
 #include "server/tasks/shard_moves.h"
 #include "server/tasks/task.h"
 
@@ -33,6 +34,7 @@ struct rebalancer {
     struct map *copy;     /* counted: the host's */
     struct config config; /* the latest finalized one of the map's shard */
     int rank;             /* of this host among its members; -1: none */
+    bool is_restored;     /* it serves a configuration from before its directory was restored */
 
     uint64_t heard_ns; /* of an earlier member; 0: the configuration is new */
     unsigned watched;  /* that member, or the next one to try */
@@ -47,9 +49,10 @@ struct rebalancer {
     bool must_spread;
     struct map_job *job;
     enum map_goal goal;
-    uint64_t job_ns;        /* no job begins before */
-    uint64_t spread_serial; /* of the map that was handed to the hosts last */
-    struct host_set spread; /* those of its hosts that store it */
+    char failure[CLUSTER_WHY_BYTES]; /* why the last job has failed; "": it has not */
+    uint64_t job_ns;                 /* no job begins before */
+    uint64_t spread_serial;          /* of the map that was handed to the hosts last */
+    struct host_set spread;          /* those of its hosts that store it */
 
     struct shard_moves moves;
     struct rebalancer_status status;
@@ -78,6 +81,18 @@ static void fini(struct task *task)
     map_unref(self->copy);
 }
 
+static enum areg_error find_restored(const struct config_snapshot *configs, struct store_txn *txn, bool *is_restored)
+{
+    uint32_t last_slot;
+    const enum areg_error error = keep_last_slot(txn, &last_slot);
+    *is_restored = false;
+    for (uint32_t i = 0; error == AREG_OK && i < configs->joined_count && configs->joined[i].slot <= last_slot; i++) {
+        const struct config_entry *final = config_snapshot_final(configs, configs->joined[i].shard);
+        *is_restored |= final && config_id_equal(final->id, configs->joined[i].id);
+    }
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     struct rebalancer *self = (struct rebalancer *)task;
@@ -98,7 +113,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         self->rank = -1;
     if (self->rank >= 0 && configs->joined_count > 0 && store_stats_get(txn, &stats) == AREG_OK)
         self->moves.slot_bytes = stats.fragment_bytes / configs->joined_count;
-    return AREG_OK;
+    return self->rank >= 0 ? find_restored(configs, txn, &self->is_restored) : AREG_OK;
 }
 
 /* ---------------------------------------------------------------- who acts */
@@ -252,6 +267,7 @@ static void end_job(struct rebalancer *self, struct client *client, uint64_t now
     } else if (self->goal == MAP_FOUND && result->is_written) {
         tell(self, TASK_EFFECT_INFO, "completed the founding of the map, which a command had begun");
     }
+    snprintf(self->failure, sizeof self->failure, "%s", is_ok || result->error == AREG_ESTALE ? "" : result->detail);
     self->must_read |= self->goal == MAP_WRITE && !is_ok;
     const struct map *map = client_map(client);
     const bool is_in_vain = self->goal == MAP_SPREAD ? self->spread_serial == map->serial && find_uninformed(self, map)
@@ -281,6 +297,8 @@ static void report(struct rebalancer *self, const struct map *map, uint64_t now_
     const struct map_host *uninformed = is_spread && !self->job ? find_uninformed(self, map) : NULL;
     if (!is_spread || !self->job)
         *status = self->moves.status;
+    if (self->failure[0] && self->goal != MAP_SPREAD)
+        snprintf(status->held_up, sizeof status->held_up, "the map cannot be read or written: %s", self->failure);
     if (uninformed && !status->held_up[0])
         snprintf(status->held_up, sizeof status->held_up,
                  "the name of a deleted pool stays taken until %s knows of it: start that host, or run: areg-reconfig "
@@ -292,7 +310,7 @@ static void report(struct rebalancer *self, const struct map *map, uint64_t now_
         self->begun_ns = self->logged_ns = now_ns;
         self->begun_count = changed_count;
         self->logged[0] = 0;
-    } else if (self->begun_ns != 0 && status->left_count == 0 && !is_deleting(map)) {
+    } else if (self->begun_ns != 0 && status->left_count == 0 && !status->held_up[0] && !is_deleting(map)) {
         tell(self, TASK_EFFECT_INFO, "rebalancing has ended after %" PRIu64 " s; shards changed: %" PRIu64,
              (now_ns - self->begun_ns) / SECOND_NS, changed_count - self->begun_count);
         self->begun_ns = 0;
@@ -307,6 +325,9 @@ static void show_status(const struct task *task, struct task_status *status)
 {
     const struct rebalancer *self = (const struct rebalancer *)task;
     status->rebalancer = self->active_ns != 0 ? self->status : (struct rebalancer_status){0};
+    if (self->active_ns != 0 && self->is_restored)
+        status->rebalancer = (struct rebalancer_status){
+            .is_active = true, .held_up = "this host was restored from a copy; run: areg-reconfig rescue --force"};
 }
 
 /* ---------------------------------------------------------------- events */
@@ -322,11 +343,13 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     if (self->active_ns != 0)
         client_adopt_map(client, now_ns, self->copy);
     struct map *map = map_ref(client_map(client));
-    if (!shard_moves_follow(&self->moves, self->active_ns != 0 && map_is_founded(map) ? map : NULL, now_ns))
+    /* After a restore, only a forced rescue may move registers: it gives each one value, and raises the versions. */
+    const bool may_act = self->active_ns != 0 && !self->is_restored;
+    if (!shard_moves_follow(&self->moves, may_act && map_is_founded(map) ? map : NULL, now_ns))
         task_wake_at(task, now_ns + TASK_RETRY_NS);
     shard_moves_step(&self->moves, client, now_ns);
     task_wake_at(task, self->moves.wake_ns);
-    if (self->active_ns != 0) {
+    if (may_act) {
         watch_register(self, client, now_ns);
         if (!self->job && now_ns >= self->job_ns)
             begin_job(self, map, now_ns);

@@ -43,7 +43,8 @@ struct shard_work {
     struct config_id id;
     struct code code;
     struct voters in_map;                /* its members that the map has, with that incarnation */
-    uint8_t positions[MEMBER_COUNT_MAX]; /* of these, in the map */
+    struct voters renewed;               /* and with another one */
+    uint8_t positions[MEMBER_COUNT_MAX]; /* of both, in the map */
     struct voters receivers;             /* among the wanted members */
 };
 
@@ -69,16 +70,19 @@ static void take_config(const struct map *map, const struct config *current, str
     const uint8_t *wanted = map_shard(map, current->shard)->members;
     work->id = current->id;
     work->code = current->code;
-    work->in_map = (struct voters){0};
+    work->in_map = work->renewed = (struct voters){0};
     work->receivers = code_holders(code);
     for (unsigned i = 0; i < current->member_count; i++) {
         const int position = map_host_index(map, &current->members[i].id);
         const uint64_t incarnation = current->members[i].incarnation;
-        if (position < 0 ||
-            (incarnation && map->hosts[position].incarnation && incarnation != map->hosts[position].incarnation))
+        if (position < 0)
             continue;
-        voters_add(&work->in_map, i);
         work->positions[i] = (uint8_t)position;
+        if (incarnation && map->hosts[position].incarnation && incarnation != map->hosts[position].incarnation) {
+            voters_add(&work->renewed, i);
+            continue;
+        }
+        voters_add(&work->in_map, i);
         const uint8_t *place = memchr(wanted, position, code.n);
         if (place && code_same_fragment(current->code, i, code, (unsigned)(place - wanted)))
             voters_remove(&work->receivers, (unsigned)(place - wanted));
@@ -295,6 +299,11 @@ static bool has_room(const struct shard_moves *moves, struct candidate candidate
     return true;
 }
 
+static bool is_of_rescue(const struct config *config)
+{
+    return strcmp(config->reason, RESCUE_REASON) == 0 || strcmp(config->reason, RESCUE_REASON_FORCED) == 0;
+}
+
 static void begin(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct candidate candidate,
                   enum reconfigure_goal goal)
 {
@@ -306,6 +315,8 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
         return;
     struct config wanted;
     CHECK(map_wanted_config(map, candidate.shard, &wanted));
+    if (is_of_rescue(&wanted))
+        snprintf(wanted.reason, sizeof wanted.reason, "after a rescue");
     const struct client_op op = {.kind = CLIENT_RECONFIGURE,
                                  .goal = goal,
                                  .shard = candidate.shard,
@@ -364,13 +375,25 @@ static bool has_lost_member(const struct shard_moves *moves, const struct shard_
     return voters_count(members_that_are(moves, work, STANDING_UP)) < work->code.n;
 }
 
+/* After an interrupted rescue, or a restore, a configuration may have hosts or incarnations that the map does not know.
+ */
+static struct voters sources_of(const struct shard_moves *moves, const struct shard_work *work)
+{
+    struct voters sources = voters_minus(voters_all(work->code.n), voters_union(work->in_map, work->renewed));
+    for (unsigned i = 0; i < work->code.n; i++) {
+        const enum host_standing standing = moves->hosts[work->positions[i]].standing;
+        if (voters_has(work->in_map, i) ? standing == STANDING_UP || standing == STANDING_OLDER
+                                        : standing == STANDING_EMPTY)
+            voters_add(&sources, i);
+    }
+    return sources;
+}
+
 /* A change that is decided without a quorum to read from would stay pending, and only make the rescue longer. */
 static void try_change(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct candidate candidate)
 {
     struct shard_work *work = candidate.work;
-    const struct voters sources =
-        voters_union(members_that_are(moves, work, STANDING_UP), members_that_are(moves, work, STANDING_OLDER));
-    if (!code_is_quorum(work->code, QUORUM_WRITE, sources)) {
+    if (!code_is_quorum(work->code, QUORUM_WRITE, sources_of(moves, work))) {
         if (members_that_are(moves, work, STANDING_UNASKED).bits)
             return;
         /* A rescue does not tell the rebalancer, so look again. */
@@ -402,7 +425,7 @@ static void watch_run(struct shard_moves *moves, struct client *client, uint64_t
     const uint64_t sum = progress.parts_moved + progress.register_count + progress.bytes;
     struct shard_work *work = shard_table_find(&moves->shards, run->shard);
     if (work && !run->is_outdated)
-        work->is_stuck = sum == run->progress;
+        work->is_stuck = sum == run->progress && moves->map->bytes_per_s == 0; /* Under a limit, shards take turns. */
     if (run->is_outdated || sum == run->progress)
         (void)!client_cancel(client, now_ns, run->id); /* It has just shown its progress, so it runs. */
     run->progress = sum;
@@ -532,6 +555,12 @@ static void take_run(struct shard_moves *moves, uint64_t now_ns, const struct sh
         work->current = slice_ref(done->current);
         work->state = state_after(map, run, done, &current);
         take_config(map, &current, work);
+    }
+    /* Its workers need the rescue's order and pace. */
+    if (config_decode(done->pending, &current) == AREG_OK && is_of_rescue(&current)) {
+        work->state = SHARD_UNKNOWN;
+        put_off(moves, run->shard, now_ns, "a rescue is pending: repeat it if it was interrupted");
+        return;
     }
     work->is_stuck &= work->state == SHARD_PENDING;
     work->has_failed &= work->state == SHARD_UNWANTED || work->state == SHARD_UNKNOWN;

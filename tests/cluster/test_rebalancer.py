@@ -53,8 +53,9 @@ class Waiting(MapTest):
         self.cluster.reconfig("resume", "--timeout", "500ms")
         self.await_held_up(f"areg-reconfig host remove {down}")
         self.assertIn(b"being deleted", self.cluster.reconfig(*create).stderr)
+        begin = len(self.cluster.log(active))
         self.cluster.start_hosts(down)
-        harness.wait_until(lambda: "shards changed: 6" in self.cluster.log(active), 60, "the log shows the end")
+        harness.wait_until(lambda: "rebalancing has ended" in self.cluster.log(active)[begin:], 60, "the end is logged")
         self.admin(0, *create)
         self.assert_recovered()
 
@@ -126,6 +127,7 @@ class Rescues(MapTest):
         self.accept("s1", "s2", "s3", "s4", "s5")
         shutil.rmtree(self.cluster.dir / "s6")
         self.cluster.start_hosts()
+        self.await_held_up("rescue --force")
         self.admin(0, "rescue", "s6=s6", "--force")
         self.admin(0, "host", "add", *self.cluster.add_hosts("s7"), "--weight", 1)
         self.assert_as_wanted([f"s{i + 1}" for i in range(7)])

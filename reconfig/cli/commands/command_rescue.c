@@ -18,9 +18,6 @@
 /* A rescue expects to find no quorum. This is time enough for the seeds to name the latest configurations. */
 #define LOOK_NS UINT64_C(1500000000)
 
-#define REASON "rescue"
-#define REASON_FORCED "rescue --force"
-
 /* One run of the command. */
 struct rescuer {
     struct admin *admin;
@@ -219,7 +216,7 @@ static bool finish_pending(struct rescuer *rescuer)
         const bool has_finalized = shard->current.index != run->before.index;
         treatment->is_chosen = run->error == AREG_OK && !rescuer->finishes.was_interrupted;
         /* The transfer of an interrupted rescue was forced from its start, so it has renewed every register. */
-        if (has_finalized && run->is_forced && strcmp(shard->current.reason, REASON_FORCED) == 0)
+        if (has_finalized && run->is_forced && strcmp(shard->current.reason, RESCUE_REASON_FORCED) == 0)
             treatment->must_renew = treatment->rescue.must_force = false;
         is_outdated |= has_finalized || shard->has_pending || !treatment->is_chosen;
     }
@@ -233,10 +230,10 @@ static void make_changes(struct rescuer *rescuer)
     struct proposal *proposal = &rescuer->proposal;
     char author[HOST_ID_BYTES_MAX + 1];
     admin_name_author(author);
-    proposal_sign(proposal, author, REASON, clock_wall_ns());
+    proposal_sign(proposal, author, RESCUE_REASON, clock_wall_ns());
     for (struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
         if (rescuer->triage.treatments[shards_position(shards, plan->base.shard)].uses_force)
-            memcpy(plan->wanted.reason, REASON_FORCED, sizeof REASON_FORCED);
+            memcpy(plan->wanted.reason, RESCUE_REASON_FORCED, sizeof RESCUE_REASON_FORCED);
         add_run(rescuer, &rescuer->changes, shards_find(shards, plan->base.shard), plan);
     }
     if (!call->flags.quiet && !call->flags.json)
@@ -312,7 +309,7 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     if (rescuer->proposal.plan_count > 0)
         make_changes(rescuer);
     if (rescuer->map.draft && is_map_rescued(&rescuer->finishes) && is_map_rescued(&rescuer->changes))
-        code = rescue_map_write(&rescuer->map);
+        code = rescue_map_write(&rescuer->map, rescuer->triage.may_force);
     return code ? code : report(rescuer);
 }
 
