@@ -23,6 +23,7 @@ static struct treap_node *node_ref(struct treap_node *node)
     return node;
 }
 
+// NOLINTNEXTLINE(misc-no-recursion): the depth is that of the treap
 static void node_unref(struct treap_node *node)
 {
     if (!node || --node->owner_count > 0)
@@ -130,6 +131,7 @@ static void rotate_left(struct treap_node **at)
 }
 
 /** Find or create the node of `key`, unsharing it and its ancestors; NULL if out of memory. */
+// NOLINTNEXTLINE(misc-no-recursion): the depth is that of the treap
 static struct treap_node *node_insert(struct treap_node **at, struct slice key)
 {
     if (!*at) {
