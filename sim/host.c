@@ -33,7 +33,7 @@ uint32_t host_of_address(const struct sim *sim, const char *address)
 {
     static const char prefix[] = "tcp://10.0.";
     uint32_t number = 0;
-    if (strncmp(address, prefix, sizeof prefix - 1) != 0)
+    if (memcmp(address, prefix, sizeof prefix - 1) != 0)
         return PROCESS_NONE;
     for (const char *digit = address + sizeof prefix + 1; *digit != ':'; digit++)
         number = 10 * number + (uint32_t)(*digit - '0');
