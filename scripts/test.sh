@@ -164,6 +164,8 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long metrics env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]metrics$'
     run_long scrapers env -u AREG_TEST_SECONDS AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 tests/cluster/test_metrics_cost.py
+    run_long flat_costs env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
+        python3 tests/cluster/test_flat_costs.py
     run_long prometheus env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 tests/cluster/test_prometheus.py
     run_long torture env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \

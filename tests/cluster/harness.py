@@ -383,7 +383,7 @@ class Cluster(Clients):
             start_new_session=True,
         )
         try:
-            document = json.loads(must(run(self._up)).stdout)
+            document = json.loads(must(run(self._up, seconds_max=COMMAND_SECONDS_MAX + 10 * len(self.ids))).stdout)
         except BaseException:
             self.__exit__(*sys.exc_info())
             raise

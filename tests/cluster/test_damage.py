@@ -84,8 +84,13 @@ class RottenRecords(unittest.TestCase):
         with Cluster(3, "repl:3", name="register", sync="none") as cluster:
             put_everywhere(cluster, "key")
             rot(cluster, "s1", FIRST_SLOT + b"key")
-            must(cluster.areg("put", "key", "anew"))
-            await_log(cluster, "s1", 'the record of register "key" in shard 0 is corrupt')
+
+            def is_met() -> bool:
+                """A put needs only two hosts, and may end before it has connected to s1."""
+                must(cluster.areg("put", "key", "anew"))
+                return 'the record of register "key" in shard 0 is corrupt' in cluster.log("s1")
+
+            wait_until(is_met, 10, "s1 logs the corrupt record")
             wait_until(lambda: lack_count(cluster, "s1", "bad_records") == 1, 10, "s1 counts the record")
             self.assertEqual(cluster.reconfig("status").returncode, 11)
             must(cluster.reconfig("apply", "replace", "s1", "s1"))
@@ -128,12 +133,13 @@ class RottenRecords(unittest.TestCase):
             await_log(cluster, "s2", "a record of the host or of a configuration is corrupt")
             await_exit_code(cluster, 11)
 
-    def test_a_host_that_meets_a_rotten_record_while_it_stops_does_stop(self) -> None:
+    def test_a_host_with_a_rotten_descriptor_stops_and_is_fenced_at_its_next_start(self) -> None:
         with Cluster(1, "repl:1", name="stops", sync="none") as cluster:
             must(cluster.reconfig("scrub"))
             rot(cluster, "s1", b"\4" + FIRST_SLOT)  # the descriptor
             cluster.stop()
-            self.assertIn("will be fenced at its next start", cluster.log("s1"))
+            cluster.start_hosts("s1")
+            await_log(cluster, "s1", "this host is fenced")
 
 
 class Restores(unittest.TestCase):

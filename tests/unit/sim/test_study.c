@@ -506,15 +506,15 @@ static void a_transfer_costs_more_when_fragments_are_sent_or_take_the_way_round(
 {
     (void)state;
     const struct figures best = figures_of(0, true);
-    assert_about(best.moved, 1); /* the newcomer fetches k fragments, and keeps its own */
+    assert_about(best.moved, 1.0 / 3); /* the newcomer fetches the fragment of the replaced member */
     assert_true(best.admin < 0.05);
     /* Of the five workers, one fetches k fragments and the others k - 1. Each sends four. */
     const struct figures sent = figures_of(1u << ABLATION_ADOPT, true);
     assert_true(sent.moved >= 2.0 / 3 + 4.0 / 3 && sent.moved <= 3.0 / 3 + 4.0 / 3);
     assert_true(sent.admin < 0.05);
     const struct figures around = figures_of(1u << ABLATION_DIRECT_TRANSFER, true);
-    assert_about(around.moved, 4.0 / 3);
-    assert_true(around.admin >= 4.0 / 3 && around.admin < 4.0 / 3 + 0.05);
+    assert_about(around.moved, 2.0 / 3);
+    assert_true(around.admin >= 2.0 / 3 && around.admin < 2.0 / 3 + 0.05);
     const struct figures both = figures_of(1u << ABLATION_ADOPT | 1u << ABLATION_DIRECT_TRANSFER, true);
     assert_about(both.moved, 1 + 5.0 / 3);
     assert_true(both.admin >= both.moved);
