@@ -13,17 +13,19 @@
 /* Each conflict means that another edit has succeeded. */
 enum { ATTEMPT_COUNT_MAX = 100 };
 
-/* A view hardly waits for hosts that are no members. Here they matter: only a host that answers gets slots. */
+/* Without a map, a view hardly waits for spare hosts, which come last. But only a host that answers gets slots. */
 static enum areg_error ask_slow_hosts(struct inquiry *inquiry, struct cluster_view *view)
 {
-    for (struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host->wait == DIRECT_OPTIONAL && !host->has_answered && !host->denial) {
-            for (struct host_asked *later = host; later < view->hosts + view->host_count; later++)
-                later->wait = later->wait == DIRECT_OPTIONAL ? DIRECT_AWAITED : later->wait;
-            return hosts_ask(inquiry, host, (unsigned)(view->hosts + view->host_count - host),
-                             inquiry_answer_ns(inquiry));
-        }
-    return AREG_OK;
+    unsigned first = view->host_count;
+    bool has_slow = false;
+    while (first > 0 && view->hosts[first - 1].wait == DIRECT_OPTIONAL) {
+        struct host_asked *host = &view->hosts[--first];
+        const bool is_slow = !host->has_answered && !host->denial && host_is_spare(inquiry->cluster, host);
+        host->wait = is_slow ? DIRECT_AWAITED : DIRECT_NEVER;
+        has_slow |= is_slow;
+    }
+    return has_slow ? hosts_ask(inquiry, view->hosts + first, view->host_count - first, inquiry_answer_ns(inquiry))
+                    : AREG_OK;
 }
 
 enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view)

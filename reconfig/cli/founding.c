@@ -58,16 +58,19 @@ static struct map_host *take_host(struct map *map, const struct cluster *cluster
 }
 
 /* A host of the cluster file that is no member was either removed, or has never had a pool. */
+bool host_is_spare(const struct cluster *cluster, const struct host_asked *host)
+{
+    const int position = cluster_host_index(cluster, &host->id);
+    bool is_spare = position >= 0 && host->membership_count == 0;
+    for (const struct pool *pool = cluster->pools; is_spare && pool < cluster->pools + cluster->pool_count; pool++)
+        is_spare = !memchr(pool->member_hosts, position, pool->code.n);
+    return is_spare;
+}
+
 static void take_spares(struct map *map, const struct cluster *cluster, const struct cluster_view *view)
 {
-    struct host_set first_members = {0};
-    for (const struct pool *pool = cluster->pools; pool < cluster->pools + cluster->pool_count; pool++)
-        for (unsigned i = 0; i < pool->code.n; i++)
-            host_set_add(&first_members, pool->member_hosts[i]);
-    for (unsigned i = 0; i < cluster->host_count; i++) {
-        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &cluster->hosts[i].id);
-        const bool is_spare = asked && asked->membership_count == 0 && !host_set_has(&first_members, i);
-        struct map_host *host = is_spare ? take_host(map, cluster, asked) : NULL;
+    for (const struct host_asked *asked = view->hosts; asked < view->hosts + view->host_count; asked++) {
+        struct map_host *host = host_is_spare(cluster, asked) ? take_host(map, cluster, asked) : NULL;
         if (host && host_is_there(asked))
             host->incarnation = asked->hello.incarnation;
     }

@@ -9,6 +9,8 @@
  * hosts of the cluster file. A pool that has all of them is on all hosts. It fails if a configuration is unknown.
  */
 enum exit_code founding_forecast(const struct admin *admin, const struct cluster_view *view, struct map **map) MUST_USE;
+/** Whether a host is in the cluster file, but in no configuration, present or first. */
+bool host_is_spare(const struct cluster *cluster, const struct host_asked *host);
 /** Add the reasons why the map cannot be founded now. */
 void founding_check(const struct cluster_view *view, struct problems *problems);
 /** Found the map, or complete its founding. */
