@@ -72,6 +72,16 @@ static bool add_final_members(struct heartbeat *heartbeat)
     return has_memory;
 }
 
+/* A new shard has none. All its members join at once, and must not all greet all hosts after each commit. */
+static bool lacks_predecessor(const struct heartbeat *heartbeat)
+{
+    const struct config_snapshot *configs = heartbeat->configs;
+    for (uint32_t i = 0; i < configs->joined_count; i++)
+        if (configs->joined[i].index > 0 && shard_table_find(&heartbeat->behind, configs->joined[i].shard))
+            return true;
+    return false;
+}
+
 /* Without memory the contacts stay as they are, and the next tick tries again. */
 static void renew_contacts(struct heartbeat *heartbeat)
 {
@@ -86,7 +96,7 @@ static void renew_contacts(struct heartbeat *heartbeat)
     if (heartbeat->configs)
         map_sync_add_contacts(heartbeat->configs->map, &heartbeat->contacts);
     contacts_end(&heartbeat->contacts);
-    if (is_behind)
+    if (is_behind && lacks_predecessor(heartbeat))
         heartbeat_hurry(heartbeat);
 }
 
