@@ -208,7 +208,8 @@ void sequence_fini(struct sim *sim)
         free(sim->configs[i]);
     }
     free(sim->configs);
-    FOR_EACH_SEQUENCE (sequence, sim) {
+    for (uint32_t i = 0; i < sim->sequences.count; i++) {
+        const struct sequence *sequence = sim->sequences.entries[i].slot;
         free(sequence->keys);
         free(sequence->hosts);
     }

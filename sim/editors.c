@@ -170,7 +170,7 @@ static void check_result(struct sim *sim, const struct sim_editor *editor, const
 {
     if (result->map)
         maps_watch_copy(sim, "an admin", result->map);
-    if (result->error == AREG_OK && result->map->serial < editor->serial_min)
+    if (result->error == AREG_OK && result->map && result->map->serial < editor->serial_min)
         broken(sim, "P1", "an admin has read map %llu, but map %llu had taken effect before",
                (unsigned long long)result->map->serial, (unsigned long long)editor->serial_min);
 }
