@@ -81,7 +81,11 @@ static uint64_t sum_incarnations(const struct sim *sim)
 /* Whether every majority that the host may hear has a member with this removal. */
 static bool binds(const struct sim *sim, const struct removal *removal, uint32_t host_index)
 {
-    const struct contact_group *final = shard_table_find(&sync_of(sim, host_index)->contacts->final, 0);
+    const struct shard_table *groups = &sync_of(sim, host_index)->contacts->final;
+    for (uint32_t i = 0; i < groups->count; i++) /* Removals are counted only in shard 0. */
+        if (groups->entries[i].shard != 0 && ((const struct contact_group *)groups->entries[i].slot)->has_self)
+            return false;
+    const struct contact_group *final = shard_table_find(groups, 0);
     return final && final->has_self && config_id_equal(final->id, sim->configs[removal->config]->config.id) &&
            removal->incarnations == sum_incarnations(sim);
 }

@@ -98,7 +98,9 @@ static bool draft_founding(const struct sim *sim, struct map_edit *edit)
         if (!is_well(sim, host_index))
             continue;
         host_set_add(&up, i);
-        edit->map->hosts[i].incarnation = sim->hosts[host_index].incarnation;
+        /* As areg-reconfig does: a host with a new disk does not serve its c0, and has yet to be added. */
+        if (sim->hosts[host_index].incarnation == host_first_incarnation(host_index))
+            edit->map->hosts[i].incarnation = sim->hosts[host_index].incarnation;
     }
     return map_edit_add_own_pool(edit, &up);
 }
@@ -382,14 +384,30 @@ void editors_switch_off(struct sim *sim, uint32_t host_index)
         host_crash(sim, host_index);
 }
 
+static void note_rebalancers(struct sim *sim)
+{
+    static struct task_status status;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        if (!sim->hosts[i].tasks)
+            continue;
+        tasks_status(sim->hosts[i].tasks, TASK_LANE_MAIN, &status);
+        trace_note(sim, "%s %s, has map %llu, and rebalances for map %llu %s", host_name(sim, i),
+                   heartbeats_serves(sim, i) ? "serves" : "does not serve",
+                   (unsigned long long)sim->hosts[i].snapshot->map->serial,
+                   (unsigned long long)status.rebalancer.serial, status.rebalancer.held_up);
+    }
+}
+
 void editors_await_hosts(struct sim *sim)
 {
     char what[SIM_WHY_BYTES];
     const uint64_t until_ns = sim->now_ns + SETTLE_NS;
     while (!sim->is_broken && maps_find_work(sim, what)) {
-        if (sim->now_ns >= until_ns)
+        if (sim->now_ns >= until_ns) {
+            note_rebalancers(sim);
             broken(sim, "P4", "map %llu, after %llu s without faults: %.300s",
                    (unsigned long long)sim->maps.latest->serial, (unsigned long long)(SETTLE_NS / SECOND), what);
+        }
         sim_pass(sim, 100 * MS);
     }
 }

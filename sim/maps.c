@@ -208,11 +208,12 @@ void maps_watch_first(struct sim *sim, uint32_t number, bool is_finalized)
     }
 }
 
+/* A member may have got a new disk since the map was made, so incarnations do not count. */
 static bool was_wanted(const struct sim_maps *maps, const struct config *config)
 {
-    for (uint32_t i = maps->sent_count; i-- > 0;)
-        if (maps->sent[i].is_chosen && map_shard(maps->sent[i].map, config->shard) &&
-            map_is_content_with(maps->sent[i].map, config))
+    for (const struct sent_map *sent = maps->sent; sent < maps->sent + maps->sent_count; sent++)
+        if (sent->is_chosen && map_shard(sent->map, config->shard) && keeps_members(sent->map, config) &&
+            code_equal(map_pool_of_shard(sent->map, config->shard)->pool.code, config->code))
             return true;
     return false;
 }
