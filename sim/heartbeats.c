@@ -161,7 +161,9 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
     struct heartbeat *heartbeat = host->heartbeat.engine;
     struct store_txn *txn = begin(sim, host_index, STORE_READ);
     reply = (struct reply){.kind = request->kind, .op = request->op};
-    if (request->kind == MESSAGE_HELLO)
+    if (request->kind == MESSAGE_HELLO && host->replica && sim_has_map(sim)) /* with the numbers of its map */
+        CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
+    else if (request->kind == MESSAGE_HELLO)
         reply.hello = (struct hello_reply){.host = host->id, .incarnation = host->incarnation};
     if (request->kind == MESSAGE_HELLO && heartbeat)
         fence_answer(heartbeat->fence, local_now(sim, host_index), ROLE_HOST, request, &reply);
