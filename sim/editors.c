@@ -350,6 +350,18 @@ static void require(struct sim *sim, struct sim_edit edit)
                host_name(sim, edit.host_index), error_name(sim->editors[0].error), sim->editors[0].detail);
 }
 
+/* A c0 of the cluster file names no incarnations, so the map may have the new one, and still be content with it. */
+static bool has_forgotten_genesis(const struct sim *sim, uint32_t host_index)
+{
+    for (uint32_t number = 0; number < sim->cluster.shard_count; number++) {
+        const int member_index = sequence_member(sim->configs[number], host_index);
+        if (member_index >= 0 && sim->configs[number]->sequence->base == 0 &&
+            sequence_has_forgotten(sim, number, (unsigned)member_index))
+            return true;
+    }
+    return false;
+}
+
 /* Remove a host that is down, or bring it back if the pools need it. Add a host that has a new disk. */
 static void mend_host(struct sim *sim, uint32_t host_index)
 {
@@ -360,7 +372,7 @@ static void mend_host(struct sim *sim, uint32_t host_index)
     if (!is_well(sim, host_index) && editors_run(sim, &removal) == AREG_OK)
         return;
     switch_on(sim, host_index);
-    if (needs_adding(sim, host_index))
+    if (needs_adding(sim, host_index) || has_forgotten_genesis(sim, host_index))
         require(sim, (struct sim_edit){.kind = EDIT_ADD_HOST, .host_index = host_index, .number = 1});
 }
 
