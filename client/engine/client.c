@@ -1,6 +1,7 @@
 #include "client/engine/client.h"
 
 #include "client/engine/engine.h"
+#include "client/engine/moved.h"
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/key.h"
@@ -396,6 +397,14 @@ static void tick_lookup(struct client *client, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- network and time */
 
+/* In a small cluster that has not grown, most hosts will be needed. The first operation need not wait for them then. */
+static void connect_ahead(struct client *client)
+{
+    const struct cluster *cluster = client->cluster;
+    for (unsigned i = 0; i < cluster->host_count && cluster->host_count <= MEMBER_COUNT_MAX; i++)
+        peer_add(client, client_address_of(client, &cluster->hosts[i].id, cluster->hosts[i].address));
+}
+
 static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
 {
     client->peers[peer_index].awaited_since_ns = 0;
@@ -414,6 +423,8 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
     }
     if (!peer_is_of_other_cluster(client, &client->peers[peer_index]))
         pool_note_copy(client, peer_index, reply->hello.copy_serial, now_ns);
+    if (!had_cluster && reply->hello.copy_serial == 0)
+        connect_ahead(client);
     if (!had_cluster)
         begin_waiting(client, now_ns);
 }

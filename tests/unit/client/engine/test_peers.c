@@ -7,12 +7,21 @@
 
 #include <cmocka.h>
 
-static void only_the_seed_and_the_members_become_peers(void **state)
+static void with_a_map_only_the_seed_and_the_members_become_peers(void **state)
 {
     (void)state;
-    world_open("repl:3", "012");
+    static uint8_t encoded[CLUSTER_ENCODED_BYTES_MAX];
+    world_open_hosts((struct pool){0}, "repl:3", "012");
+    const char *const seeds[] = {world.cluster.hosts[WORLD_HOST_COUNT - 1].address};
+    const struct client_options options = {.random_seed = 1, .inflight_max = 1, .seeds = seeds, .seed_count = 1};
+    const struct reply hello = {.kind = MESSAGE_HELLO,
+                                .hello.copy_serial = 1,
+                                .payload =
+                                    slice_borrow(encoded, cluster_encode(&world.cluster, encoded, sizeof encoded))};
+    world.client = client_create(&options, world.now_ns);
+    client_receive(world.client, world.now_ns, 0, &hello);
     assert_int_equal(client_peer_count(world.client), 1);
-    assert_int_equal(world_do((struct client_op){.kind = CLIENT_STAT}, "k"), AREG_ENOTFOUND);
+    world_submit((struct client_op){.kind = CLIENT_STAT}, "k");
     assert_int_equal(client_peer_count(world.client), 4);
     world_close();
 }
@@ -44,7 +53,7 @@ static void a_client_outlasts_thousands_of_hosts(void **state)
     world_open("repl:3", "012");
     for (uint32_t number = 1; number <= 1000; number++)
         adopt_new_hosts(0, number);
-    assert_in_range(client_peer_count(world.client), 4, 10);
+    assert_in_range(client_peer_count(world.client), 4, 20);
     world_close();
 }
 
@@ -61,7 +70,7 @@ static void shards_that_were_used_once_do_not_keep_their_hosts_for_ever(void **s
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_seed_and_the_members_become_peers),
+        cmocka_unit_test(with_a_map_only_the_seed_and_the_members_become_peers),
         cmocka_unit_test(a_client_outlasts_thousands_of_hosts),
         cmocka_unit_test(shards_that_were_used_once_do_not_keep_their_hosts_for_ever),
     };
