@@ -74,7 +74,7 @@ struct sequence {
 };
 
 #define FOR_EACH_SEQUENCE(name, sim)                                                                                   \
-    for (struct sequence *name = sequence_from(sim, 0); name; name = sequence_from(sim, name->shard + 1))
+    for (struct sequence * (name) = sequence_from(sim, 0); (name); (name) = sequence_from(sim, (name)->shard + 1))
 
 /* configs.c: the tables. */
 

@@ -1,6 +1,7 @@
 #include "reconfig/cli/edit.h"
 
 #include "core/address.h"
+#include "core/check.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/forecast.h"
@@ -177,6 +178,7 @@ static enum exit_code prepare(struct edit *edit)
     if (!newcomers)
         return admin_fail(admin, AREG_ENOMEM);
     enum exit_code code = admin_survey(admin, &edit->base, &edit->view);
+    CHECK(code || edit->base);
     if (!code && !edit->is_plan)
         code = hosts_check_admin(admin, edit->view.hosts, edit->view.host_count);
     if (!code)
@@ -309,6 +311,7 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
     enum exit_code code = prepare(edit);
     if (code)
         return code;
+    CHECK(edit->base != NULL);
     const bool has_effect = map_edit_has_effect(&edit->made);
     if (!has_effect && edit->is_apply && !edit->is_repeatable)
         return call_fail(call, EXIT_CODE_REFUSED,

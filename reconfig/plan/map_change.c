@@ -256,7 +256,7 @@ static bool restore_pool(struct map_edit *edit, const struct map *earlier, struc
                  "the last change has created pool %s; to delete it, run: areg-reconfig pool delete %s", name, name);
     else if (pool->pool.is_decided && !old->pool.is_decided)
         snprintf(edit->why, sizeof edit->why, "pool %s: the switch to a decided pool cannot be undone", name);
-    if (edit->why[0])
+    if (!old || edit->why[0])
         return false;
     pool->is_on_all = old->is_on_all;
     pool->on = (struct host_set){0};

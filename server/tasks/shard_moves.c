@@ -233,6 +233,7 @@ __attribute__((format(printf, 2, 3))) static void hold_up(struct shard_moves *mo
     va_list arguments;
     va_start(arguments, format);
     if (moves->status.waiting_count++ == 0)
+        /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it overlooks va_start() */
         vsnprintf(moves->status.held_up, sizeof moves->status.held_up, format, arguments);
     va_end(arguments);
 }

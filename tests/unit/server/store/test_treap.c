@@ -74,7 +74,7 @@ static void snapshots_stay_as_they_are_whatever_is_done_to_the_map(void **state)
     struct model snapshot_models[SNAPSHOT_COUNT] = {{{0}}};
     for (int i = 0; i < 20000; i++) {
         change(&random, &map, &model);
-        const uint64_t at = random_below(&random, 40 * SNAPSHOT_COUNT);
+        const uint64_t at = random_below(&random, UINT64_C(40) * SNAPSHOT_COUNT);
         if (at >= SNAPSHOT_COUNT)
             continue;
         expect_same(map, &model);
