@@ -120,6 +120,7 @@ static void a_host_that_does_not_know_the_configuration_takes_no_part(void **sta
         assert_true(host_probe_add(&hosts[1], i == 3 ? &shard.current : &other));
     }
     assert_int_equal(hosts[1].probe_count, 5);
+    hosts[1].has_refused = true;
     for (unsigned i = 0; i < 5; i++) {
         hosts[1].probes[i].has_answered = true;
         hosts[1].probes[i].status = i == 3 ? REPLY_OK : REPLY_UNKNOWN_CONFIG;
