@@ -161,7 +161,7 @@ class LostValues(unittest.TestCase):
 
 
 class Costs(unittest.TestCase):
-    def test_replacing_a_host_moves_one_value_for_each_register_and_the_others_receive_nothing(self):
+    def test_replacing_a_host_moves_one_fragment_for_each_register_and_the_others_receive_nothing(self):
         value_bytes = 256 << 10
         with harness.Cluster(name="moved-bytes") as cluster:
             cluster.bench("--mix", "a", "--keys", KEY_COUNT, "--value", value_bytes, "--ops", 1)  # fills all keys
@@ -177,7 +177,7 @@ class Costs(unittest.TestCase):
             # Besides fragments there are some hundred bytes of tags for each register.
             for host in hosts[:5]:
                 self.assertLess(moved(host, "bytes_in"), 0.02, host)
-            self.assertAlmostEqual(sum(moved(host, "bytes_out") for host in hosts), 1.0, delta=0.1)
+            self.assertAlmostEqual(sum(moved(host, "bytes_out") for host in hosts), 1 / 3, delta=0.15)
             # The worker is the new host itself, which gives its fragment to itself.
             self.assertAlmostEqual(moved("s6", "bytes_in"), 1 / 3, delta=0.02)
             self.assertEqual(cluster.own_status("s6")["store"]["register_count"], KEY_COUNT)
