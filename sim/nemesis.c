@@ -688,7 +688,7 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
         store_set_quota(sim->hosts[whom].store, 0, 0);
         break;
     case FAULT_LOST:
-        if (!sim->disaster.has_begun && !host_set_has(&sim->maps.off, whom))
+        if (sim->hosts[whom].is_lost && !sim->disaster.has_begun && !host_set_has(&sim->maps.off, whom))
             host_renew(sim, whom);
         break;
     default:
