@@ -1,28 +1,55 @@
 #include "client/health/balance.h"
 
+#include "core/map_pools.h"
 #include "core/minmax.h"
+
+#include <stdio.h>
+#include <string.h>
 
 /* Sums of what hosts report must not overflow. */
 #define HOST_BYTES_MAX (UINT64_MAX / DEALER_COUNT_MAX)
 
 /* ---------------------------------------------------------------- rebalancing */
 
-static bool can_receive(const struct cluster_view *view, const struct map_host *wanted)
+bool host_is_obstacle(const struct map *map, unsigned position, const struct cluster_view *view,
+                      char why[OBSTACLE_TEXT_BYTES])
 {
-    const struct host_asked *host = hosts_find(view->hosts, view->host_count, &wanted->id);
-    return host && host_is_there(host) && !host->facts.is_fenced && !host->facts.is_stalled &&
-           (wanted->incarnation == 0 || wanted->incarnation == host->hello.incarnation);
+    const struct map_host *host = &map->hosts[position];
+    const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
+    const char *id = host->id.text;
+    const size_t room = OBSTACLE_TEXT_BYTES;
+    struct host_set lost = {0};
+    host_set_add(&lost, position);
+    if (asked && asked->denial)
+        snprintf(why, room, "%s denies access: %s", id, denial_sentence(asked->denial));
+    else if (!asked || !host_is_there(asked))
+        snprintf(why, room,
+                 map_can_spare(map, &lost)
+                     ? "%s does not answer: start it, or run: areg-reconfig host remove %s"
+                     : "%s does not answer: start it, or run: areg-reconfig apply replace %s NEW@ADDRESS",
+                 id, id);
+    else if (!asked->hello.knows_maps)
+        snprintf(why, room, "%s runs an older release, which has no map: upgrade it, and keep its directory", id);
+    else if (asked->facts.is_fenced || asked->facts.is_stalled || host_is_foreign(asked, map->cluster))
+        snprintf(why, room, "%s does not serve: see its log, and areg-reconfig status", id);
+    else if (host->incarnation ? host->incarnation != asked->hello.incarnation
+                               : host_says(asked, FIGURE_HAS_LOST_DATA, "true"))
+        snprintf(why, room, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s", id, id);
+    else
+        return false;
+    return true;
 }
 
 void rebalancing_take(const struct cluster_view *view, struct rebalancing *rebalancing)
 {
     const struct map *map = shards_founded_map(&view->shards);
     struct host_set down = {0};
+    char why[OBSTACLE_TEXT_BYTES];
     *rebalancing = (struct rebalancing){0};
     if (!map)
         return;
     for (unsigned i = 0; i < map->host_count; i++)
-        if (!can_receive(view, &map->hosts[i]))
+        if (host_is_obstacle(map, i, view, why))
             host_set_add(&down, i);
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         rebalancing->moving_count += shard->is_selected && shard->has_pending;
@@ -51,13 +78,9 @@ struct host_slots host_slots_of(const struct cluster_view *view, const struct ho
             slots.wanted_count += !map || !map_shard(map, shard->shard);
         }
     for (unsigned i = 0; position >= 0 && i < map->pool_count; i++) {
-        const struct map_pool *pool = &map->pools[i];
-        const struct shard *first = shards_find(&view->shards, pool->pool.shard_first);
-        if (!first || !first->is_selected || first->shard == MAP_SHARD || !pool->shards)
-            continue;
-        for (unsigned j = 0; j < pool->pool.shard_count; j++)
-            for (unsigned member = 0; member < pool->pool.code.n; member++)
-                slots.wanted_count += pool->shards[j].members[member] == position;
+        const struct shard *first = shards_find(&view->shards, map->pools[i].pool.shard_first);
+        if (first && first->is_selected && first->shard != MAP_SHARD)
+            slots.wanted_count += map_pool_slot_count(&map->pools[i], (unsigned)position);
     }
     return slots;
 }
@@ -68,9 +91,8 @@ bool map_can_spare(const struct map *map, const struct host_set *lost)
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         unsigned count = 0;
         for (unsigned i = 0; i < map->host_count; i++)
-            count +=
-                map->hosts[i].weight > 0 && !host_set_has(lost, i) && (pool->is_on_all || host_set_has(&pool->on, i));
-        if (pool->state == POOL_READY && pool->pool.shard_first != MAP_SHARD && count < pool->pool.code.n)
+            count += map_pool_may_use(map, pool, i) && !host_set_has(lost, i);
+        if (map_pool_is_chosen(pool, NULL) && count < pool->pool.code.n)
             return false;
     }
     return true;
@@ -78,11 +100,16 @@ bool map_can_spare(const struct map *map, const struct host_set *lost)
 
 /* ---------------------------------------------------------------- capacity */
 
+uint64_t host_capacity_bytes(const struct host_asked *host)
+{
+    const bool is_known = host && host_is_there(host) && host->facts.has_free_bytes;
+    return is_known ? u64_min(host->facts.used_bytes, HOST_BYTES_MAX) + u64_min(host->facts.free_bytes, HOST_BYTES_MAX)
+                    : 0;
+}
+
 double host_fullness(const struct host_asked *host)
 {
-    const double used_bytes = (double)host->facts.used_bytes;
-    return host->facts.has_free_bytes && used_bytes > 0 ? used_bytes / (used_bytes + (double)host->facts.free_bytes)
-                                                        : 0;
+    return host_capacity_bytes(host) > 0 ? (double)host->facts.used_bytes / (double)host_capacity_bytes(host) : 0;
 }
 
 bool host_is_nearly_full(const struct host_asked *host)
@@ -90,34 +117,95 @@ bool host_is_nearly_full(const struct host_asked *host)
     return 100 * host_fullness(host) >= NEARLY_FULL_PERCENT;
 }
 
-/* Placement is left out, so a shortfall is certain, and its absence is not. */
+/* Where the slots of a lost host would go. Hosts are given by their positions in the map. */
+struct repair {
+    const struct map *map;
+    unsigned lost;
+    const struct host_asked *up[HOST_COUNT_MAX]; /* NULL: the host has not answered */
+    double taken_counts[HOST_COUNT_MAX];
+};
+
+/* The members of a shard in the rack of a host. A host without a rack is a rack of its own. */
+static unsigned count_in_rack(const struct map *map, const uint8_t *members, unsigned n, unsigned host)
+{
+    const char *rack = map->hosts[host].rack;
+    unsigned count = 0;
+    for (unsigned i = 0; i < n; i++)
+        count += members[i] == host || (rack[0] && strcmp(map->hosts[members[i]].rack, rack) == 0);
+    return count;
+}
+
+/* As placement does on average: by weight, among the hosts whose racks would not get too many members of the shard. */
+static void share_slot(struct repair *repair, const struct map_pool *pool, const uint8_t *members)
+{
+    const struct map *map = repair->map;
+    uint8_t others[MEMBER_COUNT_MAX];
+    unsigned other_count = 0;
+    unsigned rack_count_max = 0;
+    for (unsigned i = 0; i < pool->pool.code.n; i++) {
+        rack_count_max = (unsigned)u64_max(rack_count_max, count_in_rack(map, members, pool->pool.code.n, members[i]));
+        others[other_count] = members[i];
+        other_count += members[i] != repair->lost;
+    }
+    /* If no rack has room, placement allows one more member in each. */
+    double weights[HOST_COUNT_MAX];
+    double sum = 0;
+    for (; sum == 0 && rack_count_max <= pool->pool.code.n; rack_count_max++)
+        for (unsigned i = 0; i < map->host_count; i++) {
+            const bool may_take = repair->up[i] && map_pool_may_use(map, pool, i) &&
+                                  !memchr(members, (int)i, pool->pool.code.n) &&
+                                  count_in_rack(map, others, other_count, i) < rack_count_max;
+            weights[i] = may_take ? map->hosts[i].weight : 0;
+            sum += weights[i];
+        }
+    for (unsigned i = 0; sum > 0 && i < map->host_count; i++)
+        repair->taken_counts[i] += weights[i] / sum;
+}
+
+/* All slots count as equally large. Those of a pool with exactly n hosts need a new host anyway, and are left out. */
+static void find_shortfall(struct repair *repair, struct capacity *capacity)
+{
+    const struct map *map = repair->map;
+    const struct host_asked *lost = repair->up[repair->lost];
+    unsigned slot_count = 0;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        for (unsigned i = 0; map_pool_is_chosen(pool, NULL) && pool->shards && i < pool->pool.shard_count; i++)
+            if (memchr(pool->shards[i].members, (int)repair->lost, pool->pool.code.n)) {
+                slot_count++;
+                share_slot(repair, pool, pool->shards[i].members);
+            }
+    for (unsigned i = 0; i < map->host_count; i++) {
+        if (repair->taken_counts[i] == 0)
+            continue;
+        const double used_bytes = (double)u64_min(lost->facts.used_bytes, HOST_BYTES_MAX);
+        const uint64_t needed_bytes = (uint64_t)(used_bytes * repair->taken_counts[i] / slot_count);
+        capacity->largest = lost;
+        capacity->shortfall_bytes += needed_bytes - u64_min(needed_bytes, repair->up[i]->facts.free_bytes);
+    }
+}
+
 struct capacity capacity_of(const struct cluster_view *view)
 {
     const struct map *map = shards_founded_map(&view->shards);
     const struct host_asked *largest = NULL;
+    struct repair repair = {.map = map};
     struct capacity capacity = {0};
-    struct host_set lost = {0};
-    uint64_t room_bytes = 0;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
         const int position = map ? map_host_index(map, &host->id) : -1;
         if (!host_is_there(host) || (position < 0 && host->membership_count == 0))
             continue;
-        const uint64_t free_bytes = u64_min(host->facts.free_bytes, HOST_BYTES_MAX);
         capacity.used_bytes += u64_min(host->facts.used_bytes, HOST_BYTES_MAX);
-        capacity.free_bytes += free_bytes;
+        capacity.free_bytes += u64_min(host->facts.free_bytes, HOST_BYTES_MAX);
         capacity.fullness = host_fullness(host) > capacity.fullness ? host_fullness(host) : capacity.fullness;
         if (position < 0 || map->hosts[position].weight == 0)
             continue;
-        room_bytes += free_bytes;
-        largest = !largest || host->facts.used_bytes > largest->facts.used_bytes ? host : largest;
+        repair.up[position] = host;
+        if (!largest || host->facts.used_bytes > largest->facts.used_bytes) {
+            largest = host;
+            repair.lost = (unsigned)position;
+        }
     }
-    if (!largest)
-        return capacity;
-    host_set_add(&lost, (unsigned)map_host_index(map, &largest->id));
-    if (!map_can_spare(map, &lost))
-        return capacity;
-    room_bytes -= u64_min(largest->facts.free_bytes, HOST_BYTES_MAX);
-    capacity.largest = largest;
-    capacity.shortfall_bytes = largest->facts.used_bytes - u64_min(largest->facts.used_bytes, room_bytes);
+    if (largest)
+        find_shortfall(&repair, &capacity);
     return capacity;
 }

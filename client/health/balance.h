@@ -1,9 +1,13 @@
-/* How far the selected shards are from what the map wants, and whether the hosts have room. Needs hosts_take_facts().
- */
+/* How far the shards are from what the map wants, and whether the hosts have room. Call hosts_take_facts() first. */
 #ifndef CLIENT_HEALTH_BALANCE_H
 #define CLIENT_HEALTH_BALANCE_H
 
 #include "client/health/view.h"
+
+enum { OBSTACLE_TEXT_BYTES = 256 };
+/** Whether the host at this position of the map cannot take part in a change now. `why` then names the next step. */
+bool host_is_obstacle(const struct map *map, unsigned position, const struct cluster_view *view,
+                      char why[OBSTACLE_TEXT_BYTES]);
 
 /** The rebalancer's work, in shards. */
 struct rebalancing {
@@ -25,6 +29,8 @@ struct host_slots host_slots_of(const struct cluster_view *view, const struct ho
 /** Whether each pool of a founded map still has enough hosts for its code without these. */
 bool map_can_spare(const struct map *map, const struct host_set *lost);
 
+/** The used and the free bytes together; 0: unknown. `host` may be NULL. */
+uint64_t host_capacity_bytes(const struct host_asked *host);
 /** From here on, a host is nearly full. */
 enum { NEARLY_FULL_PERCENT = 80 };
 /** The used part of the space that areg has on a host, 0..1; 0 if it is unknown. */
@@ -35,9 +41,9 @@ struct capacity {
     uint64_t used_bytes; /* of the hosts that have answered */
     uint64_t free_bytes;
     double fullness; /* of the fullest host */
-    /* The host with the most data. NULL: none has answered, or the code needs it, so only a new host can replace it. */
+    /* The host with the most data. NULL: there is no map, or only a new host could take its slots. */
     const struct host_asked *largest;
-    uint64_t shortfall_bytes; /* what the other hosts lack to take the data of `largest` */
+    uint64_t shortfall_bytes; /* the space that the hosts which would take its slots lack; an estimate */
 };
 struct capacity capacity_of(const struct cluster_view *view);
 

@@ -1,5 +1,6 @@
 #include "reconfig/cli/edit.h"
 
+#include "client/health/balance.h"
 #include "core/address.h"
 #include "core/check.h"
 #include "reconfig/cli/checks.h"
@@ -14,60 +15,17 @@
 /* Each conflict means that another edit has succeeded. */
 enum { ATTEMPT_COUNT_MAX = 100 };
 
-/* Without a map, a view hardly waits for spare hosts, which come last. But only a host that answers gets slots. */
-static enum areg_error ask_slow_hosts(struct inquiry *inquiry, struct cluster_view *view)
-{
-    unsigned first = view->host_count;
-    bool has_slow = false;
-    while (first > 0 && view->hosts[first - 1].wait == DIRECT_OPTIONAL) {
-        struct host_asked *host = &view->hosts[--first];
-        const bool is_slow = !host->has_answered && !host->denial && host_is_spare(inquiry->cluster, host);
-        host->wait = is_slow ? DIRECT_AWAITED : DIRECT_NEVER;
-        has_slow |= is_slow;
-    }
-    return has_slow ? hosts_ask(inquiry, view->hosts + first, view->host_count - first, inquiry_answer_ns(inquiry))
-                    : AREG_OK;
-}
-
-enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view)
-{
-    *view = (struct cluster_view){0};
-    enum exit_code code = admin_read_map(admin, map);
-    if (!code)
-        code = admin_take_view(admin, VIEW_ALL_LIST, view);
-    if (!code)
-        code = shards_check_access(admin, &view->shards);
-    if (!code)
-        code = admin_fail(admin, ask_slow_hosts(admin->inquiry, view));
-    if (code)
-        return code;
-    hosts_take_facts(view->hosts, view->host_count);
-    if (map_is_founded(*map))
-        return EXIT_CODE_OK;
-    map_unref(*map);
-    *map = NULL;
-    return founding_forecast(admin, view, map);
-}
-
-enum exit_code admin_complete_founding(struct admin *admin)
-{
-    struct map *map;
-    struct cluster_view view;
-    enum exit_code code = admin_survey(admin, &map, &view);
-    if (!code && map->serial == 0)
-        code = founding_run(admin, map);
-    view_drop(&view);
-    map_unref(map);
-    return code;
-}
-
-static bool is_founded(const struct edit *edit)
-{
-    return edit->base->serial > 0;
-}
-
 /* ---------------------------------------------------------------- newcomers */
 
+static bool is_newcomer(const struct edit *edit, const struct host_id *id)
+{
+    for (unsigned i = 0; i < edit->newcomer_count; i++)
+        if (host_id_equal(&edit->named[i].id, id))
+            return true;
+    return false;
+}
+
+/* Fill in what the command has left out. */
 static enum exit_code complete_newcomer(const struct edit *edit, struct map_host *host)
 {
     const struct cluster *cluster = edit->admin->inquiry->cluster;
@@ -82,7 +40,7 @@ static enum exit_code complete_newcomer(const struct edit *edit, struct map_host
     if (!host->rack[0] && known < 0 && first >= 0)
         memcpy(host->rack, cluster->hosts[first].rack, sizeof host->rack);
     if (host->weight == 0 && known >= 0)
-        host->weight = edit->base->hosts[known].weight;
+        host->weight = edit->made.map->hosts[known].weight;
     if (address_scope(host->address) == ADDRESS_LOOPBACK &&
         address_scope(edit->base->hosts[0].address) != ADDRESS_LOOPBACK)
         call_say(edit->admin->call, PROPOSAL_LOCAL_FORMAT, host->id.text, host->address);
@@ -102,13 +60,62 @@ static enum exit_code ask_newcomers(struct edit *edit, struct host_asked *asked)
         asked[i] = host_query(&host->id, host->address, DIRECT_AWAITED);
     }
     const enum areg_error error = hosts_ask(inquiry, asked, edit->newcomer_count, inquiry_answer_ns(inquiry));
+    hosts_take_facts(asked, error ? 0 : edit->newcomer_count);
     for (unsigned i = 0; i < edit->newcomer_count && !error; i++) {
         struct map_host *host = &edit->newcomers[i];
         host->incarnation = host_is_there(&asked[i]) ? asked[i].hello.incarnation : 0;
-        host->weight = host->weight ? host->weight : default_weight(edit->base, &edit->view, &asked[i]);
+        if (host->weight == 0)
+            host->weight = default_weight(edit->made.map, &edit->view, host_capacity_bytes(&asked[i]));
         problems_check_newcomer(&edit->problems, &asked[i], edit->view.list, edit->base->cluster);
     }
     return admin_fail(edit->admin, error);
+}
+
+/* Whether the shard's change can show that one of the `untried` hosts reaches the others. It takes them from the set.
+ */
+static bool is_trial(const struct edit *edit, const struct shard *shard, struct plan *plan, struct host_set *untried)
+{
+    plan->base = shard->current;
+    if (shard->error || shard->has_pending || !plan_of_map(plan, edit->base, edit->made.map))
+        return false;
+    const uint8_t *members = map_shard(edit->made.map, shard->shard)->members;
+    bool has_untried = false;
+    for (unsigned i = 0; i < plan->wanted.member_count; i++) {
+        if (host_set_has(&edit->made.down, members[i]))
+            return false;
+        has_untried |= voters_has(plan->coming, i) && host_set_has(untried, members[i]);
+    }
+    for (unsigned i = 0; has_untried && i < plan->wanted.member_count; i++)
+        untried->words[members[i] / 64] &= ~(UINT64_C(1) << members[i] % 64);
+    return has_untried;
+}
+
+/* A host contacts others only when it has joined a configuration. So each newcomer joins one before the map has it. */
+static enum exit_code check_reach(struct edit *edit)
+{
+    const struct shards *shards = &edit->view.shards;
+    struct host_set untried = {0};
+    struct runs runs;
+    enum exit_code code = runs_init(&runs, edit->admin, edit->newcomer_count + 1);
+    struct plan *plans = calloc(edit->newcomer_count + 1, sizeof *plans);
+    if (!code && !plans)
+        code = admin_fail(edit->admin, AREG_ENOMEM);
+    for (unsigned i = 0; i < edit->made.map->host_count; i++)
+        if (is_newcomer(edit, &edit->made.map->hosts[i].id))
+            host_set_add(&untried, i);
+    for (struct shard *shard = shards->at; plans && !code && shard < shards->at + shards->count; shard++)
+        if (is_trial(edit, shard, &plans[runs.count], &untried))
+            runs_add(&runs, shard, &plans[runs.count]);
+    runs.map_serial = edit->base->serial;
+    runs.is_trial = true;
+    runs_run(&runs);
+    for (const struct run *run = runs.at; !code && run < runs.at + runs.count; run++)
+        if (run->progress.is_held && run->end == RUN_END_UNANSWERED)
+            code = call_fail(edit->admin->call, EXIT_CODE_UNAVAILABLE,
+                             "%s; check firewalls and addresses; nothing was changed", run->detail);
+    free(plans);
+    runs_fini(&runs);
+    return code;
 }
 
 /* ---------------------------------------------------------------- making and checking */
@@ -118,44 +125,47 @@ enum exit_code edit_verdict(const struct edit *edit, bool is_made)
     return is_made ? EXIT_CODE_OK : call_fail(edit->admin->call, EXIT_CODE_REFUSED, "%s", edit->made.why);
 }
 
-static enum exit_code make(struct edit *edit, const struct host_asked *newcomers)
+static enum exit_code make(struct edit *edit, struct host_asked *newcomers)
 {
     struct map_edit *made = &edit->made;
     if (!map_edit_begin(made, edit->base))
         return admin_fail(edit->admin, AREG_ENOMEM);
+    /* The map has no author if hosts have completed its founding. They give every host the weight 1. */
+    if (edit->base->serial > 0 && !edit->base->author[0])
+        weigh_hosts(made->map, &edit->view);
     made->is_forced = edit->flags->is_forced;
+    edit->outlook = (struct outlook){.before = edit->base, .after = made->map, .is_forced = made->is_forced};
     for (unsigned i = 0; i < edit->base->host_count; i++) {
-        const struct map_host *host = &edit->base->hosts[i];
-        char why[PROPOSAL_PROBLEM_BYTES];
-        if (!host_is_obstacle(edit->base, i, hosts_find(edit->view.hosts, edit->view.host_count, &host->id), why))
+        char why[OBSTACLE_TEXT_BYTES];
+        if (!host_is_obstacle(edit->base, i, &edit->view, why))
             continue;
-        host_set_add(&edit->outlook.lost, i);
-        if (!hosts_find(newcomers, edit->newcomer_count, &host->id))
+        host_set_add(&edit->outlook.down, i);
+        if (!is_newcomer(edit, &edit->base->hosts[i].id))
             host_set_add(&made->down, i);
     }
     map_sign(made->map, edit->flags->reason ? edit->flags->reason : "");
     if (edit->flags->rate)
         made->map->bytes_per_s = edit->flags->bytes_per_s;
-    const enum exit_code code = edit->make(edit);
+    enum exit_code code = ask_newcomers(edit, newcomers);
+    if (!code)
+        code = edit->make(edit);
     for (unsigned i = 0; i < edit->view.shards.count && !code; i++)
         if (edit->view.shards.at[i].has_current && !edit->view.shards.at[i].has_pending)
             map_edit_leave_in_place(made, &edit->view.shards.at[i].current);
     return code ? code : edit_verdict(edit, map_edit_finish(made));
 }
 
-/* A newcomer that has failed its check would fail those of apply, too. */
+/* These checks would repeat the problems of the newcomers, so they are skipped if there are any. */
 static enum exit_code check_as_apply(struct edit *edit)
 {
-    struct problems problems;
-    struct shards *shards = &edit->view.shards;
+    const struct shards *shards = &edit->view.shards;
     enum exit_code code = proposal_of_map(edit->admin, shards, edit->base, edit->made.map, &edit->proposal);
     edit->proposal.is_forced = edit->flags->is_forced;
     if (code || edit->problems.count > 0 || edit->proposal.plan_count == 0)
         return code;
-    code = proposal_check(edit->admin, shards, &edit->proposal, &problems);
-    if (!code && problems.count == 0)
-        forecast_reach(edit->admin, shards, &edit->proposal, &problems);
-    edit->problems = problems;
+    code = proposal_check(edit->admin, shards, &edit->proposal, &edit->problems);
+    if (!code && edit->problems.count == 0)
+        forecast_reach(edit->admin, shards, &edit->proposal, &edit->problems);
     return code;
 }
 
@@ -184,21 +194,14 @@ static enum exit_code prepare(struct edit *edit)
     if (!code)
         code = check_pool(edit);
     if (!code)
-        code = ask_newcomers(edit, newcomers);
-    if (!code)
         code = make(edit, newcomers);
     if (!code && edit->is_apply)
         code = check_as_apply(edit);
-    if (!code && !is_founded(edit))
+    if (!code && edit->base->serial == 0)
         founding_check(&edit->view, &edit->problems);
-    if (!code) {
-        struct outlook *outlook = &edit->outlook;
-        outlook->inquiry = admin->inquiry;
-        outlook->before = edit->base;
-        outlook->after = edit->made.map;
-        outlook->is_forced = edit->flags->is_forced;
-        code = admin_fail(admin, outlook_make(outlook, &edit->view, newcomers, edit->newcomer_count, &edit->problems));
-    }
+    if (!code)
+        code = admin_fail(admin, outlook_make(&edit->outlook, admin->inquiry, &edit->view, newcomers,
+                                              edit->newcomer_count, &edit->problems));
     hosts_free(newcomers, edit->newcomer_count);
     return code;
 }
@@ -211,7 +214,6 @@ static void forget(struct edit *edit)
     map_unref(edit->base);
     edit->base = NULL;
     edit->view = (struct cluster_view){0};
-    edit->outlook = (struct outlook){0};
     edit->problems = (struct problems){0};
     inquiry_renew(edit->admin->inquiry);
 }
@@ -265,7 +267,7 @@ static enum exit_code await_hosts(struct edit *edit, struct map *map)
         .pool_name = edit->pool_name,
         .awaits_hosts = !edit->pool_name || has_new_leaver(edit),
         .register_count = edit->outlook.register_count,
-        .sent_bytes = edit->outlook.cost.all.sent_bytes,
+        .sent_bytes = edit->outlook.all.sent_bytes,
     };
     enum exit_code code = follow_init(&follow);
     if (!code && !edit->flags->is_detached)
@@ -313,7 +315,7 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
         return code;
     CHECK(edit->base != NULL);
     const bool has_effect = map_edit_has_effect(&edit->made);
-    if (!has_effect && edit->is_apply && !edit->is_repeatable)
+    if (!has_effect && edit->needs_effect)
         return call_fail(call, EXIT_CODE_REFUSED,
                          "nothing changes: the map already has this change; to wait for it, run: areg-reconfig resume");
     if (edit->is_plan)
@@ -325,11 +327,13 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
         call_say(call, "the cluster already has this change");
         return await_hosts(edit, edit->base);
     }
-    if (is_founded(edit))
-        return carry_out(edit, is_again);
-    code = founding_run(edit->admin, edit->base);
-    *is_again = !code;
-    return code;
+    if (edit->base->serial == 0) {
+        code = founding_run(edit->admin, edit->base);
+        *is_again = !code;
+        return code;
+    }
+    code = edit->newcomer_count > 0 ? check_reach(edit) : EXIT_CODE_OK;
+    return code ? code : carry_out(edit, is_again);
 }
 
 enum exit_code edit_run(struct edit *edit)

@@ -1,6 +1,6 @@
 /*
- * One run of a command that edits the map: read the map and the hosts, make the edit, check and show it, found the map
- * if necessary, write it, and follow the hosts. For `plan`, it ends after the showing.
+ * One run of a command that edits the map: read the map and the hosts, make the edit, check it, found the map if
+ * necessary, write the edit, and wait for the hosts. `plan` shows the edit instead of writing it.
  */
 #ifndef RECONFIG_CLI_EDIT_H
 #define RECONFIG_CLI_EDIT_H
@@ -15,10 +15,10 @@ struct edit {
     const struct edit_flags *flags;
     bool is_plan;
     bool is_apply;         /* it has the checks, the exit codes and the JSON of apply */
-    bool is_repeatable;    /* with `is_apply`: an edit without effect is no error, as for the other commands */
+    bool needs_effect;     /* an edit that changes nothing is refused */
     bool is_once;          /* an edit by another admin is a conflict; otherwise the edit is made anew */
     const char *pool_name; /* the one pool that it changes; NULL: any */
-    /* Change `made`, which has begun. It is called again after the founding, and after a conflict. */
+    /* Apply the command to `made`. It is called again after the founding, and after a conflict. */
     enum exit_code (*make)(struct edit *edit);
     /* For `plan`: save the plan, and return whether it was saved. May be NULL. */
     bool (*keep)(const struct admin *admin, const struct proposal *proposal);
@@ -27,9 +27,9 @@ struct edit {
     struct map_host named[HOST_COUNT_MAX]; /* the newcomers; address and weight are optional */
 
     bool is_repeated;  /* after the founding, or after a conflict */
-    uint32_t pool_end; /* after the shards that `pool_name` had at the first attempt; 0: there was no such pool */
-    struct map_host newcomers[HOST_COUNT_MAX]; /* the same, with addresses, weights and incarnations */
-    struct map *base;                          /* the register's, or that which the founding would give */
+    uint32_t pool_end; /* identifies the pool `pool_name` of the last attempt; 0: there was none */
+    struct map_host newcomers[HOST_COUNT_MAX]; /* `named`, with addresses, weights and incarnations */
+    struct map *base;                          /* from admin_survey() */
     struct map_edit made;
     struct cluster_view view;
     struct outlook outlook;
@@ -40,10 +40,5 @@ struct edit {
 enum exit_code edit_run(struct edit *edit) MUST_USE;
 /** For make(): print why `made` has refused, unless `is_made`. */
 enum exit_code edit_verdict(const struct edit *edit, bool is_made) MUST_USE;
-
-/** Read the map and the hosts. Without a map, `*map` is what the founding would give. Drop both in any case. */
-enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view) MUST_USE;
-/** Complete the founding that another command has begun. */
-enum exit_code admin_complete_founding(struct admin *admin) MUST_USE;
 
 #endif

@@ -1,20 +1,18 @@
 #include "reconfig/cli/follow.h"
 
+#include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/cli/watch.h"
-#include "reconfig/plan/map_change.h"
 
-#include <stdlib.h>
-#include <string.h>
-
-/* For one poll, which delays Ctrl-C. */
+/* Ctrl-C waits for the end of a poll. */
 #define POLL_PATIENCE_NS UINT64_C(2000000000)
 #define POLL_PAUSE_NS_MAX UINT64_C(1000000000)
 /* Time enough for another host to take the place of a silent rebalancer. */
-#define STILL_NS_MIN UINT64_C(15000000000)
+#define STILL_NS_MIN UINT64_C(20000000000)
 
 /* ---------------------------------------------------------------- what is left */
 
@@ -42,17 +40,22 @@ static bool is_deleting(const struct follow *follow)
     return find_deleted(follow) && map_pool_of_shard(follow->latest, find_deleted(follow)->pool.shard_first);
 }
 
-bool follow_is_done(const struct follow *follow)
+static bool has_shards_left(const struct follow *follow)
 {
     for (unsigned i = 0; i < follow->shards->count; i++)
         if (follow->shards->at[i].is_selected)
-            return false;
+            return true;
+    return false;
+}
+
+bool follow_is_done(const struct follow *follow)
+{
     for (unsigned i = 0; i < follow->map->host_count; i++) {
         const struct map_host *host = find_leaving(follow, &follow->map->hosts[i]);
         if (host && host->is_leaving)
             return false;
     }
-    return !is_deleting(follow);
+    return !has_shards_left(follow) && !is_deleting(follow);
 }
 
 struct pool_progress follow_sum_up(const struct follow *follow, const struct map_pool *pool)
@@ -105,7 +108,7 @@ static void ask_workers(struct follow *follow)
     direct_fini(&direct);
 }
 
-/* Workers forget a finished transfer, so the estimate stands in for what they have moved since the last poll. */
+/* Workers forget a finished transfer, so a finished shard counts with at least its share of the estimate. */
 static void update_run(const struct follow *follow, struct run *run)
 {
     const struct shard *shard = run->shard;
@@ -176,88 +179,47 @@ void follow_fini(struct follow *follow)
 
 /* ---------------------------------------------------------------- obstacles */
 
-bool host_is_obstacle(const struct map *map, unsigned position, const struct host_asked *asked,
-                      char why[PROPOSAL_PROBLEM_BYTES])
+/* Only the members of the map's shard rebalance. */
+static void ask_rebalancer(struct follow *follow)
 {
-    const struct map_host *host = &map->hosts[position];
-    const char *id = host->id.text;
-    const size_t room_bytes = PROPOSAL_PROBLEM_BYTES;
-    if (asked && asked->denial)
-        snprintf(why, room_bytes, "%s denies access: %s", id, denial_sentence(asked->denial));
-    else if (!asked || !host_is_there(asked))
-        snprintf(why, room_bytes, "%s does not answer: start it, or run: areg-reconfig host remove %s", id, id);
-    else if (!asked->hello.knows_maps)
-        snprintf(why, room_bytes, PROPOSAL_NO_MAP_FORMAT, id);
-    else if (asked->facts.is_fenced || host_is_foreign(asked, map->cluster))
-        snprintf(why, room_bytes, "%s does not serve; for the next step, run: areg-reconfig status", id);
-    else if (host->incarnation ? host->incarnation != asked->hello.incarnation
-                               : host_says(asked, FIGURE_HAS_LOST_DATA, "true"))
-        snprintf(why, room_bytes, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s", id, id);
-    else
-        return false;
-    return true;
-}
-
-static unsigned count_waiting(const struct follow *follow, unsigned position)
-{
-    unsigned count = 0;
-    for (const struct shard *shard = follow->shards->at; shard < follow->shards->at + follow->shards->count; shard++) {
-        const struct map_shard *wanted = shard->is_selected ? map_shard(follow->latest, shard->shard) : NULL;
-        count += wanted && memchr(wanted->members, (int)position,
-                                  map_pool_of_shard(follow->latest, shard->shard)->pool.code.n) != NULL;
-    }
-    return count;
-}
-
-static void find_host_obstacles(struct follow *follow)
-{
-    const struct map *map = follow->latest;
     struct inquiry *inquiry = follow->admin->inquiry;
-    struct host_asked *hosts = calloc(map->host_count, sizeof *hosts);
-    if (!hosts)
+    const struct shards own = {.count = 1, .at = shards_find(follow->shards, MAP_SHARD)};
+    struct host_asked *hosts;
+    unsigned host_count;
+    char why[1024];
+    if (!own.at || shards_ask_hosts(inquiry, &own, inquiry_answer_ns(inquiry), &hosts, &host_count) != AREG_OK)
         return;
-    for (unsigned i = 0; i < map->host_count; i++)
-        hosts[i] = host_query(&map->hosts[i].id, map->hosts[i].address, DIRECT_USUAL);
-    const bool is_asked = hosts_ask(inquiry, hosts, map->host_count, inquiry_answer_ns(inquiry)) == AREG_OK;
-    for (unsigned i = 0; i < map->host_count && is_asked; i++) {
-        char why[PROPOSAL_PROBLEM_BYTES];
-        const unsigned count = count_waiting(follow, i);
-        if ((count > 0 || is_deleting(follow)) && host_is_obstacle(map, i, &hosts[i], why))
-            problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "%s", why);
-        else if (count > 0 && host_says(&hosts[i], FIGURE_IS_FULL, "true"))
-            problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "%s is full: delete values, or raise its quota",
-                         hosts[i].id.text);
-    }
-    hosts_free(hosts, map->host_count);
+    for (unsigned i = 0; i < host_count; i++)
+        if (host_text(&hosts[i], FIGURE_HELD_UP, why, sizeof why) && why[0])
+            problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "%s", make_printable(why));
+    hosts_free(hosts, host_count);
 }
 
-/* One shard of each kind of trouble stands for all. */
+static bool is_paused(const struct follow *follow)
+{
+    return follow->latest->is_paused && has_shards_left(follow);
+}
+
 void follow_find_obstacles(struct follow *follow)
 {
-    struct problems *obstacles = &follow->obstacles;
-    *obstacles = (struct problems){0};
-    if (follow->latest->is_paused)
-        problems_add(obstacles, EXIT_CODE_UNAVAILABLE, "the transfers are paused until areg-reconfig resume");
-    find_host_obstacles(follow);
-    for (const struct shard *shard = follow->shards->at; shard < follow->shards->at + follow->shards->count; shard++)
-        if (shard->is_selected && shard->error) {
-            problems_add(obstacles, EXIT_CODE_UNAVAILABLE,
-                         "pool %s, shard %u has no quorum; for the next step, run: areg-reconfig status",
-                         shard->pool->name, shard->shard);
-            break;
-        }
-    bool has_stuck = false;
+    const struct shard *stuck = NULL;
+    follow->obstacles = (struct problems){0};
     for (struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++) {
         run->end = run->state == RUN_UNDER_WAY && run->progress.stuck_count > 0 ? RUN_END_STUCK : RUN_END_OWN;
-        if (run->end == RUN_END_STUCK && !has_stuck)
-            problems_add(obstacles, EXIT_CODE_UNAVAILABLE,
-                         "pool %s, shard %u: some registers cannot be moved; see: areg-reconfig progress -v",
-                         run->shard->pool->name, run->shard->shard);
-        has_stuck |= run->end == RUN_END_STUCK;
+        stuck = run->end == RUN_END_STUCK ? run->shard : stuck;
     }
+    if (stuck)
+        problems_add(
+            &follow->obstacles, EXIT_CODE_UNAVAILABLE,
+            "pool %s, shard %u: values are lost, or hosts are full; for the next step, run: areg-reconfig status",
+            stuck->pool->name, stuck->shard);
+    if (is_paused(follow))
+        problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "the transfers are paused until areg-reconfig resume");
+    else
+        ask_rebalancer(follow);
 }
 
-/* Whether to give up. Workers that wait for their rate limit report only bytes, also when they have lost a quorum. */
+/* Whether to give up. Workers that wait for their rate limit report bytes, also when they have lost their quorum. */
 static bool is_stalled(struct follow *follow, uint64_t now_ns)
 {
     struct runs *runs = &follow->runs;
@@ -268,10 +230,8 @@ static bool is_stalled(struct follow *follow, uint64_t now_ns)
     if (follow->obstacles.count == 0 && run < runs->at + runs->count && runs_find_cause(runs, run))
         problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: %s", run->shard->pool->name,
                      run->shard->shard, run->detail);
-    const struct shard *own = shards_find(follow->shards, MAP_SHARD);
     if (follow->obstacles.count == 0 && now_ns >= runs->changed_ns + STILL_NS_MIN)
-        problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "see the log of %s, which rebalances",
-                     own && own->has_current ? own->current.members[0].id.text : "the host");
+        problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "for the cause, run: areg-reconfig status");
     return follow->obstacles.count > 0;
 }
 
@@ -296,9 +256,11 @@ void follow_wait(struct follow *follow)
             since_ns = u64_max(since_ns, runs->at[i].changed_ns);
             runs->changed_ns = u64_max(runs->changed_ns, runs->at[i].changed_ns);
         }
-        if (follow_is_done(follow) || (now_ns < since_ns + inquiry->timeout_ns && !follow->map->is_paused))
+        /* A pause that begins later may be short, so it gets the timeout. */
+        const bool is_due = now_ns >= since_ns + inquiry->timeout_ns || (follow->map->is_paused && is_paused(follow));
+        if (!is_due || follow_is_done(follow))
             continue;
-        if (is_stalled(follow, now_ns) || (follow->map->is_paused && follow->latest->is_paused))
+        if (is_stalled(follow, now_ns))
             break;
         since_ns = now_ns;
     }

@@ -9,9 +9,9 @@
 struct follow {
     struct admin *admin;
     struct shards *shards; /* their `is_selected` is overwritten */
-    struct map *map;       /* borrowed; its pools and leaving hosts are awaited */
+    struct map *map;       /* borrowed: the map that is to be carried out */
     const char *pool_name; /* only this pool, also until it is deleted; NULL: all that are ready */
-    bool awaits_hosts;
+    bool awaits_hosts;     /* also wait until the leaving hosts are out of the map */
     double register_count; /* estimates of the whole work; 0: unknown */
     double sent_bytes;
 
@@ -27,7 +27,7 @@ bool follow_is_done(const struct follow *follow);
 
 /** Show the progress until all is done, a signal arrives, or there is no progress within the timeout. */
 void follow_wait(struct follow *follow);
-/** Fill in `obstacles` from the hosts' status. */
+/** Fill in `obstacles`, as the rebalancer and the workers report them. */
 void follow_find_obstacles(struct follow *follow);
 /**
  * Print one line for each pool, and the hosts that can be decommissioned; with --json, the last members of a document.
@@ -43,12 +43,5 @@ struct pool_progress {
     uint64_t bytes; /* of the moving ones */
 };
 struct pool_progress follow_sum_up(const struct follow *follow, const struct map_pool *pool);
-
-/**
- * Why a host of the map cannot take part in a change now, and what to do; false if it can. `asked` may be NULL.
- * "s3 does not answer: start it, or run: ..."
- */
-bool host_is_obstacle(const struct map *map, unsigned position, const struct host_asked *asked,
-                      char why[PROPOSAL_PROBLEM_BYTES]);
 
 #endif

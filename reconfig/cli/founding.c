@@ -1,165 +1,172 @@
 #include "reconfig/cli/founding.h"
 
+#include "client/health/balance.h"
 #include "client/health/health.h"
-#include "reconfig/cli/follow.h"
+#include "core/map_pools.h"
+#include "reconfig/cli/checks.h"
 #include "reconfig/cli/map_access.h"
-#include "reconfig/plan/map_change.h"
+#include "reconfig/plan/map_edit.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-uint64_t capacity_bytes(const struct host_asked *host)
-{
-    uint64_t used_bytes;
-    uint64_t free_bytes;
-    const bool is_known = host && host_is_there(host) && host_number(host, FIGURE_USED_BYTES, &used_bytes) &&
-                          host_free_bytes(host, &free_bytes);
-    return is_known ? used_bytes + free_bytes : 0;
-}
+/* ---------------------------------------------------------------- weights */
 
 static uint32_t round_weight(double weight)
 {
     return weight < 1 ? 1 : weight < HOST_WEIGHT_MAX ? (uint32_t)(weight + 0.5) : HOST_WEIGHT_MAX;
 }
 
-uint32_t default_weight(const struct map *map, const struct cluster_view *view, const struct host_asked *host)
+uint32_t default_weight(const struct map *map, const struct cluster_view *view, uint64_t capacity_bytes)
 {
     double weight_sum = 0;
     double bytes_sum = 0;
     unsigned count = 0;
-    for (const struct map_host *other = map->hosts; other < map->hosts + map->host_count; other++) {
-        const uint64_t bytes = capacity_bytes(hosts_find(view->hosts, view->host_count, &other->id));
-        if (bytes == 0 || other->weight == 0)
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
+        const uint64_t bytes = host_capacity_bytes(hosts_find(view->hosts, view->host_count, &host->id));
+        if (bytes == 0 || host->weight == 0)
             continue;
-        weight_sum += other->weight;
+        weight_sum += host->weight;
         bytes_sum += (double)bytes;
         count++;
     }
-    const double bytes = (double)capacity_bytes(host);
-    return count == 0 ? 1 : round_weight(bytes > 0 ? bytes * weight_sum / bytes_sum : weight_sum / count);
+    if (count == 0)
+        return 1;
+    return round_weight(capacity_bytes > 0 ? (double)capacity_bytes * weight_sum / bytes_sum : weight_sum / count);
 }
 
-/* ---------------------------------------------------------------- the forecast */
-
-/* NULL: the map is full. */
-static struct map_host *take_host(struct map *map, const struct cluster *cluster, const struct host_asked *asked)
+void weigh_hosts(struct map *map, const struct cluster_view *view)
 {
-    const int known = map_host_index(map, &asked->id);
-    const int first = cluster_host_index(cluster, &asked->id);
-    if (known >= 0 || map->host_count == HOST_COUNT_MAX)
-        return known >= 0 ? &map->hosts[known] : NULL;
-    const double bytes = (double)capacity_bytes(asked);
-    struct map_host *host = &map->hosts[map->host_count++];
-    *host = (struct map_host){.id = asked->id, .weight = bytes > 0 ? round_weight(bytes / (1 << 30)) : 0};
-    memcpy(host->address, asked->address, sizeof host->address);
-    if (first >= 0)
-        memcpy(host->rack, cluster->hosts[first].rack, sizeof host->rack);
-    return host;
+    for (struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
+        const uint64_t bytes = host_capacity_bytes(hosts_find(view->hosts, view->host_count, &host->id));
+        host->weight = bytes > 0 ? round_weight((double)bytes / (1 << 30)) : 0;
+    }
+    const uint32_t mean = default_weight(map, view, 0);
+    for (struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        host->weight = host->weight ? host->weight : mean;
 }
 
-/* A host of the cluster file that is no member was either removed, or has never had a pool. */
-bool host_is_spare(const struct cluster *cluster, const struct host_asked *host)
+/* ---------------------------------------------------------------- the map that the founding would give */
+
+/* A host of the cluster file that has never been a member. Other hosts without a shard were removed. */
+static bool is_spare(const struct cluster *cluster, const struct host_asked *host)
 {
     const int position = cluster_host_index(cluster, &host->id);
-    bool is_spare = position >= 0 && host->membership_count == 0;
-    for (const struct pool *pool = cluster->pools; is_spare && pool < cluster->pools + cluster->pool_count; pool++)
-        is_spare = !memchr(pool->member_hosts, position, pool->code.n);
-    return is_spare;
+    bool is_unused = position >= 0 && host->membership_count == 0;
+    for (const struct pool *pool = cluster->pools; is_unused && pool < cluster->pools + cluster->pool_count; pool++)
+        is_unused = !memchr(pool->member_hosts, position, pool->code.n);
+    return is_unused;
 }
 
-static void take_spares(struct map *map, const struct cluster *cluster, const struct cluster_view *view)
+/* Replace the hosts of the cluster file by the present members. */
+static bool take_configs(struct map_edit *edit, const struct cluster_view *view)
 {
-    for (const struct host_asked *asked = view->hosts; asked < view->hosts + view->host_count; asked++) {
-        struct map_host *host = host_is_spare(cluster, asked) ? take_host(map, cluster, asked) : NULL;
-        if (host && host_is_there(asked))
-            host->incarnation = asked->hello.incarnation;
+    edit->map->host_count = 0;
+    for (struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++) {
+        *pool =
+            (struct map_pool){pool->pool, POOL_READY, .shards = calloc(pool->pool.shard_count, sizeof *pool->shards)};
+        if (!pool->shards)
+            return map_edit_refuse(edit, "out of memory");
     }
-}
-
-/* A c0 names no incarnations. That of the host counts only if it serves, for it may have lost its disk. */
-static bool take_member(struct map *map, const struct cluster *cluster, const struct cluster_view *view,
-                        const struct config *config, unsigned position)
-{
-    const struct member *member = &config->members[position];
-    const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &member->id);
-    struct map_host *host = take_host(map, cluster, asked);
-    if (!host)
-        return false;
-    if (member_state(config, position, asked) == MEMBER_UP)
-        host->incarnation = asked->hello.incarnation;
-    else if (host->incarnation == 0)
-        host->incarnation = member->incarnation;
-    return true;
-}
-
-/* After an interrupted change, the shards differ in their codes. The first one then stands for the others. */
-static bool take_pool(struct map *map, const struct cluster *cluster, const struct cluster_view *view,
-                      struct map_pool *pool)
-{
-    const struct shard *first = shards_find(&view->shards, pool->pool.shard_first);
-    pool->pool.code = first->current.code;
-    pool->pool.delta = first->current.delta;
-    pool->on = (struct host_set){0};
-    pool->shards = calloc(pool->pool.shard_count, sizeof *pool->shards);
-    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++) {
-        const struct config *config = &first[first[i].current.member_count == pool->pool.code.n ? i : 0].current;
-        pool->pool.is_decided |= config->is_decided;
-        for (unsigned j = 0; j < config->member_count; j++) {
-            if (!take_member(map, cluster, view, config, j))
-                return false;
-            pool->shards[i].members[j] = (uint8_t)map_host_index(map, &config->members[j].id);
-            host_set_add(&pool->on, pool->shards[i].members[j]);
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        /* After an interrupted change, the shards of a pool differ in their size. Then its first shard counts. */
+        const struct config *first = &shards_find(&view->shards, shard->pool->shard_first)->current;
+        struct config config = shard->current.member_count == first->member_count ? shard->current : *first;
+        for (unsigned i = 0; i < config.member_count; i++) {
+            const struct host_asked *host = hosts_find(view->hosts, view->host_count, &config.members[i].id);
+            memcpy(config.members[i].address, host->address, sizeof host->address);
+            /* A c0 names no incarnations. A host that does not serve may have a new, empty disk. */
+            if (member_state(&config, i, host) == MEMBER_UP)
+                config.members[i].incarnation = host->hello.incarnation;
         }
-    }
-    return pool->shards != NULL;
-}
-
-static bool take_configs(struct map *map, const struct cluster *cluster, const struct cluster_view *view)
-{
-    map->host_count = 0;
-    for (unsigned i = 0; i < map->pool_count; i++)
-        if (!take_pool(map, cluster, view, &map->pools[i]))
+        config.shard = shard->shard;
+        if (!map_edit_want(edit, &config))
             return false;
-    take_spares(map, cluster, view);
-    for (unsigned i = 0; i < map->host_count; i++)
-        if (map->hosts[i].weight == 0)
-            map->hosts[i].weight = default_weight(map, view, NULL);
-    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
-        pool->is_on_all = host_set_count(&pool->on) == map->host_count;
-        if (pool->is_on_all)
-            pool->on = (struct host_set){0};
     }
     return true;
 }
 
-enum exit_code founding_forecast(const struct admin *admin, const struct cluster_view *view, struct map **map)
+/* Add the spare hosts, racks, weights, and the map's own pool. A pool that has every host is on all hosts. */
+static bool take_hosts(struct map_edit *edit, const struct cluster *cluster, const struct cluster_view *view)
 {
-    enum exit_code code = EXIT_CODE_OK;
+    struct map *map = edit->map;
+    struct host_set up = {0};
+    for (const struct host_asked *asked = view->hosts; asked < view->hosts + view->host_count; asked++) {
+        struct map_host host = {asked->id, .weight = 1,
+                                .incarnation = host_is_there(asked) ? asked->hello.incarnation : 0};
+        memcpy(host.address, asked->address, sizeof host.address);
+        if (is_spare(cluster, asked) && !map_edit_add_host(edit, &host))
+            return false;
+    }
+    weigh_hosts(map, view);
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const int first = cluster_host_index(cluster, &map->hosts[i].id);
+        char why[OBSTACLE_TEXT_BYTES];
+        if (first >= 0)
+            memcpy(map->hosts[i].rack, cluster->hosts[first].rack, sizeof map->hosts[i].rack);
+        if (map->hosts[i].incarnation != 0 && !host_is_obstacle(map, i, view, why))
+            host_set_add(&up, i);
+    }
+    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (map_pool_host_count(map, pool) == map->host_count)
+            *pool = (struct map_pool){pool->pool, POOL_READY, .is_on_all = true, .shards = pool->shards};
+    return map_edit_add_own_pool(edit, &up);
+}
+
+static enum exit_code forecast_map(const struct admin *admin, const struct cluster_view *view, struct map **map)
+{
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->error || !shard->has_current)
             return shard_check_settled(admin, shard);
     struct map *genesis = map_of_genesis(admin->inquiry->cluster);
-    struct map *present = genesis ? map_copy(genesis) : NULL;
-    map_unref(genesis);
-    if (!present || !take_configs(present, admin->inquiry->cluster, view)) {
-        map_unref(present);
+    if (!genesis)
         return admin_fail(admin, AREG_ENOMEM);
-    }
-    struct host_set up = {0};
-    for (unsigned i = 0; i < present->host_count; i++) {
-        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &present->hosts[i].id);
-        char why[PROPOSAL_PROBLEM_BYTES];
-        if (present->hosts[i].incarnation != 0 && !host_is_obstacle(present, i, host, why))
-            host_set_add(&up, i);
-    }
     struct map_edit edit;
-    if (map_edit_begin(&edit, present) && map_edit_add_own_pool(&edit, &up) && map_edit_finish(&edit))
+    const bool is_begun = map_edit_begin(&edit, genesis);
+    edit.is_forced = true;
+    if (is_begun && take_configs(&edit, view) && take_hosts(&edit, admin->inquiry->cluster, view) &&
+        map_edit_finish(&edit))
         *map = map_ref(edit.map);
-    else
-        code = call_fail(admin->call, EXIT_CODE_REFUSED, "the map cannot be founded: %s", edit.why);
     map_edit_fini(&edit);
-    map_unref(present);
-    return code;
+    map_unref(genesis);
+    return *map ? EXIT_CODE_OK : call_fail(admin->call, EXIT_CODE_REFUSED, "the map cannot be founded: %s", edit.why);
+}
+
+/* Without a map, the view ends with the spare hosts, and hardly waits for them. But only hosts that answer get slots.
+ */
+static enum areg_error await_spares(struct inquiry *inquiry, struct cluster_view *view)
+{
+    unsigned first = view->host_count;
+    bool has_slow = false;
+    while (first > 0 && view->hosts[first - 1].wait == DIRECT_OPTIONAL) {
+        struct host_asked *host = &view->hosts[--first];
+        const bool is_slow = !host->has_answered && !host->denial && is_spare(inquiry->cluster, host);
+        host->wait = is_slow ? DIRECT_AWAITED : DIRECT_NEVER;
+        has_slow |= is_slow;
+    }
+    return has_slow ? hosts_ask(inquiry, view->hosts + first, view->host_count - first, inquiry_answer_ns(inquiry))
+                    : AREG_OK;
+}
+
+enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view)
+{
+    *view = (struct cluster_view){0};
+    enum exit_code code = admin_read_map(admin, map);
+    if (!code)
+        code = admin_take_view(admin, VIEW_ALL_LIST, view);
+    if (!code)
+        code = shards_check_access(admin, &view->shards);
+    if (!code)
+        code = admin_fail(admin, await_spares(admin->inquiry, view));
+    if (code)
+        return code;
+    hosts_take_facts(view->hosts, view->host_count);
+    if (map_is_founded(*map))
+        return EXIT_CODE_OK;
+    map_unref(*map);
+    /* Another admin may have founded the map between the two reads. */
+    *map = map_is_founded(view->shards.map) ? map_ref(view->shards.map) : NULL;
+    return *map ? EXIT_CODE_OK : forecast_map(admin, view, map);
 }
 
 /* ---------------------------------------------------------------- carrying it out */
@@ -205,4 +212,16 @@ enum exit_code founding_run(const struct admin *admin, const struct map *forecas
         call_say(admin->call, "the cluster has a map now; upgrade areg-reconfig everywhere, because older ones can "
                               "change nothing, and see only the pools of the cluster file");
     return EXIT_CODE_OK;
+}
+
+enum exit_code founding_complete(struct admin *admin)
+{
+    struct map *map;
+    struct cluster_view view;
+    enum exit_code code = admin_survey(admin, &map, &view);
+    if (!code && map->serial == 0)
+        code = founding_run(admin, map);
+    view_drop(&view);
+    map_unref(map);
+    return code;
 }

@@ -1,6 +1,7 @@
 #include "reconfig/cli/map_apply.h"
 
-#include "reconfig/cli/map_access.h"
+#include "core/map_pools.h"
+#include "reconfig/cli/map_history.h"
 #include "reconfig/plan/map_change.h"
 
 #include <string.h>
@@ -28,7 +29,7 @@ enum exit_code change_check_scope(const struct admin *admin, const struct change
 
 /* ---------------------------------------------------------------- apply */
 
-/* New addresses may be what a pending change is waiting for. */
+/* A pending change may be waiting for the new addresses, so it does not prevent a move. */
 static enum exit_code make_change(struct edit *edit)
 {
     const struct change *change = edit->arg;
@@ -46,9 +47,7 @@ enum exit_code map_apply(struct edit *edit, const struct change *change)
         newcomer->id = host->in;
         memcpy(newcomer->address, host->in_address, sizeof newcomer->address);
     }
-    edit->is_apply = true;
-    edit->is_repeatable = change->move_count > 0 && !edit->is_plan;
-    edit->pool_name = edit->admin->pool_name;
+    edit->needs_effect = change->move_count == 0 || edit->is_plan;
     edit->make = make_change;
     edit->arg = change;
     return edit_run(edit);
@@ -57,11 +56,11 @@ enum exit_code map_apply(struct edit *edit, const struct change *change)
 /* ---------------------------------------------------------------- undo */
 
 struct undo {
-    struct map *present;
-    struct map *earlier; /* the latest one that wants something else */
+    const struct map *present;
+    const struct map *earlier; /* the latest one that wants something else */
 };
 
-/* The edit may be made from a later map, if the rebalancer has taken out a host. */
+/* The base may be later than `present`, because the rebalancer takes hosts that have left out of the map. */
 static enum exit_code make_undo(struct edit *edit)
 {
     const struct undo *undo = edit->arg;
@@ -73,43 +72,38 @@ static enum exit_code make_undo(struct edit *edit)
     return edit_verdict(edit, is_made && map_change_undo(&edit->made, undo->earlier, edit->pool_name));
 }
 
-static enum exit_code find_earlier(const struct edit *edit, struct undo *undo)
+/* The hosts that have left since the earlier map come back as newcomers. */
+static enum exit_code run_undo(struct edit *edit, const struct undo *undo)
 {
-    for (uint64_t serial = undo->present->serial; serial-- > 1;) {
-        const struct map_outcome read =
-            map_access(edit->admin, (struct map_job_options){.goal = MAP_READ_EARLIER, .serial = serial});
-        map_unref(undo->earlier);
-        undo->earlier = read.map;
-        if (read.error == AREG_ENOTFOUND || (!read.error && !map_is_founded(read.map)))
-            break;
-        if (read.error)
-            return call_fail_error(edit->admin->call, read.error, "cannot read the earlier maps: %s", read.detail);
-        if (!maps_want_alike(undo->present, read.map, edit->pool_name))
-            return EXIT_CODE_OK;
+    for (unsigned i = 0; !edit->pool_name && i < undo->earlier->host_count; i++) {
+        const struct map_host *host = &undo->earlier->hosts[i];
+        const int position = map_host_index(undo->present, &host->id);
+        if (!host->is_leaving && (position < 0 || undo->present->hosts[position].is_leaving))
+            edit->named[edit->newcomer_count++] = *host;
     }
-    return call_fail(edit->admin->call, EXIT_CODE_NOT_FOUND,
-                     "nothing to undo: the maps in areg-reconfig history show no change; describe the change instead");
+    edit->needs_effect = true;
+    edit->make = make_undo;
+    edit->arg = undo;
+    return edit_run(edit);
 }
 
 enum exit_code map_undo(struct edit *edit)
 {
-    struct undo undo = {0};
-    edit->is_apply = true;
-    edit->pool_name = edit->admin->pool_name;
-    edit->make = make_undo;
-    edit->arg = &undo;
-    enum exit_code code = admin_read_map(edit->admin, &undo.present);
-    if (!code)
-        code = find_earlier(edit, &undo);
-    for (unsigned i = 0; !code && !edit->pool_name && i < undo.earlier->host_count; i++) {
-        const struct map_host *host = &undo.earlier->hosts[i];
-        const int position = map_host_index(undo.present, &host->id);
-        if (!host->is_leaving && (position < 0 || undo.present->hosts[position].is_leaving))
-            edit->named[edit->newcomer_count++] = *host;
-    }
-    if (!code)
-        code = edit_run(edit);
-    map_unref(undo.present);
-    map_unref(undo.earlier);
+    const struct call *call = edit->admin->call;
+    struct map_history history;
+    map_history_read(edit->admin, &history);
+    unsigned age = 1;
+    while (age < history.count && maps_want_alike(history.at[0], history.at[age], edit->pool_name))
+        age++;
+    enum exit_code code;
+    if (age < history.count)
+        code = run_undo(edit, &(struct undo){history.at[0], history.at[age]});
+    else if (history.last.error)
+        code = call_fail_error(call, history.last.error, "cannot read the maps: %s", history.last.detail);
+    else
+        code =
+            call_fail(call, EXIT_CODE_NOT_FOUND,
+                      "nothing to undo: the maps in areg-reconfig history show no change; describe the change instead");
+    map_history_fini(&history);
     return code;
 }

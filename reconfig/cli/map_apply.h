@@ -8,7 +8,7 @@
 enum exit_code change_check_scope(const struct admin *admin, const struct change *change,
                                   const struct edit_flags *flags) MUST_USE;
 
-/** Of `edit`, the caller sets `admin` and `flags`, and may set `is_plan`, `is_once` and `keep`. */
+/** Of `edit`, the caller sets `admin`, `flags`, `pool_name` and `is_apply`, and may set the other options. */
 enum exit_code map_apply(struct edit *edit, const struct change *change) MUST_USE;
 enum exit_code map_undo(struct edit *edit) MUST_USE;
 

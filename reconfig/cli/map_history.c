@@ -1,13 +1,39 @@
 #include "reconfig/cli/map_history.h"
 
 #include "core/text/json.h"
-#include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/print.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
+
+/* Each read gives the map that is kept in the place of a serial number. After a gap, that may be a much older one. */
+void map_history_read(const struct admin *admin, struct map_history *history)
+{
+    struct map_outcome *read = &history->last;
+    history->count = 0;
+    *read = map_access(admin, (struct map_job_options){.goal = MAP_READ});
+    const uint64_t present = read->error ? 0 : read->map->serial;
+    for (uint64_t age = 1;; age++) {
+        if (!read->error && map_is_founded(read->map)) {
+            unsigned place = history->count++;
+            for (; place > 0 && history->at[place - 1]->serial < read->map->serial; place--)
+                history->at[place] = history->at[place - 1];
+            history->at[place] = map_ref(read->map);
+        }
+        map_unref(read->map);
+        read->error = read->error == AREG_ENOTFOUND ? AREG_OK : read->error;
+        if (read->error || age >= present || age == MAP_EARLIER_COUNT)
+            return;
+        *read = map_access(admin, (struct map_job_options){.goal = MAP_READ_EARLIER, .serial = present - age});
+    }
+}
+
+void map_history_fini(struct map_history *history)
+{
+    while (history->count > 0)
+        map_unref(history->at[--history->count]);
+}
 
 /* `before` is NULL for the oldest map. */
 static void print_changes(const struct map *before, const struct map *map)
@@ -15,7 +41,7 @@ static void print_changes(const struct map *before, const struct map *map)
     if (!before)
         printf("%u hosts, %u pool%s", map->host_count, map->pool_count - 1, map->pool_count == 2 ? "" : "s");
     else if (map_print_changes(stdout, before, map, "; ") == 0)
-        fputs("places shards anew", stdout);
+        fputs(before->time_ns == map->time_ns ? "restores the map" : "places shards anew", stdout);
 }
 
 /* A map that only continues an edit, or sets its pace, has that edit's time, author and reason. */
@@ -51,26 +77,15 @@ static void print_json_row(const struct map *before, const struct map *map)
 enum exit_code map_history_print(const struct admin *admin)
 {
     const bool is_json = admin->call->flags.json;
-    struct map_outcome read = map_access(admin, (struct map_job_options){.goal = MAP_READ});
-    const uint64_t last = read.error ? 0 : read.map->serial;
-    struct map *before = NULL;
-    map_unref(read.map);
+    struct map_history history;
+    map_history_read(admin, &history);
     fputs(is_json ? "\"maps\":[" : "", stdout);
-    for (uint64_t serial = last > HISTORY_COUNT_MAX ? last - HISTORY_COUNT_MAX + 1 : 1;
-         serial <= last && (!read.error || read.error == AREG_ENOTFOUND); serial++) {
-        read = map_access(admin, (struct map_job_options){.goal = MAP_READ_EARLIER, .serial = serial});
-        if (read.error || !map_is_founded(read.map)) {
-            map_unref(read.map);
-            continue;
-        }
-        (is_json ? print_json_row : print_text_row)(before, read.map);
-        map_unref(before);
-        before = read.map;
-    }
-    map_unref(before);
+    for (unsigned i = history.count; i-- > 0;)
+        (is_json ? print_json_row : print_text_row)(i + 1 < history.count ? history.at[i + 1] : NULL, history.at[i]);
     fputs(is_json ? "]}\n" : "", stdout);
-    if (!read.error || read.error == AREG_ENOTFOUND)
-        return EXIT_CODE_OK;
-    call_warn(admin->call, "cannot read the maps: %s; for the next step, run: areg-reconfig status", read.detail);
-    return exit_code_of(read.error);
+    map_history_fini(&history);
+    if (history.last.error)
+        call_warn(admin->call, "cannot read the maps: %s; for the next step, run: areg-reconfig status",
+                  history.last.detail);
+    return exit_code_of(history.last.error);
 }

@@ -1,8 +1,8 @@
 #include "reconfig/cli/map_print.h"
 
+#include "core/map_pools.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
-#include "reconfig/plan/map_change.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -11,8 +11,7 @@
 void map_print_pool(FILE *to, const struct map *map, const struct map_pool *pool)
 {
     char code[CODE_TEXT_BYTES];
-    const struct host_set hosts = map_pool_hosts(map, pool);
-    const unsigned count = host_set_count(&hosts);
+    const unsigned count = map_pool_host_count(map, pool);
     fprintf(to, "pool %s: %s on %u host%s%s", pool->pool.name, code_print(pool->pool.code, code), count,
             count == 1 ? "" : "s", pool->pool.is_decided ? " (decided pool)" : "");
 }
@@ -20,7 +19,6 @@ void map_print_pool(FILE *to, const struct map *map, const struct map_pool *pool
 void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool *pool)
 {
     char code[CODE_TEXT_BYTES];
-    const struct host_set hosts = map_pool_hosts(map, pool);
     fprintf(to, "\"name\":\"%s\",\"code\":\"%s\",\"tolerance\":%u,\"delta\":%u,\"decided\":%s,", pool->pool.name,
             code_print(pool->pool.code, code), code_tolerance(pool->pool.code), pool->pool.delta,
             pool->pool.is_decided ? "true" : "false");
@@ -30,7 +28,7 @@ void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool 
         fputs("\"prefix\":null", to);
     fprintf(to, ",\"shards\":%u,\"on_all\":%s,\"hosts\":[", pool->pool.shard_count, pool->is_on_all ? "true" : "false");
     for (unsigned i = 0, count = 0; i < map->host_count; i++)
-        if (host_set_has(&hosts, i))
+        if (map_pool_may_use(map, pool, i))
             fprintf(to, "%s\"%s\"", count++ > 0 ? "," : "", map->hosts[i].id.text);
     fputc(']', to);
 }
@@ -76,9 +74,11 @@ static void compare_hosts(struct list *list, const struct map_host *old, const s
         add(list, "gives %s the weight %" PRIu32 ", instead of %" PRIu32, id, new->weight, old->weight);
 }
 
-static void compare_pools(struct list *list, const struct map_pool *old, const struct map_pool *new,
-                          bool compares_hosts)
+static void compare_pools(struct list *list, const struct map *before, const struct map *map,
+                          const struct map_pool *new)
 {
+    const struct map_pool *old = map_pool_of_shard(before, new->pool.shard_first);
+    const bool has_same_positions = before->host_count == map->host_count;
     char old_code[CODE_TEXT_BYTES];
     char code[CODE_TEXT_BYTES];
     const char *name = new->pool.name;
@@ -99,8 +99,9 @@ static void compare_pools(struct list *list, const struct map_pool *old, const s
         add(list, "switches pool %s to a decided pool, which cannot be undone", name);
     if (new->is_on_all && !old->is_on_all)
         add(list, "spreads pool %s over all hosts", name);
-    else if (!new->is_on_all && (old->is_on_all || (compares_hosts && memcmp(&old->on, &new->on, sizeof new->on) != 0)))
-        add(list, "limits pool %s to %u hosts", name, host_set_count(&new->on));
+    else if (!new->is_on_all &&
+             (old->is_on_all || (has_same_positions && memcmp(&old->on, &new->on, sizeof new->on) != 0)))
+        add(list, "limits pool %s to %u hosts", name, map_pool_host_count(map, new));
 }
 
 unsigned map_print_changes(FILE *to, const struct map *old, const struct map *new, const char *separator)
@@ -116,14 +117,13 @@ unsigned map_print_changes(FILE *to, const struct map *old, const struct map *ne
             add(&list, "%s has left", host->id.text);
     for (const struct map_pool *pool = new->pools; pool < new->pools + new->pool_count; pool++)
         if (pool->pool.shard_first != MAP_SHARD)
-            compare_pools(&list, map_pool_of_shard(old, pool->pool.shard_first), pool,
-                          old->host_count == new->host_count);
+            compare_pools(&list, old, new, pool);
     for (const struct map_pool *pool = old->pools; pool < old->pools + old->pool_count; pool++)
         if (!map_pool_of_shard(new, pool->pool.shard_first))
             add(&list, "pool %s is gone", pool->pool.name);
     if (old->is_paused != new->is_paused)
         add(&list, new->is_paused ? "pauses" : "resumes");
-    if (old->bytes_per_s != new->bytes_per_s &&new->bytes_per_s > 0)
+    if (new->bytes_per_s > 0 && old->bytes_per_s != new->bytes_per_s)
         add(&list, "limits transfers to %s/s, also later ones", units_print_bytes(new->bytes_per_s, rate));
     else if (old->bytes_per_s != new->bytes_per_s)
         add(&list, "removes the limit of transfers");

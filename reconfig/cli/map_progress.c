@@ -2,17 +2,20 @@
 
 #include "client/lib/map_jobs.h"
 #include "core/text/units.h"
-#include "reconfig/cli/edit.h"
 #include "reconfig/cli/follow.h"
+#include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
 
 #include <inttypes.h>
 
-static struct follow follow_all(struct admin *admin, struct shards *shards, struct map *map)
+static struct follow follow_all(struct admin *admin, struct shards *shards)
 {
-    return (struct follow){
-        .admin = admin, .shards = shards, .map = map, .pool_name = admin->pool_name, .awaits_hosts = !admin->pool_name};
+    return (struct follow){.admin = admin,
+                           .shards = shards,
+                           .map = admin->inquiry->map,
+                           .pool_name = admin->pool_name,
+                           .awaits_hosts = !admin->pool_name};
 }
 
 /* ---------------------------------------------------------------- progress */
@@ -26,7 +29,7 @@ static void print_text(const struct follow *follow)
         const struct pool_progress sum = follow_sum_up(follow, pool);
         is_idle &= pool->state != POOL_DELETING;
         if (pool->state == POOL_DELETING)
-            printf("pool %s: is deleted when all hosts have the map\n", pool->pool.name);
+            printf("pool %s: being deleted\n", pool->pool.name);
         if (sum.count == 0)
             continue;
         map_print_pool(stdout, map, pool);
@@ -68,7 +71,7 @@ enum exit_code map_progress_print(struct admin *admin, struct shards *shards)
 {
     map_unref(map_access(admin, (struct map_job_options){.goal = MAP_READ}).map);
     inquiry_update_map(admin->inquiry);
-    struct follow follow = follow_all(admin, shards, admin->inquiry->map);
+    struct follow follow = follow_all(admin, shards);
     const enum exit_code code = follow_init(&follow);
     if (!code) {
         follow_find_obstacles(&follow);
@@ -96,10 +99,10 @@ static enum areg_error edit_pace(const struct map *base, struct map **edited, vo
     return AREG_OK;
 }
 
-static enum exit_code write_pace(struct admin *admin, struct pace pace)
+enum exit_code map_set_pace(struct admin *admin, struct pace pace)
 {
     struct map_job *job;
-    const enum exit_code code = map_is_founded(admin->inquiry->map) ? EXIT_CODE_OK : admin_complete_founding(admin);
+    const enum exit_code code = map_is_founded(admin->inquiry->map) ? EXIT_CODE_OK : founding_complete(admin);
     if (code)
         return code;
     const enum areg_error error = map_update(admin->inquiry->client, MAP_WRITE, edit_pace, &pace, &job);
@@ -109,31 +112,12 @@ static enum exit_code write_pace(struct admin *admin, struct pace pace)
     return error ? admin_fail_write(admin, &outcome) : EXIT_CODE_OK;
 }
 
-enum exit_code map_change_pace(struct admin *admin, struct shards *shards, const struct pace *pace)
+enum exit_code map_resume(struct admin *admin, struct shards *shards, struct pace pace)
 {
-    if (admin->pool_name)
-        return call_fail_usage(admin->call, "with a map, this command is for all pools: leave out --pool");
-    enum exit_code code = write_pace(admin, *pace);
+    enum exit_code code = map_set_pace(admin, pace);
     if (code)
         return code;
-    struct follow follow = follow_all(admin, shards, admin->inquiry->map);
-    code = follow_init(&follow);
-    const unsigned count = follow.runs.count;
-    if (!code && admin->call->flags.json)
-        printf("{\"v\":1,\"shards\":%u,\"ok\":true}\n", count);
-    else if (!code)
-        printf("%s: %u shard%s, and later changes\n", pace->is_paused ? "paused" : "throttled", count,
-               count == 1 ? "" : "s");
-    follow_fini(&follow);
-    return code;
-}
-
-enum exit_code map_resume(struct admin *admin, struct shards *shards, const struct pace *pace)
-{
-    enum exit_code code = write_pace(admin, *pace);
-    if (code)
-        return code;
-    struct follow follow = follow_all(admin, shards, admin->inquiry->map);
+    struct follow follow = follow_all(admin, shards);
     code = follow_init(&follow);
     if (!code) {
         const bool is_idle = follow_is_done(&follow);

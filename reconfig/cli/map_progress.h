@@ -6,9 +6,9 @@
 
 /** Print what is left to do, and what holds it up; with --json, as the last members of a document. */
 enum exit_code map_progress_print(struct admin *admin, struct shards *shards) MUST_USE;
-/** Store the pace in the map, from which the rebalancer takes it. */
-enum exit_code map_change_pace(struct admin *admin, struct shards *shards, const struct pace *pace) MUST_USE;
-/** The same, and wait for the hosts. It also completes an interrupted founding. */
-enum exit_code map_resume(struct admin *admin, struct shards *shards, const struct pace *pace) MUST_USE;
+/** Store the pace in the map, from which the rebalancer takes it. This also completes an interrupted founding. */
+enum exit_code map_set_pace(struct admin *admin, struct pace pace) MUST_USE;
+/** The same, and wait for the hosts. */
+enum exit_code map_resume(struct admin *admin, struct shards *shards, struct pace pace) MUST_USE;
 
 #endif

@@ -1,16 +1,13 @@
 #include "reconfig/cli/outlook.h"
 
+#include "client/health/balance.h"
 #include "client/health/health.h"
-#include "core/text/json.h"
+#include "core/map_pools.h"
 #include "core/text/units.h"
-#include "reconfig/cli/follow.h"
-#include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/sizes.h"
-#include "reconfig/plan/map_change.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 enum {
     FILL_PERCENT_MAX = 90,
@@ -24,90 +21,102 @@ enum {
 
 /* ---------------------------------------------------------------- bytes */
 
-static bool is_changed(const struct outlook *outlook, const struct map_pool *pool)
+static void add_cost(struct move_cost *cost, const struct plan *plan)
 {
-    const bool is_new = pool->state == POOL_CREATING && !map_pool_of_shard(outlook->before, pool->pool.shard_first);
-    return is_new ||
-           (map_pool_is_chosen(pool, NULL) && outlook->cost.pools[pool - outlook->after->pools].shard_count > 0);
+    const unsigned slot_count = voters_count(plan->receiving);
+    cost->shard_count++;
+    cost->slot_count += slot_count;
+    cost->moved_bytes += slot_count * plan->data_bytes / plan->wanted.code.k;
+    cost->sent_bytes += plan_network_factor(plan) * plan->data_bytes;
 }
 
-static enum areg_error count_cost(struct outlook *outlook, const struct cluster_view *view)
+/* Compares the two maps, so the work that is left from earlier edits does not count. */
+static void add_shard(struct outlook *outlook, const struct map_pool *pool, uint32_t shard, double data_bytes)
 {
-    struct shard_table sizes = {.slot_bytes = sizeof(double)};
-    const enum areg_error error = sizes_estimate(outlook->inquiry, view, &sizes);
-    if (!error)
-        map_cost(outlook->before, outlook->after, &sizes, &outlook->lost, &outlook->cost);
-    shard_table_fini(&sizes);
+    struct plan plan = {.data_bytes = data_bytes};
+    const bool is_old = map_wanted_config(outlook->before, shard, &plan.base);
+    plan.base.index = UINT32_MAX - 1; /* at least the index that the map asks for */
+    const bool changes = is_old && plan_of_map(&plan, outlook->before, outlook->after);
+    for (unsigned i = 0; i < pool->pool.code.n; i++) {
+        struct host_load *host = &outlook->hosts[map_shard(outlook->after, shard)->members[i]];
+        const double bytes = voters_has(code_holders(pool->pool.code), i) ? data_bytes / pool->pool.code.k : 0;
+        host->slot_count++;
+        host->bytes += bytes;
+        host->received_bytes += changes && voters_has(plan.receiving, i) ? bytes : 0;
+    }
+    if (!changes)
+        return;
+    for (unsigned i = 0; i < plan.base.member_count; i++)
+        plan.is_leaver_down |=
+            voters_has(plan.leaving, i) && host_set_has(&outlook->down, map_shard(outlook->before, shard)->members[i]);
+    outlook->replaces_lost |= plan.is_leaver_down || plan.renewed.bits;
+    add_cost(&outlook->pools[pool - outlook->after->pools], &plan);
+    add_cost(&outlook->all, &plan);
+}
+
+static enum areg_error count_cost(struct outlook *outlook, struct inquiry *inquiry, const struct cluster_view *view)
+{
+    const struct map *after = outlook->after;
+    double shard_bytes[POOL_COUNT_MAX + 1] = {0};
+    const enum areg_error error = sizes_estimate(inquiry, view, shard_bytes);
+    for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
+        const struct map_pool *seen = map_pool_of_shard(view->shards.map, pool->pool.shard_first);
+        for (unsigned i = 0; pool->shards && pool->pool.shard_first != MAP_SHARD && i < pool->pool.shard_count; i++)
+            add_shard(outlook, pool, pool->pool.shard_first + i,
+                      seen ? shard_bytes[seen - view->shards.map->pools] : 0);
+    }
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
-        if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(outlook->after, &shard->current))
+        if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(after, &shard->current))
             outlook->register_count += shard_share(shard, view->hosts, view->host_count, FIGURE_REGISTER_COUNT);
     return error;
 }
 
-static bool replaces_lost(const struct outlook *outlook)
+static bool is_changed(const struct outlook *outlook, const struct map_pool *pool)
 {
-    for (unsigned i = 0; i < outlook->before->host_count; i++) {
-        const struct map_host *old = &outlook->before->hosts[i];
-        const struct map_host *host = &outlook->after->hosts[i];
-        if (host_set_has(&outlook->lost, i) &&
-            (host->is_leaving > old->is_leaving || host->incarnation != old->incarnation))
-            return true;
-    }
-    return false;
+    return !map_pool_of_shard(outlook->before, pool->pool.shard_first) ||
+           outlook->pools[pool - outlook->after->pools].shard_count > 0;
 }
 
-/* A host that only gets emptier is no obstacle. While shards move to a host, it still has their old fragments. */
-static void check_room(struct outlook *outlook, unsigned position, const struct host_asked *asked,
+static double percent_of(const struct host_load *host)
+{
+    return host->capacity_bytes > 0 ? 100 * host->bytes / host->capacity_bytes : 0;
+}
+
+/* A host that gets emptier is no obstacle. But it keeps its old fragments while new ones arrive. */
+static void check_room(struct outlook *outlook, const struct host_load *host, const struct host_asked *asked,
                        struct problems *problems)
 {
-    const struct host_cost *cost = &outlook->cost.hosts[position];
-    const struct host_fill *fill = &outlook->fills[position];
-    uint64_t free_bytes;
-    if (fill->capacity_bytes == 0 || cost->received_bytes == 0 || !host_free_bytes(asked, &free_bytes))
+    if (host->capacity_bytes == 0 || host->received_bytes == 0)
         return;
-    const double batch_bytes = RECEIVING_COUNT_MAX * cost->bytes / cost->slot_count;
-    const double needed_bytes = batch_bytes < cost->received_bytes ? batch_bytes : cost->received_bytes;
-    const double percent = 100 * fill->bytes / fill->capacity_bytes;
-    const bool is_allowed = outlook->is_forced || replaces_lost(outlook);
+    const double batch_bytes = RECEIVING_COUNT_MAX * host->bytes / host->slot_count;
+    const double needed_bytes = batch_bytes < host->received_bytes ? batch_bytes : host->received_bytes;
+    const bool is_allowed = outlook->is_forced || outlook->replaces_lost;
     struct problems *list = is_allowed ? &outlook->notes : problems;
     char needed[UNITS_TEXT_BYTES];
     char room[UNITS_TEXT_BYTES];
-    if (percent > FILL_PERCENT_MAX && fill->bytes > fill->capacity_bytes - (double)free_bytes)
+    if (percent_of(host) > FILL_PERCENT_MAX && host->bytes > (double)asked->facts.used_bytes)
         problems_add(list, EXIT_CODE_REFUSED,
                      "%s would be about %.0f %% full, above %d %%: add hosts, delete values, or lower its weight%s",
-                     asked->id.text, percent, FILL_PERCENT_MAX, is_allowed ? "" : ", or use --force");
-    else if (needed_bytes > (double)free_bytes)
+                     asked->id.text, percent_of(host), FILL_PERCENT_MAX, is_allowed ? "" : ", or use --force");
+    else if (needed_bytes > (double)asked->facts.free_bytes)
         problems_add(list, EXIT_CODE_REFUSED,
                      "%s has %s of free space, but needs about %s during the change: delete values, or raise its quota",
-                     asked->id.text, units_print_bytes(free_bytes, room),
+                     asked->id.text, units_print_bytes(asked->facts.free_bytes, room),
                      units_print_bytes((uint64_t)needed_bytes, needed));
 }
 
-static double share_of(const struct host_fill *fill)
-{
-    return fill->capacity_bytes > 0 ? fill->bytes / fill->capacity_bytes : 0;
-}
+/* ---------------------------------------------------------------- obstacles and advice */
 
-/* ---------------------------------------------------------------- hosts that hold it up, and advice */
-
-static unsigned count_slots(const struct map_pool *pool, unsigned position)
-{
-    unsigned count = 0;
-    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
-        count += memchr(pool->shards[i].members, (int)position, pool->pool.code.n) != NULL;
-    return count;
-}
-
-/* Shards can wait for a host, so that it can be removed after its successor was added. A new pool cannot. */
-static void check_obstacle(struct outlook *outlook, unsigned position, const struct host_asked *asked,
+/* Moves can wait for a host, so that a dead host can be removed after its successor was added. A new pool cannot. */
+static void check_obstacle(struct outlook *outlook, unsigned position, const struct cluster_view *view,
                            struct problems *problems)
 {
-    char why[PROPOSAL_PROBLEM_BYTES];
-    if (!host_is_obstacle(outlook->after, position, asked, why))
+    const struct map *after = outlook->after;
+    char why[OBSTACLE_TEXT_BYTES];
+    if (!host_is_obstacle(after, position, view, why))
         return;
-    for (const struct map_pool *pool = outlook->after->pools; pool < outlook->after->pools + outlook->after->pool_count;
-         pool++) {
-        if (!is_changed(outlook, pool) || count_slots(pool, position) == 0)
+    for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
+        if (!is_changed(outlook, pool) || map_pool_slot_count(pool, position) == 0)
             continue;
         if (pool->state == POOL_CREATING)
             problems_add(problems, EXIT_CODE_UNAVAILABLE, "a new pool needs all its members, but %s", why);
@@ -137,8 +146,7 @@ static void check_quorums(const struct outlook *outlook, const struct cluster_vi
 static void advise(struct outlook *outlook, const struct map_pool *pool)
 {
     const char *name = pool->pool.name;
-    const struct host_set hosts = map_pool_hosts(outlook->after, pool);
-    const unsigned host_count = host_set_count(&hosts);
+    const unsigned host_count = map_pool_host_count(outlook->after, pool);
     const unsigned slot_count = pool->pool.shard_count * pool->pool.code.n;
     const bool has_grown = outlook->after->host_count > outlook->before->host_count;
     char code[CODE_TEXT_BYTES];
@@ -158,26 +166,27 @@ static void advise(struct outlook *outlook, const struct map_pool *pool)
              code_print(pool->pool.code, code), host_count, name, pool->pool.code.k > 1 ? "rs:9,5" : "repl:5");
 }
 
-enum areg_error outlook_make(struct outlook *outlook, const struct cluster_view *view,
+enum areg_error outlook_make(struct outlook *outlook, struct inquiry *inquiry, const struct cluster_view *view,
                              const struct host_asked *newcomers, unsigned newcomer_count, struct problems *problems)
 {
     const struct map *after = outlook->after;
-    const enum areg_error error = count_cost(outlook, view);
-    outlook->fullest = outlook->cost.fullest;
-    for (unsigned i = 0; i < after->host_count && !error; i++) {
+    const enum areg_error error = count_cost(outlook, inquiry, view);
+    for (unsigned i = 0; i < after->host_count; i++) {
         const struct host_asked *newcomer = hosts_find(newcomers, newcomer_count, &after->hosts[i].id);
         const struct host_asked *asked =
             newcomer ? newcomer : hosts_find(view->hosts, view->host_count, &after->hosts[i].id);
-        outlook->fills[i] = (struct host_fill){outlook->cost.hosts[i].bytes, (double)capacity_bytes(asked)};
-        check_room(outlook, i, asked, problems);
+        const struct host_load *fullest = &outlook->hosts[outlook->fullest];
+        struct host_load *host = &outlook->hosts[i];
+        host->capacity_bytes = (double)host_capacity_bytes(asked);
+        if (percent_of(host) == percent_of(fullest) ? host->slot_count > fullest->slot_count
+                                                    : percent_of(host) > percent_of(fullest))
+            outlook->fullest = i;
+        check_room(outlook, host, asked, problems);
         if (!newcomer)
-            check_obstacle(outlook, i, asked, problems);
-        else if (outlook->cost.hosts[i].slot_count == 0)
+            check_obstacle(outlook, i, view, problems);
+        else if (host->slot_count == 0)
             note(outlook, "%s gets no slots; compare weights and racks with: areg-reconfig host list", asked->id.text);
     }
-    for (unsigned i = 0; i < after->host_count; i++)
-        if (share_of(&outlook->fills[i]) > share_of(&outlook->fills[outlook->fullest]))
-            outlook->fullest = i;
     if (outlook->before->serial > 0)
         check_quorums(outlook, view, problems);
     else
@@ -185,7 +194,7 @@ enum areg_error outlook_make(struct outlook *outlook, const struct cluster_view 
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++)
         if (pool->state != POOL_DELETING && pool->pool.shard_first != MAP_SHARD)
             advise(outlook, pool);
-    if (after->is_paused && outlook->cost.all.shard_count > 0)
+    if (after->is_paused && outlook->all.shard_count > 0)
         note(outlook, "nothing moves until: areg-reconfig resume");
     return error;
 }
@@ -198,13 +207,12 @@ static uint64_t rate_of(const struct outlook *outlook)
     return limit > 0 && limit < ASSUMED_BYTES_PER_S ? limit : ASSUMED_BYTES_PER_S;
 }
 
-/* The host that receives the most decides. Its share of the traffic is that of the fragments. */
+/* The time of the host that receives the most. */
 static uint64_t seconds_of(const struct outlook *outlook)
 {
-    const struct pool_cost *all = &outlook->cost.all;
+    const struct move_cost *all = &outlook->all;
     double bytes_max = 0;
-    for (const struct host_cost *host = outlook->cost.hosts; host < outlook->cost.hosts + outlook->after->host_count;
-         host++)
+    for (const struct host_load *host = outlook->hosts; host < outlook->hosts + outlook->after->host_count; host++)
         bytes_max = host->received_bytes > bytes_max ? host->received_bytes : bytes_max;
     const double sent_bytes = all->moved_bytes > 0 ? bytes_max * all->sent_bytes / all->moved_bytes : 0;
     return (uint64_t)(sent_bytes / (double)rate_of(outlook)) + (all->shard_count > 0);
@@ -220,51 +228,51 @@ void outlook_print(const struct outlook *outlook, FILE *to)
         fputc('\n', to);
     for (unsigned i = 0; i < after->pool_count; i++) {
         const struct pool *pool = &after->pools[i].pool;
-        const struct pool_cost *cost = &outlook->cost.pools[i];
+        const struct move_cost *cost = &outlook->pools[i];
         if (!is_changed(outlook, &after->pools[i]) || after->pools[i].state != POOL_READY)
             continue;
         map_print_pool(to, after, &after->pools[i]);
-        fprintf(to, "; %" PRIu32 " of %u slots move, in %" PRIu32 " of %u shards: about %s\n", cost->slot_count,
+        fprintf(to, "; %u of %u slots move, in %u of %u shards: about %s\n", cost->slot_count,
                 pool->shard_count * pool->code.n, cost->shard_count, pool->shard_count,
                 units_print_bytes((uint64_t)cost->moved_bytes, bytes));
     }
-    if (outlook->cost.all.slot_count > 0) {
-        const struct host_fill *fill = &outlook->fills[outlook->fullest];
+    if (outlook->all.slot_count > 0) {
+        const struct host_load *fullest = &outlook->hosts[outlook->fullest];
         fprintf(to, "  %-10s about %s between hosts, in about %s at %s/s for each host (%s)\n", "transfer",
-                units_print_bytes((uint64_t)outlook->cost.all.sent_bytes, bytes),
-                units_print_age(seconds_of(outlook), time), units_print_bytes(rate_of(outlook), more),
+                units_print_bytes((uint64_t)outlook->all.sent_bytes, bytes), units_print_age(seconds_of(outlook), time),
+                units_print_bytes(rate_of(outlook), more),
                 rate_of(outlook) == after->bytes_per_s ? "the limit" : "assumed");
-        fprintf(to, "  %-10s %s afterwards: %" PRIu32 " slots, about %s, %.0f %% of its capacity\n", "fullest",
-                after->hosts[outlook->fullest].id.text, outlook->cost.hosts[outlook->fullest].slot_count,
-                units_print_bytes((uint64_t)fill->bytes, bytes), 100 * share_of(fill));
+        fprintf(to, "  %-10s %s afterwards: %u slots, about %s, %.0f %% of its capacity\n", "fullest",
+                after->hosts[outlook->fullest].id.text, fullest->slot_count,
+                units_print_bytes((uint64_t)fullest->bytes, bytes), percent_of(fullest));
     }
     for (unsigned i = 0; i < outlook->notes.count; i++)
         fprintf(to, "note: %s\n", outlook->notes.texts[i]);
 }
 
-static void print_cost_json(const struct pool_cost *cost, FILE *to)
+static void print_cost_json(const struct move_cost *cost, FILE *to)
 {
-    fprintf(to, "\"changed_shards\":%" PRIu32 ",\"moved_slots\":%" PRIu32 ",\"moved_bytes\":%.0f,\"sent_bytes\":%.0f",
-            cost->shard_count, cost->slot_count, cost->moved_bytes, cost->sent_bytes);
+    fprintf(to, "\"changed_shards\":%u,\"moved_slots\":%u,\"moved_bytes\":%.0f,\"sent_bytes\":%.0f", cost->shard_count,
+            cost->slot_count, cost->moved_bytes, cost->sent_bytes);
 }
 
 void outlook_print_json(const struct outlook *outlook, FILE *to)
 {
     const struct map *after = outlook->after;
-    const struct host_fill *fill = &outlook->fills[outlook->fullest];
-    print_cost_json(&outlook->cost.all, to);
+    const struct host_load *fullest = &outlook->hosts[outlook->fullest];
+    print_cost_json(&outlook->all, to);
     fprintf(to,
-            ",\"seconds\":%" PRIu64 ",\"fullest\":{\"id\":\"%s\",\"slots\":%" PRIu32 ",\"bytes\":%.0f,"
+            ",\"seconds\":%" PRIu64 ",\"fullest\":{\"id\":\"%s\",\"slots\":%u,\"bytes\":%.0f,"
             "\"capacity_bytes\":%.0f},\"pools\":[",
-            seconds_of(outlook), after->hosts[outlook->fullest].id.text,
-            outlook->cost.hosts[outlook->fullest].slot_count, fill->bytes, fill->capacity_bytes);
+            seconds_of(outlook), after->hosts[outlook->fullest].id.text, fullest->slot_count, fullest->bytes,
+            fullest->capacity_bytes);
     for (unsigned i = 0, count = 0; i < after->pool_count; i++) {
         if (!is_changed(outlook, &after->pools[i]))
             continue;
         fputs(count++ > 0 ? ",{" : "{", to);
         map_print_pool_json(to, after, &after->pools[i]);
         fputc(',', to);
-        print_cost_json(&outlook->cost.pools[i], to);
+        print_cost_json(&outlook->pools[i], to);
         fputc('}', to);
     }
     fputs("],\"notes\":", to);

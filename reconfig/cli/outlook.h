@@ -1,31 +1,41 @@
-/* What an edit of the map would do: the slots and bytes that move, the fullest host afterwards, the time, and advice.
- */
+/* What an edit of the map would do: the slots and bytes that move, the fullest host afterwards, and the time. */
 #ifndef RECONFIG_CLI_OUTLOOK_H
 #define RECONFIG_CLI_OUTLOOK_H
 
 #include "reconfig/cli/proposal.h"
-#include "reconfig/plan/map_cost.h"
 
-/** The caller sets the first five fields, and zeroes the others. Hosts have the same positions in both maps. */
+struct move_cost {
+    unsigned shard_count; /* shards that get another configuration */
+    unsigned slot_count;  /* slots whose host lacks their fragments */
+    double moved_bytes;   /* the fragments of those slots */
+    double sent_bytes;    /* between hosts; more than `moved_bytes` if fragments have to be computed */
+};
+
+struct host_load {
+    unsigned slot_count;   /* afterwards */
+    double bytes;          /* afterwards */
+    double received_bytes; /* of the slots that move to it */
+    double capacity_bytes; /* 0: unknown */
+};
+
+/** The caller sets the first four fields, and zeroes the others. Hosts have the same positions in both maps. */
 struct outlook {
-    struct inquiry *inquiry;
     const struct map *before; /* borrowed; its serial number is 0 before the founding */
     const struct map *after;  /* borrowed */
-    struct host_set lost;     /* the hosts that do not serve their data */
+    struct host_set down;     /* the hosts that cannot take part in a change */
     bool is_forced;
 
-    struct map_cost cost;
-    double register_count; /* of the shards that change */
-    struct host_fill {
-        double bytes;          /* afterwards */
-        double capacity_bytes; /* 0: unknown */
-    } fills[HOST_COUNT_MAX];
+    struct move_cost all;
+    struct move_cost pools[POOL_COUNT_MAX + 1]; /* by position in `after` */
+    struct host_load hosts[HOST_COUNT_MAX];
     unsigned fullest;
+    double register_count; /* of the shards that change */
+    bool replaces_lost;    /* some member that is replaced has no data to give */
     struct problems notes; /* advice, which prevents nothing */
 };
 
 /** Estimate it from the hosts' status, and add the problems that prevent the edit. AREG_ENOMEM. */
-enum areg_error outlook_make(struct outlook *outlook, const struct cluster_view *view,
+enum areg_error outlook_make(struct outlook *outlook, struct inquiry *inquiry, const struct cluster_view *view,
                              const struct host_asked *newcomers, unsigned newcomer_count,
                              struct problems *problems) MUST_USE;
 

@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* Runs of shards that read the same, for each pool. */
+/* A run is a range of shards that would be printed alike. A pool shows this many. */
 enum { SHOWN_RUN_COUNT_MAX = 3 };
 enum { OBSTACLE_BYTES_MAX = 1024 };
 
@@ -62,7 +62,7 @@ static void print_pending(FILE *to, const struct next_step *next, const struct s
         fprintf(to, "; %s\n", findings_change_sentence(change));
 }
 
-/* `indent` is that below the line of a pool, or "" in place of that line. */
+/* With an `indent`, the run stands below the line of its pool. Without one, it names the pool itself. */
 static void print_run(FILE *to, const struct next_step *next, const struct shard *shard, const struct shard *end,
                       const char *indent)
 {
@@ -212,26 +212,6 @@ void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
 
 /* ---------------------------------------------------------------- rebalancing and capacity */
 
-static void print_holder(FILE *to, const struct cluster_view *view, unsigned position, unsigned held_count)
-{
-    const struct map *map = view->shards.map;
-    const char *id = map->hosts[position].id.text;
-    const struct host_asked *host = hosts_find(view->hosts, view->host_count, &map->hosts[position].id);
-    struct host_set lost = {0};
-    host_set_add(&lost, position);
-    fprintf(to, "  %u wait%s for %s, which ", held_count, held_count == 1 ? "s" : "", id);
-    if (!host || !host_is_there(host))
-        fputs("is down: start it", to);
-    else if (host->facts.is_fenced || host->facts.is_stalled)
-        fputs("does not serve: see its log", to);
-    else
-        fprintf(to, "has lost its data: run areg-reconfig host add %s@%s", id, host->address);
-    if (map_can_spare(map, &lost))
-        fprintf(to, ", or run: areg-reconfig host remove %s\n", id);
-    else
-        fprintf(to, ", or run: areg-reconfig apply replace %s NEW@ADDRESS\n", id);
-}
-
 /* The host that rebalances sees obstacles that configurations do not show. */
 static void print_obstacles(FILE *to, const struct cluster_view *view)
 {
@@ -248,6 +228,7 @@ void rebalancing_print(FILE *to, const struct cluster_view *view)
 {
     const struct map *map = shards_founded_map(&view->shards);
     struct rebalancing work;
+    char why[OBSTACLE_TEXT_BYTES];
     if (!map)
         return;
     rebalancing_take(view, &work);
@@ -255,8 +236,8 @@ void rebalancing_print(FILE *to, const struct cluster_view *view)
         fprintf(to, "rebalancing: %u shard%s moving, %u waiting; %s\n", work.moving_count, plural(work.moving_count),
                 work.waiting_count, findings_change_sentence(map->is_paused ? CHANGE_PAUSED : CHANGE_MOVING));
     for (unsigned i = 0; i < map->host_count; i++)
-        if (work.held_counts[i] > 0)
-            print_holder(to, view, i, work.held_counts[i]);
+        if (work.held_counts[i] > 0 && host_is_obstacle(map, i, view, why))
+            fprintf(to, "  %u wait%s, because %s\n", work.held_counts[i], work.held_counts[i] == 1 ? "s" : "", why);
     if (work.held_count == 0 && !map->is_paused)
         print_obstacles(to, view);
 }
@@ -268,8 +249,8 @@ void capacity_print_warning(FILE *to, const struct cluster_view *view)
     char shortfall[UNITS_TEXT_BYTES];
     if (capacity.shortfall_bytes > 0)
         fprintf(to,
-                "warning: the loss of %s could not be repaired: it stores %s, and the other hosts lack %s for that; "
-                "add a host, or delete values\n",
+                "warning: the loss of %s could not be repaired: it stores %s, and the hosts that would take "
+                "its slots lack about %s; add a host, or delete values\n",
                 capacity.largest->id.text, units_print_bytes(capacity.largest->facts.used_bytes, used),
                 units_print_bytes(capacity.shortfall_bytes, shortfall));
 }
@@ -289,23 +270,12 @@ static void print_pool_json(FILE *to, const struct cluster_view *view, const str
             summary.write_spare_count);
 }
 
-static void print_rebalancing_json(FILE *to, const struct cluster_view *view)
-{
-    const struct map *map = shards_founded_map(&view->shards);
-    struct rebalancing work;
-    rebalancing_take(view, &work);
-    fprintf(to, "\"rebalancing\":{\"moving\":%u,\"waiting\":%u,\"held\":%u,\"paused\":%s,\"held_by\":[",
-            work.moving_count, work.waiting_count, work.held_count, map && map->is_paused ? "true" : "false");
-    for (unsigned i = 0, count = 0; map && i < map->host_count; i++)
-        if (work.held_counts[i] > 0)
-            fprintf(to, "%s\"%s\"", count++ ? "," : "", map->hosts[i].id.text);
-    fputs("]}", to);
-}
-
 void pools_print_json(FILE *to, const struct cluster_view *view)
 {
     const struct shard *const end = view->shards.at + view->shards.count;
+    const struct map *map = view->shards.map;
     const struct capacity capacity = capacity_of(view);
+    struct rebalancing work;
     unsigned count = 0;
     fputs("\"pools\":[", to);
     for (const struct shard *first = view->shards.at; first < end; first += first->pool->shard_count)
@@ -313,9 +283,14 @@ void pools_print_json(FILE *to, const struct cluster_view *view)
             fputs(count++ ? "," : "", to);
             print_pool_json(to, view, first);
         }
-    fputs("],", to);
-    print_rebalancing_json(to, view);
-    fprintf(to, ",\"capacity\":{\"used_bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"fullness\":%.3f",
+    rebalancing_take(view, &work);
+    fprintf(to, "],\"rebalancing\":{\"moving\":%u,\"waiting\":%u,\"held\":%u,\"paused\":%s,\"held_by\":[",
+            work.moving_count, work.waiting_count, work.held_count, map->is_paused ? "true" : "false");
+    count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (work.held_counts[i] > 0)
+            fprintf(to, "%s\"%s\"", count++ ? "," : "", map->hosts[i].id.text);
+    fprintf(to, "]},\"capacity\":{\"used_bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"fullness\":%.3f",
             capacity.used_bytes, capacity.free_bytes, capacity.fullness);
     if (capacity.largest)
         fprintf(to, ",\"largest\":\"%s\",\"shortfall_bytes\":%" PRIu64 "}", capacity.largest->id.text,

@@ -133,23 +133,6 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
     return EXIT_CODE_OK;
 }
 
-/* The members of the current configuration that come back empty. A c0 names no incarnations, but the map does. */
-static struct voters find_renewed(const struct plan *plan, const struct map *before)
-{
-    struct voters renewed = {0};
-    for (unsigned i = 0; i < plan->wanted.member_count; i++) {
-        const struct member *member = &plan->wanted.members[i];
-        const int old = config_member_index(&plan->base, &member->id);
-        const int known = map_host_index(before, &member->id);
-        if (old < 0 || known < 0 || member->incarnation == 0)
-            continue;
-        const uint64_t named = plan->base.members[old].incarnation;
-        if (member->incarnation != (named ? named : before->hosts[known].incarnation))
-            voters_add(&renewed, i);
-    }
-    return renewed;
-}
-
 enum exit_code proposal_of_map(const struct admin *admin, const struct shards *shards, const struct map *before,
                                const struct map *after, struct proposal *proposal)
 {
@@ -162,14 +145,8 @@ enum exit_code proposal_of_map(const struct admin *admin, const struct shards *s
             continue;
         if (shard->error || !shard->has_current)
             return shard_check_settled(admin, shard);
-        if (map_is_content_with(after, &shard->current) || !map_wanted_config(after, shard->shard, &plan->wanted))
-            continue;
         plan->base = shard->current;
-        plan->wanted.index = plan->base.index + 1;
-        plan->wanted.parent = plan->base.id;
-        plan->renewed = find_renewed(plan, before);
-        plan_settle(plan);
-        proposal->plan_count++;
+        proposal->plan_count += plan_of_map(plan, before, after);
     }
     plan_id_print(proposal->plans, proposal->plan_count, proposal->id);
     return EXIT_CODE_OK;

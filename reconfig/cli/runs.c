@@ -157,9 +157,13 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
         /* A query that hit the deadline is incomplete: keep the previous explanation. */
         if (now_ns >= until_ns && run->detail[0])
             continue;
-        if (reach_is_proven(&shards.at[i], voters_all(MEMBER_COUNT_MAX), hosts, host_count, age_ms, run->detail,
-                            sizeof run->detail) &&
-            ticket)
+        if (!reach_is_proven(&shards.at[i], voters_all(MEMBER_COUNT_MAX), hosts, host_count, age_ms, run->detail,
+                             sizeof run->detail) ||
+            !ticket)
+            continue;
+        if (runs->is_trial)
+            give_up(runs, run, RUN_END_INTERRUPTED, "");
+        else
             client_reconfigure_propose(runs->admin->inquiry->client->engine, now_ns, ticket->engine_id);
     }
     hosts_free(hosts, host_count);
@@ -330,6 +334,8 @@ static void look_at_run(struct runs *runs, struct run *run)
     if (progress.bytes != run->progress.bytes)
         runs->changed_ns = now_ns;
     run->progress = progress;
+    if (runs->is_trial && progress.step > RECONFIGURE_JOINING)
+        give_up(runs, run, RUN_END_INTERRUPTED, ""); /* It has met another change, and would complete it. */
     check_patience(runs, run, now_ns);
 }
 

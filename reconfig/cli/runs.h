@@ -48,6 +48,7 @@ struct runs {
     struct run *at;
     uint64_t bytes_per_s; /* rate limit of each worker; 0: none */
     uint64_t map_serial;  /* that hosts are shown; 0: the cluster has no map */
+    bool is_trial;        /* end each run when its hosts have shown that they reach each other, and propose nothing */
     /* Called periodically; returning false interrupts all runs. May be NULL. */
     bool (*watch)(struct runs *runs, void *arg);
     void *arg;

@@ -54,7 +54,7 @@ static void take_sample(struct pool_size *size, const struct config *config, con
     }
 }
 
-/* Large pools share what the small ones leave of the hosts' bytes. Without any, the samples are scaled to these. */
+/* Large pools share the used bytes that the small ones leave. If all are small, they are scaled to the used bytes. */
 static double slot_bytes(const struct sizes *sizes, const struct pool_size *of, double used_bytes)
 {
     double small_bytes = 0;
@@ -70,14 +70,15 @@ static double slot_bytes(const struct sizes *sizes, const struct pool_size *of, 
     return large_count == 0 && small_bytes > 0 ? bytes * used_bytes / small_bytes : bytes;
 }
 
-enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_view *view, struct shard_table *table)
+enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_view *view,
+                               double shard_bytes[POOL_COUNT_MAX + 1])
 {
     const struct shard *end = view->shards.at + view->shards.count;
     struct sizes sizes = {.direct.client = inquiry->client};
     for (struct shard *shard = view->shards.at; shard < end; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD)
             count_slots(&sizes, view, shard);
-    enum areg_error error = direct_run(&sizes.direct, inquiry_answer_ns(inquiry));
+    const enum areg_error error = direct_run(&sizes.direct, inquiry_answer_ns(inquiry));
     for (unsigned i = 0; i < sizes.direct.request_count && !error; i++) {
         const struct direct_request *asked = &sizes.direct.requests[i];
         const struct shard *shard = asked->context;
@@ -88,11 +89,9 @@ enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_vie
     double used_bytes = 0;
     for (unsigned i = 0; i < view->host_count; i++)
         used_bytes += sizes.counts[i] ? (double)view->hosts[i].facts.used_bytes : 0;
-    for (const struct shard *shard = view->shards.at; shard < end && !error; shard++) {
-        double *bytes = shard_table_take(table, shard->shard);
-        if (bytes && shard->shard != MAP_SHARD)
-            *bytes = slot_bytes(&sizes, size_of(&sizes, view, shard), used_bytes);
-        error = bytes ? AREG_OK : AREG_ENOMEM;
+    for (const struct shard *first = view->shards.at; first < end; first += first->pool->shard_count) {
+        const struct pool_size *size = size_of(&sizes, view, first);
+        shard_bytes[size - sizes.pools] = slot_bytes(&sizes, size, used_bytes) * first->current.code.k;
     }
     return error;
 }

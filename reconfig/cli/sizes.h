@@ -3,10 +3,9 @@
 #define RECONFIG_CLI_SIZES_H
 
 #include "client/health/view.h"
-#include "core/shard_table.h"
 
-/** Give each shard of the view a slot of type double: what it takes on the disk of one member. AREG_ENOMEM. */
+/** The bytes on disk of one copy of a shard's values, by the position of its pool in the view's map. AREG_ENOMEM. */
 enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_view *view,
-                               struct shard_table *table) MUST_USE;
+                               double shard_bytes[POOL_COUNT_MAX + 1]) MUST_USE;
 
 #endif

@@ -1,43 +1,12 @@
 #include "reconfig/plan/map_change.h"
 
-#include <stdio.h>
+#include "core/map_pools.h"
+
 #include <string.h>
-
-bool map_pool_is_chosen(const struct map_pool *pool, const char *name)
-{
-    return pool->state == POOL_READY && pool->pool.shard_first != MAP_SHARD &&
-           (!name || strcmp(pool->pool.name, name) == 0);
-}
-
-struct host_set map_pool_hosts(const struct map *map, const struct map_pool *pool)
-{
-    struct host_set hosts = {0};
-    for (unsigned i = 0; i < map->host_count; i++)
-        if (map->hosts[i].weight > 0 && (pool->is_on_all || host_set_has(&pool->on, i)))
-            host_set_add(&hosts, i);
-    return hosts;
-}
-
-unsigned host_set_count(const struct host_set *set)
-{
-    unsigned count = 0;
-    for (unsigned i = 0; i < HOST_COUNT_MAX; i++)
-        count += host_set_has(set, i);
-    return count;
-}
-
-static struct host_set members_of(const struct map_pool *pool)
-{
-    struct host_set members = {0};
-    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
-        for (unsigned j = 0; j < pool->pool.code.n; j++)
-            host_set_add(&members, pool->shards[i].members[j]);
-    return members;
-}
 
 /* ---------------------------------------------------------------- apply */
 
-/* A part about a host of other pools is left out. Addresses that the words omit are those of the newcomers. */
+/* Keep the parts of the change that concern this shard, and fill in the addresses of the newcomers. */
 static void narrow(const struct change *change, const struct map_host *newcomers, const struct config *base,
                    bool is_for_all, struct change *narrowed)
 {
@@ -68,8 +37,8 @@ static bool change_members(struct map_edit *edit, const struct map_pool *pool, c
         narrow(change, newcomers, &base, is_for_all, &narrowed);
         const enum change_verdict verdict = change_apply(&narrowed, &base, NULL, &wanted, &renewed, why);
         if (verdict == CHANGE_REFUSED)
-            snprintf(edit->why, sizeof edit->why, "pool %s: %.400s", pool->pool.name, why);
-        if (verdict == CHANGE_REFUSED || (verdict == CHANGE_POSSIBLE && !map_edit_want(edit, &wanted)))
+            return map_edit_refuse(edit, "pool %s: %s", pool->pool.name, why);
+        if (verdict == CHANGE_POSSIBLE && !map_edit_want(edit, &wanted))
             return false;
     }
     return true;
@@ -79,15 +48,13 @@ static bool change_pool(struct map_edit *edit, const struct map_pool *pool, cons
                         const char *pool_name, const struct map_host *newcomers)
 {
     const char *name = pool->pool.name;
-    const struct host_set hosts = map_pool_hosts(edit->before, pool);
-    if (host_set_count(&hosts) <= pool->pool.code.n)
+    const unsigned host_count = map_pool_host_count(edit->before, pool);
+    if (host_count <= pool->pool.code.n)
         return change_members(edit, pool, change, newcomers, !pool_name);
-    if (pool_name && change->host_count > 0) {
-        snprintf(edit->why, sizeof edit->why,
-                 "pool %s spreads over %u hosts: leave out --pool, or use: areg-reconfig pool set %s --on HOSTS", name,
-                 host_set_count(&hosts), name);
-        return false;
-    }
+    if (pool_name && change->host_count > 0)
+        return map_edit_refuse(
+            edit, "pool %s spreads over %u hosts: leave out --pool, or use: areg-reconfig pool set %s --on HOSTS", name,
+            host_count, name);
     return (!change->has_code || map_edit_set_code(edit, name, change->code)) &&
            (!change->has_delta || map_edit_set_delta(edit, name, change->delta)) &&
            (!change->is_decided || map_edit_set_decided(edit, name));
@@ -117,11 +84,14 @@ static bool change_hosts(struct map_edit *edit, const struct change *change, boo
 /* A change of the hosts of one pool must not spread the others, so no pool is on all hosts during it. */
 static void pin_pools(struct map *map)
 {
-    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
-        if (pool->is_on_all && map_pool_is_chosen(pool, NULL)) {
-            pool->on = map_pool_hosts(map, pool);
-            pool->is_on_all = false;
-        }
+    for (struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        if (!map_pool_is_chosen(pool, NULL))
+            continue;
+        for (unsigned i = 0; i < map->host_count; i++)
+            if (map_pool_may_use(map, pool, i))
+                host_set_add(&pool->on, i);
+        pool->is_on_all = false;
+    }
 }
 
 static bool is_needed(const struct map *map, unsigned position)
@@ -137,20 +107,21 @@ static bool unpin_pools(struct map_edit *edit, const struct change *change, cons
 {
     struct map *map = edit->map;
     struct map_pool *changed = &map->pools[map_pool_named(map, pool_name) - map->pools];
-    changed->on = members_of(changed);
+    changed->on = (struct host_set){0};
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (map_pool_slot_count(changed, i) > 0)
+            host_set_add(&changed->on, i);
     for (const struct host_change *host = change->hosts; host < change->hosts + change->host_count; host++) {
         const int position = host->kind == HOST_ADD ? -1 : map_host_index(map, &host->out);
         if (position >= 0 && !is_needed(map, (unsigned)position) && !map_edit_remove_host(edit, &host->out))
             return false;
     }
-    const struct host_set all = map_pool_hosts(map, &(struct map_pool){.is_on_all = true});
-    for (unsigned i = 0; i < map->pool_count; i++) {
-        const struct host_set hosts = map_pool_hosts(map, &map->pools[i]);
-        if (edit->before->pools[i].is_on_all && host_set_count(&hosts) == host_set_count(&all)) {
+    const unsigned all_count = map_pool_host_count(map, &(struct map_pool){.is_on_all = true});
+    for (unsigned i = 0; i < map->pool_count; i++)
+        if (edit->before->pools[i].is_on_all && map_pool_host_count(map, &map->pools[i]) == all_count) {
             map->pools[i].is_on_all = true;
             map->pools[i].on = (struct host_set){0};
         }
-    }
     return true;
 }
 
@@ -252,12 +223,10 @@ static bool restore_pool(struct map_edit *edit, const struct map *earlier, struc
     const char *name = pool->pool.name;
     const struct map_pool *old = map_pool_of_shard(earlier, pool->pool.shard_first);
     if (!old || old->state != POOL_READY)
-        snprintf(edit->why, sizeof edit->why,
-                 "the last change has created pool %s; to delete it, run: areg-reconfig pool delete %s", name, name);
-    else if (pool->pool.is_decided && !old->pool.is_decided)
-        snprintf(edit->why, sizeof edit->why, "pool %s: the switch to a decided pool cannot be undone", name);
-    if (!old || edit->why[0])
-        return false;
+        return map_edit_refuse(
+            edit, "the last change has created pool %s; to delete it, run: areg-reconfig pool delete %s", name, name);
+    if (pool->pool.is_decided && !old->pool.is_decided)
+        return map_edit_refuse(edit, "pool %s: the switch to a decided pool cannot be undone", name);
     pool->is_on_all = old->is_on_all;
     pool->on = (struct host_set){0};
     for (unsigned i = 0; i < earlier->host_count; i++) {
@@ -281,11 +250,8 @@ static bool restore_pool(struct map_edit *edit, const struct map *earlier, struc
 bool map_change_undo(struct map_edit *edit, const struct map *earlier, const char *pool_name)
 {
     for (const struct map_pool *old = earlier->pools; old < earlier->pools + earlier->pool_count; old++)
-        if (map_pool_is_chosen(old, pool_name) && map_has_dropped(edit->before, old->pool.shard_first)) {
-            snprintf(edit->why, sizeof edit->why, "the last change has deleted pool %s, which cannot be undone",
-                     old->pool.name);
-            return false;
-        }
+        if (map_pool_is_chosen(old, pool_name) && map_has_dropped(edit->before, old->pool.shard_first))
+            return map_edit_refuse(edit, "the last change has deleted pool %s, which cannot be undone", old->pool.name);
     bool is_made = pool_name || restore_hosts(edit, earlier);
     for (struct map_pool *pool = edit->map->pools; is_made && pool < edit->map->pools + edit->map->pool_count; pool++)
         is_made = !map_pool_is_chosen(pool, pool_name) || restore_pool(edit, earlier, pool);

@@ -1,16 +1,10 @@
-/* The words of `apply`, and `undo`, as edits of the map. As in map_edit.h, false means that `edit->why` refuses them.
- */
+/* Turns `apply` and `undo` into edits of the map. As in map_edit.h, false is a refusal, explained in `edit->why`. */
 #ifndef RECONFIG_PLAN_MAP_CHANGE_H
 #define RECONFIG_PLAN_MAP_CHANGE_H
 
 #include "reconfig/plan/change.h"
 #include "reconfig/plan/map_edit.h"
 
-/** Whether a pool is ready, is not the map's own, and has this name. NULL matches any name. */
-bool map_pool_is_chosen(const struct map_pool *pool, const char *name);
-/** The hosts that a pool may spread over: those with a weight. */
-struct host_set map_pool_hosts(const struct map *map, const struct map_pool *pool);
-unsigned host_set_count(const struct host_set *set);
 /** Parse HOST@ADDRESS, or HOST, which leaves the address empty. */
 bool map_host_parse(const char *word, struct map_host *host, char why[CHANGE_WHY_BYTES]) MUST_USE;
 

@@ -1,6 +1,7 @@
 #include "reconfig/plan/map_edit.h"
 
 #include "core/check.h"
+#include "core/map_pools.h"
 #include "core/text/suggest.h"
 #include "reconfig/plan/placement.h"
 
@@ -12,7 +13,7 @@
 /* The map tolerates two failures, also if no pool does: without it, no dead host can be removed. */
 enum { OWN_COPY_COUNT_MIN = 5 };
 
-__attribute__((format(printf, 2, 3))) static bool refuse(struct map_edit *edit, const char *format, ...)
+bool map_edit_refuse(struct map_edit *edit, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
@@ -23,7 +24,7 @@ __attribute__((format(printf, 2, 3))) static bool refuse(struct map_edit *edit, 
 
 static bool refuse_memory(struct map_edit *edit)
 {
-    return refuse(edit, "out of memory");
+    return map_edit_refuse(edit, "out of memory");
 }
 
 static struct pool_edit *edit_of(struct map_edit *edit, const struct map_pool *pool)
@@ -55,7 +56,8 @@ static struct map_host *find_host(struct map_edit *edit, const struct host_id *i
     const char *ids[HOST_COUNT_MAX + 1] = {0};
     for (unsigned i = 0; i < edit->map->host_count; i++)
         ids[i] = edit->map->hosts[i].id.text;
-    refuse(edit, "the cluster has no host %s%s; see: areg-reconfig host list", id->text, text_hint(id->text, ids).text);
+    map_edit_refuse(edit, "the cluster has no host %s%s; see: areg-reconfig host list", id->text,
+                    text_hint(id->text, ids).text);
     return NULL;
 }
 
@@ -83,7 +85,7 @@ static bool has_slot(struct map_edit *edit, const struct map_pool *pool, unsigne
     return false;
 }
 
-/* The host's rack or weight has changed. */
+/* The host's rack or weight has changed: its pools are to be placed anew. */
 static void loosen(struct map_edit *edit, const struct map_host *host)
 {
     const unsigned position = position_of(edit, host);
@@ -91,8 +93,8 @@ static void loosen(struct map_edit *edit, const struct map_host *host)
         edit_of(edit, pool)->is_loose |= host->weight > 0 ? may_use(pool, position) : has_slot(edit, pool, position);
 }
 
-/* The c0 of a cluster file names no incarnations, so only its index shows that it is not what the map wants. */
-static void pass_genesis(const struct map_pool *pool, unsigned index)
+/* A c0 from the cluster file names no incarnations, so a rebuilt member changes nothing in it. Want a later index. */
+static void outdate_c0(const struct map_pool *pool, unsigned index)
 {
     if (shard_is_genesis(pool->pool.shard_first) && pool->shards[index].index_min == 0)
         pool->shards[index].index_min = 1;
@@ -101,7 +103,7 @@ static void pass_genesis(const struct map_pool *pool, unsigned index)
 static struct map_host *append_host(struct map_edit *edit, const struct host_id *id)
 {
     if (edit->map->host_count == HOST_COUNT_MAX) {
-        refuse(edit, "a cluster can have at most %d hosts, also counting those that leave", HOST_COUNT_MAX);
+        map_edit_refuse(edit, "a cluster can have at most %d hosts, also counting those that leave", HOST_COUNT_MAX);
         return NULL;
     }
     struct map_host *host = &edit->map->hosts[edit->map->host_count++];
@@ -121,8 +123,6 @@ bool map_edit_set_rack(struct map_edit *edit, const struct host_id *id, const ch
     struct map_host *host = find_host(edit, id);
     if (!host)
         return false;
-    if (rack[0] && !name_is_valid(rack, HOST_ID_BYTES_MAX))
-        return refuse(edit, "the name of a rack has up to %d letters, digits, '-', '_' and '.'", HOST_ID_BYTES_MAX);
     if (strcmp(host->rack, rack) != 0) {
         snprintf(host->rack, sizeof host->rack, "%s", rack);
         loosen(edit, host);
@@ -135,11 +135,9 @@ bool map_edit_set_weight(struct map_edit *edit, const struct host_id *id, uint32
     struct map_host *host = find_host(edit, id);
     if (!host)
         return false;
-    if (weight > HOST_WEIGHT_MAX)
-        return refuse(edit, "a weight can be at most %d", HOST_WEIGHT_MAX);
     if (host->is_leaving && weight > 0)
-        return refuse(edit, "%s is being removed; to keep it, run: areg-reconfig host add %s@%s", id->text, id->text,
-                      host->address);
+        return map_edit_refuse(edit, "%s is being removed; to keep it, run: areg-reconfig host add %s@%s", id->text,
+                               id->text, host->address);
     if (host->weight != weight) {
         host->weight = weight;
         loosen(edit, host);
@@ -150,7 +148,7 @@ bool map_edit_set_weight(struct map_edit *edit, const struct host_id *id, uint32
 bool map_edit_add_host(struct map_edit *edit, const struct map_host *host)
 {
     if (host->weight == 0)
-        return refuse(edit, "%s needs a weight above 0", host->id.text);
+        return map_edit_refuse(edit, "%s needs a weight above 0", host->id.text);
     const int known = map_host_index(edit->map, &host->id);
     struct map_host *added = known >= 0 ? &edit->map->hosts[known] : append_host(edit, &host->id);
     if (!added)
@@ -159,7 +157,7 @@ bool map_edit_add_host(struct map_edit *edit, const struct map_host *host)
     for (struct map_pool *pool = edit->map->pools; pool < edit->map->pools + edit->map->pool_count; pool++)
         for (unsigned i = 0; i < pool->pool.shard_count; i++)
             if (slot_of(edit, pool, i, position_of(edit, added)))
-                pass_genesis(pool, i);
+                outdate_c0(pool, i);
     return (!host->rack[0] || map_edit_set_rack(edit, &host->id, host->rack)) &&
            map_edit_set_weight(edit, &host->id, host->weight);
 }
@@ -186,10 +184,10 @@ static bool hand_on(struct map_edit *edit, struct map_pool *pool, unsigned from,
             continue;
         const bool is_member = slot_of(edit, pool, i, to) != NULL;
         if (is_member && pool->pool.shard_first != MAP_SHARD)
-            return refuse(edit, "%s is already a member in pool %s; use: areg-reconfig host remove %s",
-                          edit->map->hosts[to].id.text, pool->pool.name, edit->map->hosts[from].id.text);
+            return map_edit_refuse(edit, "%s is already a member in pool %s; use: areg-reconfig host remove %s",
+                                   edit->map->hosts[to].id.text, pool->pool.name, edit->map->hosts[from].id.text);
         *slot = is_member ? *slot : (uint8_t)to;
-        pass_genesis(pool, i);
+        outdate_c0(pool, i);
     }
     return true;
 }
@@ -200,7 +198,7 @@ bool map_edit_replace_host(struct map_edit *edit, const struct host_id *old, con
     if (!from)
         return false;
     if (map_host_index(edit->map, &host->id) < 0) {
-        /* As a twin of the old host, it unsettles no pool. */
+        /* With the old host's weight and rack, no pool has to be placed anew. */
         struct map_host *twin = append_host(edit, &host->id);
         if (!twin)
             return false;
@@ -220,12 +218,9 @@ bool map_edit_replace_host(struct map_edit *edit, const struct host_id *old, con
 bool map_edit_move_host(struct map_edit *edit, const struct host_id *id, const char *address)
 {
     struct map_host *host = find_host(edit, id);
-    if (!host)
-        return false;
-    if (!address_is_valid(address))
-        return refuse(edit, "the address of %s must have the form tcp://HOST:PORT", id->text);
-    snprintf(host->address, sizeof host->address, "%s", address);
-    return true;
+    if (host)
+        snprintf(host->address, sizeof host->address, "%s", address);
+    return host != NULL;
 }
 
 /* ---------------------------------------------------------------- pools */
@@ -236,21 +231,19 @@ static struct map_pool *pool_named(struct map_edit *edit, const char *name)
     return pool ? &edit->map->pools[pool - edit->map->pools] : NULL;
 }
 
-/* A pool that admins can change. */
 static struct map_pool *find_pool(struct map_edit *edit, const char *name)
 {
-    struct map_pool *pool = name_is_valid(name, POOL_NAME_BYTES_MAX) ? pool_named(edit, name) : NULL;
+    struct map_pool *pool = strcmp(name, MAP_POOL_NAME) == 0 ? NULL : pool_named(edit, name);
     if (pool && pool->state != POOL_DELETING)
         return pool;
     const char *names[POOL_COUNT_MAX + 2] = {0};
     for (unsigned i = 0; i < edit->map->pool_count; i++)
         names[i] = edit->map->pools[i].pool.name;
     if (pool)
-        refuse(edit, "pool %s is being deleted", name);
-    else if (name_is_valid(name, POOL_NAME_BYTES_MAX))
-        refuse(edit, "the cluster has no pool %s%s; see: areg-reconfig pool list", name, text_hint(name, names).text);
+        map_edit_refuse(edit, "pool %s is being deleted", name);
     else
-        refuse(edit, "that is not the name of a pool; see: areg-reconfig pool list");
+        map_edit_refuse(edit, "the cluster has no pool %s%s; see: areg-reconfig pool list", name,
+                        text_hint(name, names).text);
     return NULL;
 }
 
@@ -263,7 +256,7 @@ static bool insert_pool(struct map_edit *edit, struct map_pool *pool)
     const struct map_pool *inserted = map_add_pool(edit->map, pool);
     if (!inserted) {
         free(pool->shards);
-        return refuse(edit, "a cluster can have at most %d pools", POOL_COUNT_MAX);
+        return map_edit_refuse(edit, "a cluster can have at most %d pools", POOL_COUNT_MAX);
     }
     struct pool_edit *place = edit_of(edit, inserted);
     memmove(place + 1, place, (size_t)(edit->pools + POOL_COUNT_MAX - place) * sizeof *place);
@@ -273,21 +266,14 @@ static bool insert_pool(struct map_edit *edit, struct map_pool *pool)
 
 bool map_edit_create_pool(struct map_edit *edit, const struct pool *pool)
 {
-    if (!name_is_valid(pool->name, POOL_NAME_BYTES_MAX))
-        return refuse(
-            edit,
-            "the name of a pool has up to %d letters, digits, '-', '_' and '.', and begins with a letter or a digit",
-            POOL_NAME_BYTES_MAX);
-    if (pool->shard_count < 1 || pool->shard_count > POOL_SHARD_SPAN)
-        return refuse(edit, "a pool has 1 to %d shards", POOL_SHARD_SPAN);
     const struct map_pool *same = map_pool_named(edit->map, pool->name);
     if (same && same->state == POOL_READY)
-        return refuse(edit, "pool %s exists already", pool->name);
+        return map_edit_refuse(edit, "pool %s exists already", pool->name);
     if (same && same->state == POOL_DELETING)
-        return refuse(
-            edit,
-            "pool %s is being deleted, and its name is free when all hosts know that; see: areg-reconfig progress",
-            pool->name);
+        return map_edit_refuse(edit,
+                               "pool %s is being deleted, and its name is free when all hosts have stored that; see: "
+                               "areg-reconfig progress",
+                               pool->name);
     if (same) {
         struct pool_edit *place = edit_of(edit, same);
         memmove(place, place + 1, (size_t)(edit->pools + POOL_COUNT_MAX - place) * sizeof *place);
@@ -312,7 +298,7 @@ bool map_edit_delete_pool(struct map_edit *edit, const char *name)
     if (!pool)
         return false;
     if (shard_is_genesis(pool->pool.shard_first))
-        return refuse(edit, "pool %s is in the cluster file, and cannot be deleted; its keys can", name);
+        return map_edit_refuse(edit, "pool %s is in the cluster file, and cannot be deleted; its keys can", name);
     pool->state = POOL_DELETING;
     free(pool->shards);
     pool->shards = NULL;
@@ -377,7 +363,7 @@ bool map_edit_want(struct map_edit *edit, const struct config *config)
 {
     const struct map_pool *known = map_pool_of_shard(edit->map, config->shard);
     if (!known || !known->shards)
-        return refuse(edit, "the map has no shard %u", config->shard);
+        return map_edit_refuse(edit, "the map has no shard %u", config->shard);
     struct map_pool *pool = &edit->map->pools[known - edit->map->pools];
     struct map_shard *shard = &pool->shards[config->shard - pool->pool.shard_first];
     for (unsigned i = 0; i < config->member_count; i++) {
@@ -430,14 +416,6 @@ bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up)
 
 /* ---------------------------------------------------------------- placing */
 
-static unsigned usable_count(const struct map *map, const struct map_pool *pool)
-{
-    unsigned count = 0;
-    for (unsigned i = 0; i < map->host_count; i++)
-        count += map->hosts[i].weight > 0 && may_use(pool, i);
-    return count;
-}
-
 /* The map tolerates as many failures as any pool, as far as there are hosts. */
 static void choose_own_code(struct map_edit *edit, struct map_pool *own)
 {
@@ -488,7 +466,7 @@ static bool place(struct map_edit *edit, struct map_pool *pool)
         for (unsigned j = 0; j < n; j++) {
             const uint8_t member = (uint8_t)members[i * n + j];
             if (j >= old_count || pool->shards[i].members[j] != member)
-                pass_genesis(pool, i);
+                outdate_c0(pool, i);
             pool->shards[i].members[j] = member;
         }
     free(members);
@@ -499,39 +477,37 @@ static bool check_code(struct map_edit *edit, const struct pool *pool)
 {
     char code[CODE_TEXT_BYTES];
     char near[CODE_TEXT_BYTES];
-    if (!code_is_possible(pool->code) || pool->delta > DELTA_MAX)
-        return refuse(edit, "pool %s needs a code (" CODE_FORMS "), and a delta of up to %d", pool->name, DELTA_MAX);
     code_print(pool->code, code);
     if (pool->is_decided && !code_can_decide(pool->code))
-        return refuse(edit, "a decided pool needs a repl or rs code, not %s: use %s", code,
-                      code_print(code_plain(pool->code.n, 1), near));
+        return map_edit_refuse(edit, "a decided pool needs a repl or rs code, not %s: use %s", code,
+                               code_print(code_plain(pool->code.n, 1), near));
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->shard_first);
     if (edit->is_forced || code_tolerance(pool->code) > 0 || (before && code_equal(before->pool.code, pool->code)))
         return true;
-    return refuse(edit, "%s tolerates no failure: use %s, or --force", code,
-                  code_print(code_like(pool->code, pool->code.n < 3 ? 3 : pool->code.n), near));
+    return map_edit_refuse(edit, "%s tolerates no failure: use %s, or --force", code,
+                           code_print(code_like(pool->code, pool->code.n < 3 ? 3 : pool->code.n), near));
 }
 
 static bool check_host_count(struct map_edit *edit, const struct map_pool *pool)
 {
     char code[CODE_TEXT_BYTES];
     char near[CODE_TEXT_BYTES];
-    const unsigned count = usable_count(edit->map, pool);
+    const unsigned count = map_pool_host_count(edit->map, pool);
     const char *name = pool->pool.name;
     if (count >= pool->pool.code.n)
         return true;
     if (count == 0)
-        return refuse(edit, "pool %s would have no hosts", name);
+        return map_edit_refuse(edit, "pool %s would have no hosts", name);
     edit->short_pool = pool;
     edit->short_count = count;
     code_print(pool->pool.code, code);
     code_print(code_like(pool->pool.code, count), near);
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->pool.shard_first);
     if (!before || !code_equal(before->pool.code, pool->pool.code))
-        return refuse(edit, "%s needs %u hosts, but pool %s would have %u: use %s, or %s", code, pool->pool.code.n,
-                      name, count, near,
-                      pool->is_on_all ? "first run: areg-reconfig host add" : "more hosts with --on");
-    return refuse(
+        return map_edit_refuse(edit, "%s needs %u hosts, but pool %s would have %u: use %s, or %s", code,
+                               pool->pool.code.n, name, count, near,
+                               pool->is_on_all ? "first run: areg-reconfig host add" : "more hosts with --on");
+    return map_edit_refuse(
         edit, "pool %s needs %u hosts for %s, but would have %u: first %s, or run: areg-reconfig pool set %s --code %s",
         name, pool->pool.code.n, code, count, pool->is_on_all ? "add a host" : "give it more hosts with pool set --on",
         name, near);
@@ -544,7 +520,8 @@ static bool check_addresses(struct map_edit *edit)
     for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
         for (const struct map_host *other = map->hosts; other < host; other++)
             if (!host->is_leaving && !other->is_leaving && strcmp(host->address, other->address) == 0)
-                return refuse(edit, "%s and %s cannot both be at %s", other->id.text, host->id.text, host->address);
+                return map_edit_refuse(edit, "%s and %s cannot both be at %s", other->id.text, host->id.text,
+                                       host->address);
     return true;
 }
 

@@ -6,7 +6,8 @@
  * the map.
  *
  * A function that returns false has refused: `why` has a sentence for the admin, and the edit must be given up. A
- * change that the map already has is no error, so that a command can be repeated.
+ * change that the map already has is no error, so that a command can be repeated. The caller checks the form of names,
+ * addresses and numbers.
  */
 #ifndef RECONFIG_PLAN_MAP_EDIT_H
 #define RECONFIG_PLAN_MAP_EDIT_H
@@ -20,8 +21,8 @@ struct map_edit {
     bool is_forced;  /* set by the caller: allow a code that tolerates no failure */
     struct host_set down; /* set by the caller: these hosts get no new slot, unless no other can take it */
     char why[MAP_EDIT_WHY_BYTES];
-    const struct map_pool *short_pool; /* if the refusal is that this pool would have too few hosts, */
-    unsigned short_count;              /* and so many, but at least one */
+    const struct map_pool *short_pool; /* after a refusal: the pool that would have too few hosts, or NULL */
+    unsigned short_count;              /* the hosts that it would have; at least one */
 
     const struct map *before;
     struct pool_edit {
@@ -37,10 +38,11 @@ bool map_edit_begin(struct map_edit *edit, const struct map *before) MUST_USE;
  * map wants no members, as in map 0, stays so.
  */
 bool map_edit_finish(struct map_edit *edit) MUST_USE;
-/** After map_edit_finish(): whether the map differs from the one before in more than serial, time, author and reason.
- */
+/** After map_edit_finish(): whether more has changed than serial number, time, author and reason. */
 bool map_edit_has_effect(const struct map_edit *edit);
 void map_edit_fini(struct map_edit *edit);
+/** Set `why`, and return false. */
+bool map_edit_refuse(struct map_edit *edit, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* ---------------------------------------------------------------- hosts */
 

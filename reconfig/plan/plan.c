@@ -23,6 +23,28 @@ void plan_settle(struct plan *plan)
             voters_add(&plan->leaving, i);
 }
 
+bool plan_of_map(struct plan *plan, const struct map *before, const struct map *after)
+{
+    if (!map_wanted_config(after, plan->base.shard, &plan->wanted))
+        return false;
+    plan->wanted.index = plan->base.index + 1;
+    plan->wanted.parent = plan->base.id;
+    plan->renewed = (struct voters){0};
+    for (unsigned i = 0; i < plan->wanted.member_count; i++) {
+        const struct member *member = &plan->wanted.members[i];
+        const int old = config_member_index(&plan->base, &member->id);
+        const int known = old >= 0 ? map_host_index(before, &member->id) : -1;
+        if (known < 0 || member->incarnation == 0)
+            continue;
+        /* A c0 names no incarnations, but the map does. */
+        const uint64_t named = plan->base.members[old].incarnation;
+        if (member->incarnation != (named ? named : before->hosts[known].incarnation))
+            voters_add(&plan->renewed, i);
+    }
+    plan_settle(plan);
+    return plan->renewed.bits || !map_is_content_with(after, &plan->base);
+}
+
 bool plan_is_switch(const struct plan *plan)
 {
     return plan->wanted.is_decided && !plan->base.is_decided;

@@ -5,7 +5,7 @@
 #ifndef RECONFIG_PLAN_PLAN_H
 #define RECONFIG_PLAN_PLAN_H
 
-#include "core/config.h"
+#include "core/map.h"
 #include "core/quorum.h"
 
 struct plan {
@@ -26,6 +26,12 @@ struct plan {
 
 /** Fill in the rest of a plan, from its `base`, `wanted` and `renewed`. */
 void plan_settle(struct plan *plan);
+
+/**
+ * Fill in the rest of a plan from its `base`, with the configuration that the map `after` wants. `before` is the map
+ * that was edited. False: the shard needs no change.
+ */
+bool plan_of_map(struct plan *plan, const struct map *before, const struct map *after);
 
 /** Whether the plan switches a plain pool to a decided one. */
 bool plan_is_switch(const struct plan *plan);

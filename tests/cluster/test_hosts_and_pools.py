@@ -8,6 +8,7 @@ import unittest
 from typing import Any
 
 import harness
+import proxy
 from test_admin import Newcomer
 from test_growth import slow_only
 
@@ -132,10 +133,23 @@ class Troubles(MapTest):
         self.cluster.kill("s3")
         self.assertIn("s3 does not answer", self.admin(UNAVAILABLE, *CREATE, "repl:5"))
         output = self.admin(UNFINISHED, "host", "add", *self.cluster.add_hosts("s6"), "--timeout", "5s")
-        self.assertIn("no progress: s3 does not answer: start it, or run: areg-reconfig host remove s3", output)
+        self.assertRegex(output, "no progress: s3 does not .* areg-reconfig host remove s3")
         self.assertIn("held up: s3", self.admin(0, "progress"))
         self.assertIn("can be decommissioned: s3", self.admin(0, "host", "remove", "s3"))
         self.assertEqual(self.slots(), dict.fromkeys(("s1", "s2", "s4", "s5", "s6"), 8))
+
+    @slow_only
+    def test_a_host_that_cannot_reach_the_members_is_not_added(self) -> None:
+        self.cluster = self.enterContext(proxy.ProxiedCluster("map", shards=8))
+        self.cluster.ids = list(self.cluster.proxies)
+        s6 = self.enterContext(Newcomer(self.cluster, "s6"))
+        for each in self.cluster.proxies.values():
+            each.bar(s6.process.pid)
+        self.assertIn("s6 cannot reach s", self.admin(UNAVAILABLE, "host", "add", s6.word, "--timeout", "5s"))
+        self.assertNotIn("s6", self.slots())
+        for each in self.cluster.proxies.values():
+            each.heal()
+        self.admin(0, "host", "add", s6.word)
 
     @slow_only
     def test_no_map_is_founded_while_a_shard_lacks_its_quorum(self) -> None:

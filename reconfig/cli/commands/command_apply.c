@@ -153,7 +153,11 @@ static enum exit_code change_configs(struct apply *apply, struct shards *shards)
 
 static enum exit_code change_map(struct apply *apply, const struct shards *shards)
 {
-    struct edit edit = {.admin = apply->admin, .flags = apply->flags, .is_once = apply->plan_id != NULL};
+    struct edit edit = {.admin = apply->admin,
+                        .flags = apply->flags,
+                        .pool_name = apply->admin->pool_name,
+                        .is_apply = true,
+                        .is_once = apply->plan_id != NULL};
     enum exit_code code = check_kept(apply, shards);
     if (!code)
         code = apply->is_undo ? map_undo(&edit) : map_apply(&edit, &apply->change);

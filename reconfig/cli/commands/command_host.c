@@ -1,5 +1,7 @@
 /* areg-reconfig host: adds, removes, changes and lists the hosts of the map. "host move" is a form of apply. */
+#include "client/health/balance.h"
 #include "core/cli/table.h"
+#include "core/map_pools.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
@@ -83,7 +85,7 @@ static enum exit_code read_hosts(struct edit *edit, const char *const *texts, st
 /* ---------------------------------------------------------------- list */
 
 struct host_row {
-    char id[HOST_ID_BYTES_MAX + 1];
+    struct host_id id;
     char address[ADDRESS_BYTES_MAX + 1];
     char rack[HOST_ID_BYTES_MAX + 1];
     char weight[16];
@@ -93,38 +95,15 @@ struct host_row {
     char state[16];
 };
 
-/* With --json, print the host at once. */
-static void describe(const struct call *call, const struct map_host *host, const struct cluster_view *view,
-                     unsigned slot_count, struct host_row *row)
+static unsigned count_slots(const struct map *map, unsigned host)
 {
-    const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
-    const bool is_up = asked && host_is_there(asked);
-    const uint64_t all_bytes = capacity_bytes(asked);
-    uint64_t used_bytes = 0;
-    *row = (struct host_row){.rack = "-", .used = "-", .capacity = "-"};
-    memcpy(row->id, host->id.text, sizeof row->id);
-    memcpy(row->address, host->address, sizeof row->address);
-    if (host->rack[0])
-        memcpy(row->rack, host->rack, sizeof row->rack);
-    snprintf(row->weight, sizeof row->weight, "%" PRIu32, host->weight);
-    snprintf(row->slots, sizeof row->slots, "%u", slot_count);
-    snprintf(row->state, sizeof row->state, "%s%s", is_up ? "up" : "down", host->is_leaving ? ", leaving" : "");
-    if (all_bytes > 0 && host_number(asked, FIGURE_USED_BYTES, &used_bytes)) {
-        units_print_bytes(used_bytes, row->used);
-        units_print_bytes(all_bytes, row->capacity);
-    }
-    if (!call->flags.json)
-        return;
-    printf("{\"id\":\"%s\",\"address\":\"%s\",\"rack\":\"%s\",\"weight\":%s,\"slots\":%u,\"up\":%s,\"leaving\":%s,",
-           row->id, row->address, host->rack, row->weight, slot_count, is_up ? "true" : "false",
-           host->is_leaving ? "true" : "false");
-    if (all_bytes > 0)
-        printf("\"used_bytes\":%" PRIu64 ",\"capacity_bytes\":%" PRIu64 "}", used_bytes, all_bytes);
-    else
-        fputs("\"used_bytes\":null,\"capacity_bytes\":null}", stdout);
+    unsigned count = 0;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        count += pool->pool.shard_first != MAP_SHARD ? map_pool_slot_count(pool, host) : 0;
+    return count;
 }
 
-static void print_hosts(const struct call *call, const struct map *map, const struct cluster_view *view)
+static void print_hosts(const struct map *map, const struct cluster_view *view)
 {
     struct column columns[] = {{"host", -1, offsetof(struct host_row, id)},
                                {"address", -1, offsetof(struct host_row, address)},
@@ -136,23 +115,46 @@ static void print_hosts(const struct call *call, const struct map *map, const st
                                {"state", -1, offsetof(struct host_row, state)},
                                {0}};
     struct host_row rows[HOST_COUNT_MAX];
-    struct map_cost cost;
-    map_cost(map, map, NULL, NULL, &cost);
-    if (call->flags.json)
-        printf("{\"v\":1,\"serial\":%" PRIu64 ",\"hosts\":[", map->serial);
     table_fit(columns, NULL);
     for (unsigned i = 0; i < map->host_count; i++) {
-        fputs(call->flags.json && i > 0 ? "," : "", stdout);
-        describe(call, &map->hosts[i], view, cost.hosts[i].slot_count, &rows[i]);
-        table_fit(columns, &rows[i]);
-    }
-    if (call->flags.json) {
-        puts("]}");
-        return;
+        const struct map_host *host = &map->hosts[i];
+        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
+        struct host_row *row = &rows[i];
+        *row = (struct host_row){.id = host->id, .used = "-", .capacity = "-"};
+        memcpy(row->address, host->address, sizeof row->address);
+        snprintf(row->rack, sizeof row->rack, "%s", host->rack[0] ? host->rack : "-");
+        snprintf(row->weight, sizeof row->weight, "%" PRIu32, host->weight);
+        snprintf(row->slots, sizeof row->slots, "%u", count_slots(map, i));
+        snprintf(row->state, sizeof row->state, "%s%s", asked && host_is_there(asked) ? "up" : "down",
+                 host->is_leaving ? ", leaving" : "");
+        if (asked && host_capacity_bytes(asked) > 0) {
+            units_print_bytes(asked->facts.used_bytes, row->used);
+            units_print_bytes(host_capacity_bytes(asked), row->capacity);
+        }
+        table_fit(columns, row);
     }
     table_print(columns, NULL, stdout);
     for (unsigned i = 0; i < map->host_count; i++)
         table_print(columns, &rows[i], stdout);
+}
+
+static void print_hosts_json(const struct map *map, const struct cluster_view *view)
+{
+    printf("{\"v\":1,\"serial\":%" PRIu64 ",\"hosts\":[", map->serial);
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const struct map_host *host = &map->hosts[i];
+        const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
+        printf("%s{\"id\":\"%s\",\"address\":\"%s\",\"rack\":\"%s\",\"weight\":%" PRIu32
+               ",\"slots\":%u,\"up\":%s,\"leaving\":%s,",
+               i > 0 ? "," : "", host->id.text, host->address, host->rack, host->weight, count_slots(map, i),
+               asked && host_is_there(asked) ? "true" : "false", host->is_leaving ? "true" : "false");
+        if (asked && host_capacity_bytes(asked) > 0)
+            printf("\"used_bytes\":%" PRIu64 ",\"capacity_bytes\":%" PRIu64 "}", asked->facts.used_bytes,
+                   host_capacity_bytes(asked));
+        else
+            fputs("\"used_bytes\":null,\"capacity_bytes\":null}", stdout);
+    }
+    puts("]}");
 }
 
 static enum exit_code list_hosts(struct admin *admin)
@@ -161,7 +163,7 @@ static enum exit_code list_hosts(struct admin *admin)
     struct cluster_view view;
     const enum exit_code code = admin_survey(admin, &map, &view);
     if (!code)
-        print_hosts(admin->call, map, &view);
+        (admin->call->flags.json ? print_hosts_json : print_hosts)(map, &view);
     view_drop(&view);
     map_unref(map);
     return code;

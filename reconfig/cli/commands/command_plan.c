@@ -94,7 +94,8 @@ static enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
         return call_fail_usage(admin->call, "%s", why);
     change.is_forced = flags->is_forced;
     struct shards shards;
-    struct edit edit = {.admin = admin, .flags = flags, .is_plan = true, .keep = keep};
+    struct edit edit = {
+        .admin = admin, .flags = flags, .pool_name = admin->pool_name, .is_apply = true, .is_plan = true, .keep = keep};
     code = moves_look(admin, &change, &shards);
     if (!code)
         code = change_check_scope(admin, &change, flags);

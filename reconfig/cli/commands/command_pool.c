@@ -1,13 +1,14 @@
 /* areg-reconfig pool: creates, changes, lists and deletes the pools of the map. */
 #include "core/cli/cluster_file.h"
 #include "core/cli/table.h"
+#include "core/map_pools.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/edit.h"
+#include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/print.h"
-#include "reconfig/plan/map_change.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -110,12 +111,11 @@ static const char *state_name(enum pool_state state)
 
 static void describe(const struct map *map, const struct map_pool *pool, struct pool_row *row)
 {
-    const struct host_set hosts = map_pool_hosts(map, pool);
     memcpy(row->name, pool->pool.name, sizeof row->name);
     code_print(pool->pool.code, row->code);
     snprintf(row->kind, sizeof row->kind, "%s", pool->pool.is_decided ? "decided" : "plain");
     snprintf(row->shards, sizeof row->shards, "%u", pool->pool.shard_count);
-    snprintf(row->hosts, sizeof row->hosts, "%s%u", pool->is_on_all ? "all " : "", host_set_count(&hosts));
+    snprintf(row->hosts, sizeof row->hosts, "%s%u", pool->is_on_all ? "all " : "", map_pool_host_count(map, pool));
     snprintf(row->state, sizeof row->state, "%s", state_name(pool->state));
     snprintf(row->keys, sizeof row->keys, shard_is_genesis(pool->pool.shard_first) ? "prefix \"%s\"" : "name",
              pool->pool.prefix);

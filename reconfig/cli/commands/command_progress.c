@@ -2,7 +2,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/edit.h"
+#include "reconfig/cli/founding.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_progress.h"
@@ -136,11 +136,10 @@ static enum exit_code show_progress(struct admin *admin, struct shards *shards, 
     const bool has_map = admin_has_map(admin);
     const enum exit_code code = check_unknown(admin, shards);
     unsigned printed_count = 0;
-    if (has_map && !admin->call->flags.json && !admin->call->flags.verbose)
-        return map_progress_print(admin, shards) ? EXIT_CODE_ERROR : code;
+    const bool shows_shards = !has_map || admin->call->flags.json || admin->call->flags.verbose;
     if (admin->call->flags.json)
         fputs("{\"v\":1,\"pending\":[", stdout);
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+    for (const struct shard *shard = shards->at; shows_shards && shard < shards->at + shards->count; shard++) {
         struct workers workers;
         if (!is_pending(shard) || workers_ask(admin, shard, &workers) != AREG_OK)
             continue;
@@ -204,19 +203,22 @@ static enum exit_code set_pace(const struct admin *admin, const struct shards *s
 
 static enum exit_code change_pace(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
-    if (admin_has_map(admin))
-        return map_change_pace(admin, shards, pace);
-    enum exit_code code = check_unknown(admin, shards);
+    const bool has_map = admin_has_map(admin);
+    if (has_map && admin->pool_name)
+        return call_fail_usage(admin->call, "with a map, this command is for all pools: leave out --pool");
+    enum exit_code code = has_map ? map_set_pace(admin, *pace) : check_unknown(admin, shards);
+    if (has_map && code)
+        return code;
     const unsigned pending_count = count_pending(shards);
-    const enum exit_code pace_code = set_pace(admin, shards, pace);
+    const enum exit_code pace_code = has_map ? EXIT_CODE_OK : set_pace(admin, shards, pace);
     code = code ? code : pace_code;
     if (admin->call->flags.json)
         printf("{\"v\":1,\"shards\":%u,\"ok\":%s}\n", pending_count, code ? "false" : "true");
-    else if (code == EXIT_CODE_OK && pending_count == 0)
+    else if (code == EXIT_CODE_OK && pending_count == 0 && !has_map)
         puts("nothing is pending");
     else if (code == EXIT_CODE_OK)
-        printf("%s: %u shard%s\n", pace->is_paused ? "paused" : "throttled", pending_count,
-               pending_count == 1 ? "" : "s");
+        printf("%s: %u shard%s%s\n", pace->is_paused ? "paused" : "throttled", pending_count,
+               pending_count == 1 ? "" : "s", has_map ? ", and later changes" : "");
     return code;
 }
 
@@ -317,7 +319,7 @@ static enum exit_code settle(struct admin *admin, struct shards *shards, unsigne
     runs_run(&runs);
     const bool has_met_map = runs_have_met_map(&runs);
     if (has_met_map)
-        code = admin_complete_founding(admin);
+        code = founding_complete(admin);
     for (unsigned i = 0; i < runs.count && !has_met_map; i++) {
         const struct shard *shard = runs.at[i].shard;
         if (runs.at[i].error && !shard->has_pending) {
@@ -338,13 +340,13 @@ static enum exit_code settle(struct admin *admin, struct shards *shards, unsigne
 static enum exit_code resume(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
     if (admin_has_map(admin))
-        return map_resume(admin, shards, pace);
+        return map_resume(admin, shards, *pace);
     enum exit_code code = check_unknown(admin, shards);
     unsigned settled_count = 0;
     kept_configs_add(admin, shards);
     const enum exit_code settle_code = settle(admin, shards, &settled_count);
     if (!settle_code && admin_has_map(admin))
-        return map_resume(admin, shards, pace);
+        return map_resume(admin, shards, *pace);
     code = code ? code : settle_code;
     if (count_pending(shards) > 0) {
         (void)set_pace(admin, shards, pace); /* hosts that are down are reported, and others do their work */

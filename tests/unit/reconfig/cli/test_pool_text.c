@@ -64,6 +64,7 @@ static int set_up(void **state)
         struct host_asked *host = host_at(view, i);
         host->is_up = true;
         host->hello.host = host->id;
+        host->hello.knows_maps = true;
         host->text = malloc(STATUS_BYTES);
         set_space(view, i, 1, 1024);
     }
@@ -120,7 +121,7 @@ static void a_dead_host_is_to_be_removed_and_then_left_to_the_rebalancer(void **
     assert_int_equal(slots.wanted_count, 288);
 
     host_at(view, 200)->is_up = false;
-    assert_non_null(strstr(text_of(view), "\n  144 wait for s200, which is down: start it"));
+    assert_non_null(strstr(text_of(view), "\n  144 wait, because s200 does not answer: start it"));
 }
 
 static void a_host_whose_data_would_not_fit_on_the_others_is_named(void **state)
@@ -132,8 +133,39 @@ static void a_host_whose_data_would_not_fit_on_the_others_is_named(void **state)
     assert_true(host_is_nearly_full(host_at(view, 7)));
     assert_false(host_is_nearly_full(host_at(view, 8)));
     health_summarize(view, &summary);
-    assert_int_equal(summary.shortfall_bytes, 1 << 30);
+    assert_in_range(summary.shortfall_bytes, 1 << 30, UINT64_C(9) << 30);
     assert_int_equal(summary.health, HEALTH_GOOD);
+}
+
+static uint64_t shortfall_of(struct cluster_view *view)
+{
+    hosts_take_facts(view->hosts, view->host_count);
+    return capacity_of(view).shortfall_bytes;
+}
+
+static void only_hosts_that_would_get_the_slots_count_as_room(void **state)
+{
+    struct cluster_view *view = *state;
+    struct map *map = view->shards.map;
+    set_space(view, 7, 100, 0);
+    assert_int_equal(shortfall_of(view), 0);
+
+    for (unsigned i = 0; i < HOST_COUNT_MAX; i++)
+        snprintf(map->hosts[i].rack, sizeof map->hosts[i].rack, "r%u", i % WIDTH);
+    assert_in_range(shortfall_of(view) >> 30, 70, 75); /* The slots stay in a rack with 27 GiB. */
+
+    map->pools[0].is_on_all = false;
+    map->pools[0].on = (struct host_set){{0xFFFF}};
+    assert_in_range(shortfall_of(view) >> 30, 80, 99);
+
+    /* A pool on exactly n hosts does not hide the shortfall of the other. */
+    struct map_pool few = {.pool = {.name = "few", .code = code_plain(1, 1), .shard_count = 1},
+                           .state = POOL_READY,
+                           .on = {{1 << 7}},
+                           .shards = calloc(1, sizeof *few.shards)};
+    few.shards->members[0] = 7;
+    map_add_pool(map, &few);
+    assert_true(shortfall_of(view) > 0);
 }
 
 int main(void)
@@ -143,6 +175,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_dead_host_is_to_be_removed_and_then_left_to_the_rebalancer, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_host_whose_data_would_not_fit_on_the_others_is_named, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(only_hosts_that_would_get_the_slots_count_as_room, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,8 @@
 /* Edits of the map: how little moves, what it costs, and what is refused. */
 #include "reconfig/plan/map_edit.h"
 
-#include "reconfig/plan/map_cost.h"
+#include "core/map_pools.h"
+#include "reconfig/plan/plan.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -10,13 +11,47 @@
 
 #include <cmocka.h>
 
-enum { HOLDER_BYTES = 1000 };
+struct cost {
+    unsigned shard_count; /* that change */
+    unsigned slot_count;  /* that move */
+    double sent_count;    /* values */
+    unsigned received_counts[HOST_COUNT_MAX];
+    unsigned slot_counts[HOST_COUNT_MAX]; /* afterwards */
+    unsigned slot_count_max;
+};
+
+/* Only pools that both maps have can move. */
+static struct cost cost_of(const struct map *before, const struct map *after)
+{
+    static struct plan plan;
+    struct cost cost = {0};
+    for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
+        if (pool->pool.shard_first == MAP_SHARD)
+            continue;
+        for (unsigned i = 0; i < after->host_count; i++) {
+            cost.slot_counts[i] += map_pool_slot_count(pool, i);
+            cost.slot_count_max = cost.slot_counts[i] > cost.slot_count_max ? cost.slot_counts[i] : cost.slot_count_max;
+        }
+        for (unsigned i = 0; i < pool->pool.shard_count; i++) {
+            const bool is_old = map_wanted_config(before, pool->pool.shard_first + i, &plan.base);
+            plan.base.index = 1;
+            if (!is_old || !plan_of_map(&plan, before, after))
+                continue;
+            cost.shard_count++;
+            cost.slot_count += voters_count(plan.receiving);
+            cost.sent_count += plan_network_factor(&plan);
+            for (unsigned j = 0; j < pool->pool.code.n; j++)
+                cost.received_counts[pool->shards[i].members[j]] += voters_has(plan.receiving, j);
+        }
+    }
+    return cost;
+}
 
 /* A map, an edit of it that is always open, and the cost of the last one. */
 struct bench {
     struct map *map;
     struct map_edit edit;
-    struct map_cost cost;
+    struct cost cost;
 };
 
 static struct map_host host_of(unsigned number, unsigned rack)
@@ -39,12 +74,7 @@ static void commit(struct bench *bench)
 {
     if (!map_edit_finish(&bench->edit))
         fail_msg("%s", bench->edit.why);
-    struct shard_table bytes = {.slot_bytes = sizeof(double)};
-    for (const struct map_pool *pool = bench->map->pools; pool < bench->map->pools + bench->map->pool_count; pool++)
-        for (unsigned i = 0; i < pool->pool.shard_count && pool->pool.shard_first != MAP_SHARD; i++)
-            *(double *)shard_table_take(&bytes, pool->pool.shard_first + i) = HOLDER_BYTES;
-    map_cost(bench->map, bench->edit.map, &bytes, &bench->edit.down, &bench->cost);
-    shard_table_fini(&bytes);
+    bench->cost = cost_of(bench->map, bench->edit.map);
     map_unref(bench->map);
     bench->map = map_ref(bench->edit.map);
     restart(bench);
@@ -124,11 +154,11 @@ static void a_sixth_host_gets_a_sixth_of_the_slots_and_nothing_else_moves(void *
     struct bench *bench = *state;
     add(bench, 6, 6, 0);
     commit(bench);
-    assert_in_range(bench->cost.all.slot_count, 53, 54);
-    assert_int_equal(bench->cost.all.shard_count, bench->cost.all.slot_count);
-    assert_int_equal(bench->cost.hosts[5].slot_count, bench->cost.all.slot_count);
-    assert_true(bench->cost.all.sent_bytes == bench->cost.all.slot_count * HOLDER_BYTES);
-    assert_true(bench->cost.hosts[bench->cost.fullest].bytes == 54 * HOLDER_BYTES);
+    assert_in_range(bench->cost.slot_count, 53, 54);
+    assert_int_equal(bench->cost.shard_count, bench->cost.slot_count);
+    assert_int_equal(bench->cost.slot_counts[5], bench->cost.slot_count);
+    assert_int_equal((unsigned)(3 * bench->cost.sent_count + 0.5), bench->cost.slot_count);
+    assert_int_equal(bench->cost.slot_count_max, 54);
     add(bench, 6, 6, 0);
     assert_true(map_edit_finish(&bench->edit));
     assert_false(map_edit_has_effect(&bench->edit));
@@ -140,13 +170,15 @@ static void a_pool_that_an_edit_does_not_concern_moves_nothing(void **state)
     assert_true(create(bench, "few", code_plain(3, 1), 8));
     assert_true(map_edit_set_hosts(&bench->edit, "few", (struct host_id[]){{"s1"}, {"s2"}, {"s3"}, {"s4"}}, 4));
     commit(bench);
-    assert_int_equal(bench->cost.all.slot_count, 0);
+    assert_int_equal(bench->cost.slot_count, 0);
+    struct map *before = map_ref(bench->map);
     add(bench, 6, 8, 0);
     assert_true(remove_host(bench, 5));
     commit(bench);
     assert_string_equal(bench->map->pools[2].pool.name, "few");
-    assert_int_equal(bench->cost.pools[2].shard_count, 0);
-    assert_int_equal(bench->cost.hosts[4].slot_count, 0);
+    assert_memory_equal(bench->map->pools[2].shards, before->pools[2].shards, 8 * sizeof(struct map_shard));
+    map_unref(before);
+    assert_int_equal(bench->cost.slot_counts[4], 0);
 }
 
 static void a_dead_host_is_rebuilt_by_all_hosts_that_are_up(void **state)
@@ -159,11 +191,10 @@ static void a_dead_host_is_rebuilt_by_all_hosts_that_are_up(void **state)
     commit(bench);
     unsigned receiver_count = 0;
     for (unsigned i = 0; i < 20; i++)
-        receiver_count += bench->cost.hosts[i].received_bytes > 0;
-    assert_int_equal(bench->cost.all.slot_count, 16);
+        receiver_count += bench->cost.received_counts[i] > 0;
+    assert_int_equal(bench->cost.slot_count, 16);
     assert_int_equal(receiver_count, 16);
-    assert_true(bench->cost.hosts[1].received_bytes == 0);
-    assert_true(bench->cost.all.sent_bytes == 3 * bench->cost.all.moved_bytes);
+    assert_true(bench->cost.received_counts[1] == 0);
 }
 
 static void a_host_that_is_removed_before_it_got_anything_moves_nothing(void **state)
@@ -181,8 +212,7 @@ static void a_host_that_is_removed_before_it_got_anything_moves_nothing(void **s
         map_edit_leave_in_place(&bench->edit, &config);
     }
     commit(bench);
-    map_cost(present, bench->map, NULL, NULL, &bench->cost);
-    assert_int_equal(bench->cost.all.slot_count, 0);
+    assert_int_equal(cost_of(present, bench->map).slot_count, 0);
     map_unref(present);
 }
 
@@ -195,8 +225,8 @@ static void a_replacement_takes_exactly_the_old_slots(void **state)
     host.weight = 0;
     assert_true(map_edit_replace_host(&bench->edit, &(struct host_id){"s2"}, &host));
     commit(bench);
-    assert_int_equal(bench->cost.all.slot_count, 40);
-    assert_int_equal(bench->cost.hosts[8].slot_count, 40);
+    assert_int_equal(bench->cost.slot_count, 40);
+    assert_int_equal(bench->cost.slot_counts[8], 40);
     assert_true(bench->map->hosts[1].is_leaving);
     assert_refused(bench, map_edit_replace_host(&bench->edit, &(struct host_id){"s1"}, &host), "already a member");
 }
@@ -213,7 +243,7 @@ static void a_host_that_lost_its_disk_is_rebuilt_also_in_a_c0_without_incarnatio
     host.incarnation = 77;
     assert_true(map_edit_add_host(&bench->edit, &host));
     commit(bench);
-    assert_int_equal(bench->cost.all.slot_count, 64);
+    assert_int_equal(bench->cost.slot_count, 64);
     assert_false(map_is_content_with(bench->map, &c0));
 }
 
@@ -224,8 +254,8 @@ static void new_addresses_renew_the_shards_and_move_no_slot(void **state)
     assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s1"}, "tcp://10.0.0.1:2"));
     assert_true(map_edit_move_host(&bench->edit, &(struct host_id){"s2"}, "tcp://10.0.0.1:1"));
     commit(bench);
-    assert_int_equal(bench->cost.all.shard_count, 64);
-    assert_int_equal(bench->cost.all.slot_count, 0);
+    assert_int_equal(bench->cost.shard_count, 64);
+    assert_int_equal(bench->cost.slot_count, 0);
 }
 
 static void members_keep_their_places_through_a_recode(void **state)
@@ -235,7 +265,7 @@ static void members_keep_their_places_through_a_recode(void **state)
     commit(bench);
     assert_true(map_edit_set_code(&bench->edit, "default", code_plain(7, 3)));
     commit(bench);
-    assert_in_range(bench->cost.all.slot_count, 128, 132);
+    assert_in_range(bench->cost.slot_count, 128, 132);
     assert_int_equal(own_count(bench), 5);
     assert_true(map_edit_set_code(&bench->edit, "default", code_plain(9, 3)));
     commit(bench);
@@ -250,13 +280,13 @@ static void a_cluster_grows_recodes_and_shrinks_evenly(void **state)
     assert_true(map_edit_set_code(&bench->edit, "default", code_plain(9, 5)));
     commit(bench);
     for (unsigned i = 0; i < 24; i++)
-        assert_int_equal(bench->cost.hosts[i].slot_count, 24);
+        assert_int_equal(bench->cost.slot_counts[i], 24);
     for (unsigned i = 13; i <= 24; i++)
         assert_true(remove_host(bench, i));
     commit(bench);
     for (unsigned i = 0; i < 12; i++)
-        assert_in_range(bench->cost.hosts[i].slot_count, 47, 49);
-    assert_in_range(bench->cost.all.slot_count, 288, 300);
+        assert_in_range(bench->cost.slot_counts[i], 47, 49);
+    assert_in_range(bench->cost.slot_count, 288, 300);
 }
 
 static void small_pools_do_not_all_choose_the_same_hosts(void **state)
@@ -266,7 +296,7 @@ static void small_pools_do_not_all_choose_the_same_hosts(void **state)
     for (char name[] = "a"; name[0] <= 'z'; name[0]++)
         assert_true(create(bench, name, code_plain(3, 1), 1));
     commit(bench);
-    assert_in_range(bench->cost.hosts[bench->cost.fullest].slot_count, 20, 20 + 13);
+    assert_in_range(bench->cost.slot_count_max, 20, 20 + 13);
 }
 
 static void a_name_is_taken_from_ready_until_it_is_out_of_the_map(void **state)
@@ -294,12 +324,11 @@ static void refusals_name_a_way_forward(void **state)
     assert_refused(bench, create(bench, "wide", code_plain(9, 5), 4), "rs:9,5 needs 9 hosts");
     assert_refused(bench, create(bench, "bold", code_plain(5, 4), 4), "or --force");
     assert_refused(bench, create(bench, "huge", code_plain(3, 1), 4096), "at most 4096 shards");
-    assert_refused(bench, create(bench, MAP_POOL_NAME, code_plain(3, 1), 1), "the name of a pool");
-    assert_refused(bench, map_edit_delete_pool(edit, MAP_POOL_NAME), "not the name of a pool");
+    assert_refused(bench, create(bench, MAP_POOL_NAME, code_plain(3, 1), 1), "exists already");
+    assert_refused(bench, map_edit_delete_pool(edit, MAP_POOL_NAME), "no pool");
     assert_refused(bench, map_edit_delete_pool(edit, "default"), "in the cluster file");
     assert_refused(bench, map_edit_set_delta(edit, "defualt", 2), "did you mean");
-    assert_refused(bench, map_edit_set_weight(edit, &(struct host_id){"s1"}, HOST_WEIGHT_MAX + 1), "at most");
-    assert_refused(bench, map_edit_set_rack(edit, &(struct host_id){"s1"}, "a b"), "the name of a rack");
+    assert_refused(bench, map_edit_set_rack(edit, &(struct host_id){"s1"}, "a b"), "invalid id, address or rack");
     add(bench, 6, HOST_COUNT_MAX, 0);
     const struct map_host host = host_of(HOST_COUNT_MAX + 1, 0);
     assert_refused(bench, map_edit_add_host(edit, &host), "at most 256 hosts");

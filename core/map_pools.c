@@ -1,0 +1,30 @@
+#include "core/map_pools.h"
+
+#include <string.h>
+
+bool map_pool_is_chosen(const struct map_pool *pool, const char *name)
+{
+    return pool->state == POOL_READY && pool->pool.shard_first != MAP_SHARD &&
+           (!name || strcmp(pool->pool.name, name) == 0);
+}
+
+bool map_pool_may_use(const struct map *map, const struct map_pool *pool, unsigned host)
+{
+    return map->hosts[host].weight > 0 && (pool->is_on_all || host_set_has(&pool->on, host));
+}
+
+unsigned map_pool_host_count(const struct map *map, const struct map_pool *pool)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        count += map_pool_may_use(map, pool, i);
+    return count;
+}
+
+unsigned map_pool_slot_count(const struct map_pool *pool, unsigned host)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
+        count += memchr(pool->shards[i].members, (int)host, pool->pool.code.n) != NULL;
+    return count;
+}
