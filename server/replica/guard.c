@@ -27,7 +27,8 @@ static bool covers_pool(const struct grant_limits *limits, const struct map *map
     for (unsigned i = 0; pool && i < limits->pool_count; i++)
         if (strcmp(limits->pools[i], pool->pool.name) == 0)
             return true;
-    return map && map_has_dropped(map, shard); /* The replica refuses it, with the better reason. */
+    /* The name of a deleted pool is gone, and so is its data. The replica then gives the better reason. */
+    return map && !pool && map_has_dropped(map, shard);
 }
 
 /* Every key may read the map, and only admins and hosts may write it. */

@@ -85,7 +85,7 @@ static enum denial judge_put(const struct grant *grant, const struct map *map, u
 static void a_key_reaches_only_its_pools_and_cannot_write_the_map(void **state)
 {
     (void)state;
-    static const struct map map = {
+    static struct map map = {
         .next_pool_number = 3,
         .pool_count = 3,
         .pools = {{.pool = {.name = "default", .shard_count = 1}, .state = POOL_READY},
@@ -110,6 +110,8 @@ static void a_key_reaches_only_its_pools_and_cannot_write_the_map(void **state)
     assert_int_equal(judge_put(&grant, &map, 2 * POOL_SHARD_SPAN, "app/k"), DENIAL_PREFIX);
     assert_int_equal(judge_put(&grant, &map, 0, "app/k"), DENIAL_PREFIX);
     assert_int_equal(guard_judge(&grant, &map, &read), DENIAL_NONE);
+    map.pools[2].state = POOL_DELETING; /* Other hosts may still have its data. */
+    assert_int_equal(judge_put(&grant, &map, 2 * POOL_SHARD_SPAN, "app/k"), DENIAL_PREFIX);
     assert_true(guard_awaits_map(&grant, &map, &later));
     for (unsigned i = 0; i < grant.prefix_count; i++) /* as a host of 0.1.0 sees them */
         assert_int_equal((uint8_t)grant.prefixes[i][0], 255);
