@@ -6,6 +6,8 @@
 #define FIRST_NS UINT64_C(2000000000)
 /* The list of shards follows the configurations at most this often, since each time costs a walk through them. */
 #define FOLLOW_NS UINT64_C(1000000000)
+/* A time that has passed. */
+#define AT_ONCE_NS UINT64_C(1)
 /* The timeout of one poll. A failed poll is repeated at the next interval. */
 #define PATIENCE_NS UINT64_C(10000000000)
 
@@ -25,6 +27,7 @@ struct config_poll {
     uint64_t due_ns;                 /* of the earliest */
     struct config_snapshot *configs; /* counted */
     uint64_t load_count;
+    unsigned host_count; /* of the map that was followed last */
     bool must_follow;
     uint64_t follow_ns; /* not before */
 };
@@ -45,7 +48,10 @@ static struct shard_poll *want(struct config_poll *poll, uint32_t number)
     return shard;
 }
 
-/* Clients without a map ask any host for the shards of the cluster file. And members of a stale one stay contacts. */
+/*
+ * Whether the host lacks the configuration that the map wants. It needs that also if it is no member: clients of 0.1.0
+ * ask only their seeds for the shards of the cluster file, and the members of an old configuration stay contacts.
+ */
 static bool is_stale(const struct config_snapshot *configs, uint32_t shard)
 {
     const struct config_entry *final = config_snapshot_final(configs, shard);
@@ -61,15 +67,23 @@ static bool want_others(struct config_poll *poll, const struct config_snapshot *
 {
     const struct map *map = configs->map;
     const int own = map_host_index(map, &poll->task.host->self.host);
+    const bool has_host_left = map->host_count < poll->host_count; /* It may be switched off now. */
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         for (uint32_t i = 0; i < pool->pool.shard_count && pool->state == POOL_READY; i++) {
             const uint32_t shard = pool->pool.shard_first + i;
             const bool is_named =
                 pool->shards ? own >= 0 && memchr(pool->shards[i].members, own, pool->pool.code.n) : poll->is_blank;
-            if ((is_named || (pool->shards && is_stale(configs, shard))) && !want(poll, shard))
+            const bool is_behind = pool->shards && is_stale(configs, shard);
+            if (!is_named && !is_behind)
+                continue;
+            struct shard_poll *wanted = want(poll, shard);
+            if (!wanted)
                 return false;
+            if (is_behind && has_host_left)
+                wanted->due_ns = poll->due_ns = AT_ONCE_NS;
         }
     }
+    poll->host_count = map->host_count;
     return true;
 }
 

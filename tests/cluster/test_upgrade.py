@@ -307,7 +307,7 @@ class Upgrade(Upgrades, unittest.TestCase):
             load = harness.Load(cluster, ["--keys", 50, "--value", "4KiB"], clients=2, bin_dirs=(self.old,))
             (outdated,) = cluster.add_hosts("s9")
             self.replace_hosts(cluster, load, ["s1", "s2"], harness.BIN_DIR)
-            added = cluster.add_hosts("s4", "s5", "s6")
+            added = cluster.add_hosts("s4", "s5", "s6", "s7")
             assert_refused(added[0], "s3")
             self.replace_hosts(cluster, load, ["s3"], harness.BIN_DIR)
 
@@ -315,13 +315,22 @@ class Upgrade(Upgrades, unittest.TestCase):
             harness.must(new.reconfig("pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2))
             load.wait_for_progress()
             hosts = json.loads(harness.must(new.reconfig("status", "default", "--json")).stdout)["hosts"]
-            self.assertEqual([host["slots"] > 0 for host in hosts], [True] * 6)
+            self.assertEqual([host["slots"] > 0 for host in hosts], [True] * 7)
             assert_refused(outdated, "s9")
 
             before = state()
             self.assertNotEqual(old.reconfig("apply", "delta", 4, "--timeout", 1000).returncode, 0)
             self.assertEqual(state(), before)
             self.check_clients(cluster)
+
+            # An old client knows only its seed and the first hosts, and each shard lacks one of the four seeds.
+            harness.must(new.reconfig("host", "remove", "s1", "s2", "s3"))
+            new.stop("s1", "s2", "s3")
+            readers = []
+            for seed, key in itertools.product(["s4", "s5", "s6", "s7"], range(4)):
+                readers.append(old.areg_begin("get", f"absent {key}", "--seeds", old.where(seed), "--timeout", 30_000))
+            self.assertEqual([harness.finish(reader, 60).returncode for reader in readers], [3] * 16)
+            load.wait_for_progress()
             load.end()
 
     def test_old_directories_of_a_decided_pool_open_whole(self) -> None:
