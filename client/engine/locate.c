@@ -119,7 +119,8 @@ enum areg_error locate_first(struct client *client, struct operation *operation,
     const struct known_shard *known = shard_table_take(&client->shards, operation->shard);
     if (!known)
         return AREG_ENOMEM;
-    if (operation->shard == MAP_SHARD && client->map->serial == 0 && is_nowhere(known, operation, now_ns)) {
+    const bool may_lack_map = client->map->serial == 0 && now_ns >= client_map_expected_ns(client);
+    if (operation->shard == MAP_SHARD && may_lack_map && is_nowhere(known, operation, now_ns)) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "the cluster has no map");
         return AREG_ENOTFOUND;
     }
