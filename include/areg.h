@@ -878,6 +878,7 @@ struct areg_backup_report {
     char detail[512];     /* why the call has failed */
     size_t prefix_bytes;
     uint8_t prefix[AREG_KEY_BYTES_MAX]; /* of the export */
+    char pool[40];                      /* the name of its only pool; "": it is an export of all pools */
 };
 
 /** Problems do not stop a call. Later releases may add kinds. */

@@ -53,6 +53,7 @@ class Report(NamedTuple):
     skipped_count: int
     plain_count: int
     prefix: bytes
+    pool: str
     problems: list[Problem]
 
 
@@ -71,8 +72,9 @@ class _Copy(Work[Report]):
         options.fd = file if isinstance(file, int) else -1
 
     def _report_of(self, report: c.CBackupReport) -> Report:
-        numbers = (getattr(report, name) for name in Report._fields[:-2])
-        return Report._make([*numbers, bytes(report.prefix)[: report.prefix_bytes], self._problems])
+        numbers = (getattr(report, name) for name in Report._fields[:-3])
+        prefix = bytes(report.prefix)[: report.prefix_bytes]
+        return Report._make([*numbers, prefix, c.text(report.pool), self._problems])
 
     def tell(self) -> None:
         while self._reports:

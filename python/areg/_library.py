@@ -180,6 +180,7 @@ class CBackupReport(ctypes.Structure):
         ("detail", c_char * 512),
         ("prefix_bytes", c_size_t),
         ("prefix", ctypes.c_uint8 * 1024),
+        ("pool", c_char * 40),
     ]
 
 

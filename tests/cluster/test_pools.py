@@ -93,7 +93,7 @@ class Names(PoolTest):
         self.client(cluster, "b").put("secret", self.client(cluster, "a")["secret"])
         self.assertRaises(areg.Corrupt, self.client(cluster, "b", values=ring).get, "secret")
         copy = self.client(cluster, "a").export_to(cluster.dir / "a.areg")
-        self.assertEqual(copy.value_count, 2)
+        self.assertEqual((copy.value_count, copy.pool), (2, "a"))
         self.assert_refused(cluster.areg("import", cluster.dir / "a.areg", "--pool", "b"), 2, "encrypted values")
 
     def test_a_shard_that_has_left_all_its_first_hosts_is_found(self) -> None:
@@ -156,13 +156,20 @@ class Backup(PoolTest):
             must(target.reconfig(*line.split("run: areg-reconfig ")[1].split()))
         must(target.areg("import", full, "--pool", "a"))
         self.assertEqual([len(self.client(target, pool).list_keys()) for pool in clients], [0, 2, 0])
+        must(target.areg("import", full, "--pool", "default"))
+        self.assert_refused(target.areg("import", more), 5, "none was imported in the pool b")
         must(target.areg("import", full))
+        must(target.areg("import", more, "--pool", "b"))
         must(target.areg("import", more))
         for pool, client in clients.items():
             copy = self.client(target, pool)
             self.assertEqual({key: copy[key] for key in copy}, {key: client[key] for key in client})
         self.assertEqual([record.data for record in self.client(target, "b").log("log")], records)
 
+        must(source.reconfig("pool", "delete", "a", "--yes"))
+        self.assert_refused(source.areg("export", "-o", more), 0, "is kept as")
+        self.assert_refused(source.areg("export", "--pool", "b", "-o", more), 0, "only the pool b")
+        self.assert_refused(source.areg("export", "--since", more, "-o", full), 2, "give the same pool")
         must(source.areg("export", "--pool", "default", "-o", full))
         must(target.areg("import", full, "--pool", "b"))
         self.assertEqual(self.client(target, "b")["k"], b"default")

@@ -214,6 +214,8 @@ static const char *print_summary(const struct areg_backup_report *report, char l
         snprintf(since, sizeof since, "since %016" PRIx64, report->since_id);
     snprintf(line, SUMMARY_BYTES, "%s; export %016" PRIx64 " of %s%s%s", print_counts(report, counts), report->id,
              time_text, report->begin_ms ? ", " : "", report->begin_ms ? since : "");
+    if (report->pool[0])
+        snprintf(line + strlen(line), SUMMARY_BYTES - strlen(line), ", only the pool %s", report->pool);
     if (report->prefix_bytes > 0)
         snprintf(line + strlen(line), SUMMARY_BYTES - strlen(line), ", prefix \"%s\"",
                  key_print(slice_borrow(report->prefix, report->prefix_bytes), text));
@@ -260,9 +262,9 @@ static enum exit_code fail_export(const struct call *call, const struct areg_bac
 {
     if (error == AREG_ECORRUPT)
         return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, see: areg-reconfig status", report->detail);
-    const char *remedy = error == AREG_EUNAVAIL
-                             ? ". If hosts stay down, see \"areg-reconfig status\", or export other pools with --pool"
-                             : "";
+    const char *remedy = error == AREG_EACCES ? ". With a limited key, give its prefix and its --pool" : "";
+    if (error == AREG_EUNAVAIL)
+        remedy = ". If hosts stay down, see \"areg-reconfig status\", or export other pools with --pool";
     if (!path)
         return call_fail_error(call, error, "%s; the output is incomplete%s", report->detail, remedy);
     return call_fail_error(call, error, "%s; %s was not replaced%s%s", report->detail, path,

@@ -198,7 +198,7 @@ static bool has_seen_map(struct backup *backup)
     return is_founded;
 }
 
-/* Without a map, no host has its register. Hosts that are down then must not use up the timeout. */
+/* If no host has shown a map, the read is only a probe: hosts that are down must not use up the timeout. */
 static bool read_map(struct backup *backup, struct access *access)
 {
     struct client_op op = {
@@ -230,6 +230,17 @@ const struct map *backup_map(struct backup *backup)
     else if (backup->map)
         handle_adopt_map(backup->client, backup->map);
     return backup->map;
+}
+
+const struct pool *backup_find_pool(struct backup *backup, const char *name)
+{
+    const struct cluster *cluster = backup_cluster(backup);
+    for (unsigned i = 0; cluster && i < cluster->pool_count; i++)
+        if (strcmp(cluster->pools[i].name, name) == 0)
+            return &cluster->pools[i];
+    const struct map *map = cluster ? backup_map(backup) : NULL;
+    const struct map_pool *pool = map ? map_pool_named(map, name) : NULL;
+    return pool && pool->state == POOL_READY && pool->pool.shard_first != MAP_SHARD ? &pool->pool : NULL;
 }
 
 bool backup_use_own_pool(struct backup *backup)

@@ -29,7 +29,7 @@ struct backup {
     uint64_t progress_ns;          /* when `progress` is due; 0: the call has not begun */
     const struct cluster *cluster; /* lent by the engine, after backup_cluster() */
     struct map *map;               /* of backup_map(), one reference */
-    struct pool pool;              /* of all operations and listings; without shards: the pools of the cluster file */
+    struct pool pool;              /* "the call's pool", for all operations; zeroed: those of the cluster file */
     enum areg_error error;
     struct areg_backup_report report;
 };
@@ -79,8 +79,10 @@ bool backup_await_fd(struct backup *backup, int fd, short events);
 
 /** Wait for the cluster map; NULL after a failure. */
 const struct cluster *backup_cluster(struct backup *backup);
-/** The map as of this call, or map 0; lent. NULL after a failure. */
+/** The map, read once for each call; map 0 if there is none. Lent. NULL after a failure. */
 const struct map *backup_map(struct backup *backup);
+/** The pool of this name if it is ready, or NULL; lent. A pool of the cluster file is found without the map. */
+const struct pool *backup_find_pool(struct backup *backup, const char *name);
 /** Make the handle's pool the call's. */
 bool backup_use_own_pool(struct backup *backup);
 /** The name of the call's pool, or "" for the pools of the cluster file. */

@@ -214,17 +214,13 @@ static bool write_registers(struct exporter *exporter)
 
 static bool use_named_pool(struct backup *backup, const char *name)
 {
-    const struct cluster *cluster = backup_cluster(backup);
-    for (unsigned i = 0; cluster && i < cluster->pool_count; i++)
-        if (strcmp(cluster->pools[i].name, name) == 0)
-            backup->pool = cluster->pools[i];
-    const struct map *map = cluster && backup->pool.shard_count == 0 ? backup_map(backup) : NULL;
-    const struct map_pool *pool = map ? map_pool_named(map, name) : NULL;
-    if (pool && pool->state == POOL_READY && pool->pool.shard_first != MAP_SHARD)
-        backup->pool = pool->pool;
+    const struct pool *pool = backup_find_pool(backup, name);
     char text[KEY_TEXT_BYTES];
-    return backup->pool.shard_count > 0 || backup_fail(backup, AREG_EINVAL, "there is no pool \"%s\"",
-                                                       key_print(slice_borrow(name, strlen(name)), text));
+    if (!pool)
+        return backup_fail(backup, AREG_EINVAL, "there is no pool \"%s\"",
+                           key_print(slice_borrow(name, strlen(name)), text));
+    backup->pool = *pool;
+    return true;
 }
 
 /* A new pool must not break the backups of a key that is limited to prefixes. */
@@ -268,12 +264,22 @@ static bool choose_pools(struct exporter *exporter, const struct areg_export_opt
     return !backup->error;
 }
 
+static bool fits_earlier(struct exporter *exporter)
+{
+    const struct reader *earlier = &exporter->earlier;
+    return !reader_is_of_one_new_pool(earlier) || strcmp(earlier->header.pool, exporter->pools[0].name) == 0 ||
+           backup_fail(exporter->backup, AREG_EINVAL, "%s is an export of the pool %s; give the same pool",
+                       earlier->name, earlier->header.pool);
+}
+
 static bool describe_pools(struct exporter *exporter)
 {
     for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
-        struct export_record record = {
-            .kind = EXPORT_POOL,
-            .pool = {.code = pool->code, .shard_count = pool->shard_count, .is_decided = pool->is_decided}};
+        struct export_record record = {.kind = EXPORT_POOL,
+                                       .pool = {.code = pool->code,
+                                                .shard_count = pool->shard_count,
+                                                .is_decided = pool->is_decided,
+                                                .is_incremental = reader_pool(&exporter->earlier, pool->name) != NULL}};
         memcpy(record.pool.name, pool->name, sizeof pool->name);
         if (!shard_is_genesis(pool->shard_first) && !writer_put(&exporter->writer, &record, NULL, 0))
             return false;
@@ -316,7 +322,7 @@ static bool open_earlier(struct exporter *exporter, const char *since, const cha
     return true;
 }
 
-static bool write_header(struct exporter *exporter, const char *pool)
+static bool write_header(struct exporter *exporter)
 {
     struct areg_backup_report *report = &exporter->backup->report;
     while (report->id == 0)
@@ -327,12 +333,21 @@ static bool write_header(struct exporter *exporter, const char *pool)
         .key = exporter->prefix,
         .header = {.version = EXPORT_VERSION, .since_id = report->since_id, .begin_ms = report->begin_ms},
     };
-    snprintf(record.header.pool, sizeof record.header.pool, "%s", pool);
+    snprintf(record.header.pool, sizeof record.header.pool, "%s", exporter->pools[0].name);
+    snprintf(report->pool, sizeof report->pool, "%s", record.header.pool);
     return writer_put(&exporter->writer, &record, NULL, 0);
 }
 
+static bool has_other_pools(const struct exporter *exporter, const struct reader *former)
+{
+    unsigned shared_count = 0;
+    for (unsigned i = 0; i < exporter->pool_count; i++)
+        shared_count += reader_pool(former, exporter->pools[i].name) != NULL;
+    return shared_count < former->pool_count || strcmp(former->header.pool, exporter->pools[0].name) != 0;
+}
+
 /* The file that is replaced may hold the last copy of registers that this export lacks. */
-static bool finish(struct exporter *exporter, const char *pool)
+static bool finish(struct exporter *exporter)
 {
     struct writer *writer = &exporter->writer;
     __attribute__((cleanup(reader_close))) struct reader former = {0};
@@ -344,7 +359,7 @@ static bool finish(struct exporter *exporter, const char *pool)
         return writer_finish(writer, "may be of another prefix or pool");
     if (former.id && !slice_equal(key_copy_slice(&former.prefix), exporter->prefix))
         return writer_finish(writer, "is of another prefix");
-    return writer_finish(writer, former.id && strcmp(former.header.pool, pool) != 0 ? "is of other pools" : NULL);
+    return writer_finish(writer, former.id && has_other_pools(exporter, &former) ? "is of other pools" : NULL);
 }
 
 static bool run(struct exporter *exporter, const char *path, const struct areg_export_options *options)
@@ -364,13 +379,12 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
     if ((options->since && !open_earlier(exporter, options->since, path)) ||
         !writer_open(writer, backup, path, options->fd) ||
         (writer->has_salvage && !reader_open(&exporter->salvage, backup, READER_SALVAGE, writer->salvage_path, -1)) ||
-        !choose_pools(exporter, options) || !begin_pool(exporter, 0))
+        !choose_pools(exporter, options) || !fits_earlier(exporter) || !begin_pool(exporter, 0))
         return false;
-    const char *pool = exporter->pools[0].name;
-    bool is_ok = write_header(exporter, pool) && describe_pools(exporter) && write_registers(exporter);
+    bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
         is_ok = begin_pool(exporter, i) && write_registers(exporter);
-    if (!is_ok || !finish(exporter, pool))
+    if (!is_ok || !finish(exporter))
         return false;
     return backup->report.unreadable_count == 0 ||
            backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable; the export has all others");

@@ -93,7 +93,8 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_text(writer, record->pool.name);
         field_put_text(writer, code_print(record->pool.code, code));
         field_put_number(writer, record->pool.shard_count);
-        field_put_number(writer, record->pool.is_decided ? EXPORT_DECIDED : 0);
+        field_put_number(writer, (record->pool.is_decided ? EXPORT_DECIDED : 0) |
+                                     (record->pool.is_incremental ? EXPORT_INCREMENTAL : 0));
     } else if (record->kind != EXPORT_END) {
         field_put_bin(writer, record->key);
         field_put_tag(writer, record->tag);
@@ -140,7 +141,9 @@ static void get_pool(struct field_reader *reader, struct export_pool *pool)
     if (code_parse(code, &pool->code) != AREG_OK)
         field_fail(reader, malformed);
     pool->shard_count = (uint16_t)field_get_number(reader, UINT16_MAX, malformed);
-    pool->is_decided = field_get_number(reader, UINT32_MAX, malformed) & EXPORT_DECIDED;
+    const uint64_t flags = field_get_number(reader, UINT32_MAX, malformed);
+    pool->is_decided = flags & EXPORT_DECIDED;
+    pool->is_incremental = flags & EXPORT_INCREMENTAL;
 }
 
 /* The version comes first, because a later one may define other fields. */
@@ -153,7 +156,7 @@ static void get_header(struct field_reader *reader, struct export_record *record
     record->header.since_id = field_get_number(reader, UINT64_MAX, malformed);
     record->header.begin_ms = field_get_number(reader, UINT64_MAX, malformed);
     if (field_has_more(reader) && !field_take_nil(reader))
-        get_string(reader, record->header.pool, sizeof record->header.pool);
+        get_pool_name(reader, record->header.pool);
 }
 
 static void get_register(struct field_reader *reader, struct export_record *record)

@@ -50,6 +50,7 @@ struct export_pool {
     struct code code;
     uint16_t shard_count;
     bool is_decided;
+    bool is_incremental; /* the earlier export has this pool, too */
 };
 
 struct export_record {

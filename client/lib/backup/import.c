@@ -30,7 +30,7 @@ void import_note(struct importer *importer)
 static bool add_to_journal(struct importer *importer, uint64_t offset)
 {
     const struct journal_entry entry = {importer->reader.id, offset, importer->keeps_existing};
-    const bool is_added = journal_add(importer->backup, &importer->journal, entry);
+    const bool is_added = journal_add(importer->backup, &importer->pool->journal, entry);
     const uint64_t now_ns = clock_now_ns();
     importer->journal_ns = now_ns + JOURNAL_NS_MIN + (now_ns - importer->begin_ns) / JOURNAL_TIME_SHARE;
     return is_added;
@@ -40,7 +40,7 @@ static bool add_to_journal(struct importer *importer, uint64_t offset)
 static bool note_progress(struct importer *importer)
 {
     const struct areg_backup_report *report = &importer->backup->report;
-    if (clock_now_ns() < importer->journal_ns || importer->reader.record_offset <= importer->resume_offset ||
+    if (clock_now_ns() < importer->journal_ns || importer->reader.record_offset <= importer->pool->resume_offset ||
         report->damage_count > 0 || report->skipped_count > 0)
         return true;
     return add_to_journal(importer, u64_min(writes_first_offset(&importer->writes), importer->reader.record_offset));
@@ -49,49 +49,52 @@ static bool note_progress(struct importer *importer)
 static bool check_order(struct importer *importer)
 {
     const struct reader *reader = &importer->reader;
-    const struct journal_entry *last = &importer->journal.last;
+    const struct import_pool *pool = importer->pool;
+    const struct journal_entry *last = &pool->journal.last;
     const uint64_t since_id = reader->header.since_id;
     const bool is_incremental = reader->has_header ? since_id != 0 : reader->record.flags & EXPORT_INCREMENTAL;
-    if (!is_incremental || importer->is_forced || last->id == reader->id ||
+    const bool is_new = pool->source.name[0] && !pool->source.is_incremental;
+    if (!is_incremental || is_new || importer->is_forced || last->id == reader->id ||
         (last->id == since_id && last->offset == JOURNAL_COMPLETE))
         return true;
-    if (importer->journal.prefix.bytes == 0)
+    if (pool->journal.prefix.bytes == 0)
         return backup_fail(importer->backup, AREG_ESTALE,
                            "this export is incremental, and its order cannot be checked: %s; nothing was written. If "
                            "the export before it was imported last, use --force",
                            reader->has_header ? "this client may not use all of its prefix" : "its header is damaged");
-    char state[64] = "none was imported here";
+    char state[64] = "none was imported";
     if (last->id)
         snprintf(state, sizeof state, "the last import was %016" PRIx64 "%s", last->id,
                  last->offset == JOURNAL_COMPLETE ? "" : ", and is incomplete");
     return backup_fail(importer->backup, AREG_ESTALE,
-                       "out of order: this export follows the export %016" PRIx64 ", but %s; nothing was written. "
-                       "Import the files in their order, beginning with the full export, or use --force",
-                       since_id, state);
+                       "out of order: this export follows the export %016" PRIx64 ", but %s%s%s; nothing was "
+                       "written. Import the files in their order, beginning with the full export, or use --force",
+                       since_id, state, pool->target.name[0] ? " in the pool " : "", pool->target.name);
 }
 
 /* ---------------------------------------------------------------- continuing an interrupted import */
 
 static bool begin_or_resume(struct importer *importer)
 {
-    const struct journal_entry last = importer->journal.last;
+    const struct journal_entry last = importer->pool->journal.last;
     if (importer->is_forced || last.id != importer->reader.id || last.offset == JOURNAL_COMPLETE ||
         last.keeps_existing != importer->keeps_existing)
         return add_to_journal(importer, 0);
-    importer->resume_offset = last.offset;
+    importer->pool->resume_offset = last.offset;
     return true;
 }
 
 static bool list_imported(struct importer *importer)
 {
-    if (importer->reader.record_offset >= importer->resume_offset)
+    struct import_pool *pool = importer->pool;
+    if (importer->reader.record_offset >= pool->resume_offset)
         return true;
     if (!backup_list(importer->backup, (struct listing_options){.prefix = importer->finder.prefix}, &importer->listing))
         return false;
     const enum areg_error error = listing_next(importer->listing, &importer->listed);
     importer->has_listed = !error;
-    importer->resume_offset = error && error != AREG_ENOTFOUND ? 0 : importer->resume_offset;
-    return backup_survives_listing(importer->backup, error, key_copy_slice(&importer->journal.prefix));
+    pool->resume_offset = error ? 0 : pool->resume_offset;
+    return backup_survives_listing(importer->backup, error, key_copy_slice(&pool->journal.prefix));
 }
 
 /* The offset alone is not enough: since the interruption, clients may have written or deleted the register. */
@@ -99,13 +102,13 @@ static bool is_imported(struct importer *importer)
 {
     const struct export_record *record = &importer->reader.record;
     const struct listed_key *listed = &importer->listed;
-    if (importer->reader.record_offset >= importer->resume_offset)
+    if (importer->reader.record_offset >= importer->pool->resume_offset)
         return false;
     while (importer->has_listed && key_compare(listed->key, record->key) < 0)
         importer->has_listed = backup_next_key(importer->backup, importer->listing, &importer->listed);
     return importer->has_listed && slice_equal(listed->key, record->key) &&
            listed->is_tombstone == (record->kind == EXPORT_DEL) &&
-           (importer->keeps_existing || journal_has_written(&importer->journal, listed->tag));
+           (importer->keeps_existing || journal_has_written(&importer->pool->journal, listed->tag));
 }
 
 /* ---------------------------------------------------------------- records */
@@ -149,21 +152,57 @@ static bool import_next(struct importer *importer)
     return !importer->backup->error && reader_advance(reader);
 }
 
+/* ---------------------------------------------------------------- pools */
+
+static void use_pool(struct importer *importer, struct import_pool *pool)
+{
+    importer->pool = pool;
+    importer->backup->pool = pool->target;
+    importer->writes.changes_pool = strcmp(pool->source.name, backup_new_pool(importer->backup)) != 0;
+    importer->writes.warned_pools = 0;
+    log_finder_fini(&importer->finder);
+}
+
+static bool for_each_pool(struct importer *importer, bool (*step)(struct importer *))
+{
+    for (unsigned i = 0; i < importer->pool_count && !importer->backup->error; i++) {
+        use_pool(importer, &importer->pools[i]);
+        step(importer);
+    }
+    return !importer->backup->error;
+}
+
+static bool check_journal(struct importer *importer)
+{
+    const struct reader *reader = &importer->reader;
+    return (!reader->has_header ||
+            journal_read(importer->backup, &importer->pool->journal, reader->id, importer->finder.prefix)) &&
+           check_order(importer);
+}
+
+static bool note_completion(struct importer *importer)
+{
+    return add_to_journal(importer, JOURNAL_COMPLETE);
+}
+
 /* Import the pool of the reader's record. */
 static bool import_pool(struct importer *importer)
 {
     struct reader *reader = &importer->reader;
-    if (!reader_enter(reader, reader->record.pool.name) || !import_use_pool(importer)) {
+    struct import_pool *pool = import_find_pool(importer, &reader->record.pool);
+    reader_enter(reader, reader->record.pool.name);
+    if (!pool) {
         while (reader->has_record && !importer->backup->error)
             reader_advance(reader);
         return !importer->backup->error;
     }
-    log_finder_fini(&importer->finder);
+    use_pool(importer, pool);
     if (!list_imported(importer))
         return false;
     while (reader->has_record && backup_tick(importer->backup) && note_progress(importer) && import_next(importer))
         continue;
-    return writes_finish(&importer->writes, UINT64_MAX);
+    importer->journal_ns = 0; /* A repeated import shall skip the pool. */
+    return writes_finish(&importer->writes, UINT64_MAX) && (!reader->has_more || note_progress(importer));
 }
 
 static bool import_all(struct importer *importer)
@@ -174,13 +213,12 @@ static bool import_all(struct importer *importer)
     importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
     importer->finder.prefix = key_copy_slice(&reader->prefix);
     importer->begin_ns = clock_now_ns();
-    if (!import_choose_pools(importer) ||
-        (reader->has_header && !journal_read(backup, &importer->journal, reader->id, importer->finder.prefix)) ||
-        !check_order(importer) || !begin_or_resume(importer))
+    if (!import_choose_pools(importer) || !for_each_pool(importer, check_journal) ||
+        !for_each_pool(importer, begin_or_resume))
         return false;
     while (reader->has_more && import_pool(importer))
         continue;
-    return !backup->error && (backup->report.damage_count > 0 || add_to_journal(importer, JOURNAL_COMPLETE));
+    return backup->report.damage_count == 0 && for_each_pool(importer, note_completion);
 }
 
 /* ---------------------------------------------------------------- the calls */
@@ -198,6 +236,7 @@ static bool run(struct importer *importer, const char *path, int fd)
     report->total_bytes = reader->size_bytes;
     report->prefix_bytes = reader->prefix.bytes;
     memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
+    snprintf(report->pool, sizeof report->pool, "%s", reader->header.pool);
     if (backup->client && (reader->has_more || report->damage_count == 0))
         import_all(importer);
     for (; !backup->client && reader->has_more; reader_advance(reader))

@@ -9,30 +9,38 @@
 #include "client/lib/backup/reader.h"
 #include "client/lib/backup/writes.h"
 
+/** One pool of the file, or all its pools of the cluster file. */
+struct import_pool {
+    struct export_pool source;
+    struct pool target; /* as in struct backup */
+    struct journal journal;
+    uint64_t resume_offset; /* an interrupted import has written the records before it */
+};
+
 struct importer {
     struct backup *backup;
     bool keeps_existing;
     bool is_forced;
-    const char *source; /* if the handle has a pool: the only pool to take from the file; else NULL */
+    unsigned pool_count;
+    struct import_pool pools[POOL_COUNT_MAX + 2]; /* with a spare one for import_find_pool() */
+    struct import_pool *pool;                     /* the one in use */
     struct reader reader;
     struct writes writes;
     struct log_finder finder;
-    struct journal journal;
     uint64_t begin_ns;
     uint64_t journal_ns; /* when the next entry is due */
 
-    uint64_t resume_offset;  /* an interrupted import has written the records before it */
-    struct listing *listing; /* of the cluster, beside these records */
+    struct listing *listing; /* of the cluster, beside the records before `resume_offset` */
     bool has_listed;
     struct listed_key listed;
 };
 
 /** Count the reader's record, which needs no write. */
 void import_note(struct importer *importer);
-/** Check that the cluster has the pools to import into, and make the one for the journal the call's pool. */
+/** Fill in `pools`, and check that the cluster has them. */
 bool import_choose_pools(struct importer *importer);
-/** Make the pool for the records of `reader.pool` the call's. Also false if these records are left out. */
-bool import_use_pool(struct importer *importer);
+/** NULL: this pool of the file is left out, or the call has failed. */
+struct import_pool *import_find_pool(struct importer *importer, const struct export_pool *source);
 /** Import the log that begins with the reader's record, and go on to the record after it. */
 bool import_log(struct importer *importer);
 

@@ -83,7 +83,6 @@ static void note_entry(struct journal *journal, const struct listed_key *listed)
 bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix)
 {
     journal->id = id;
-    journal->pool = backup->pool;
     if (!backup_cluster(backup) || !choose_prefix(journal, backup, prefix))
         return !backup->error;
     __attribute__((cleanup(listing_destroy))) struct listing *listing = NULL;
@@ -107,11 +106,7 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
                                   entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
     __attribute__((cleanup(access_clear))) struct access access = {0};
     const struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .tag_floor = journal->last_tag};
-    const struct pool imported = backup->pool;
-    backup->pool = journal->pool;
-    access_run(backup, &access, op);
-    backup->pool = imported;
-    if (backup->error)
+    if (!access_run(backup, &access, op))
         return false;
     if (access.error)
         return access_fail(backup, &access, "write to the cluster", (struct slice){0});

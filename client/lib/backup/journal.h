@@ -1,6 +1,6 @@
 /*
- * The journal of imports, in the target cluster: which export was imported last, and how far. It is kept there because
- * it describes that cluster's data, and must vanish with it. Its entries are tombstones, so no listing shows them, and
+ * The journal of imports, in the call's pool: which export was imported last, and how far. It is kept there because
+ * it describes that pool's data, and must vanish with it. Its entries are tombstones, so no listing shows them, and
  * the one with the largest tag counts (docs/reference/export-format.md, "The journal of imports").
  */
 #ifndef CLIENT_LIB_BACKUP_JOURNAL_H
@@ -21,7 +21,6 @@ struct journal_entry {
 struct journal {
     uint64_t id;            /* of the export that is being imported */
     struct key_copy prefix; /* of its keys; empty: this client cannot keep a journal */
-    struct pool pool;       /* that holds it: the call's pool at journal_read() */
     struct journal_entry last;
     struct tag last_tag;
     unsigned writer_count;

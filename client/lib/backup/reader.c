@@ -196,6 +196,14 @@ bool reader_enter(struct reader *reader, const char *pool)
     return !reader->backup || !reader->backup->error;
 }
 
+const struct export_pool *reader_pool(const struct reader *reader, const char *name)
+{
+    for (unsigned i = 0; i < reader->pool_count; i++)
+        if (strcmp(reader->pools[i].name, name) == 0)
+            return &reader->pools[i];
+    return NULL;
+}
+
 /* ---------------------------------------------------------------- opening */
 
 static bool read_header(struct reader *reader)

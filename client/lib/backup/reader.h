@@ -38,7 +38,7 @@ struct reader {
     char pool[POOL_NAME_BYTES_MAX + 1]; /* of reader_enter() */
 
     bool has_more;               /* false: the file has ended, or the call has failed */
-    bool has_record;             /* the same, and the record is of `pool` */
+    bool has_record;             /* false also if the record is not of `pool` */
     struct export_record record; /* of a register; lent until reader_advance() */
     uint64_t record_offset;
 };
@@ -51,5 +51,13 @@ void reader_close(struct reader *reader);
 bool reader_advance(struct reader *reader);
 /** Go on to the records of this pool, if there are any. Pools follow in the order of their names, "" first. */
 bool reader_enter(struct reader *reader, const char *pool);
+/** The file's description of this pool, or NULL. */
+const struct export_pool *reader_pool(const struct reader *reader, const char *name);
+
+/** Whether the file has only one pool, and that pool is not in the cluster file. */
+static inline bool reader_is_of_one_new_pool(const struct reader *reader)
+{
+    return reader->header.pool[0] && reader->pool_count > 0;
+}
 
 #endif
