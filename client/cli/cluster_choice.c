@@ -30,7 +30,7 @@ static enum areg_error add_file(struct cluster_choice *choice, const char *path,
     choice->timeout_ms = file->timeout_ms;
     if (!choice->keys.secret && file->secret_path[0])
         choice->keys.secret = file->secret_path;
-    if (!choice->pool && file->pool[0])
+    if (!choice->pool && file->has_pool)
         choice->pool = file->pool;
     if (file->values_path[0])
         choice->keys.values = file->values_path;

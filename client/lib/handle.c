@@ -177,7 +177,7 @@ static enum areg_error add_moved_of_environment(struct where *where, char why[WH
 static enum areg_error add_pool_of_environment(struct where *where, char why[WHY_BYTES])
 {
     const char *name = getenv("AREG_POOL");
-    if (where->pool[0] || !name || !name[0])
+    if (where->has_pool || !name || !name[0])
         return AREG_OK;
     if (!name_is_valid(name, POOL_NAME_BYTES_MAX))
         return why_fail(why, AREG_EINVAL, "AREG_POOL: a name must have " POOL_NAME_RULE);

@@ -116,9 +116,12 @@ static enum areg_error read_timeout(const config_setting_t *setting, struct wher
 static enum areg_error read_pool(const config_setting_t *setting, struct where *where, char why[WHERE_WHY_BYTES])
 {
     const char *name = config_setting_get_string(setting);
-    if (!name || !name_is_valid(name, POOL_NAME_BYTES_MAX))
+    if (!name)
+        return conf_blame(setting, why, "pool: write the name in double quotes");
+    if (name[0] && !name_is_valid(name, POOL_NAME_BYTES_MAX))
         return conf_blame(setting, why, "pool: a name must have " POOL_NAME_RULE);
     snprintf(where->pool, sizeof where->pool, "%s", name);
+    where->has_pool = true;
     return AREG_OK;
 }
 
@@ -173,6 +176,7 @@ enum areg_error where_parse_partial(const char *text, struct where *where, char 
     where->seed_count = where->host_key_count = where->moved.count = 0;
     where->secret_path[0] = where->values_path[0] = where->pool[0] = 0;
     where->timeout_ms = 0;
+    where->has_pool = false;
     why[0] = 0;
     if (!text || !*text)
         return why_fail(why, AREG_EINVAL, "no seeds and no settings file were given");

@@ -11,8 +11,9 @@
 struct where {
     unsigned seed_count; /* at least 1 after where_parse() */
     char seeds[HOST_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
-    uint32_t timeout_ms;                /* 0: not set */
-    char pool[POOL_NAME_BYTES_MAX + 1]; /* "": not set */
+    uint32_t timeout_ms; /* 0: not set */
+    bool has_pool;
+    char pool[POOL_NAME_BYTES_MAX + 1]; /* "": the pools of the cluster file */
     unsigned host_key_count;
     struct public_key host_keys[HOST_COUNT_MAX]; /* of the seeds */
     unsigned host_key_seeds[HOST_COUNT_MAX];     /* for each key, an index into `seeds` */

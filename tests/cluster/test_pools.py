@@ -76,6 +76,9 @@ class Names(PoolTest):
         must(harness.run([*command, "put", "k", "in b"], cluster.seeds))
         must(harness.run([*command, "put", "k", "in default", "--pool", ""], cluster.seeds))
         self.assertEqual(must(harness.run([*command, "get", "k", "--config", settings], cluster.seeds)).stdout, b"in a")
+        settings.write_text('pool = "";')
+        result = must(harness.run([*command, "get", "k", "--config", settings], cluster.seeds))
+        self.assertEqual(result.stdout, b"in default")
 
         async def get(pool: str) -> Any:
             async with areg.AsyncClient(cluster.seeds, pool=pool, timeout=30) as client:
