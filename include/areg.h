@@ -196,8 +196,8 @@ AREG_API enum areg_error areg_open_with_keys(struct areg_client **client, const 
 
 /**
  * Use the pool of this name for all keys, listings, locks, queues and logs of the handle. Each pool that was made by
- * "areg-reconfig pool create" has keys of its own. If the pool is one of the cluster file, the keys that belong to
- * others by their prefixes are refused.
+ * "areg-reconfig pool create" has keys of its own. With a pool of the cluster file, a key is refused if its prefix
+ * selects another pool.
  *
  * @name     Copied; it overrides the settings and AREG_POOL. NULL or "": the pools of the cluster file, by prefix.
  *
@@ -949,8 +949,8 @@ struct areg_import_options {
 
 /**
  * Write the registers of an export to the cluster. They get new tags, above those in the file. Other registers stay as
- * they are, and a log is never set back. A handle with a pool takes that pool out of the file; a file of a single pool
- * may have any name for it.
+ * they are, and a log is never set back. A handle with a pool takes that pool out of the file. It takes the whole
+ * file if that has one pool, or only pools of the cluster file.
  *
  * Returns  AREG_ECORRUPT: the file is cut or damaged; its intact records were imported. AREG_EVERSION: it is of a later
  *          format. AREG_ESTALE: it is out of order, and nothing was written. AREG_EINVAL: the cluster lacks a pool. If

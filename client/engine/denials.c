@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Whether the operation waits for the cluster file, its pool or a first configuration. */
+/* Whether the operation has no members to ask yet: it waits for the cluster file, its pool or a configuration. */
 static bool needs_seeds(const struct client *client, const struct operation *operation)
 {
     return !client->cluster || (operation->state == OP_WAITING && !operation->is_queued);
@@ -137,7 +137,7 @@ static const char *name_of(const struct operation *operation)
     return names[operation->kind];
 }
 
-/* Write "put with role read denied at s1, s2 and 3 more: REASON". Hosts are left out so that the reason fits. */
+/* Write "put in the pool a with role read denied at s1, s2 and 3 more: REASON". Only hosts are cut. */
 static void describe(const struct client *client, struct operation *operation, unsigned denied_count)
 {
     const enum denial denial = operation->outcome.denial;
@@ -146,7 +146,10 @@ static void describe(const struct client *client, struct operation *operation, u
     char *text = operation->outcome.detail;
     const size_t room_bytes = sizeof operation->outcome.detail;
     const size_t tail_bytes = sizeof " and 256 more: " + strlen(reason);
-    size_t used_bytes = (size_t)snprintf(text, room_bytes, "%s%s%s denied at ", name_of(operation),
+    const bool may_have_pools = denial == DENIAL_PREFIX && client->map && client->map->serial > 0;
+    const struct map_pool *pool = may_have_pools ? map_pool_of_shard(client->map, operation->shard) : NULL;
+    size_t used_bytes = (size_t)snprintf(text, room_bytes, "%s%s%s%s%s denied at ", name_of(operation),
+                                         pool ? " in the pool " : "", pool ? pool->pool.name : "",
                                          is_of_grant ? " with role " : "", is_of_grant ? role_name(client->role) : "");
     unsigned named_count = 0;
     for (unsigned i = 0; i < host_count_of(client, operation); i++) {

@@ -18,16 +18,20 @@ static enum areg_error refuse(struct operation *operation, const char *detail)
     return AREG_EINVAL;
 }
 
-static enum areg_error refuse_dropped(struct operation *operation)
+static enum areg_error refuse_dropped(const struct client *client, struct operation *operation)
 {
-    return refuse(operation, "the pool was deleted");
+    if (operation->shard - client->pool.shard_first >= client->pool.shard_count)
+        return refuse(operation, "the pool was deleted");
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+             "the pool was deleted; to use a later pool named %s, open a new client", client->pool.name);
+    return AREG_EINVAL;
 }
 
 /* The configuration to begin with. Without an error and without a view, the operation has to wait. */
 static enum areg_error find_view(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     if (map_has_dropped(client->map, operation->shard))
-        return refuse_dropped(operation);
+        return refuse_dropped(client, operation);
     const bool is_genesis = shard_is_genesis(operation->shard);
     if (is_genesis && operation->shard >= client->cluster->shard_count)
         return refuse(operation, "there is no such shard");
@@ -48,7 +52,7 @@ static enum areg_error find_shard(struct client *client, struct operation *opera
     if (operation->kind == CLIENT_FIND_POOL) {
         operation->shard = operation->outcome.shard_first = client->pool.shard_first;
         operation->outcome.shard_count = client->pool.shard_count;
-        error = map_has_dropped(client->map, operation->shard) ? refuse_dropped(operation) : AREG_OK;
+        error = map_has_dropped(client->map, operation->shard) ? refuse_dropped(client, operation) : AREG_OK;
     } else {
         error = pool_route(client, operation);
     }
@@ -112,7 +116,7 @@ void dispatch_give_up(struct client *client, struct operation *operation, enum a
 
 void dispatch_dropped(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    dispatch_give_up(client, operation, refuse_dropped(operation), now_ns);
+    dispatch_give_up(client, operation, refuse_dropped(client, operation), now_ns);
 }
 
 void dispatch_denied(struct client *client, struct operation *operation, uint64_t now_ns)

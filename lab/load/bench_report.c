@@ -168,6 +168,8 @@ static void print_value_bytes(const struct load_options *options, FILE *to)
 static void print_load(const struct bench_result *result, FILE *to)
 {
     const struct load_options *options = result->options;
+    if (options->pool && options->pool[0])
+        fprintf(to, "pool %s, ", options->pool);
     fprintf(to, "mix %s, %" PRIu64 " keys (%s) of ", result->mix, options->keys.key_count, result->distribution);
     print_value_bytes(options, to);
     fprintf(to, ", ");
@@ -275,6 +277,8 @@ void bench_report_json(const struct bench_result *result, FILE *to)
             result->mix, options->keys.key_count, result->distribution, options->value_bytes_max,
             options->value_bytes_min, load_client_count(options), options->reader_count, options->writer_count,
             options->depth, options->rate_hz, result->seconds, result->total.configuration);
+    if (options->pool && options->pool[0])
+        fprintf(to, "\"pool\":\"%s\",", options->pool);
     for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++)
         print_kind_json(result, kind, to);
     print_generator_json(result, to);

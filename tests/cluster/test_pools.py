@@ -86,6 +86,8 @@ class Names(PoolTest):
 
         for pool in ("a", "b", "default"):
             self.assertEqual(asyncio.run(get(pool)), f"in {pool}".encode())
+        self.assertEqual(cluster.bench("--pool", "b", "--keys", 1, "--ops", 1)["pool"], "b")
+        self.assertEqual(len(self.client(cluster, "b").list_keys()), 2)
         self.assert_refused(cluster.areg("ls", "--pool", "a b"), 2, "the name of a pool")
 
         # The first put is encrypted before the client can tell whether its pool is one of the cluster file.
@@ -126,6 +128,7 @@ class Keys(PoolTest):
         for who, key, pool in ((rotated, "k", "a"), (rotated, "app/k", "b"), (rotated, "app/k", ""),
                                (prefixed, "app/k", "a")):  # fmt: skip
             self.assert_refused(who.areg("get", key, "--pool", pool), 7, "limited to other prefixes or pools")
+        self.assert_refused(rotated.areg("get", "app/k", "--pool", "b"), 7, "get in the pool b")
         self.assert_refused(rotated.areg("get", "app/k", "--pool", "c"), 2, "there is no pool c")
         self.assert_refused(prefixed.areg("export", "app/", "-o", cluster.dir / "app.areg"), 0, "pool a is left out")
 
