@@ -240,7 +240,7 @@ static void add_shards(struct machine *machine, uint32_t shard_first, uint32_t s
             (struct key_stream){.shard = shard, .has_more = true, .after = slice_ref(after)};
 }
 
-/* Without `cluster`, the options have the shards. */
+/* List the pools of `cluster` that may hold the prefix. If it is NULL, list the shards of the options. */
 static bool add_streams(struct machine *machine, const struct cluster *cluster)
 {
     const struct list_options *options = &machine->list_options;

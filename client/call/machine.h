@@ -43,8 +43,8 @@ struct machine_step {
 
 /** Options of a listing that areg.h does not offer. */
 struct list_options {
-    uint32_t shard_first;   /* list these shards, */
-    uint32_t shard_count;   /* unless there are none: then those of the engine's pools */
+    uint32_t shard_first;   /* of the shards to list */
+    uint32_t shard_count;   /* 0: list the pools that the engine uses */
     bool lists_deleted;     /* as in struct client_op */
     uint32_t key_count_max; /* on the pages of all shards together; 0: the default */
 };
@@ -58,7 +58,7 @@ struct log_sizes {
 struct machine_options {
     uint32_t timeout_ms; /* if the request has none */
     uint64_t random_seed;
-    bool uses_pool; /* the engine has the name of a pool */
+    bool uses_pool; /* client_use_pool() has named one */
     struct list_options listing;
     struct log_sizes log;
 };

@@ -19,7 +19,7 @@ static struct view *view_of(struct client *client, struct config *config)
 
 enum areg_error errand_submit(struct client *client, struct operation *operation, const struct client_op *op)
 {
-    /* A visit asks the only member of a configuration that no host stores. */
+    /* Questions go to the members of a configuration, so a visit makes one up, with the host as its only member. */
     struct config config = {.code = {.dap = DAP_ABD, .n = 1, .k = 1}, .member_count = 1};
     if (op->kind == CLIENT_VISIT)
         config.members[0] = *op->host;

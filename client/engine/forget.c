@@ -1,13 +1,13 @@
 /*
- * Forgets the peers that no configuration names, so that a long-lived client outlasts any number of hosts. A shard that
- * is no longer used would keep its last members for ever. So its configuration is forgotten when a member has gone.
+ * Forgets the peers that no configuration names, so that a long-lived client outlasts any number of hosts. An unused
+ * shard would keep its last members for ever, so its configuration is forgotten when one of them has left the cluster.
  */
 #include "client/engine/engine.h"
 
 /* A peer is forgotten by the second sweep that finds it unused. */
 #define SWEEP_NS UINT64_C(5000000000)
 
-/* Until a map is founded, only the number of peers shows that many of them have left the cluster. */
+/* No map may show who has left. So if very many peers are down (`is_crowded`), all of these count as gone. */
 static bool has_left(const struct client *client, const struct member *member, bool is_crowded)
 {
     return is_crowded || (client->map->serial > 0 && map_host_index(client->map, &member->id) < 0);

@@ -107,7 +107,7 @@ void locate_if_moved(struct client *client, uint32_t shard, uint64_t now_ns)
         locate_nearby(client, shard, now_ns);
 }
 
-/* Whether the hosts that answer have replied, since the operation began, that they have no configuration. */
+/* Whether all hosts were asked since the operation began, and those that answer have no configuration of the shard. */
 static bool is_nowhere(const struct known_shard *known, const struct operation *operation, uint64_t now_ns)
 {
     return known->asks_all && known->is_disowned && known->hinted_ns >= operation->outcome.begin_ns &&

@@ -118,7 +118,7 @@ static enum areg_error refuse(struct operation *operation, enum areg_error error
     return error;
 }
 
-/* A host that has left the cluster may still be a seed, and gets no later maps. */
+/* The copy must be newer than the choice of the name, and from a host that stays: others get no later maps. */
 static bool has_fresh_copy(const struct client *client)
 {
     const int holder = map_host_index(client->map, &client->peers[client->news.holder].name.host);
@@ -141,7 +141,7 @@ enum areg_error pool_find(struct client *client, struct operation *operation, ui
     return AREG_OK;
 }
 
-/* What the map in the register, or NULL without one, has under the pool's name. */
+/* Bind the name by the map of the register, which is NULL if the cluster has no map. */
 static enum areg_error bind_name(struct client *client, const struct map *map)
 {
     const char *name = client->pool.name;
@@ -182,6 +182,7 @@ struct map *pool_take_lookup(struct client *client, const struct client_done *do
     return map;
 }
 
+/* Write `genesis_value` in place of the value, if the key's pool is in the cluster file. */
 static void choose_value(struct operation *operation)
 {
     if (shard_is_genesis(operation->shard)) {

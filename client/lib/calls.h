@@ -108,7 +108,7 @@ struct calls {
     struct timer_heap timers; /* with room for all attached calls */
     struct random_source random;
     const struct cluster *cluster; /* lent by the engine; NULL: not known yet */
-    struct pool pool;              /* with `cluster`: the handle's pool, if that is not of the cluster file */
+    struct pool pool;              /* the handle's, set with `cluster`; zeroed for pools of the cluster file */
     struct lane *lanes;            /* by shard, from the first one of `pool` on */
     struct lane first_lane;        /* for all shards while `lanes` is NULL */
     uint32_t pool_ticket_counts[POOL_COUNT_MAX];
@@ -153,7 +153,7 @@ void calls_destroy(struct areg_client *client);
 void admission_init(struct calls *calls);
 /** The cluster map is known: give each shard its lane. */
 void admission_take_cluster(struct calls *calls);
-/** The handle has another pool. No call may be attached. */
+/** Drop the lanes, because the handle's pool has changed. No call may be attached. */
 void admission_forget_cluster(struct calls *calls);
 /** Whether the call has its turn, or needs none. Otherwise it is queued, and becomes ready when it has the turn. */
 bool admission_take_turn(struct handle_call *call);

@@ -5,8 +5,8 @@
  *
  * Each value has an AES-256-GCM key of its own: BLAKE2b of the bytes before the tag, keyed with the ring's key. So any
  * number of clients may share a ring without agreeing on nonces. The tag also covers the register's key, so that a
- * value cannot be moved to another register. Outside the pools of the cluster file, the pool's name follows those bytes
- * in the hash.
+ * value cannot be moved to another register. The hash also covers the name of the pool, except in the pools of the
+ * cluster file.
  *
  * The salt is random, except that it begins with "data" if the value is no part of a log. So an import without the keys
  * can tell which values it may overwrite. Release 0.1.0 marks no value.

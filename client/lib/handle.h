@@ -29,7 +29,7 @@ struct ticket {
     struct slice key;  /* of a GET whose value is to be decrypted; counted */
     bool is_stat;      /* the caller wants only tag and size, also if the engine runs a GET */
     bool is_as_stored; /* the value is neither encrypted nor decrypted */
-    bool is_shared;    /* not one of the handle's: the context of operations that are submitted to the engine */
+    bool is_shared;    /* map_run() owns it, and uses it for all operations of its job */
     bool is_kept;      /* the operation has ended, and its outcome waits for areg_next() */
     uint32_t generation;
     uint32_t next; /* number of the next ticket in the free list or the kept list */
@@ -164,7 +164,7 @@ size_t handle_turn(struct areg_client *client);
 size_t handle_run(struct areg_client *client, uint64_t until_ns);
 /** Wait until a host has sent the cluster map; NULL if none has by `until_ns`, or if all seeds have refused. */
 const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns);
-/** The same, and wait for a seed's copy of the map. Returns handle_map(). */
+/** Wait for the cluster file, and for a copy of the map if a seed has announced one. Returns handle_map(). */
 struct map *handle_await_map(struct areg_client *client, uint64_t until_ns);
 /** The newest map that the handle has seen, one reference; NULL: no host has answered yet. */
 struct map *handle_map(struct areg_client *client);

@@ -50,7 +50,7 @@ struct hub_seat {
     int cancel_state;                 /* its thread's pthread cancel state before it took the lock */
     atomic_bool is_interrupted;       /* end its current wait, or else its next one */
     uint64_t peer_births;             /* client_peer_births() when all peers last had their lines */
-    unsigned line_count;              /* of the entries of `lines` that are set */
+    unsigned line_count;              /* entries of `lines` that are initialized */
     uint16_t lines[DEALER_COUNT_MAX]; /* line of each peer; LINE_NONE: it has none */
     uint16_t peers[DEALER_COUNT_MAX]; /* peer of each line; LINE_NONE: this handle does not use the line */
     uint64_t packets_sent;

@@ -48,7 +48,7 @@ enum areg_error map_update(struct areg_client *client, enum map_goal goal, map_e
                            struct map_job **job)
 {
     enum areg_error error = map_run(client, &(struct map_job_options){.goal = MAP_READ, .may_write = true}, job);
-    /* Each conflict is another admin's success. */
+    /* The loop needs no limit: each conflict means that another admin's edit has succeeded. */
     for (bool is_due = error == AREG_OK; is_due;) {
         struct map_job *last = *job;
         struct map *base = map_job_result(last)->map;

@@ -208,7 +208,10 @@ static enum areg_error validate(struct areg_client *client, const struct areg_re
     return AREG_OK;
 }
 
-/* Until the cluster file is known, the pool may be one of it or not. Then the engine gets a value for either case. */
+/*
+ * A value is bound to the name of its pool, except in the pools of the cluster file. If that file has not arrived yet,
+ * encrypt the value both ways, and let the engine choose.
+ */
 static enum areg_error encrypt_value(struct areg_client *client, struct client_op *op, struct slice *stored)
 {
     const char *pool = handle_new_pool(client);

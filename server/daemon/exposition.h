@@ -24,7 +24,7 @@ struct label {
 #define LABELS(...) ((const struct label[]){__VA_ARGS__, {0}})
 
 void exposition_family(FILE *to, const char *name, enum family_type type, const char *help);
-/** `labels` ends with one without a name; NULL: there are none. */
+/** `labels` is NULL, or ends with a label that has no name. */
 void exposition_sample(FILE *to, const char *name, const struct label *labels, double value);
 /** All samples of a histogram, in seconds. */
 void exposition_latency(FILE *to, const char *name, const struct latency *latency);

@@ -13,7 +13,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* Between two judgements. With many shards it is longer, so that a judge spends little of its time on them. */
+/* The pause between two judgements. It grows with the number of shards, which bounds the time spent on them. */
 enum { PAUSE_MS = 5000, SHARD_PAUSE_MS = 3 };
 /* A judgement asks all hosts, so only the first hosts of the map that run and serve metrics make one. */
 enum { JUDGE_COUNT = 5 };
@@ -21,7 +21,7 @@ enum { JUDGE_COUNT = 5 };
 /* That of `areg-reconfig status`. */
 #define TIMEOUT_NS UINT64_C(5000000000)
 #define ROLL_CALL_NS UINT64_C(1000000000)
-/* Several hosts ask all others, so a state that may pass is looked at less often than an admin's command does. */
+/* The pause before a transient state is checked again. It is longer than a command's, since several hosts judge. */
 #define SETTLE_PAUSE_NS UINT64_C(1000000000)
 
 struct health_monitor {

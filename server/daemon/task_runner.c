@@ -20,7 +20,7 @@
 /* Tasks load at least this often, because the writer drops their notes without notice if the disk is full. */
 #define LOAD_NS UINT64_C(60000000000)
 
-/* A load walks through all configurations. The pause for each of them bounds the share of time that loads take. */
+/* A load walks through all configurations. The next load waits this long for each, which bounds their CPU time. */
 #define LOAD_PAUSE_NS UINT64_C(10000)
 
 struct lane {
@@ -30,7 +30,7 @@ struct lane {
     bool is_started;
     int wake_fd;
     _Atomic uint64_t load_ns; /* of the next load */
-    uint64_t rested_ns;       /* but not before */
+    uint64_t rested_ns;       /* no load begins before */
     struct log_limit trouble;
 };
 

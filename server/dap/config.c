@@ -88,7 +88,7 @@ static enum areg_error check_serial(struct store_txn *txn, const struct request 
     return error ? error : serial_raise(txn, request->map_serial);
 }
 
-/* The same for an acceptor. An older release would take a founding for a successor. */
+/* check_serial() for an acceptor. It also refuses older releases after a founding: they would take it for a change. */
 static enum areg_error admit_proposer(const struct seat *seat, const struct request *request, struct reply *reply,
                                       struct acceptor *acceptor)
 {

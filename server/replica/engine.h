@@ -35,7 +35,7 @@ struct deletion_scan {
     bool has_removed;   /* in the open transaction */
 };
 
-/* The host's copy of the map, or map 0. All three are counted. */
+/* The host's copy of the map, or map 0. The three pointers each hold a reference. */
 struct map_copy {
     _Atomic(struct map *) stored; /* other threads use it only after memberships_enter() */
     struct map *written;          /* by the open transaction; NULL: none */

@@ -10,7 +10,7 @@
 
 /** DENIAL_NONE, DENIAL_ROLE or DENIAL_PREFIX. `map` is the host's copy, which has the names of the pools; or NULL. */
 enum denial guard_judge(const struct grant *grant, const struct map *map, const struct request *request) MUST_USE;
-/** Whether a denial is only for lack of a later map. Then the request gets REPLY_BUSY. */
+/** Whether the host needs a later map to know the request's pool. Then the request gets REPLY_BUSY, not a denial. */
 bool guard_awaits_map(const struct grant *grant, const struct map *map, const struct request *request);
 
 #endif

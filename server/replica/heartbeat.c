@@ -72,7 +72,7 @@ static bool add_final_members(struct heartbeat *heartbeat)
     return has_memory;
 }
 
-/* A new shard has none. All its members join at once, and must not all greet all hosts after each commit. */
+/* A new shard has no predecessor to look for. Otherwise all its members would greet all hosts at once. */
 static bool lacks_predecessor(const struct heartbeat *heartbeat)
 {
     const struct config_snapshot *configs = heartbeat->configs;

@@ -37,7 +37,7 @@ struct membership {
     bool speaks; /* the host has registered: clear `is_silent` */
     bool leaves;
     bool has_news;           /* private: it is in the list `changed` */
-    struct membership *also; /* private: the next in that list, or in `removed` */
+    struct membership *also; /* private: the next membership in `changed` or in `removed` */
     uint64_t missed_ns;      /* when it last reported a missed write; 0: never */
     uint64_t remove_ns;      /* if it is emptied: when to delete its records; UINT64_MAX: never */
 

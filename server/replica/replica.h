@@ -39,7 +39,7 @@ struct replica_options {
 };
 
 #define REPLICA_GRACE_NS UINT64_C(500000000)
-/* For so long, late clients are answered RETIRED. Then they get UNKNOWN_CONFIG, with the same `next`. */
+/* How long a retired configuration answers RETIRED. Afterwards the answer is UNKNOWN_CONFIG, with the same `next`. */
 #define REPLICA_LINGER_NS UINT64_C(5000000000)
 
 /**

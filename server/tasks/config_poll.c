@@ -14,8 +14,8 @@
 struct shard_poll {
     bool is_polled;       /* otherwise it is removed when no operation runs */
     bool is_refused;      /* the latest configuration names another incarnation of the host */
-    uint32_t noted_index; /* of the finalized configuration in its last note, */
-    uint64_t noted_load;  /* and the load before that. The writer may have dropped notes from before a load */
+    uint32_t noted_index; /* of the finalized configuration in its last note */
+    uint64_t noted_load;  /* `load_count` then. After a load the note is repeated: the writer may have dropped it */
     uint64_t due_ns;      /* 0: not chosen yet */
     uint64_t id;          /* of the running operation; 0: none */
 };
