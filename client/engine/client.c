@@ -43,6 +43,7 @@ struct client *client_create(const struct client_options *options, uint64_t now_
     client->operations = calloc(options->inflight_max + 1, sizeof(struct operation *));
     client->free_slots = calloc(options->inflight_max + 1, sizeof *client->free_slots);
     client->confirmations.items = calloc(CONFIRM_PENDING_MAX, sizeof *client->confirmations.items);
+    client->confirmations.ride = 1;
     if (!client->peers || !client->operations || !client->free_slots || !client->confirmations.items) {
         client_destroy(client);
         return NULL;
@@ -320,7 +321,7 @@ void client_cancel_all(struct client *client, uint64_t now_ns)
 void client_flush(struct client *client, uint64_t now_ns)
 {
     (void)now_ns;
-    confirm_ride(&client->confirmations);
+    confirm_flush(&client->confirmations);
 }
 
 /* ---------------------------------------------------------------- the map and the pool */

@@ -1,10 +1,11 @@
 /*
  * Confirmations tell hosts that an operation with some tag has completed (docs/internals/protocol.md, "Confirmation").
- * They only save storage and rounds, so they wait to be sent along with a request, and are dropped when the queue is
+ * They only save storage and rounds, so they wait for a request to the same host, and are dropped when the queue is
  * full.
  */
 #include "client/engine/engine.h"
 #include "core/ablation.h"
+#include "core/minmax.h"
 
 static struct confirmation *item_at(const struct confirmations *confirmations, uint32_t index)
 {
@@ -21,48 +22,77 @@ void confirm_later(struct client *client, struct view *view, struct slice key, s
     if (confirmations->end - confirmations->first == CONFIRM_PENDING_MAX)
         return;
     *item_at(confirmations, confirmations->end++) = (struct confirmation){
-        .view = view_ref(view), .key = slice_ref(key), .tag = tag, .due = members, .due_ns = now_ns + CONFIRM_DELAY_NS};
+        .view = view_ref(view), .key = slice_ref(key), .tag = tag, .due = members, .queued_ns = now_ns};
     if (confirmations->end - confirmations->first > CONFIRM_PENDING_MAX / 2)
-        confirm_ride(confirmations);
+        confirm_flush(confirmations);
 }
 
-void confirm_ride(struct confirmations *confirmations)
+void confirm_ride(struct client *client, const struct view *view, uint64_t now_ns)
 {
-    confirmations->ready = confirmations->end;
+    struct confirmations *confirmations = &client->confirmations;
+    if (confirmations->first == confirmations->end)
+        return;
+    for (unsigned i = 0; i < view->config.member_count; i++)
+        client->peers[view->peers[i]].ride = confirmations->ride;
+    confirmations->next = confirmations->first;
+    confirmations->ride_end = confirmations->end;
+    confirmations->ride_ns = now_ns;
+}
+
+void confirm_flush(struct confirmations *confirmations)
+{
+    confirmations->next = confirmations->first;
+    confirmations->ready = confirmations->ride_end = confirmations->end;
 }
 
 void confirm_tick(struct confirmations *confirmations, uint64_t now_ns)
 {
     if (confirm_wake_ns(confirmations) <= now_ns)
-        confirm_ride(confirmations);
+        confirm_flush(confirmations);
 }
 
 uint64_t confirm_wake_ns(const struct confirmations *confirmations)
 {
     if (confirmations->ready == confirmations->end)
         return UINT64_MAX;
-    return item_at(confirmations, confirmations->ready)->due_ns;
+    const uint64_t queued_ns = item_at(confirmations, confirmations->ready)->queued_ns;
+    return u64_min(u64_max(queued_ns, confirmations->ride_ns) + CONFIRM_DELAY_NS, queued_ns + CONFIRM_DELAY_NS_MAX);
 }
 
 static void drop_first(struct confirmations *confirmations)
 {
+    confirmations->ready += confirmations->ready == confirmations->first;
     struct confirmation *item = item_at(confirmations, confirmations->first++);
     slice_unref(&item->key);
     view_unref(item->view);
 }
 
+/* A member that gets the item at `next` now; -1: none does. */
+static int next_member(const struct client *client)
+{
+    const struct confirmations *confirmations = &client->confirmations;
+    const struct confirmation *item = item_at(confirmations, confirmations->next);
+    const bool is_ready = confirmations->next - confirmations->first < confirmations->ready - confirmations->first;
+    for (unsigned i = 0; i < item->view->config.member_count; i++)
+        if (voters_has(item->due, i) && (is_ready || client->peers[item->view->peers[i]].ride == confirmations->ride))
+            return (int)i;
+    return -1;
+}
+
 bool confirm_next_send(struct client *client, struct client_send *send)
 {
     struct confirmations *confirmations = &client->confirmations;
-    while (confirmations->first != confirmations->ready) {
-        struct confirmation *item = item_at(confirmations, confirmations->first);
-        if (item->due.bits == 0) {
-            drop_first(confirmations);
+    while (confirmations->next != confirmations->ride_end) {
+        struct confirmation *item = item_at(confirmations, confirmations->next);
+        const int member_index = next_member(client);
+        if (member_index < 0) {
+            if (confirmations->next++ == confirmations->first && item->due.bits == 0)
+                drop_first(confirmations);
+            confirmations->ride += confirmations->next == confirmations->ride_end;
             continue;
         }
-        const unsigned member_index = (unsigned)__builtin_ctz(item->due.bits);
-        voters_remove(&item->due, member_index);
-        if (!peer_is_reachable(client, item->view, member_index))
+        voters_remove(&item->due, (unsigned)member_index);
+        if (!peer_is_reachable(client, item->view, (unsigned)member_index))
             continue;
         send->peer_index = item->view->peers[member_index];
         send->request.kind = MESSAGE_CONFIRM;

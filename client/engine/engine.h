@@ -70,6 +70,7 @@ struct client_peer {
     uint64_t silent_since_ns;  /* time of the first request after the last reply; 0: none */
     uint64_t awaited_since_ns; /* the same, greetings included, and without requests that are known to be lost */
     uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
+    uint32_t ride;             /* the last one for confirmations that has gone to it */
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
     bool is_greeted;           /* on this connection */
     bool was_passed_over;      /* seeds: its cluster map was not taken at its first reply */
@@ -358,17 +359,23 @@ struct confirmation {
     struct slice key;  /* counted */
     struct tag tag;
     struct voters due;
-    uint64_t due_ns;
+    uint64_t queued_ns;
 };
 
-/* How long a confirmation waits to be sent along with a request: the time of a few consecutive operations. */
+/* Confirmations are sent alone when there has been no ride for the time of a few consecutive operations. */
 #define CONFIRM_DELAY_NS UINT64_C(5000000)
+/* And when the oldest has waited this long, because the rides have gone to other hosts. */
+#define CONFIRM_DELAY_NS_MAX UINT64_C(50000000)
 
 struct confirmations {
     struct confirmation *items; /* a ring of CONFIRM_PENDING_MAX */
     uint32_t first;
-    uint32_t ready; /* items before this index are due now */
+    uint32_t ready; /* items before this index go to all their members now */
     uint32_t end;
+    uint32_t next;     /* to look at */
+    uint32_t ride_end; /* items before this index go to the hosts of the present ride */
+    uint32_t ride;     /* its number */
+    uint64_t ride_ns;  /* of the last one */
 };
 
 /* ---------------------------------------------------------------- the engine */
@@ -446,8 +453,10 @@ struct operation *chain_leave(struct client *client, struct operation *write);
 /** Remember that an operation of this tag has completed; `key` and `view` are referenced. */
 void confirm_later(struct client *client, struct view *view, struct slice key, struct tag tag, struct voters members,
                    uint64_t now_ns);
-/** Send all queued confirmations along with the next requests. */
-void confirm_ride(struct confirmations *confirmations);
+/** Requests go to all members of `view` now: a ride. Send their queued confirmations in the same packets. */
+void confirm_ride(struct client *client, const struct view *view, uint64_t now_ns);
+/** Send all queued confirmations now. */
+void confirm_flush(struct confirmations *confirmations);
 void confirm_tick(struct confirmations *confirmations, uint64_t now_ns);
 uint64_t confirm_wake_ns(const struct confirmations *confirmations);
 bool confirm_next_send(struct client *client, struct client_send *send);

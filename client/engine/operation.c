@@ -164,9 +164,8 @@ void operation_enter(struct client *client, struct operation *operation, enum op
     change_state(operation, state);
     operation->entered_ns = now_ns;
     operation->hint_ns = now_ns + HINT_NS_FIRST;
-    /* When requests go to every member, send the queued confirmations along. */
-    if (operation->ask.spared.bits == 0)
-        confirm_ride(&client->confirmations);
+    if (operation->view && operation->ask.spared.bits == 0)
+        confirm_ride(client, operation->view, now_ns);
     operation_settle(client, operation);
 }
 

@@ -84,12 +84,30 @@ static void they_wait_for_their_time_or_for_a_ride(void **state)
     assert_int_equal(take(1, 3), 6);
     assert_int_equal(confirm_wake_ns(&client->confirmations), UINT64_MAX);
     add(3, START_NS);
-    confirm_ride(&client->confirmations);
+    confirm_ride(client, &view, START_NS);
     add(4, START_NS + 5);
     assert_int_equal(take(3, 3), 3);
     assert_int_equal(confirm_wake_ns(&client->confirmations), START_NS + 5 + CONFIRM_DELAY_NS);
     client_flush(client, START_NS + 6);
     assert_int_equal(take(4, 3), 3);
+}
+
+static void a_ride_takes_only_those_for_its_own_hosts_and_the_others_wait_for_a_while(void **state)
+{
+    (void)state;
+    const struct view other = {.config.member_count = 2, .peers = {1, 3}};
+    add(1, START_NS);
+    add(2, START_NS);
+    uint64_t now_ns = START_NS;
+    for (unsigned count = 2; now_ns < START_NS + CONFIRM_DELAY_NS_MAX; now_ns += CONFIRM_DELAY_NS / 2, count = 0) {
+        confirm_tick(&client->confirmations, now_ns);
+        confirm_ride(client, &other, now_ns);
+        assert_int_equal(take(1, 1), count);
+    }
+    assert_int_equal(confirm_wake_ns(&client->confirmations), now_ns);
+    confirm_tick(&client->confirmations, now_ns);
+    assert_int_equal(take(1, 2), 4);
+    assert_int_equal(client->confirmations.first, client->confirmations.end);
 }
 
 static void many_do_not_wait_and_too_many_are_dropped(void **state)
@@ -109,7 +127,7 @@ static void many_do_not_wait_and_too_many_are_dropped(void **state)
         const uint64_t first = next;
         for (unsigned i = 0; i < 300; i++)
             add(next++, START_NS);
-        confirm_ride(&client->confirmations);
+        confirm_ride(client, &view, START_NS);
         assert_int_equal(take(first, 3), 900);
     }
 }
@@ -128,11 +146,11 @@ static void hosts_that_are_down_are_left_out(void **state)
 {
     (void)state;
     add(1, START_NS);
-    confirm_ride(&client->confirmations);
+    confirm_ride(client, &view, START_NS);
     client->peers[1].is_up = false;
     assert_int_equal(take(1, 2), 2);
     add(2, START_NS);
-    confirm_ride(&client->confirmations);
+    confirm_ride(client, &view, START_NS);
     client->peers[0].is_up = client->peers[2].is_up = false;
     assert_int_equal(take(2, 1), 0);
     assert_int_equal(client->confirmations.first, client->confirmations.end);
@@ -144,7 +162,7 @@ static void what_waits_is_freed_with_the_client(void **state)
     for (uint64_t z = 1; z <= 10; z++)
         add(z, START_NS);
     struct client_send send;
-    confirm_ride(&client->confirmations);
+    confirm_ride(client, &view, START_NS);
     assert_true(confirm_next_send(client, &send));
 }
 
@@ -152,8 +170,11 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        CASE(they_wait_for_their_time_or_for_a_ride),    CASE(many_do_not_wait_and_too_many_are_dropped),
-        CASE(what_is_for_nobody_or_nothing_is_not_kept), CASE(hosts_that_are_down_are_left_out),
+        CASE(they_wait_for_their_time_or_for_a_ride),
+        CASE(a_ride_takes_only_those_for_its_own_hosts_and_the_others_wait_for_a_while),
+        CASE(many_do_not_wait_and_too_many_are_dropped),
+        CASE(what_is_for_nobody_or_nothing_is_not_kept),
+        CASE(hosts_that_are_down_are_left_out),
         CASE(what_waits_is_freed_with_the_client),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
