@@ -163,6 +163,11 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
                               uint64_t *id) MUST_USE;
 /** Operations that may still be submitted before AREG_EBUSY. */
 unsigned client_room(const struct client *client);
+/**
+ * When the client last missed a member of the configuration `source` that is still down, among those that `map` keeps
+ * at that address. 0: they are all up.
+ */
+uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct slice source, const struct map *map);
 /** Cancel one operation; AREG_EINVAL if it is not running. Its outcome is AREG_ECANCELED or AREG_EMAYBE. */
 enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t id) MUST_USE;
 void client_cancel_all(struct client *client, uint64_t now_ns);

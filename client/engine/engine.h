@@ -480,6 +480,8 @@ void peer_forget_refusals(struct client *client, uint64_t now_ns);
 bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now_ns);
 /** Whether the peer has long been silent. Operations then wait for it only if they need its answer. */
 bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns);
+/** For a peer that is down: when the client first missed it. */
+uint64_t peer_down_ns(struct client *client, unsigned peer_index, uint64_t now_ns);
 uint64_t peer_hedge_ns(const struct client *client);
 void peer_note_sent(struct client *client, unsigned peer_index, uint64_t now_ns);
 /** The peer has answered something, or has just connected. */

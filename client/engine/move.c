@@ -13,9 +13,11 @@
 #include "client/dap/excuse.h"
 #include "core/ablation.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 struct voters move_adopters(const struct config *source, const struct config *target)
 {
@@ -134,6 +136,21 @@ static struct view *view_like_last(struct client *client, struct view **last, st
     if (!*last || !slice_equal((*last)->descriptor, descriptor))
         view_set(last, sequence_view(client, descriptor));
     return view_ref(*last);
+}
+
+uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct slice source, const struct map *map)
+{
+    struct view *view = view_like_last(client, &client->last_source, source);
+    uint64_t down_ns = 0;
+    for (unsigned i = 0; view && i < view->config.member_count; i++) {
+        const struct member *member = &view->config.members[i];
+        const int position = client->peers[view->peers[i]].is_up ? -1 : map_host_index(map, &member->id);
+        if (position >= 0 && map->hosts[position].weight > 0 &&
+            strcmp(map->hosts[position].address, member->address) == 0)
+            down_ns = u64_max(down_ns, peer_down_ns(client, view->peers[i], now_ns));
+    }
+    view_unref(view);
+    return down_ns;
 }
 
 enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op)

@@ -90,12 +90,18 @@ bool peer_is_slow(const struct client *client, unsigned peer_index, uint64_t now
     return peer->silent_since_ns && now_ns > peer->silent_since_ns + peer_hedge_ns(client);
 }
 
-bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns)
+uint64_t peer_down_ns(struct client *client, unsigned peer_index, uint64_t now_ns)
 {
     struct client_peer *peer = &client->peers[peer_index];
-    if (!peer->is_up && peer->absent_since_ns == 0)
+    if (peer->absent_since_ns == 0)
         peer->absent_since_ns = now_ns;
-    const uint64_t since_ns = peer->is_up ? peer->silent_since_ns : peer->absent_since_ns;
+    return peer->absent_since_ns;
+}
+
+bool peer_is_absent(struct client *client, unsigned peer_index, uint64_t now_ns)
+{
+    const struct client_peer *peer = &client->peers[peer_index];
+    const uint64_t since_ns = peer->is_up ? peer->silent_since_ns : peer_down_ns(client, peer_index, now_ns);
     return since_ns != 0 && now_ns >= since_ns + ASK_PATIENCE_NS;
 }
 

@@ -7,6 +7,7 @@
  *
  * Small values come with their page of keys, and are moved as a batch: one packet and one commit for each member.
  */
+#include "client/map/job.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/rescue.h"
@@ -47,6 +48,9 @@ enum { BATCH_COUNT_MIN = 16 };
 #define REST_NS_MAX UINT64_C(100000000)
 /* A page brings its values at once, so a lower rate limit leaves them to the moves. */
 enum { LISTED_BYTES_PER_S_MIN = 1 << 20 };
+/* The time that a host gets to restart, and how often a job looks whether it is back: see waits_for_restart(). */
+#define RESTART_NS UINT64_C(20000000000)
+#define RESTART_LOOK_NS UINT64_C(100000000)
 
 /** The registers that could not be moved at this attempt of a page. */
 struct stuck {
@@ -105,7 +109,8 @@ struct job {
     uint64_t again_ns;                                 /* do not retry before this time */
     uint64_t register_count;                           /* since the last note */
     uint64_t bytes;
-    uint64_t note_ns; /* when the next note is due */
+    uint64_t note_ns;   /* when the next note is due */
+    uint64_t waited_ns; /* for members that were down */
 };
 
 /** A running LIST or MOVE. */
@@ -119,6 +124,7 @@ struct running {
 
 struct transfers {
     struct task task;
+    struct map *map; /* counted: the host's copy */
     unsigned job_count;
     struct job *jobs[JOB_COUNT_MAX];
     struct running running[RUNNING_COUNT_MAX];
@@ -158,6 +164,7 @@ static void fini(struct task *task)
     struct transfers *all = (struct transfers *)task;
     for (unsigned i = 0; i < all->job_count; i++)
         job_destroy(all->jobs[i]);
+    map_unref(all->map);
 }
 
 /* ---------------------------------------------------------------- loading jobs */
@@ -249,6 +256,8 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     struct stored_transfer stored;
     enum areg_error error = AREG_OK;
     task->wake_ns = 0;
+    map_unref(all->map);
+    all->map = map_ref(input->configs->map);
     if (!task->is_loaded)
         all->moving_count_max = MOVING_COUNT_FIRST;
     for (unsigned i = 0; i < all->job_count; i++) {
@@ -357,10 +366,26 @@ static bool has_rested(struct transfers *all, const struct job *job, uint64_t no
     return false;
 }
 
+/*
+ * A register that moves while a member is down costs k fragments: to compute that member's fragment for its successor,
+ * or to repair it later. So a job waits a while for a host that stays in the map.
+ */
+static bool waits_for_restart(const struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
+{
+    if (!map_is_founded(all->map) || job->order.bytes > 0 || job->waited_ns >= RESTART_NS)
+        return false;
+    const uint64_t down_ns = client_member_down_ns(client, now_ns, job->source, all->map);
+    if (down_ns == 0 || now_ns >= down_ns + RESTART_NS)
+        return false;
+    job->again_ns = now_ns + RESTART_LOOK_NS;
+    job->waited_ns += RESTART_LOOK_NS;
+    return true;
+}
+
 static void move_some(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
     while (next_key(job) && all->moving_count < window_of(all, job) && has_rested(all, job, now_ns) &&
-           may_go_on(all, job, now_ns)) {
+           may_go_on(all, job, now_ns) && !waits_for_restart(all, job, client, now_ns)) {
         const struct client_op op = {
             .kind = CLIENT_MOVE, .key = job->key.key, .listed = job->key.has_content ? &job->key : NULL};
         if (!submit(all, job, client, now_ns, op))

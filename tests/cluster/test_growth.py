@@ -60,18 +60,15 @@ class SixthHost(GrowthTest):
         net = self.figures(host)["net"]
         return int(net["bytes_in"] + net["bytes_out"])
 
-    def end(self, dead: str | None = None) -> None:
-        """The slots that a dead host hands on are computed from three fragments each."""
+    def end(self) -> None:
         moved_bytes = self.figures("s6")["store"]["fragment_bytes"]
         # The new host puts each fragment through a connection to itself.
         sent_bytes = sum(map(self.traffic, self.cluster.addresses)) - self.uncounted_bytes - moved_bytes
-        hosts = self.hosts()
-        slots = [host["slots"] for host in hosts.values()]
-        rebuilt_share = (64 - hosts[dead]["slots"]) / hosts["s6"]["slots"] if dead else 0
+        slots = [host["slots"] for host in self.hosts().values()]
         print(f"slots {slots}; {moved_bytes} B moved, {sent_bytes / moved_bytes:.3f} times sent", file=sys.stderr)
         self.assertTrue(all(52 <= count <= 54 for count in slots), slots)
         # With few values, the messages of 53 changes weigh more, and a busy machine repeats some.
-        self.assertLessEqual(sent_bytes, ((1.3 if IS_SLOW else 2) + 2 * rebuilt_share) * moved_bytes)
+        self.assertLessEqual(sent_bytes, (1.3 if IS_SLOW else 2) * moved_bytes)
         self.load.wait_for_progress()
         self.load.end()
         self.expect_values()
@@ -117,7 +114,7 @@ class SixthHost(GrowthTest):
         harness.wait_until(lambda: self.rebalancers(self.cluster.addresses.keys() - {active}), 60, "another host acts")
         self.cluster.start_hosts(active)
         harness.must(harness.finish(command, 120))
-        self.end(dead=active)
+        self.end()
 
     @slow_only
     def test_hosts_complete_the_change_when_the_command_is_killed(self) -> None:
