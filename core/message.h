@@ -32,7 +32,7 @@ enum message_kind {
     MESSAGE_LIST_KEYS = 6, /* one page of keys, in the order of core/key.h */
     MESSAGE_STATUS = 7,    /* the host's counters */
     /* Messages about configurations (reconfig/). */
-    MESSAGE_READ_CONFIG = 8,  /* `next`, and nothing else [read-config] */
+    MESSAGE_READ_CONFIG = 8,  /* `next`, without any register [read-config] */
     MESSAGE_WRITE_CONFIG = 9, /* record `descriptor` as the pending successor of `config` [put-config] */
     MESSAGE_PREPARE = 10,     /* Paxos for the successor of `config`: promise this ballot */
     MESSAGE_ACCEPT = 11,      /* accept `descriptor` under this ballot; that of `config` itself is the empty vote */
@@ -385,6 +385,7 @@ struct reply {
         struct transfer_progress transfer;
         struct settle_reply settle;
         struct allow_reply allow;
+        bool is_restored;    /* READ_CONFIG: the host's data of this configuration comes from an accepted copy */
         uint64_t map_serial; /* REPLY_OLD_MAP */
         enum denial denial;  /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
     };

@@ -222,6 +222,9 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
         if (ask->question->needs_maps && !reply->hello.knows_maps)
             ask_fail(ask, AREG_EVERSION);
         break;
+    case ASK_READ_CONFIG:
+        ask->question->is_restored |= reply->is_restored;
+        break;
     case ASK_READ_MAP:
         *ask->question->copy = slice_ref(reply->payload);
         break;

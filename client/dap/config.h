@@ -25,6 +25,7 @@ struct config_question {
     struct voters older;                                   /* those of them that cannot store an empty vote */
 
     struct voters skipped; /* ACCEPT: members that are not asked */
+    bool is_restored;      /* READ_CONFIG: set if a member's data comes from an accepted copy */
 
     struct config_id cluster;                /* GREET: the digest that each member's cluster map must have */
     uint64_t incarnations[MEMBER_COUNT_MAX]; /* GREET: as reported by each member */

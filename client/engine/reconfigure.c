@@ -206,6 +206,7 @@ static void look(struct client *client, struct operation *operation, uint64_t no
     view_set(&reconfiguration->target, NULL);
     view_set(&reconfiguration->earlier, NULL);
     reconfiguration->order = (struct rescue_order){0};
+    reconfiguration->question.is_restored = false;
     if (is_linked(reconfiguration, reconfiguration->current))
         reconfigure_end(client, operation, AREG_OK);
     else if (reconfiguration->is_rescue && reconfiguration->current)
@@ -663,6 +664,19 @@ static bool look_again_if_retired(struct client *client, struct operation *opera
     return is_late;
 }
 
+/* An ordinary change would end the restore without raising the versions (docs/internals/map.md, "Rescue"). */
+static bool refuse_if_restored(struct client *client, struct operation *operation)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (reconfiguration->map_serial == 0 || reconfiguration->is_rescue || operation->ask.state != ASK_DONE ||
+        !reconfiguration->question.is_restored)
+        return false;
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+             "it was restored from copies, and waits for areg-reconfig rescue --force");
+    reconfigure_end(client, operation, AREG_EINVAL);
+    return true;
+}
+
 void reconfigure_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -675,7 +689,7 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
             operation_settle(client, operation);
         return;
     }
-    if (look_again_if_retired(client, operation, now_ns) ||
+    if (look_again_if_retired(client, operation, now_ns) || refuse_if_restored(client, operation) ||
         (ask->next.bytes > 0 && follow_next(client, operation, now_ns)))
         return;
     if ((reconfiguration->step == STEP_GREET || reconfiguration->step == STEP_JOIN) &&

@@ -318,10 +318,22 @@ static void get_late_status(struct field_reader *reader, struct reply *reply)
         reply->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
 }
 
-/* A page of keys ends with one more field if it has a gap. Older releases skip it. */
-static bool may_have_gap(const struct reply *reply)
+/* These replies end with one more field if the flag is set. Older releases skip it. */
+static bool has_flag(const struct reply *reply)
 {
-    return reply->kind == MESSAGE_LIST_KEYS && reply->status == REPLY_OK;
+    return reply->status == REPLY_OK &&
+           (reply->kind == MESSAGE_LIST_KEYS ? reply->keys.has_gap
+                                             : reply->kind == MESSAGE_READ_CONFIG && reply->is_restored);
+}
+
+static void get_flag(struct field_reader *reader, struct reply *reply)
+{
+    if (reply->status != REPLY_OK || !field_has_more(reader))
+        return;
+    if (reply->kind == MESSAGE_LIST_KEYS)
+        reply->keys.has_gap = field_get_bool(reader, "`has gap` is not a boolean");
+    else if (reply->kind == MESSAGE_READ_CONFIG)
+        reply->is_restored = field_get_bool(reader, "`is restored` is not a boolean");
 }
 
 void reply_put(struct bytes_writer *writer, const struct reply *reply)
@@ -331,10 +343,9 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const unsigned data_count = kind->has_data ? DATA_FIELD_COUNT + !tag_is_zero(reply->data.promised) : 0;
     const bool is_denied = reply->status == REPLY_DENIED;
     const unsigned late_count = late_status_field_count(reply);
-    const bool has_gap = may_have_gap(reply) && reply->keys.has_gap;
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
-                                late_count + kind->has_payload_seal + has_gap + fence_count +
+                                late_count + kind->has_payload_seal + has_flag(reply) + fence_count +
                                 has_empty_vote_field(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
@@ -357,7 +368,7 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_number(writer, reply->map_serial);
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
-    if (has_gap)
+    if (has_flag(reply))
         field_put_bool(writer, true);
     if (fence_count > 0)
         field_put_number(writer,
@@ -399,8 +410,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     payload_seal->is_there = kind->has_payload_seal;
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
-    if (may_have_gap(reply) && field_has_more(reader))
-        reply->keys.has_gap = field_get_bool(reader, "`has gap` is not a boolean");
+    get_flag(reader, reply);
     get_fence(reader, reply);
     get_empty_vote(reader, reply);
     field_close_array(reader);

@@ -7,6 +7,7 @@
 #include "server/dap/list.h"
 #include "server/dap/transfer.h"
 #include "server/replica/engine.h"
+#include "server/replica/keep.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -174,6 +175,12 @@ static bool refuse_if_dropped(const struct map *map, const struct request *reque
     return reply->status == REPLY_DELETED;
 }
 
+static bool is_restored(const struct seat *seat)
+{
+    uint32_t last_slot;
+    return keep_last_slot(seat->txn, &last_slot) == AREG_OK && seat->slot <= last_slot;
+}
+
 static enum areg_error answer_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
                                    struct reply *reply)
 {
@@ -210,6 +217,7 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
         return pages_answer(&seat, &request->list_keys, reply);
     case MESSAGE_READ_CONFIG:
     case MESSAGE_RESCUE:
+        reply->is_restored = is_restored(&seat);
         return AREG_OK;
     default:
         reply->status = REPLY_INVALID;

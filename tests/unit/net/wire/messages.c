@@ -369,6 +369,9 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->keys.has_gap = reply->kind == MESSAGE_LIST_KEYS && random_bool(source);
         reply->payload = random_payload(source, KEY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
+    case MESSAGE_READ_CONFIG:
+        reply->is_restored = random_bool(source);
+        break;
     case MESSAGE_STATUS:
         reply->payload = random_payload(source, STATUS_BYTES_MAX, payload_bytes_max);
         break;
@@ -632,6 +635,8 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_int_equal(actual->keys.has_gap, expected->keys.has_gap);
     } else if (expected->kind == MESSAGE_PREPARE || expected->kind == MESSAGE_ACCEPT) {
         assert_consensus_equal(&actual->consensus, &expected->consensus);
+    } else if (expected->kind == MESSAGE_READ_CONFIG) {
+        assert_int_equal(actual->is_restored, expected->is_restored);
     } else if (expected->kind == MESSAGE_ADOPT) {
         assert_int_equal(actual->adopt.is_adopted, expected->adopt.is_adopted);
     } else if (expected->kind == MESSAGE_TRANSFER) {
