@@ -6,8 +6,6 @@
  * that have left and pools that were deleted out of the map.
  */
 #include "client/map/job.h"
-#include "core/plant.h"
-#include "server/replica/keep.h"
 #include "server/tasks/shard_moves.h"
 #include "server/tasks/task.h"
 
@@ -17,11 +15,11 @@
 #include <string.h>
 
 #define SECOND_NS UINT64_C(1000000000)
-/* Also the time that the command which founds a map has for that. */
+/* The silence after which a later member acts. A command that founds the map gets as long before a host helps. */
 #define TAKEOVER_NS (10 * SECOND_NS)
 /*
- * All that runs while nothing is to do: this often, a later member greets one earlier member, and the one that acts
- * asks for the register's tag, since a command may have died between writing a map and handing it to the hosts.
+ * This often, a later member greets one earlier member, and the member that acts asks for the register's tag: a command
+ * may have died between writing a map and handing it to the hosts. An idle rebalancer does nothing else.
  */
 #define WATCH_NS (2 * SECOND_NS)
 #define PATIENCE_NS (5 * SECOND_NS)
@@ -31,10 +29,8 @@
 
 struct rebalancer {
     struct task task;
-    struct map *copy;     /* counted: the host's */
     struct config config; /* the latest finalized one of the map's shard */
     int rank;             /* of this host among its members; -1: none */
-    bool is_restored;     /* it serves a configuration from before its directory was restored */
 
     uint64_t heard_ns; /* of an earlier member; 0: the configuration is new */
     unsigned watched;  /* that member, or the next one to try */
@@ -46,16 +42,12 @@ struct rebalancer {
     uint64_t stat_ns;
     struct tag tag; /* of the register */
     bool must_read;
-    bool must_spread;
     struct map_job *job;
     enum map_goal goal;
     char failure[CLUSTER_WHY_BYTES]; /* why the last job has failed; "": it has not */
     uint64_t job_ns;                 /* no job begins before */
-    uint64_t spread_serial;          /* of the map that was handed to the hosts last */
-    struct host_set spread;          /* those of its hosts that store it */
 
     struct shard_moves moves;
-    struct rebalancer_status status;
     uint64_t begun_ns; /* of the work that the log has announced; 0: none */
     uint64_t begun_count;
     uint64_t logged_ns;
@@ -79,19 +71,6 @@ static void fini(struct task *task)
     struct rebalancer *self = (struct rebalancer *)task;
     map_job_destroy(self->job, NULL, 0);
     shard_moves_fini(&self->moves);
-    map_unref(self->copy);
-}
-
-static enum areg_error find_restored(const struct config_snapshot *configs, struct store_txn *txn, bool *is_restored)
-{
-    uint32_t last_slot;
-    const enum areg_error error = keep_last_slot(txn, &last_slot);
-    *is_restored = false;
-    for (uint32_t i = 0; error == AREG_OK && i < configs->joined_count && configs->joined[i].slot <= last_slot; i++) {
-        const struct config_entry *final = config_snapshot_final(configs, configs->joined[i].shard);
-        *is_restored |= final && config_id_equal(final->id, configs->joined[i].id);
-    }
-    return error == AREG_ENOTFOUND ? AREG_OK : error;
 }
 
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
@@ -102,8 +81,6 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     struct store_stats stats;
     task->wake_ns = 0;
     self->moves.context = task;
-    map_unref(self->copy);
-    self->copy = map_ref(configs->map);
     if (final && !config_id_equal(final->id, self->config.id)) {
         config_entry_decode(final, &self->config);
         self->heard_ns = self->greeting_id = self->watched = 0;
@@ -114,7 +91,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         self->rank = -1;
     if (self->rank >= 0 && configs->joined_count > 0 && store_stats_get(txn, &stats) == AREG_OK)
         self->moves.slot_bytes = stats.fragment_bytes / configs->joined_count;
-    return self->rank >= 0 ? find_restored(configs, txn, &self->is_restored) : AREG_OK;
+    return AREG_OK;
 }
 
 /* ---------------------------------------------------------------- who acts */
@@ -125,7 +102,7 @@ static bool watch_earlier(struct rebalancer *self, struct client *client, uint64
     if (self->heard_ns == 0)
         self->heard_ns = now_ns;
     if (self->greeting_id == 0 && self->greeting_ns <= now_ns) {
-        self->greeting_id = shard_moves_greet(client, now_ns, &self->config.members[self->watched], &self->task);
+        self->greeting_id = shard_moves_greet(&self->moves, client, now_ns, &self->config.members[self->watched]);
         self->greeting_ns = now_ns + WATCH_NS;
     }
     if (self->greeting_id == 0)
@@ -137,8 +114,9 @@ static bool watch_earlier(struct rebalancer *self, struct client *client, uint64
 
 static void take_greeting(struct rebalancer *self, uint64_t now_ns, const struct client_done *done)
 {
+    const struct member *member = &self->config.members[self->watched];
     self->greeting_id = 0;
-    if (shard_moves_standing(&self->config.members[self->watched], done) == STANDING_UP)
+    if (shard_moves_standing(&member->id, member->incarnation, done) == STANDING_UP)
         self->heard_ns = now_ns;
     else
         self->watched = (self->watched + 1) % (unsigned)self->rank;
@@ -177,23 +155,6 @@ static void watch_register(struct rebalancer *self, struct client *client, uint6
         task_wake_at(&self->task, self->stat_ns);
 }
 
-static bool is_deleting(const struct map *map)
-{
-    for (unsigned i = 0; i < map->pool_count; i++)
-        if (map->pools[i].state == POOL_DELETING)
-            return true;
-    return false;
-}
-
-/* The first host that may not know that a pool is deleted, and so may still serve it; NULL: there is none. */
-static const struct map_host *find_uninformed(const struct rebalancer *self, const struct map *map)
-{
-    for (unsigned i = 0; i < map->host_count && !PLANTED(PLANT_POOL_NAME_EARLY); i++)
-        if (self->spread_serial != map->serial || !host_set_has(&self->spread, i))
-            return &map->hosts[i];
-    return NULL;
-}
-
 static bool is_wanted(const struct map *map, unsigned position)
 {
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
@@ -204,153 +165,117 @@ static bool is_wanted(const struct map *map, unsigned position)
 }
 
 /* When every shard is done, no configuration names a host that the map does not want, and none can be decided. */
-static bool has_left(const struct rebalancer *self, const struct map *map, unsigned position)
+static bool has_left(const struct shard_moves *moves, unsigned position)
 {
-    const struct rebalancer_status *shards = &self->moves.status;
-    return map->hosts[position].is_leaving && shards->serial == map->serial && shards->left_count == 0 &&
-           !is_wanted(map, position);
+    return moves->map->hosts[position].is_leaving && moves->status.left_count == 0 && !is_wanted(moves->map, position);
 }
 
 /* The map without what has ended; NULL: nothing has. It completes an admin's edit, so time, author and reason stay. */
-static struct map *clean(const struct rebalancer *self, const struct map *map)
+static struct map *clean(const struct shard_moves *moves)
 {
-    const bool frees_names = is_deleting(map) && !find_uninformed(self, map);
-    bool has_ended = frees_names;
+    const struct map *map = moves->map;
+    bool has_ended = moves->may_free_name;
     for (unsigned i = 0; i < map->host_count && !has_ended; i++)
-        has_ended = has_left(self, map, i);
+        has_ended = has_left(moves, i);
     struct map *edited = has_ended ? map_copy(map) : NULL;
-    for (unsigned i = map->pool_count; edited && frees_names && i-- > 0;)
+    for (unsigned i = map->pool_count; edited && moves->may_free_name && i-- > 0;)
         if (map->pools[i].state == POOL_DELETING)
             map_remove_pool(edited, i);
     for (unsigned i = map->host_count; edited && i-- > 0;)
-        if (has_left(self, map, i))
+        if (has_left(moves, i))
             map_remove_host(edited, i);
     return edited;
 }
 
 static void begin_job(struct rebalancer *self, struct map *map, uint64_t now_ns)
 {
-    struct map_job_options options = {.context = &self->task, .patience_ns = PATIENCE_NS, .may_write = true};
     struct map *edited = NULL;
-    if (self->must_read || self->moves.later_serial > map->serial) {
-        options.goal = MAP_READ;
-        options.serial = self->moves.later_serial;
-    } else if (!map_is_founded(map)) {
-        if (now_ns < self->active_ns + TAKEOVER_NS)
-            return;
-        options.goal = MAP_FOUND;
-    } else if ((edited = clean(self, map))) {
-        options.goal = MAP_WRITE;
-        options.base = map;
-        options.edited = edited;
-    } else if (self->must_spread || (is_deleting(map) && find_uninformed(self, map))) {
-        options.goal = MAP_SPREAD;
-        options.base = map;
-        self->spread_serial = map->serial;
-        self->spread = (struct host_set){0};
-    } else {
+    if (self->must_read || self->moves.later_serial > map->serial)
+        self->goal = MAP_READ;
+    else if (!map_is_founded(map) && now_ns >= self->active_ns + TAKEOVER_NS)
+        self->goal = MAP_FOUND;
+    else if (self->moves.map == map && (edited = clean(&self->moves)))
+        self->goal = MAP_WRITE;
+    else
         return;
-    }
-    self->goal = options.goal;
-    self->job = map_job_create(&options);
+    self->job = map_job_create(&(struct map_job_options){.goal = self->goal,
+                                                         .context = &self->task,
+                                                         .patience_ns = PATIENCE_NS,
+                                                         .base = map,
+                                                         .edited = edited,
+                                                         .serial = self->moves.later_serial,
+                                                         .may_write = true});
+    self->must_read &= !self->job;
     map_unref(edited);
-}
-
-static void end_job(struct rebalancer *self, struct client *client, uint64_t now_ns, const struct map_result *result)
-{
-    const bool is_ok = result->error == AREG_OK;
-    if (self->goal == MAP_READ && is_ok) {
-        self->must_read = false;
-        self->must_spread |= result->map->serial > self->copy->serial;
-    } else if (self->goal == MAP_SPREAD) {
-        self->must_spread = false;
-        self->spread = result->hosts;
-    } else if (self->goal == MAP_FOUND && result->is_written) {
-        tell(self, TASK_EFFECT_INFO, "completed the founding of the map, which a command had begun");
-    }
-    snprintf(self->failure, sizeof self->failure, "%s", is_ok || result->error == AREG_ESTALE ? "" : result->detail);
-    self->must_read |= self->goal == MAP_WRITE && !is_ok;
-    const struct map *map = client_map(client);
-    const bool is_in_vain = self->goal == MAP_SPREAD ? self->spread_serial == map->serial && find_uninformed(self, map)
-                                                     : !is_ok || !map_is_founded(map);
-    self->job_ns = is_in_vain ? now_ns + RETRY_NS : 0;
-    map_job_destroy(self->job, client, now_ns);
-    self->job = NULL;
-    task_wake_at(&self->task, now_ns);
 }
 
 static void step_job(struct rebalancer *self, struct client *client, uint64_t now_ns)
 {
     map_job_step(self->job, client, now_ns);
     const struct map_result *result = map_job_result(self->job);
-    if (result)
-        end_job(self, client, now_ns, result);
-    else
-        task_wake_at(&self->task, map_job_wake_ns(self->job));
+    task_wake_at(&self->task, result ? now_ns : map_job_wake_ns(self->job));
+    if (!result)
+        return;
+    if (self->goal == MAP_FOUND && result->is_written)
+        tell(self, TASK_EFFECT_INFO, "completed the founding of the map, which a command had begun");
+    snprintf(self->failure, sizeof self->failure, "%s", result->error == AREG_ESTALE ? "" : result->detail);
+    self->must_read |= result->error != AREG_OK;
+    self->job_ns = result->error == AREG_OK && map_is_founded(client_map(client)) ? 0 : now_ns + RETRY_NS;
+    map_job_destroy(self->job, client, now_ns);
+    self->job = NULL;
 }
 
 /* ---------------------------------------------------------------- status and log */
 
-static void report(struct rebalancer *self, const struct map *map, uint64_t now_ns)
+static struct rebalancer_status status_of(const struct rebalancer *self)
 {
-    struct rebalancer_status *status = &self->status;
-    const bool is_spread = self->spread_serial == map->serial && is_deleting(map);
-    const struct map_host *uninformed = is_spread && !self->job ? find_uninformed(self, map) : NULL;
-    if (!is_spread || !self->job)
-        *status = self->moves.status;
-    if (self->failure[0] && self->goal != MAP_SPREAD)
-        snprintf(status->held_up, sizeof status->held_up, "the map cannot be read or written: %s", self->failure);
-    if (uninformed && !status->held_up[0])
-        snprintf(status->held_up, sizeof status->held_up,
-                 "the name of a deleted pool stays taken until %s knows of it: start that host, or run: areg-reconfig "
-                 "host remove %s",
-                 uninformed->id.text, uninformed->id.text);
-    const uint64_t changed_count = self->moves.changed_count;
-    if (self->begun_ns == 0 && (status->moving_count > 0 || status->held_up[0])) {
-        tell(self, TASK_EFFECT_INFO, "rebalancing begins, for map %" PRIu64, map->serial);
-        self->begun_ns = self->logged_ns = now_ns;
-        self->begun_count = changed_count;
-        self->logged[0] = 0;
-    } else if (self->begun_ns != 0 && status->left_count == 0 && !status->held_up[0] && !is_deleting(map)) {
-        tell(self, TASK_EFFECT_INFO, "rebalancing has ended after %" PRIu64 " s; shards changed: %" PRIu64,
-             (now_ns - self->begun_ns) / SECOND_NS, changed_count - self->begun_count);
-        self->begun_ns = 0;
-    } else if (status->held_up[0] && now_ns >= self->logged_ns + LOG_NS && strcmp(status->held_up, self->logged) != 0) {
-        tell(self, TASK_EFFECT_WARNING, "rebalancing is held up: %s", status->held_up);
-        memcpy(self->logged, status->held_up, sizeof self->logged);
-        self->logged_ns = now_ns;
-    }
+    struct rebalancer_status status = self->moves.status;
+    if (self->active_ns != 0 && self->failure[0])
+        snprintf(status.held_up, sizeof status.held_up, "the map cannot be read or written: %s", self->failure);
+    return status;
 }
 
 static void show_status(const struct task *task, struct task_status *status)
 {
-    const struct rebalancer *self = (const struct rebalancer *)task;
-    status->rebalancer = self->active_ns != 0 ? self->status : (struct rebalancer_status){0};
-    if (self->active_ns != 0 && self->is_restored)
-        status->rebalancer = (struct rebalancer_status){
-            .is_active = true, .held_up = "this host was restored from a copy; run: areg-reconfig rescue --force"};
+    status->rebalancer = status_of((const struct rebalancer *)task);
+}
+
+static void report(struct rebalancer *self, const struct map *map, uint64_t now_ns)
+{
+    const struct rebalancer_status status = status_of(self);
+    if (self->begun_ns == 0 && (status.moving_count > 0 || status.held_up[0])) {
+        tell(self, TASK_EFFECT_INFO, "rebalancing begins, for map %" PRIu64, map->serial);
+        self->begun_ns = self->logged_ns = now_ns;
+        self->begun_count = self->moves.changed_count;
+        self->logged[0] = 0;
+    } else if (self->begun_ns != 0 && status.left_count == 0 && !status.held_up[0] && !self->moves.is_deleting) {
+        tell(self, TASK_EFFECT_INFO, "rebalancing has ended after %" PRIu64 " s; shards changed: %" PRIu64,
+             (now_ns - self->begun_ns) / SECOND_NS, self->moves.changed_count - self->begun_count);
+        self->begun_ns = 0;
+    } else if (status.held_up[0] && now_ns >= self->logged_ns + LOG_NS && strcmp(status.held_up, self->logged) != 0) {
+        tell(self, TASK_EFFECT_WARNING, "rebalancing is held up: %s", status.held_up);
+        memcpy(self->logged, status.held_up, sizeof self->logged);
+        self->logged_ns = now_ns;
+    }
 }
 
 /* ---------------------------------------------------------------- events */
 
+/* The engine has the host's copy of the map, or a later one (map_relay.c). */
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct rebalancer *self = (struct rebalancer *)task;
-    if (!client_map(client)) {
+    struct map *map = map_ref(client_map(client));
+    if (!map) {
         task_wake_at(task, self->rank >= 0 ? now_ns + TASK_RETRY_NS : UINT64_MAX);
         return;
     }
     choose_role(self, client, now_ns);
-    if (self->active_ns != 0)
-        client_adopt_map(client, now_ns, self->copy);
-    struct map *map = map_ref(client_map(client));
-    /* After a restore, only a forced rescue may move registers: it gives each one value, and raises the versions. */
-    const bool may_act = self->active_ns != 0 && !self->is_restored;
-    if (!shard_moves_follow(&self->moves, may_act && map_is_founded(map) ? map : NULL, now_ns))
+    if (!shard_moves_follow(&self->moves, self->active_ns != 0 && map_is_founded(map) ? map : NULL, now_ns))
         task_wake_at(task, now_ns + TASK_RETRY_NS);
     shard_moves_step(&self->moves, client, now_ns);
     task_wake_at(task, self->moves.wake_ns);
-    if (may_act) {
+    if (self->active_ns != 0) {
         watch_register(self, client, now_ns);
         if (!self->job && now_ns >= self->job_ns)
             begin_job(self, map, now_ns);

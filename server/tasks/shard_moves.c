@@ -5,7 +5,6 @@
 #include "core/plant.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -26,17 +25,22 @@ enum { RETRY_DOUBLINGS_MAX = 6 };
 /* A host begins to receive no further shard at one of these limits. Clients pay twice in a shard that is pending. */
 enum { RECEIVED_COUNT_MAX = 16, RECEIVED_BYTES_MAX = 1 << 30 };
 
-enum { RUN_COUNT_MAX = MOVES_LOOK_COUNT_MAX + MOVES_CHANGE_COUNT_MAX };
+enum { RUN_COUNT_MAX = 2 * MOVES_RUN_COUNT_MAX };
 
 enum shard_state { SHARD_UNKNOWN, SHARD_PENDING, SHARD_UNWANTED, SHARD_UNSWEPT, SHARD_DONE };
 
 struct shard_work {
+    uint32_t shard;
+    const struct pool *pool; /* in the map */
+    const uint8_t *wanted;   /* the members, as positions in the map */
+
     enum shard_state state;
     bool is_running;
-    bool is_stuck;   /* its transfer stands still */
-    bool has_failed; /* at the last attempt */
+    bool goes_first;
+    bool is_stuck; /* its transfer stands still */
     uint8_t failure_count;
     uint64_t again_ns;
+    char failure[192];    /* why the last attempt has failed; "": it has not */
     struct slice current; /* counted; empty: not known */
 
     /* What `current` means under the present map. */
@@ -45,8 +49,22 @@ struct shard_work {
     struct voters in_map;                /* its members that the map has, with that incarnation */
     struct voters renewed;               /* and with another one */
     uint8_t positions[MEMBER_COUNT_MAX]; /* of both, in the map */
-    struct voters receivers;             /* among the wanted members */
+    struct voters receivers;             /* the wanted members that need new fragments */
 };
+
+static bool is_moving(const struct shard_work *work)
+{
+    return work->state == SHARD_PENDING || (work->state == SHARD_UNWANTED && work->is_running);
+}
+
+static void wake_at(struct shard_moves *moves, uint64_t wake_ns)
+{
+    moves->wake_ns = u64_min(moves->wake_ns, wake_ns);
+}
+
+/* The first reason is shown. */
+#define HOLD_UP(moves, ...)                                                                                            \
+    ((moves)->status.held_up[0] ? 0 : snprintf((moves)->status.held_up, sizeof(moves)->status.held_up, __VA_ARGS__))
 
 /* ---------------------------------------------------------------- following the map */
 
@@ -55,7 +73,6 @@ static void forget_shards(struct shard_table *shards)
     for (uint32_t i = 0; i < shards->count; i++)
         slice_unref(&((struct shard_work *)shards->entries[i].slot)->current);
     shard_table_fini(shards);
-    *shards = (struct shard_table){.slot_bytes = sizeof(struct shard_work)};
 }
 
 void shard_moves_fini(struct shard_moves *moves)
@@ -64,70 +81,59 @@ void shard_moves_fini(struct shard_moves *moves)
     map_unref(moves->map);
 }
 
-static void take_config(const struct map *map, const struct config *current, struct shard_work *work)
+/* Take the shard's finalized configuration. Returns SHARD_UNWANTED or SHARD_UNSWEPT; without one, SHARD_UNKNOWN. */
+static enum shard_state take_config(const struct map *map, struct shard_work *work, struct slice descriptor)
 {
-    const struct code code = map_pool_of_shard(map, current->shard)->pool.code;
-    const uint8_t *wanted = map_shard(map, current->shard)->members;
-    work->id = current->id;
-    work->code = current->code;
+    const struct code code = work->pool->code;
+    struct config current;
+    slice_unref(&work->current);
+    if (config_decode(descriptor, &current) != AREG_OK)
+        return SHARD_UNKNOWN;
+    work->current = slice_ref(descriptor);
+    work->id = current.id;
+    work->code = current.code;
     work->in_map = work->renewed = (struct voters){0};
     work->receivers = code_holders(code);
-    for (unsigned i = 0; i < current->member_count; i++) {
-        const int position = map_host_index(map, &current->members[i].id);
-        const uint64_t incarnation = current->members[i].incarnation;
+    for (unsigned i = 0; i < current.member_count; i++) {
+        const int position = map_host_index(map, &current.members[i].id);
         if (position < 0)
             continue;
+        const uint64_t had = current.members[i].incarnation;
+        const bool is_renewed = had && map->hosts[position].incarnation && had != map->hosts[position].incarnation;
+        const uint8_t *place = memchr(work->wanted, position, code.n);
         work->positions[i] = (uint8_t)position;
-        if (incarnation && map->hosts[position].incarnation && incarnation != map->hosts[position].incarnation) {
-            voters_add(&work->renewed, i);
-            continue;
-        }
-        voters_add(&work->in_map, i);
-        const uint8_t *place = memchr(wanted, position, code.n);
-        if (place && code_same_fragment(current->code, i, code, (unsigned)(place - wanted)))
-            voters_remove(&work->receivers, (unsigned)(place - wanted));
+        voters_add(is_renewed ? &work->renewed : &work->in_map, i);
+        if (!is_renewed && place && code_same_fragment(current.code, i, code, (unsigned)(place - work->wanted)))
+            voters_remove(&work->receivers, (unsigned)(place - work->wanted));
     }
     /* Without new fragments, all members have the same work. */
     if (work->receivers.bits == 0)
         work->receivers = voters_all(code.n);
+    return map_is_content_with(map, &current) ? SHARD_UNSWEPT : SHARD_UNWANTED;
 }
 
 /*
- * Whether a shard that is done stays so, if this map wants the same of it. A map that was skipped may have wanted
- * something else. And before a host leaves, all is looked at anew, since a rescue changes shards by itself.
+ * A shard that is done stays done if the new map wants the same of it. There are two exceptions: a map that was skipped
+ * may have wanted something else, and before a host leaves, a rescue may have put it into any shard.
  */
-static bool keeps_sweeps(const struct map *earlier, const struct map *map)
-{
-    for (unsigned i = 0; i < map->host_count; i++)
-        if (map->hosts[i].is_leaving)
-            return false;
-    return earlier && map->serial == earlier->serial + 1;
-}
-
-static void carry_over(const struct map *map, const struct shard_work *before, struct shard_work *work)
-{
-    struct config current;
-    if (config_decode(before->current, &current) != AREG_OK)
-        return;
-    if (before->state == SHARD_DONE && map_is_content_with(map, &current)) {
-        *work = (struct shard_work){.state = SHARD_DONE, .current = slice_ref(before->current)};
-    } else if (before->state == SHARD_PENDING || (before->state == SHARD_UNWANTED && before->is_running)) {
-        *work = (struct shard_work){.state = SHARD_PENDING, .current = slice_ref(before->current)};
-        take_config(map, &current, work);
-    }
-}
-
 static bool list_shards(const struct shard_moves *moves, const struct map *map, struct shard_table *shards)
 {
-    const bool are_swept = keeps_sweeps(moves->map, map);
+    bool keeps_done = moves->map && map->serial == moves->map->serial + 1;
+    for (unsigned i = 0; i < map->host_count; i++)
+        keeps_done &= !map->hosts[i].is_leaving;
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         for (unsigned i = 0; pool->state == POOL_READY && pool->shards && i < pool->pool.shard_count; i++) {
-            const struct shard_work *before = shard_table_find(&moves->shards, pool->pool.shard_first + i);
-            struct shard_work *work = shard_table_take(shards, pool->pool.shard_first + i);
+            const uint32_t shard = pool->pool.shard_first + i;
+            const struct shard_work *before = shard_table_find(&moves->shards, shard);
+            struct shard_work *work = shard_table_take(shards, shard);
             if (!work)
                 return false;
-            if (before && (are_swept || before->state != SHARD_DONE))
-                carry_over(map, before, work);
+            *work = (struct shard_work){.shard = shard, .pool = &pool->pool, .wanted = pool->shards[i].members};
+            const enum shard_state state = before ? take_config(map, work, before->current) : SHARD_UNKNOWN;
+            if (state != SHARD_UNKNOWN && is_moving(before))
+                work->state = SHARD_PENDING;
+            else if (state == SHARD_UNSWEPT && before->state == SHARD_DONE && keeps_done)
+                work->state = SHARD_DONE;
         }
     return true;
 }
@@ -142,162 +148,120 @@ bool shard_moves_follow(struct shard_moves *moves, struct map *map, uint64_t now
         forget_shards(&shards);
         return false;
     }
-    const bool has_new_pace =
-        map && (!before || map->is_paused != before->is_paused || map->bytes_per_s != before->bytes_per_s);
     for (struct shard_run *run = moves->runs; run < moves->runs + RUN_COUNT_MAX; run++) {
         struct shard_work *work = run->id ? shard_table_find(&shards, run->shard) : NULL;
         if (work)
             work->is_running = true;
-        run->is_outdated |= has_new_pace;
+        run->is_outdated |=
+            map && (!before || map->is_paused != before->is_paused || map->bytes_per_s != before->bytes_per_s);
     }
     shard_moves_fini(moves);
     moves->map = map_ref(map);
     moves->shards = shards;
     moves->begun_ns = now_ns;
     moves->wake_ns = 0;
+    moves->is_deleting = moves->may_free_name = false;
+    for (unsigned i = 0; map && i < map->pool_count; i++)
+        moves->is_deleting |= map->pools[i].state == POOL_DELETING;
     moves->status = (struct rebalancer_status){0};
     memset(moves->hosts, 0, sizeof moves->hosts);
-    memset(moves->pool_bytes, 0, sizeof moves->pool_bytes);
     return true;
 }
 
 /* ---------------------------------------------------------------- hosts */
 
-static void wake_at(struct shard_moves *moves, uint64_t wake_ns)
+uint64_t shard_moves_greet(const struct shard_moves *moves, struct client *client, uint64_t now_ns,
+                           const struct member *host)
 {
-    moves->wake_ns = u64_min(moves->wake_ns, wake_ns);
-}
-
-uint64_t shard_moves_greet(struct client *client, uint64_t now_ns, const struct member *host, void *context)
-{
-    const struct client_op op = {
-        .kind = CLIENT_VISIT, .host = host, .deadline_ns = now_ns + GREETING_NS, .context = context};
+    const struct client_op op = {.kind = CLIENT_VISIT,
+                                 .host = host,
+                                 .map = moves->map,
+                                 .deadline_ns = now_ns + GREETING_NS,
+                                 .context = moves->context};
     uint64_t id;
     return client_submit(client, now_ns, &op, &id) == AREG_OK ? id : 0;
 }
 
-enum host_standing shard_moves_standing(const struct member *host, const struct client_done *done)
+enum host_standing shard_moves_standing(const struct host_id *id, uint64_t incarnation, const struct client_done *done)
 {
-    if (done->error != AREG_OK || !host_id_equal(&done->hello.host, &host->id) || done->fence == FENCE_WAITING)
+    if (!host_id_equal(&done->hello.host, id) || done->fence == FENCE_WAITING)
         return STANDING_SILENT;
     if (done->fence != FENCE_NONE)
         return STANDING_FENCED;
-    if (host->incarnation != 0 && host->incarnation != done->hello.incarnation)
+    if (incarnation != 0 && incarnation != done->hello.incarnation)
         return STANDING_EMPTY;
     return done->hello.knows_maps ? STANDING_UP : STANDING_OLDER;
 }
 
-static struct member member_of(const struct map_host *host)
-{
-    struct member member = {.id = host->id, .incarnation = host->incarnation};
-    memcpy(member.address, host->address, sizeof member.address);
-    return member;
-}
-
-/* Returns whether every host has a standing. */
-static bool greet_hosts(struct shard_moves *moves, struct client *client, uint64_t now_ns)
+/* Greet every host once for each map, or `again` and again. Returns whether every host has a standing. */
+static bool greet_hosts(struct shard_moves *moves, struct client *client, uint64_t now_ns, bool again)
 {
     bool are_known = true;
     for (unsigned i = 0; i < moves->map->host_count; i++) {
         struct greeted_host *host = &moves->hosts[i];
-        if (host->id == 0 && host->due_ns <= now_ns) {
-            const struct member member = member_of(&moves->map->hosts[i]);
-            host->id = shard_moves_greet(client, now_ns, &member, moves->context);
+        are_known &= host->standing != STANDING_UNASKED;
+        if (host->id != 0 || (!again && host->standing != STANDING_UNASKED))
+            continue;
+        if (host->due_ns <= now_ns) {
+            struct member member = {.id = moves->map->hosts[i].id};
+            memcpy(member.address, moves->map->hosts[i].address, sizeof member.address);
+            host->id = shard_moves_greet(moves, client, now_ns, &member);
             host->due_ns = now_ns + GREET_DOWN_NS;
         }
-        if (host->id == 0)
-            wake_at(moves, host->due_ns);
-        are_known &= host->standing != STANDING_UNASKED;
+        wake_at(moves, host->id == 0 ? host->due_ns : UINT64_MAX);
     }
     return are_known;
 }
 
-static void take_greeting(struct shard_moves *moves, uint64_t now_ns, const struct client_done *done)
+static void take_greeting(struct shard_moves *moves, unsigned position, uint64_t now_ns, const struct client_done *done)
 {
-    for (unsigned i = 0; i < HOST_COUNT_MAX; i++) {
-        struct greeted_host *host = &moves->hosts[i];
-        if (host->id != done->id)
-            continue;
-        const struct member member = member_of(&moves->map->hosts[i]);
-        host->id = 0;
-        host->standing = shard_moves_standing(&member, done);
-        host->due_ns = now_ns + (host->standing == STANDING_UP ? GREET_UP_NS : GREET_DOWN_NS);
-    }
-}
-
-/* ---------------------------------------------------------------- what holds it up */
-
-/* The first reason counts. */
-__attribute__((format(printf, 2, 3))) static void hold_up(struct shard_moves *moves, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    if (moves->status.waiting_count++ == 0)
-        /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): it overlooks va_start() */
-        vsnprintf(moves->status.held_up, sizeof moves->status.held_up, format, arguments);
-    va_end(arguments);
+    struct greeted_host *host = &moves->hosts[position];
+    const struct map_host *listed = &moves->map->hosts[position];
+    host->id = 0;
+    host->standing = shard_moves_standing(&listed->id, listed->incarnation, done);
+    host->has_map |= done->fence <= FENCE_WAITING && done->hello.copy_serial >= moves->map->serial;
+    host->due_ns = now_ns + (host->standing == STANDING_UP && host->has_map ? GREET_UP_NS : GREET_DOWN_NS);
 }
 
 static void wait_for_host(struct shard_moves *moves, unsigned position)
 {
     const char *id = moves->map->hosts[position].id.text;
     const char *address = moves->map->hosts[position].address;
-    switch (moves->hosts[position].standing) {
-    case STANDING_SILENT:
-        hold_up(moves, "%s does not serve at %s: start it, or run: areg-reconfig host remove %s", id, address, id);
-        break;
-    case STANDING_OLDER:
-        hold_up(moves, "%s runs a release before 0.2.0: upgrade it", id);
-        break;
-    case STANDING_EMPTY:
-        hold_up(moves, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s@%s", id, id, address);
-        break;
-    case STANDING_FENCED:
-        hold_up(moves, "%s is fenced: start it with an empty directory, and run: areg-reconfig host add %s@%s", id, id,
+    const enum host_standing standing = moves->hosts[position].standing;
+    if (standing == STANDING_SILENT)
+        HOLD_UP(moves, "%s does not serve at %s: start it, or run: areg-reconfig host remove %s", id, address, id);
+    else if (standing == STANDING_OLDER)
+        HOLD_UP(moves, "%s runs a release before 0.2.0: upgrade it", id);
+    else if (standing == STANDING_EMPTY)
+        HOLD_UP(moves, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s@%s", id, id, address);
+    else if (standing == STANDING_FENCED)
+        HOLD_UP(moves, "%s is fenced: start it with an empty directory, and run: areg-reconfig host add %s@%s", id, id,
                 address);
-        break;
-    default:
-        break;
+}
+
+/* A host without the map may still serve the deleted pool. And after a restore, only the rescue may write a map. */
+static bool may_free_name(struct shard_moves *moves)
+{
+    for (unsigned i = 0; i < moves->map->host_count && !PLANTED(PLANT_POOL_NAME_EARLY); i++) {
+        const char *id = moves->map->hosts[i].id.text;
+        if (moves->hosts[i].has_map)
+            continue;
+        if (moves->hosts[i].standing != STANDING_UNASKED)
+            HOLD_UP(moves,
+                    "the name of a deleted pool stays taken until %s has stored the deletion: start that host, or run: "
+                    "areg-reconfig host remove %s",
+                    id, id);
+        return false;
     }
+    return ((const struct shard_work *)shard_table_find(&moves->shards, MAP_SHARD))->state != SHARD_UNKNOWN;
 }
 
 /* ---------------------------------------------------------------- beginning operations */
 
-/* One shard in one step. */
-struct candidate {
-    uint32_t shard;
-    struct shard_work *work;
-    const struct map_pool *pool;
-    const uint8_t *wanted;
-};
-
-static struct candidate candidate_at(const struct shard_moves *moves, uint32_t index)
+static void add_load(struct shard_moves *moves, const struct shard_work *work)
 {
-    const struct shard_entry *entry = &moves->shards.entries[index];
-    const struct map_pool *pool = map_pool_of_shard(moves->map, entry->shard);
-    return (struct candidate){entry->shard, entry->slot, pool,
-                              pool->shards[entry->shard - pool->pool.shard_first].members};
-}
-
-static void add_load(struct shard_moves *moves, struct candidate candidate)
-{
-    const uint64_t known_bytes = moves->pool_bytes[candidate.pool - moves->map->pools];
-    for (unsigned i = 0; i < candidate.pool->pool.code.n; i++)
-        if (voters_has(candidate.work->receivers, i)) {
-            moves->hosts[candidate.wanted[i]].shard_count++;
-            moves->hosts[candidate.wanted[i]].bytes += known_bytes ? known_bytes : moves->slot_bytes;
-        }
-}
-
-static bool has_room(const struct shard_moves *moves, struct candidate candidate)
-{
-    for (unsigned i = 0; i < candidate.pool->pool.code.n; i++) {
-        const struct greeted_host *host = &moves->hosts[candidate.wanted[i]];
-        if (voters_has(candidate.work->receivers, i) &&
-            (host->shard_count >= RECEIVED_COUNT_MAX || host->bytes >= RECEIVED_BYTES_MAX))
-            return false;
-    }
-    return true;
+    for (unsigned i = 0; i < work->pool->code.n; i++)
+        moves->hosts[work->wanted[i]].received_count += voters_has(work->receivers, i);
 }
 
 static bool is_of_rescue(const struct config *config)
@@ -305,22 +269,20 @@ static bool is_of_rescue(const struct config *config)
     return strcmp(config->reason, RESCUE_REASON) == 0 || strcmp(config->reason, RESCUE_REASON_FORCED) == 0;
 }
 
-static void begin(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct candidate candidate,
+static void begin(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work,
                   enum reconfigure_goal goal)
 {
     const struct map *map = moves->map;
-    struct shard_work *work = candidate.work;
     const bool is_change = work->state == SHARD_PENDING || work->state == SHARD_UNWANTED;
-    unsigned *count = is_change ? &moves->change_count : &moves->look_count;
-    if (is_change ? *count == MOVES_CHANGE_COUNT_MAX : *count == MOVES_LOOK_COUNT_MAX)
+    if (moves->run_counts[is_change] == MOVES_RUN_COUNT_MAX)
         return;
     struct config wanted;
-    CHECK(map_wanted_config(map, candidate.shard, &wanted));
+    CHECK(map_wanted_config(map, work->shard, &wanted));
     if (is_of_rescue(&wanted))
         snprintf(wanted.reason, sizeof wanted.reason, "after a rescue");
     const struct client_op op = {.kind = CLIENT_RECONFIGURE,
                                  .goal = goal,
-                                 .shard = candidate.shard,
+                                 .shard = work->shard,
                                  .wanted = &wanted,
                                  .expected = work->id,
                                  .map_serial = map->serial,
@@ -329,169 +291,143 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
                                  .bytes_per_s = map->bytes_per_s,
                                  .deadline_ns = now_ns + PATIENCE_NS,
                                  .context = moves->context};
-    struct shard_run begun = {
-        .shard = candidate.shard, .goal = goal, .is_change = is_change, .serial = map->serial, .progress_ns = now_ns};
-    if (client_submit(client, now_ns, &op, &begun.id) != AREG_OK) {
+    uint64_t id;
+    if (client_submit(client, now_ns, &op, &id) != AREG_OK) {
         wake_at(moves, now_ns + RETRY_NS);
         return;
     }
     struct shard_run *run = moves->runs;
     while (run->id != 0)
         run++;
-    *run = begun;
-    (*count)++;
+    *run = (struct shard_run){id, work->shard, goal, is_change, .serial = map->serial, .check_ns = now_ns + STILL_NS};
+    wake_at(moves, run->check_ns);
+    moves->run_counts[is_change]++;
     work->is_running = true;
-    work->has_failed &= goal == RECONFIGURE_LOOK;
+    if (goal != RECONFIGURE_LOOK)
+        work->failure[0] = 0;
     if (goal == RECONFIGURE_CHANGE)
-        add_load(moves, candidate);
+        add_load(moves, work);
 }
 
-/* @why  NULL: the failure is no news to an admin. */
-static void put_off(struct shard_moves *moves, uint32_t shard, uint64_t now_ns, const char *why)
+/* Try again later. `why` is "" if the failure is no news to an admin. */
+static void put_off(struct shard_moves *moves, struct shard_work *work, uint64_t now_ns, const char *why)
 {
-    struct shard_work *work = shard_table_find(&moves->shards, shard);
-    work->has_failed = why != NULL;
-    if (why && (!moves->failure[0] || shard <= moves->failed_shard)) {
-        moves->failed_shard = shard;
-        snprintf(moves->failure, sizeof moves->failure, "%s", why);
-    }
+    snprintf(work->failure, sizeof work->failure, "%.*s", (int)sizeof work->failure - 1, why);
     work->again_ns = now_ns + (RETRY_NS << work->failure_count);
     work->failure_count += work->failure_count < RETRY_DOUBLINGS_MAX;
     wake_at(moves, work->again_ns);
 }
 
-/* Among the present members. */
+/* Those of the present members `among` whose hosts have this standing. */
 static struct voters members_that_are(const struct shard_moves *moves, const struct shard_work *work,
-                                      enum host_standing standing)
+                                      struct voters among, enum host_standing standing)
 {
     struct voters members = {0};
     for (unsigned i = 0; i < work->code.n; i++)
-        if (voters_has(work->in_map, i) && moves->hosts[work->positions[i]].standing == standing)
+        if (voters_has(among, i) && moves->hosts[work->positions[i]].standing == standing)
             voters_add(&members, i);
     return members;
 }
 
-static bool has_lost_member(const struct shard_moves *moves, const struct shard_work *work)
-{
-    return voters_count(members_that_are(moves, work, STANDING_UP)) < work->code.n;
-}
-
-/* After an interrupted rescue, or a restore, a configuration may have hosts or incarnations that the map does not know.
- */
-static struct voters sources_of(const struct shard_moves *moves, const struct shard_work *work)
+/* Whether a write quorum may serve. An interrupted rescue or a restore leaves members that the map does not list. */
+static bool has_sources(const struct shard_moves *moves, const struct shard_work *work)
 {
     struct voters sources = voters_minus(voters_all(work->code.n), voters_union(work->in_map, work->renewed));
-    for (unsigned i = 0; i < work->code.n; i++) {
-        const enum host_standing standing = moves->hosts[work->positions[i]].standing;
-        if (voters_has(work->in_map, i) ? standing == STANDING_UP || standing == STANDING_OLDER
-                                        : standing == STANDING_EMPTY)
-            voters_add(&sources, i);
-    }
-    return sources;
+    sources = voters_union(sources, members_that_are(moves, work, work->renewed, STANDING_EMPTY));
+    sources = voters_union(sources, members_that_are(moves, work, work->in_map, STANDING_OLDER));
+    sources = voters_union(sources, members_that_are(moves, work, work->in_map, STANDING_UP));
+    return code_is_quorum(work->code, QUORUM_WRITE, sources);
 }
 
-/* A change that is decided without a quorum to read from would stay pending, and only make the rescue longer. */
-static void try_change(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct candidate candidate)
+/* Returns whether the shard waits for a host. */
+static bool try_change(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work)
 {
-    struct shard_work *work = candidate.work;
-    if (!code_is_quorum(work->code, QUORUM_WRITE, sources_of(moves, work))) {
-        if (members_that_are(moves, work, STANDING_UNASKED).bits)
-            return;
-        /* A rescue does not tell the rebalancer, so look again. */
-        work->state = SHARD_UNKNOWN;
-        put_off(moves, candidate.shard, now_ns, "too few of its members serve");
-        return;
-    }
-    work->has_failed = false;
-    for (unsigned i = 0; i < candidate.pool->pool.code.n; i++)
-        if (moves->hosts[candidate.wanted[i]].standing != STANDING_UP) {
-            wait_for_host(moves, candidate.wanted[i]);
-            return;
+    /* Without sources, the change would stay pending, and make the rescue longer. Look again to see that rescue. */
+    if (!has_sources(moves, work)) {
+        if (members_that_are(moves, work, work->in_map, STANDING_UNASKED).bits == 0) {
+            work->state = SHARD_UNKNOWN;
+            put_off(moves, work, now_ns, "too few of its members serve");
         }
-    if (has_room(moves, candidate))
-        begin(moves, client, now_ns, candidate, RECONFIGURE_CHANGE);
+        return false;
+    }
+    bool has_room = true;
+    work->failure[0] = 0;
+    for (unsigned i = 0; i < work->pool->code.n; i++) {
+        const struct greeted_host *host = &moves->hosts[work->wanted[i]];
+        if (host->standing != STANDING_UP) {
+            wait_for_host(moves, work->wanted[i]);
+            return host->standing != STANDING_UNASKED;
+        }
+        has_room &= !voters_has(work->receivers, i) || (host->received_count < RECEIVED_COUNT_MAX &&
+                                                        host->received_count * moves->slot_bytes < RECEIVED_BYTES_MAX);
+    }
+    if (has_room)
+        begin(moves, client, now_ns, work, RECONFIGURE_CHANGE);
+    return false;
 }
 
 /* ---------------------------------------------------------------- a step */
 
+/* Cancel a run that has the wrong pace, or stands still. The shard is then taken up again. */
 static void watch_run(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_run *run)
 {
     struct reconfigure_progress progress;
-    if (!run->is_outdated && now_ns < run->progress_ns + STILL_NS) {
-        wake_at(moves, run->progress_ns + STILL_NS);
-        return;
+    if ((run->is_outdated || now_ns >= run->check_ns) && client_reconfigure_progress(client, run->id, &progress)) {
+        const uint64_t sum = progress.parts_moved + progress.register_count + progress.bytes;
+        struct shard_work *work = shard_table_find(&moves->shards, run->shard);
+        if (work && !run->is_outdated)
+            work->is_stuck =
+                sum == run->progress && moves->map->bytes_per_s == 0; /* With a limit, shards take turns. */
+        if (run->is_outdated || sum == run->progress)
+            (void)!client_cancel(client, now_ns, run->id); /* It has just shown its progress, so it runs. */
+        run->progress = sum;
+        run->check_ns = now_ns + STILL_NS;
     }
-    if (!client_reconfigure_progress(client, run->id, &progress))
-        return;
-    const uint64_t sum = progress.parts_moved + progress.register_count + progress.bytes;
-    struct shard_work *work = shard_table_find(&moves->shards, run->shard);
-    if (work && !run->is_outdated)
-        work->is_stuck = sum == run->progress && moves->map->bytes_per_s == 0; /* Under a limit, shards take turns. */
-    if (run->is_outdated || sum == run->progress)
-        (void)!client_cancel(client, now_ns, run->id); /* It has just shown its progress, so it runs. */
-    run->progress = sum;
-    run->progress_ns = now_ns;
-    wake_at(moves, now_ns + STILL_NS);
+    wake_at(moves, run->check_ns > now_ns ? run->check_ns : UINT64_MAX);
 }
 
-/* Count what is left and what each host receives. Returns the states that occur, one bit for each. */
+/* Count what is left and what each host receives, and choose the order. Returns the states that occur, as bits. */
 static unsigned take_stock(struct shard_moves *moves)
 {
     unsigned states = 0;
-    bool has_failure = false;
     moves->status = (struct rebalancer_status){.is_active = true, .serial = moves->map->serial};
     for (unsigned i = 0; i < moves->map->host_count; i++)
-        moves->hosts[i].bytes = moves->hosts[i].shard_count = 0;
+        moves->hosts[i].received_count = 0;
     for (uint32_t i = 0; i < moves->shards.count; i++) {
-        const struct shard_work *work = moves->shards.entries[i].slot;
+        struct shard_work *work = moves->shards.entries[i].slot;
+        const bool is_retried = work->state == SHARD_UNKNOWN && work->failure_count > 0;
+        states |= 1u << (is_retried ? SHARD_UNWANTED : work->state);
+        if (work->state == SHARD_UNWANTED)
+            work->goes_first = work->shard == MAP_SHARD ||
+                               voters_count(members_that_are(moves, work, work->in_map, STANDING_UP)) < work->code.n;
+        else
+            work->goes_first = work->state != SHARD_UNSWEPT && !is_retried;
         moves->status.left_count += work->state != SHARD_DONE;
-        states |= 1u << (work->state == SHARD_UNKNOWN && work->failure_count > 0 ? SHARD_UNWANTED : work->state);
-        has_failure |= work->has_failed && moves->shards.entries[i].shard == moves->failed_shard;
-        if (work->state == SHARD_PENDING || (work->state == SHARD_UNWANTED && work->is_running)) {
-            add_load(moves, candidate_at(moves, i));
-            moves->status.moving_count++;
-        }
+        moves->status.moving_count += is_moving(work);
+        if (is_moving(work))
+            add_load(moves, work);
     }
-    if (!has_failure)
-        moves->failure[0] = 0;
     return states;
 }
 
-static void tell_trouble(struct shard_moves *moves, struct candidate candidate)
-{
-    const struct shard_work *work = candidate.work;
-    const bool is_known = moves->failure[0] && candidate.shard == moves->failed_shard;
-    const char *why = work->is_stuck ? "its transfer stands still"
-                      : is_known     ? moves->failure
-                                     : "its change has failed";
-    if (moves->map->is_paused && (work->state == SHARD_PENDING || work->state == SHARD_UNWANTED))
-        hold_up(moves, "it is paused; to go on, run: areg-reconfig resume");
-    else if (work->is_stuck || work->has_failed)
-        hold_up(moves, "pool %s, shard %" PRIu32 ": %s; for the next step, run: areg-reconfig status",
-                candidate.pool->pool.name, candidate.shard, why);
-}
-
-static void step_shard(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct candidate candidate,
+/* Returns whether the shard is held up. */
+static bool step_shard(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work,
                        bool may_change)
 {
-    const struct shard_work *work = candidate.work;
-    const uint64_t waiting_count = moves->status.waiting_count;
     if (work->again_ns > now_ns)
         wake_at(moves, work->again_ns);
     else if (!work->is_running && work->state != SHARD_UNWANTED)
-        begin(moves, client, now_ns, candidate, work->state == SHARD_UNKNOWN ? RECONFIGURE_LOOK : RECONFIGURE_FINISH);
-    else if (!work->is_running && may_change)
-        try_change(moves, client, now_ns, candidate);
-    if (moves->status.waiting_count == waiting_count)
-        tell_trouble(moves, candidate);
-}
-
-static bool goes_first(const struct shard_moves *moves, const struct shard_entry *entry)
-{
-    const struct shard_work *work = entry->slot;
-    if (work->state == SHARD_UNWANTED)
-        return entry->shard == MAP_SHARD || has_lost_member(moves, work);
-    return work->state == SHARD_PENDING || (work->state == SHARD_UNKNOWN && work->failure_count == 0);
+        begin(moves, client, now_ns, work, work->state == SHARD_UNKNOWN ? RECONFIGURE_LOOK : RECONFIGURE_FINISH);
+    else if (!work->is_running && may_change && try_change(moves, client, now_ns, work))
+        return true;
+    if (moves->map->is_paused && (work->state == SHARD_PENDING || work->state == SHARD_UNWANTED))
+        HOLD_UP(moves, "it is paused; to go on, run: areg-reconfig resume");
+    else if (work->is_stuck || work->failure[0])
+        HOLD_UP(moves, "pool %s, shard %" PRIu32 ": %s; for the next step, run: areg-reconfig status", work->pool->name,
+                work->shard, work->is_stuck ? "its transfer stands still" : work->failure);
+    else
+        return false;
+    return true;
 }
 
 void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t now_ns)
@@ -505,87 +441,64 @@ void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t
     if (!moves->map)
         return;
     const unsigned states = take_stock(moves);
-    bool may_change = (states >> SHARD_UNWANTED & 1) && !moves->map->is_paused;
-    if (may_change) {
-        const bool is_surveyed = greet_hosts(moves, client, now_ns) && !(states >> SHARD_UNKNOWN & 1);
-        may_change = is_surveyed || now_ns >= moves->begun_ns + SURVEY_NS;
-        wake_at(moves, may_change ? UINT64_MAX : moves->begun_ns + SURVEY_NS);
-    }
-    bool is_later[MAP_SHARD_COUNT_MAX + 1];
-    for (uint32_t i = 0; i < moves->shards.count; i++) {
-        const struct shard_entry *entry = &moves->shards.entries[i];
-        const bool is_first = goes_first(moves, entry);
-        is_later[i] = !is_first && ((const struct shard_work *)entry->slot)->state != SHARD_DONE;
-        if (is_first)
-            step_shard(moves, client, now_ns, candidate_at(moves, i), may_change);
-    }
-    for (uint32_t i = 0; i < moves->shards.count; i++)
-        if (is_later[i])
-            step_shard(moves, client, now_ns, candidate_at(moves, i), may_change);
+    const bool has_changes = (states >> SHARD_UNWANTED & 1) && !moves->map->is_paused;
+    const bool are_greeted = greet_hosts(moves, client, now_ns, has_changes || moves->is_deleting);
+    const bool is_surveyed = (are_greeted && !(states >> SHARD_UNKNOWN & 1)) || now_ns >= moves->begun_ns + SURVEY_NS;
+    wake_at(moves, is_surveyed ? UINT64_MAX : moves->begun_ns + SURVEY_NS);
+    for (unsigned pass = 0; pass < 2; pass++)
+        for (uint32_t i = 0; i < moves->shards.count; i++) {
+            struct shard_work *work = moves->shards.entries[i].slot;
+            if (work->state != SHARD_DONE && work->goes_first == (pass == 0))
+                moves->status.waiting_count += step_shard(moves, client, now_ns, work, has_changes && is_surveyed);
+        }
+    moves->may_free_name = moves->is_deleting && may_free_name(moves);
 }
 
 /* ---------------------------------------------------------------- outcomes */
 
-static enum shard_state state_after(const struct map *map, const struct shard_run *run, const struct client_done *done,
-                                    const struct config *current)
-{
-    if (done->pending.bytes > 0)
-        return SHARD_PENDING;
-    if (done->error != AREG_OK || run->serial != map->serial)
-        return SHARD_UNKNOWN;
-    if (!map_is_content_with(map, current))
-        return SHARD_UNWANTED;
-    return run->goal != RECONFIGURE_LOOK || PLANTED(PLANT_REMOVE_UNSWEPT) ? SHARD_DONE : SHARD_UNSWEPT;
-}
-
 static void take_run(struct shard_moves *moves, uint64_t now_ns, const struct shard_run *run,
-                     const struct client_done *done)
+                     const struct client_done *done, struct shard_work *work)
 {
-    const struct map *map = moves->map;
-    struct shard_work *work = shard_table_find(&moves->shards, run->shard);
-    struct config current;
-    if (!work)
-        return;
-    if (run->is_change && done->error == AREG_OK && work->receivers.bits)
-        moves->pool_bytes[map_pool_of_shard(map, run->shard) - map->pools] =
-            1 + done->moved_bytes / voters_count(work->receivers);
+    const bool is_of_map = run->serial == moves->map->serial;
+    struct config pending;
     work->is_running = false;
-    work->state = SHARD_UNKNOWN;
-    slice_unref(&work->current);
-    if (config_decode(done->current, &current) == AREG_OK) {
-        work->current = slice_ref(done->current);
-        work->state = state_after(map, run, done, &current);
-        take_config(map, &current, work);
-    }
-    /* Its workers need the rescue's order and pace. */
-    if (config_decode(done->pending, &current) == AREG_OK && is_of_rescue(&current)) {
-        work->state = SHARD_UNKNOWN;
-        put_off(moves, run->shard, now_ns, "a rescue is pending: repeat it if it was interrupted");
+    work->state = take_config(moves->map, work, done->current);
+    if (config_decode(done->pending, &pending) == AREG_OK && is_of_rescue(&pending)) {
+        work->state = SHARD_UNKNOWN; /* Its workers need the rescue's order and pace. */
+        put_off(moves, work, now_ns, "a rescue is pending: repeat it if it was interrupted");
         return;
     }
+    if (done->pending.bytes > 0)
+        work->state = SHARD_PENDING;
+    else if (done->error != AREG_OK || !is_of_map)
+        work->state = SHARD_UNKNOWN;
+    else if (work->state == SHARD_UNSWEPT && (run->goal != RECONFIGURE_LOOK || PLANTED(PLANT_REMOVE_UNSWEPT)))
+        work->state = SHARD_DONE;
     work->is_stuck &= work->state == SHARD_PENDING;
-    work->has_failed &= work->state == SHARD_UNWANTED || work->state == SHARD_UNKNOWN;
-    if (work->state == SHARD_DONE || run->serial != map->serial || (run->goal != RECONFIGURE_CHANGE && !done->error))
+    if (work->state == SHARD_DONE || !is_of_map || (run->goal != RECONFIGURE_CHANGE && !done->error))
         return;
     const bool is_news = done->error != AREG_OK && done->error != AREG_ESTALE && done->error != AREG_ECANCELED;
-    put_off(moves, run->shard, now_ns, !is_news ? NULL : done->detail[0] ? done->detail : error_sentence(done->error));
+    put_off(moves, work, now_ns, !is_news ? "" : done->detail[0] ? done->detail : error_sentence(done->error));
     /* A host may have failed, or joined with another incarnation than the map has. */
-    for (unsigned i = 0; run->goal == RECONFIGURE_CHANGE && i < map_pool_of_shard(map, run->shard)->pool.code.n; i++)
-        moves->hosts[map_shard(map, run->shard)->members[i]].due_ns = 0;
+    for (unsigned i = 0; run->goal == RECONFIGURE_CHANGE && i < work->pool->code.n; i++)
+        moves->hosts[work->wanted[i]].due_ns = 0;
 }
 
 void shard_moves_take(struct shard_moves *moves, uint64_t now_ns, const struct client_done *done)
 {
     moves->wake_ns = 0;
-    take_greeting(moves, now_ns, done);
+    for (unsigned i = 0; i < HOST_COUNT_MAX; i++)
+        if (moves->hosts[i].id == done->id)
+            take_greeting(moves, i, now_ns, done);
     for (struct shard_run *run = moves->runs; run < moves->runs + RUN_COUNT_MAX; run++) {
         if (run->id != done->id)
             continue;
+        struct shard_work *work = shard_table_find(&moves->shards, run->shard);
         run->id = 0;
-        moves->change_count -= run->is_change;
-        moves->look_count -= !run->is_change;
+        moves->run_counts[run->is_change]--;
         moves->changed_count += run->is_change && done->error == AREG_OK;
         moves->later_serial = u64_max(moves->later_serial, done->later_serial);
-        take_run(moves, now_ns, run, done);
+        if (work)
+            take_run(moves, now_ns, run, done, work);
     }
 }

@@ -1,9 +1,9 @@
 /*
  * The rebalancer's work on the shards: it brings each to the configuration that the map wants, and sweeps it
- * (docs/internals/map.md, "Rebalancing").
+ * (docs/internals/map.md, "Rebalancing"). Its greetings also hand the map to the hosts.
  *
- *   unknown --LOOK--> pending ----FINISH----> not wanted ----CHANGE----> done
- *               `---> wanted -----FINISH (the sweep)-------------------> done
+ *   unknown --LOOK--> pending ----FINISH----> unwanted ----CHANGE----> done
+ *               `---> unswept ----FINISH (the sweep)-----------------> done
  *
  * A shard is done when it has the wanted configuration, and no plan of an earlier map can be decided there. The members
  * of a change have stored the map's serial number when they joined, so a change needs no sweep.
@@ -15,37 +15,36 @@
 #include "core/shard_table.h"
 #include "server/tasks/task_status.h"
 
-/* Operations of each sort at a time. With the other tasks, they stay below the limit of the host's engine. */
-enum { MOVES_LOOK_COUNT_MAX = 64, MOVES_CHANGE_COUNT_MAX = 64 };
+/* So many changes run at a time, and as many looks and sweeps. That leaves room in the engine for the other tasks. */
+enum { MOVES_RUN_COUNT_MAX = 64 };
 
 enum host_standing { STANDING_UNASKED, STANDING_UP, STANDING_SILENT, STANDING_OLDER, STANDING_EMPTY, STANDING_FENCED };
 
-/** Zero it, and set `context`. */
+/** Zero it. */
 struct shard_moves {
+    /* The caller sets these, */
     void *context;       /* of its operations */
-    uint64_t slot_bytes; /* set by the caller: a guess of what one member stores of a shard */
+    uint64_t slot_bytes; /* an estimate of what one member stores of a shard */
 
-    /* The caller may read these. */
+    /* and may read these. */
     struct map *map;        /* counted; NULL: it begins nothing */
     uint64_t later_serial;  /* the largest that a host has refused an operation with */
     uint64_t changed_count; /* shards, ever */
     uint64_t wake_ns;
+    bool is_deleting;   /* the map has a deleted pool, */
+    bool may_free_name; /* and no host serves that any more (P5) */
     struct rebalancer_status status;
 
     uint64_t begun_ns; /* of this map */
     struct shard_table shards;
-    uint64_t pool_bytes[POOL_COUNT_MAX + 1]; /* by position: 1 + what a receiver got in the last change; 0: unknown */
     struct greeted_host {
         enum host_standing standing;
+        bool has_map;
         uint64_t id; /* of the running greeting; 0: none */
         uint64_t due_ns;
-        unsigned shard_count; /* that it receives at present */
-        uint64_t bytes;       /* of these */
+        unsigned received_count; /* shards that it receives at present */
     } hosts[HOST_COUNT_MAX];
-    uint32_t failed_shard; /* the first whose last attempt has failed, */
-    char failure[256];     /* and why; "": none is known */
-    unsigned look_count;
-    unsigned change_count;
+    unsigned run_counts[2]; /* by `is_change` */
     struct shard_run {
         uint64_t id; /* 0: free */
         uint32_t shard;
@@ -54,21 +53,22 @@ struct shard_moves {
         bool is_outdated; /* it has set another pace than the map has now */
         uint64_t serial;
         uint64_t progress;
-        uint64_t progress_ns;
-    } runs[MOVES_LOOK_COUNT_MAX + MOVES_CHANGE_COUNT_MAX];
+        uint64_t check_ns; /* when to compare that again */
+    } runs[2 * MOVES_RUN_COUNT_MAX];
 };
 
 void shard_moves_fini(struct shard_moves *moves);
-/** Work towards this founded map. NULL: begin nothing more; what runs may end. False: out of memory. */
+/** Work towards this founded map. NULL: begin nothing more, and let the running changes end. False: out of memory. */
 bool shard_moves_follow(struct shard_moves *moves, struct map *map, uint64_t now_ns) MUST_USE;
 /** Does nothing before `wake_ns`. */
 void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t now_ns);
 /** Outcomes of other operations are ignored. */
 void shard_moves_take(struct shard_moves *moves, uint64_t now_ns, const struct client_done *done);
 
-/** Submit a HELLO to a host; 0: that has failed. */
-uint64_t shard_moves_greet(struct client *client, uint64_t now_ns, const struct member *host, void *context);
-/** What the outcome of that says about the host. */
-enum host_standing shard_moves_standing(const struct member *host, const struct client_done *done);
+/** Greet a host, and hand it the map that is followed. Returns the operation's id; 0: it could not be submitted. */
+uint64_t shard_moves_greet(const struct shard_moves *moves, struct client *client, uint64_t now_ns,
+                           const struct member *host);
+/** What the outcome of a greeting says about the host with this id and incarnation (0: any). */
+enum host_standing shard_moves_standing(const struct host_id *id, uint64_t incarnation, const struct client_done *done);
 
 #endif
