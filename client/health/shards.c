@@ -51,6 +51,13 @@ void shard_take(struct shard *shard, struct client_done *done)
     slice_unref(&done->pending);
 }
 
+bool shard_guess(struct shard *shard, const struct map *map)
+{
+    if (!shard->has_current)
+        shard->has_current = shard->is_guess = map_wanted_config(map, shard->shard, &shard->current);
+    return shard->has_current;
+}
+
 /* Only a finalized configuration has a successor. */
 bool shard_follow(struct shard *shard, struct link link)
 {

@@ -12,6 +12,7 @@ struct shard {
     enum areg_error error;   /* of the last attempt to read its configuration */
     char detail[256];
     bool has_current; /* after an error, `current` may be outdated */
+    bool is_guess;    /* see shard_guess() */
     bool has_pending;
     bool has_lost; /* workers have listed lost registers: see lost_keys_add() */
     struct config current;
@@ -35,6 +36,11 @@ const struct map *shards_founded_map(const struct shards *shards);
 
 /** Update the shard from a completed operation. Takes the descriptors out of `done`. */
 void shard_take(struct shard *shard, struct client_done *done);
+/**
+ * If no host has named a configuration of the shard, its members are down or empty. Then take the one that the map
+ * wants as `current`, to have their names. Returns `has_current`.
+ */
+bool shard_guess(struct shard *shard, const struct map *map);
 /** Take note of a link that one host has shown. Returns whether it leads beyond what was known. */
 bool shard_follow(struct shard *shard, struct link link);
 

@@ -206,8 +206,7 @@ static enum areg_error find_at_unnamed_seeds(struct inquiry *inquiry, struct clu
     return error;
 }
 
-/* Go on with the newest copy of the map that a host has shown. Returns whether there was a newer one. */
-static bool take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
+bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
 {
     const struct host_asked *holder = NULL;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
@@ -238,7 +237,7 @@ static enum areg_error look_and_ask(struct inquiry *inquiry, enum view_kind kind
 enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     const enum areg_error error = look_and_ask(inquiry, kind, view);
-    if (error || !take_newer_map(inquiry, view))
+    if (error || !view_take_newer_map(inquiry, view))
         return error;
     view_drop(view);
     return look_and_ask(inquiry, kind, view);

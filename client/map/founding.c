@@ -6,6 +6,7 @@
  */
 #include "client/map/inside.h"
 
+#include "core/check.h"
 #include "core/plant.h"
 
 #include <stdlib.h>
@@ -26,12 +27,20 @@ static struct map *first_map(const struct map *draft)
     return map;
 }
 
+/* Map 2, while it is made from the configurations that the sweep has found. */
 struct taking {
-    const struct map_job *job;
     struct map *map;
     uint32_t weight;                  /* of hosts that the draft lacks */
     uint64_t time_ns[HOST_COUNT_MAX]; /* of the configuration that a host's address comes from */
 };
+
+static struct config swept_config(const struct map_job *job, uint32_t shard)
+{
+    struct config config;
+    /* The engine returns only descriptors that can be decoded. */
+    CHECK(config_decode(*(const struct slice *)shard_table_find(&job->shards, shard), &config) == AREG_OK);
+    return config;
+}
 
 /* Returns the member's position; -1: there are too many hosts. The latest configuration has the right address. */
 static int take_member(struct taking *taking, const struct config *config, const struct member *member)
@@ -52,34 +61,24 @@ static int take_member(struct taking *taking, const struct config *config, const
     return position;
 }
 
-/* An interrupted command may have changed only some shards of a pool. The latest change is to be completed. */
-static enum areg_error find_latest(const struct map_job *job, const struct pool *pool, struct config *latest)
-{
-    for (uint32_t i = 0; i < pool->shard_count; i++) {
-        struct config config;
-        const enum areg_error error = config_decode(job_config(job, pool->shard_first + i), &config);
-        if (error != AREG_OK)
-            return error;
-        if (i == 0 || (config.is_decided != latest->is_decided ? config.is_decided : config.time_ns > latest->time_ns))
-            *latest = config;
-    }
-    return AREG_OK;
-}
-
-static enum areg_error take_pool(struct taking *taking, struct map_pool *entry)
+/* An interrupted command may have changed only some shards of a pool. The map wants the latest change for all. */
+static enum areg_error take_pool(const struct map_job *job, struct taking *taking, struct map_pool *entry)
 {
     struct pool *pool = &entry->pool;
-    struct config latest = {0};
-    entry->shards = calloc(pool->shard_count, sizeof *entry->shards);
-    enum areg_error error = entry->shards ? find_latest(taking->job, pool, &latest) : AREG_ENOMEM;
+    struct config latest = swept_config(job, pool->shard_first);
+    for (uint32_t i = 1; i < pool->shard_count; i++) {
+        const struct config config = swept_config(job, pool->shard_first + i);
+        if (config.is_decided != latest.is_decided ? config.is_decided : config.time_ns > latest.time_ns)
+            latest = config;
+    }
     pool->code = latest.code;
     pool->delta = latest.delta;
     pool->is_decided = latest.is_decided;
-    for (uint32_t i = 0; i < pool->shard_count && error == AREG_OK; i++) {
-        struct config config;
-        error = config_decode(job_config(taking->job, pool->shard_first + i), &config);
+    entry->shards = calloc(pool->shard_count, sizeof *entry->shards);
+    for (uint32_t i = 0; entry->shards && i < pool->shard_count; i++) {
+        const struct config config = swept_config(job, pool->shard_first + i);
         const struct config *wanted = config.member_count == latest.member_count ? &config : &latest;
-        for (unsigned j = 0; error == AREG_OK && j < wanted->member_count; j++) {
+        for (unsigned j = 0; j < wanted->member_count; j++) {
             const int position = take_member(taking, wanted, &wanted->members[j]);
             if (position < 0)
                 return AREG_EINVAL;
@@ -88,58 +87,54 @@ static enum areg_error take_pool(struct taking *taking, struct map_pool *entry)
                 host_set_add(&entry->on, (unsigned)position);
         }
     }
-    return error;
+    return entry->shards ? AREG_OK : AREG_ENOMEM;
 }
 
-/* The map that wants the configurations that the sweep has found. */
 static enum areg_error take_configs(const struct map_job *job, struct map *map)
 {
-    const struct map_pool own = {
-        .pool = {.name = MAP_POOL_NAME, .shard_first = MAP_SHARD, .shard_count = 1},
-        .state = POOL_READY,
-        .is_on_all = true,
-    };
-    struct taking taking = {.job = job, .map = map};
+    const struct map_pool own = {.pool = {.name = MAP_POOL_NAME, .shard_first = MAP_SHARD, .shard_count = 1},
+                                 .state = POOL_READY,
+                                 .is_on_all = true};
+    struct taking taking = {.map = map};
     uint64_t weight_sum = 0;
     for (unsigned i = 0; i < map->host_count; i++)
         weight_sum += map->hosts[i].weight;
     taking.weight = weight_sum > map->host_count ? (uint32_t)(weight_sum / map->host_count) : 1;
+    map->next_pool_number = job->held->next_pool_number;
     enum areg_error error = map_add_pool(map, &own) ? AREG_OK : AREG_EINVAL;
     for (unsigned i = 0; i < map->pool_count && error == AREG_OK; i++)
-        error = take_pool(&taking, &map->pools[i]);
+        error = take_pool(job, &taking, &map->pools[i]);
     return error;
 }
 
 /* ---------------------------------------------------------------- steps */
 
-/* Another admin is ahead. */
-static bool is_overtaken(struct map_job *job, struct client *client)
+/* Whether the stage has succeeded. If another admin was faster, the founding begins a new turn. */
+static bool goes_on(struct map_job *job)
 {
     if (job->result.error != AREG_ESTALE)
-        return false;
+        return !job_has_failed(job);
     if (job->later_serial > 1 && job->later_serial > job->serial_seen && job->held)
         job->serial_seen = job->later_serial;
-    if (job_may_retry(job))
-        founding_begin(job, client);
-    return true;
+    job_retry(job);
+    founding_begin(job);
+    return false;
 }
 
-static void after_second_map(struct map_job *job, struct client *client)
+static void after_second_map(struct map_job *job)
 {
-    if (is_overtaken(job, client))
-        return;
-    job->result.is_written = true;
-    goal_announce(job);
+    job->result.is_written = goes_on(job);
+    if (job->result.is_written)
+        job_begin(job, STAGE_VISIT, job->held, job_end);
 }
 
-static void write_second_map(struct map_job *job, struct client *client)
+static void write_second_map(struct map_job *job)
 {
-    if (is_overtaken(job, client) || job_has_failed(job))
+    if (!goes_on(job))
         return;
     struct map *map = first_map(job->draft ? job->draft : job->held);
     const enum areg_error error = map ? take_configs(job, map) : AREG_ENOMEM;
     if (error == AREG_OK) {
-        map->next_pool_number = job->held->next_pool_number;
         register_write(job, map, after_second_map);
         return;
     }
@@ -147,77 +142,50 @@ static void write_second_map(struct map_job *job, struct client *client)
     job_fail(job, error, error == AREG_EINVAL ? "the configurations name more than %d hosts" : "", HOST_COUNT_MAX);
 }
 
-static void sweep(struct map_job *job)
-{
-    if (!job_reserve_shards(job, MAP_SHARD_COUNT_MAX + 1))
-        return;
-    job->shards[job->shard_count++] = MAP_SHARD;
-    for (unsigned i = 0; i < job->held->pool_count; i++)
-        job_add_shards(job, &job->held->pools[i].pool);
-    map_set(&job->subject, job->held);
-    job_begin(job, STAGE_SWEEP, write_second_map);
-}
-
-static void after_first_map(struct map_job *job, struct client *client)
-{
-    if (!is_overtaken(job, client))
-        founding_begin(job, client);
-}
-
-static void write_first_map(struct map_job *job, struct client *client)
+static void write_first_map(struct map_job *job)
 {
     if (!job_has_failed(job))
-        register_write(job, first_map(job->draft ? job->draft : client_map(client)), after_first_map);
+        register_write(job, first_map(job->draft ? job->draft : client_map(job->client)), founding_begin);
 }
 
-static void finalize(struct map_job *job, struct client *client)
+static void finalize(struct map_job *job)
 {
-    if (is_overtaken(job, client) || job_has_failed(job))
+    if (!goes_on(job))
         return;
-    if (job_config(job, MAP_SHARD).bytes > 0)
-        job_begin(job, STAGE_FINALIZE, write_first_map);
+    if (((const struct slice *)shard_table_find(&job->shards, MAP_SHARD))->bytes > 0)
+        job_begin(job, STAGE_FINALIZE, NULL, write_first_map);
     else
         job_fail(job, AREG_ENOTFOUND, "no founding has begun");
 }
 
-static void vote(struct map_job *job, struct client *client)
+static void vote(struct map_job *job)
 {
     if (PLANTED(PLANT_FOUND_UNDECIDED))
-        finalize(job, client);
-    else if (!is_overtaken(job, client) && !job_has_failed(job))
-        job_begin(job, STAGE_VOTE, finalize);
+        finalize(job);
+    else if (goes_on(job))
+        job_begin(job, STAGE_VOTE, NULL, finalize);
 }
 
-static void take_next_step(struct map_job *job, struct client *client)
+static void take_next_step(struct map_job *job)
 {
-    (void)client;
+    job_add_shards(job, MAP_SHARD, 1); /* This forgets a c0 that has lost the vote. */
     if (job->held && map_is_founded(job->held)) {
-        job_end(job, AREG_OK);
-        return;
+        job_end(job);
+    } else if (job->held) {
+        for (const struct map_pool *pool = job->held->pools; pool < job->held->pools + job->held->pool_count; pool++)
+            job_add_shards(job, pool->pool.shard_first, pool->pool.shard_count);
+        job_begin(job, STAGE_SWEEP, job->held, write_second_map);
+    } else if (job->has_shard) { /* Before there is a map, a majority must be able to name its shard. */
+        job_begin(job, STAGE_FINALIZE, NULL, write_first_map);
+    } else if (job->draft) {
+        job->draft->serial = 0;
+        job_begin(job, STAGE_JOIN, job->draft, vote);
+    } else {
+        job_begin(job, STAGE_VOTE, NULL, finalize);
     }
-    if (job->held) {
-        sweep(job);
-        return;
-    }
-    if (!job_reserve_shards(job, 1))
-        return;
-    job->shards[job->shard_count++] = MAP_SHARD;
-    struct slice *own = shard_table_find(&job->configs, MAP_SHARD);
-    if (own)
-        slice_unref(own); /* It may have lost the vote. */
-    map_set(&job->subject, job->draft);
-    /* Before there is a map, a majority must be able to name its shard. */
-    if (job->has_shard)
-        job_begin(job, STAGE_FINALIZE, write_first_map);
-    else if (job->draft)
-        job_begin(job, STAGE_JOIN, vote);
-    else
-        job_begin(job, STAGE_VOTE, finalize);
 }
 
-void founding_begin(struct map_job *job, struct client *client)
+void founding_begin(struct map_job *job)
 {
-    if (job->draft)
-        job->draft->serial = 0;
-    register_read(job, client, take_next_step);
+    register_read(job, take_next_step);
 }

@@ -7,28 +7,6 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* How long a new map waits for a host. The others fetch it later. */
-#define ANNOUNCE_NS UINT64_C(1000000000)
-
-static void end(struct map_job *job, struct client *client)
-{
-    (void)client;
-    job_end(job, job->result.error);
-}
-
-static void end_announcing(struct map_job *job, struct client *client)
-{
-    (void)client;
-    job_end(job, AREG_OK);
-}
-
-void goal_announce(struct map_job *job)
-{
-    map_set(&job->subject, job->result.map);
-    job_begin(job, STAGE_VISIT, end_announcing);
-    job->patience_ns = u64_min(job->patience_ns, ANNOUNCE_NS);
-}
-
 /* ---------------------------------------------------------------- creating a pool */
 
 static then_fn publish, write_draft;
@@ -38,7 +16,7 @@ static const struct map_pool *reservation_of(const struct map *map)
     return &map->pools[map->pool_count - 1];
 }
 
-/* A member of some c0 that leaves, or has left. Its removal does not sweep a pool that is not ready (P3). */
+/* A member of the new pool that is leaving, or has left. Its removal sweeps only pools that are ready (P3). */
 static const struct host_id *leaving_member(const struct map *reserved, const struct map *present)
 {
     const struct map_pool *pool = reservation_of(reserved);
@@ -54,12 +32,14 @@ static const struct host_id *leaving_member(const struct map *reserved, const st
     return NULL;
 }
 
-static void after_publishing(struct map_job *job, struct client *client)
+static void after_publishing(struct map_job *job)
 {
-    if (job->result.error == AREG_OK)
-        goal_announce(job);
-    else if (job_may_retry(job))
-        register_read(job, client, publish);
+    if (job->result.error == AREG_OK) {
+        job_begin(job, STAGE_VISIT, job->held, job_end);
+        return;
+    }
+    job_retry(job);
+    register_read(job, publish);
 }
 
 static void fail_unreserved(struct map_job *job)
@@ -68,9 +48,8 @@ static void fail_unreserved(struct map_job *job)
              reservation_of(job->draft)->pool.name);
 }
 
-static void publish(struct map_job *job, struct client *client)
+static void publish(struct map_job *job)
 {
-    (void)client;
     const struct pool *reserved = &reservation_of(job->draft)->pool;
     const struct map *present = job->result.map;
     const struct map_pool *pool = PLANTED(PLANT_POOL_PUBLISH_BLIND) ? map_pool_named(present, reserved->name)
@@ -93,66 +72,51 @@ static void publish(struct map_job *job, struct client *client)
     }
 }
 
-static void explain_refusal(struct map_job *job, struct client *client)
+static void explain_refusal(struct map_job *job)
 {
-    (void)client;
-    if (job->got && map_has_dropped(job->got, job->shards[0]))
+    job->result.error = AREG_EINVAL;
+    if (job->got && map_has_dropped(job->got, job->shards.entries[0].shard))
         fail_unreserved(job);
     else
-        job_end(job, AREG_EINVAL);
+        job_end(job);
 }
 
-/* Hosts also refuse a pool whose reservation was replaced. */
-static bool has_creation_failed(struct map_job *job)
+/* After JOIN, and again after FINALIZE. Hosts also refuse a pool whose reservation was replaced. */
+static void go_on_creating(struct map_job *job)
 {
-    if (job->result.error != AREG_EINVAL)
-        return job_has_failed(job);
-    register_get(job, explain_refusal);
-    return true;
-}
-
-static void after_finalizing(struct map_job *job, struct client *client)
-{
-    if (!has_creation_failed(job))
-        register_read(job, client, job->result.is_written ? publish : write_draft);
-}
-
-static void after_joining(struct map_job *job, struct client *client)
-{
-    (void)client;
-    if (!has_creation_failed(job))
-        job_begin(job, STAGE_FINALIZE, after_finalizing);
+    if (job->result.error == AREG_EINVAL)
+        register_get(job, explain_refusal);
+    else if (!job_has_failed(job) && job->stage == STAGE_JOIN)
+        job_begin(job, STAGE_FINALIZE, NULL, go_on_creating);
+    else
+        register_read(job, job->result.is_written ? publish : write_draft);
 }
 
 static void create_shards(struct map_job *job)
 {
     const struct pool *pool = &reservation_of(job->draft)->pool;
-    if (!job_reserve_shards(job, pool->shard_count))
-        return;
-    job_add_shards(job, pool);
-    map_set(&job->subject, job->draft);
-    job_begin(job, STAGE_JOIN, after_joining);
+    job_add_shards(job, pool->shard_first, pool->shard_count);
+    job_begin(job, STAGE_JOIN, job->draft, go_on_creating);
 }
 
 /* ---------------------------------------------------------------- editing */
 
-static void after_writing(struct map_job *job, struct client *client)
+static void after_writing(struct map_job *job)
 {
-    if (job_has_failed(job))
-        return;
-    job->result.is_written = true;
+    job->result.is_written = job->result.error == AREG_OK;
     map_set(&job->draft, job->next);
-    if (job->options.goal == MAP_WRITE)
-        goal_announce(job);
+    if (!job->result.is_written)
+        job_fail(job, AREG_ESTALE, "another admin has changed the map");
+    else if (job->options.goal == MAP_WRITE)
+        job_begin(job, STAGE_VISIT, job->held, job_end);
     else if (PLANTED(PLANT_POOL_NUMBER_LATE))
-        register_read(job, client, publish);
+        register_read(job, publish);
     else
         create_shards(job);
 }
 
-static void write_draft(struct map_job *job, struct client *client)
+static void write_draft(struct map_job *job)
 {
-    (void)client;
     if (!job->held || !map_is_founded(job->held))
         job_fail(job, AREG_EINVAL, "the map is not founded yet");
     else if (!slice_equal(job->held->encoded, job->options.base->encoded))
@@ -161,7 +125,7 @@ static void write_draft(struct map_job *job, struct client *client)
         register_write(job, map_copy(job->draft), after_writing);
 }
 
-static void begin_creating(struct map_job *job, struct client *client)
+static void begin_creating(struct map_job *job)
 {
     const struct map_pool *pool = reservation_of(job->draft);
     if (pool->state != POOL_CREATING || !pool->shards ||
@@ -170,50 +134,66 @@ static void begin_creating(struct map_job *job, struct client *client)
     else if (PLANTED(PLANT_POOL_NUMBER_LATE))
         create_shards(job);
     else
-        register_read(job, client, write_draft);
+        register_read(job, write_draft);
+}
+
+/* ---------------------------------------------------------------- creating the map's shard anew */
+
+/* After JOIN, and again after FINALIZE. */
+static void go_on_recreating(struct map_job *job)
+{
+    if (!job_has_failed(job) && job->stage == STAGE_JOIN)
+        job_begin(job, STAGE_FINALIZE, NULL, go_on_recreating);
+    else
+        register_read(job, job_end);
+}
+
+/* The members store the raised number when they join, so a repeated rescue takes a larger index. */
+static void begin_recreating(struct map_job *job)
+{
+    job->options.is_forced = true;
+    job->draft->serial = u64_max(job->options.serial, job->draft->serial) + FORCED_SERIAL_LEAP;
+    job_add_shards(job, MAP_SHARD, 1);
+    job_begin(job, STAGE_JOIN, job->draft, go_on_recreating);
 }
 
 /* ---------------------------------------------------------------- beginning */
 
-static void after_reading_earlier(struct map_job *job, struct client *client)
+static void after_reading_earlier(struct map_job *job)
 {
+    struct map *found = job->got && job->got->serial == job->options.serial ? job->got : client_map(job->client);
     if (job_has_failed(job))
         return;
-    const uint64_t serial = job->options.serial;
-    struct map *const present = client_map(client);
-    if (job->got && job->got->serial == serial)
-        map_set(&job->result.map, job->got);
-    else if (present->serial == serial)
-        map_set(&job->result.map, present);
-    if (job->result.map)
-        job_end(job, AREG_OK);
-    else
-        job_fail(job, AREG_ENOTFOUND, "map %" PRIu64 " is not kept", serial);
+    if (found->serial != job->options.serial) {
+        job_fail(job, AREG_ENOTFOUND, "map %" PRIu64 " is not kept", job->options.serial);
+        return;
+    }
+    map_set(&job->result.map, found);
+    job_end(job);
 }
 
-void goal_begin(struct map_job *job, struct client *client)
+void goal_begin(struct map_job *job)
 {
-    map_set(&job->subject, job->options.base);
     switch (job->options.goal) {
     case MAP_READ:
         /* A refusal with the number 1 may stand for a founding that has not written a map yet. */
         job->serial_seen = job->options.serial > 1 ? job->options.serial : 0;
-        register_read(job, client, end);
+        register_read(job, job_end);
         break;
     case MAP_READ_EARLIER:
-        register_read_earlier(job, job->options.serial, after_reading_earlier);
+        register_get_earlier(job, job->options.serial, after_reading_earlier);
         break;
     case MAP_FOUND:
-        founding_begin(job, client);
+        founding_begin(job);
         break;
     case MAP_WRITE:
-        register_read(job, client, write_draft);
+        register_read(job, write_draft);
         break;
     case MAP_CREATE_POOL:
-        begin_creating(job, client);
+        begin_creating(job);
         break;
-    case MAP_SPREAD:
-        job_begin(job, STAGE_VISIT, end);
+    case MAP_RECREATE:
+        begin_recreating(job);
         break;
     }
 }

@@ -15,23 +15,27 @@
 
 enum stage {
     STAGE_GET,      /* `key`, into `got` */
-    STAGE_PUT,      /* `value` to `key`, if it still has `got_tag` */
-    STAGE_JOIN,     /* c0 of `shards`, as `subject` wants it; into `configs` */
-    STAGE_VOTE,     /* on c0 of the map's shard, from and into `configs` */
-    STAGE_FINALIZE, /* the `configs` of `shards` */
-    STAGE_SWEEP,    /* `shards` under the number of `subject`; into `configs` */
-    STAGE_VISIT,    /* the hosts of `subject` */
+    STAGE_PUT,      /* `subject` to `key`, if that still has `got_tag` */
+    STAGE_VISIT,    /* exchange copies with the hosts of `subject`; the engine gets the newest one */
+    STAGE_JOIN,     /* each of `shards`: the first configuration, as `subject` wants it */
+    STAGE_VOTE,     /* on c0 of the map's shard, which is the only one in `shards` */
+    STAGE_FINALIZE, /* each of `shards` */
+    STAGE_SWEEP,    /* each of `shards`, under the number of `subject` */
 };
 
 /** Begins a stage, or ends the job. The first error of the last stage is in the job's result. */
-typedef void then_fn(struct map_job *job, struct client *client);
+typedef void then_fn(struct map_job *job);
 
 /* Operations of one job at a time: enough to share commits, and few enough to leave room for a host's other tasks. */
 enum { JOB_OPERATION_COUNT_MAX = 64 };
+/* Hosts that are off during a forced rescue may have later maps. Their numbers must not be used again (P1). */
+enum { FORCED_SERIAL_LEAP = 1 << 20, FORCED_POOL_LEAP = 1 << 10 };
 
+/** All its maps are referenced. */
 struct map_job {
-    struct map_job_options options; /* without `edited`; `base` is referenced */
+    struct map_job_options options; /* without `edited` */
     struct map *draft;              /* the copy of `edited` */
+    struct client *client;          /* of the running step */
     struct map_result result;
     bool is_over;
     unsigned retry_count;
@@ -41,8 +45,7 @@ struct map_job {
     /* The stage. */
     enum stage stage;
     then_fn *then;
-    uint64_t patience_ns;
-    uint32_t item_count;
+    uint32_t item_count; /* hosts or shards; otherwise 1 */
     uint32_t begun_count;
     unsigned running_count;
     struct running {
@@ -50,19 +53,16 @@ struct map_job {
         uint32_t item;
     } running[JOB_OPERATION_COUNT_MAX];
 
-    /* Its arguments and results. All maps are referenced. */
+    /* Its arguments and results. */
     char key[24];
-    struct map *got; /* NULL: the register is empty. VISIT: the latest copy that was fetched */
+    struct map *got; /* NULL: the register is empty */
     struct tag got_tag;
     bool has_shard; /* GET: the map's shard exists */
     bool is_blind;  /* PUT: it replaces a value that is lost */
-    struct map *value;
     struct map *subject;
-    uint32_t *shards;
-    uint32_t shard_count;
-    struct shard_table configs; /* each slot is a counted slice with a descriptor */
-    uint64_t later_serial;      /* of a refusal */
-    uint64_t serial_seen; /* the largest number that a host has shown, or whose map the client had before a read */
+    struct shard_table shards; /* each slot is a counted slice: the configuration that the last stage has returned */
+    uint64_t later_serial;     /* of a refusal */
+    uint64_t serial_seen;      /* the register must have reached this number */
 
     /* register.c */
     then_fn *after_read;
@@ -75,46 +75,37 @@ struct map_job {
 
 /* job.c */
 
-void job_begin(struct map_job *job, enum stage stage, then_fn *then);
-void job_end(struct map_job *job, enum areg_error error);
-/** The same with a new detail. */
+/** Does nothing if the job has ended. `subject` is NULL if the stage has none. */
+void job_begin(struct map_job *job, enum stage stage, struct map *subject, then_fn *then);
+/** End the job with the error of the last stage, or with AREG_OK. */
+void job_end(struct map_job *job);
 __attribute__((format(printf, 3, 4))) void job_fail(struct map_job *job, enum areg_error error, const char *format,
                                                     ...);
 /** End the job if the stage has failed. */
 bool job_has_failed(struct map_job *job);
-/** Count a retry, and delay the next stage. False: there were too many, and the job has ended. */
-bool job_may_retry(struct map_job *job);
-/** Make room for `count` numbers in `shards`. False: the job has ended. */
-bool job_reserve_shards(struct map_job *job, uint32_t count);
-/** Add the shards of a pool to them. */
-void job_add_shards(struct map_job *job, const struct pool *pool);
-/** The encoded configuration that the job has for a shard; empty: none. */
-struct slice job_config(const struct map_job *job, uint32_t shard);
+/** Count a retry, and delay the next stage. After too many, end the job. */
+void job_retry(struct map_job *job);
+/** Add to `shards`, without configurations. Without memory, end the job. */
+void job_add_shards(struct map_job *job, uint32_t first, uint32_t count);
 /** Reference `map` in `place`, and release the previous one. */
 void map_set(struct map **place, struct map *map);
 
 /* register.c */
 
 /** Read the register into `held` and the result, and repair it if it is behind. Errors end the job. */
-void register_read(struct map_job *job, struct client *client, then_fn *then);
+void register_read(struct map_job *job, then_fn *then);
 /** Only read it into `got`. */
 void register_get(struct map_job *job, then_fn *then);
 /** Read an earlier map's place into `got`, which may then be another map. */
-void register_read_earlier(struct map_job *job, uint64_t serial, then_fn *then);
+void register_get_earlier(struct map_job *job, uint64_t serial, then_fn *then);
 /**
  * Seal `edited`, which is taken (NULL: out of memory), and write it in place of `held`. `then` finds AREG_OK or
  * AREG_ESTALE in the result, and the register's map in `held`. Other errors end the job.
  */
 void register_write(struct map_job *job, struct map *edited, then_fn *then);
 
-/* founding.c */
+/* founding.c and goals.c */
 
-void founding_begin(struct map_job *job, struct client *client);
-
-/* goals.c */
-
-void goal_begin(struct map_job *job, struct client *client);
-/** Hand the result's map to the hosts that are up, and end the job with AREG_OK. */
-void goal_announce(struct map_job *job);
+then_fn founding_begin, goal_begin;
 
 #endif

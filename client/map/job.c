@@ -10,6 +10,8 @@
 
 /* The delay before a retry, and while the engine has no room. */
 #define RETRY_NS UINT64_C(20000000)
+/* The wait for one host's copy. Hosts that miss a new map fetch it later. */
+#define VISIT_NS UINT64_C(1000000000)
 /* Each retry follows another admin's success, so only a crowd of admins or a fault can use these up. */
 enum { RETRY_COUNT_MAX = 64 };
 
@@ -30,7 +32,7 @@ struct map_job *map_job_create(const struct map_job_options *options)
     job->options = *options;
     job->options.edited = NULL;
     map_ref(options->base);
-    job->configs.slot_bytes = sizeof(struct slice);
+    job->shards.slot_bytes = sizeof(struct slice);
     job->then = goal_begin;
     job->draft = options->edited ? map_copy(options->edited) : NULL;
     if (options->edited && !job->draft) {
@@ -44,18 +46,15 @@ void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns
 {
     if (!job)
         return;
-    for (unsigned i = 0; client && i < job->running_count; i++) {
-        const enum areg_error error = client_cancel(client, now_ns, job->running[i].id);
-        (void)error; /* It may just have ended. */
-    }
-    for (uint32_t i = 0; i < job->configs.count; i++)
-        slice_unref(job->configs.entries[i].slot);
-    shard_table_fini(&job->configs);
-    struct map *const maps[] = {job->options.base, job->draft,   job->result.map, job->got,
-                                job->value,        job->subject, job->held,       job->next};
+    for (unsigned i = 0; client && i < job->running_count; i++)
+        (void)!client_cancel(client, now_ns, job->running[i].id); /* It may just have ended. */
+    for (uint32_t i = 0; i < job->shards.count; i++)
+        slice_unref(job->shards.entries[i].slot);
+    shard_table_fini(&job->shards);
+    struct map *const maps[] = {job->options.base, job->draft, job->result.map, job->got,
+                                job->subject,      job->held,  job->next};
     for (size_t i = 0; i < sizeof maps / sizeof(struct map *); i++)
         map_unref(maps[i]);
-    free(job->shards);
     free(job);
 }
 
@@ -71,29 +70,28 @@ const struct map_result *map_job_result(const struct map_job *job)
 
 /* ---------------------------------------------------------------- for the goals */
 
-void job_begin(struct map_job *job, enum stage stage, then_fn *then)
+void job_begin(struct map_job *job, enum stage stage, struct map *subject, then_fn *then)
 {
+    if (job->is_over)
+        return;
     job->stage = stage;
     job->then = then;
-    job->patience_ns = job->options.patience_ns;
+    map_set(&job->subject, subject);
     job->begun_count = 0;
-    job->item_count = stage == STAGE_VISIT                                              ? job->subject->host_count
-                      : stage == STAGE_GET || stage == STAGE_PUT || stage == STAGE_VOTE ? 1
-                                                                                        : job->shard_count;
+    job->item_count = stage < STAGE_VISIT ? 1 : stage == STAGE_VISIT ? subject->host_count : job->shards.count;
     if (stage == STAGE_GET || stage == STAGE_VISIT)
         map_set(&job->got, NULL);
     job->result.error = AREG_OK;
     job->later_serial = 0;
 }
 
-void job_end(struct map_job *job, enum areg_error error)
+void job_end(struct map_job *job)
 {
     job->is_over = true;
-    job->result.error = job->is_uncertain ? AREG_EMAYBE : error;
-    if (job->result.error == AREG_OK) {
+    if (job->is_uncertain)
+        job->result.error = AREG_EMAYBE;
+    if (job->result.error == AREG_OK)
         job->result.detail[0] = 0;
-        job->result.denial = DENIAL_NONE;
-    }
 }
 
 void job_fail(struct map_job *job, enum areg_error error, const char *format, ...)
@@ -103,105 +101,92 @@ void job_fail(struct map_job *job, enum areg_error error, const char *format, ..
     /* NOLINTNEXTLINE(clang-analyzer-valist.Uninitialized): false in the second build of a file */
     vsnprintf(job->result.detail, sizeof job->result.detail, format, arguments);
     va_end(arguments);
-    job_end(job, error);
+    job->result.error = error;
+    job_end(job);
 }
 
 bool job_has_failed(struct map_job *job)
 {
     if (job->result.error != AREG_OK)
-        job_end(job, job->result.error);
+        job_end(job);
     return job->is_over;
 }
 
-bool job_may_retry(struct map_job *job)
+void job_retry(struct map_job *job)
 {
     job->delay_ns = RETRY_NS;
-    if (++job->retry_count <= RETRY_COUNT_MAX)
-        return true;
-    snprintf(job->result.detail, sizeof job->result.detail,
-             "other admins keep changing the map, or its members do not answer; try again");
-    job_end(job, AREG_EUNAVAIL);
-    return false;
+    if (++job->retry_count > RETRY_COUNT_MAX)
+        job_fail(job, AREG_EUNAVAIL, "other admins keep changing the map, or its members do not answer; try again");
 }
 
-bool job_reserve_shards(struct map_job *job, uint32_t count)
+void job_add_shards(struct map_job *job, uint32_t first, uint32_t count)
 {
-    free(job->shards);
-    job->shard_count = 0;
-    job->shards = calloc((size_t)count + 1, sizeof *job->shards);
-    if (!job->shards)
-        job_end(job, AREG_ENOMEM);
-    return job->shards != NULL;
-}
-
-void job_add_shards(struct map_job *job, const struct pool *pool)
-{
-    for (uint32_t i = 0; i < pool->shard_count; i++)
-        job->shards[job->shard_count++] = pool->shard_first + i;
-}
-
-struct slice job_config(const struct map_job *job, uint32_t shard)
-{
-    const struct slice *config = shard_table_find(&job->configs, shard);
-    return config ? *config : (struct slice){0};
+    for (uint32_t i = 0; i < count && !job->is_over; i++) {
+        struct slice *config = shard_table_take(&job->shards, first + i);
+        if (config)
+            slice_unref(config);
+        else
+            job_fail(job, AREG_ENOMEM, "out of memory");
+    }
 }
 
 /* ---------------------------------------------------------------- operations */
 
-static enum areg_error submit(struct map_job *job, struct client *client, uint64_t now_ns, uint64_t *id)
+static enum areg_error submit_for_shard(struct map_job *job, struct client_op op, uint64_t now_ns, uint64_t *id)
 {
-    const uint32_t item = job->begun_count;
-    struct config config = {0};
-    struct client_op op = {.context = job->options.context,
-                           .shard = MAP_SHARD,
-                           .deadline_ns = now_ns + u64_min(job->patience_ns, UINT64_MAX - now_ns)};
-    switch (job->stage) {
-    case STAGE_PUT:
-        op.value = job->value->encoded;
-        op.is_conditional = !job->is_blind;
-        op.expected_tag = job->got_tag;
-        __attribute__((fallthrough));
-    case STAGE_GET:
-        op.kind = job->stage == STAGE_GET ? CLIENT_GET : CLIENT_PUT;
-        op.key = slice_borrow(job->key, strlen(job->key));
-        op.is_in_shard = true;
-        break;
-    case STAGE_JOIN:
-        if (!map_wanted_config(job->subject, job->shards[item], &config))
+    const struct shard_entry *entry = &job->shards.entries[job->begun_count];
+    struct config config;
+    op.shard = entry->shard;
+    op.target = *(const struct slice *)entry->slot;
+    op.map_serial = job->subject ? job->subject->serial : 0;
+    if (job->stage == STAGE_JOIN) {
+        if (!map_wanted_config(job->subject, op.shard, &config))
             return AREG_EINVAL;
+        /* No earlier configuration can have reached this index, so every host and client prefers the new one. */
+        config.index = job->options.goal == MAP_RECREATE ? (uint32_t)op.map_serial : 0;
         op.kind = CLIENT_JOIN;
         op.wanted = &config;
-        op.map_serial = job->subject->serial;
-        break;
-    case STAGE_VOTE:
+    } else if (job->stage == STAGE_FINALIZE) {
+        op.kind = CLIENT_FINALIZE;
+    } else if (job->stage == STAGE_VOTE) {
         op.kind = CLIENT_RECONFIGURE;
         op.goal = RECONFIGURE_FOUND;
         op.shard = 0;
-        op.target = job_config(job, MAP_SHARD);
-        break;
-    case STAGE_FINALIZE:
-        op.kind = CLIENT_FINALIZE;
-        op.shard = job->shards[item];
-        op.target = job_config(job, op.shard);
-        break;
-    case STAGE_SWEEP:
+    } else {
         op.kind = CLIENT_RECONFIGURE;
         op.goal = PLANTED(PLANT_FOUND_UNSWEPT) ? RECONFIGURE_LOOK : RECONFIGURE_FINISH;
-        op.shard = job->shards[item];
-        op.map_serial = job->subject->serial;
-        break;
-    case STAGE_VISIT:
-        config.members[0].id = job->subject->hosts[item].id;
-        memcpy(config.members[0].address, job->subject->hosts[item].address, sizeof config.members[0].address);
-        op.kind = CLIENT_VISIT;
-        op.host = &config.members[0];
-        op.map = job->subject;
-        break;
     }
-    return client_submit(client, now_ns, &op, id);
+    return client_submit(job->client, now_ns, &op, id);
 }
 
-/* A register that holds no map was overwritten or damaged. */
+static enum areg_error submit(struct map_job *job, uint64_t now_ns, uint64_t *id)
+{
+    const uint64_t patience_max_ns = job->stage == STAGE_VISIT ? VISIT_NS : UINT64_MAX - now_ns;
+    struct client_op op = {.context = job->options.context,
+                           .deadline_ns = now_ns + u64_min(job->options.patience_ns, patience_max_ns)};
+    struct member host = {0};
+    if (job->stage > STAGE_VISIT)
+        return submit_for_shard(job, op, now_ns, id);
+    if (job->stage == STAGE_VISIT) {
+        host.id = job->subject->hosts[job->begun_count].id;
+        memcpy(host.address, job->subject->hosts[job->begun_count].address, sizeof host.address);
+        op.kind = CLIENT_VISIT;
+        op.host = &host;
+        op.map = job->subject;
+    } else {
+        op.kind = job->stage == STAGE_GET ? CLIENT_GET : CLIENT_PUT;
+        op.key = slice_borrow(job->key, strlen(job->key));
+        op.is_in_shard = true;
+        op.shard = MAP_SHARD;
+    }
+    if (job->stage == STAGE_PUT) {
+        op.value = job->subject->encoded;
+        op.is_conditional = !job->is_blind;
+        op.expected_tag = job->got_tag;
+    }
+    return client_submit(job->client, now_ns, &op, id);
+}
+
 static enum areg_error take_register(struct map_job *job, const struct client_done *done)
 {
     struct slice value;
@@ -221,27 +206,17 @@ static enum areg_error take_register(struct map_job *job, const struct client_do
     return error == AREG_EINVAL ? AREG_ECORRUPT : error;
 }
 
-static void take_visit(struct map_job *job, unsigned position, const struct client_done *done)
+/* A host that does not answer is no error. Its greeting counts, also if the exchange has failed. */
+static enum areg_error take_visit(struct map_job *job, const struct client_done *done)
 {
     struct map *copy = NULL;
     if (done->fence > FENCE_WAITING)
-        return;
-    if (done->hello.copy_serial >= job->subject->serial)
-        host_set_add(&job->result.hosts, position);
+        return AREG_OK;
     job->serial_seen = u64_max(job->serial_seen, done->hello.map_serial);
     if (done->page.bytes > 0 && map_decode(done->page, &copy) == AREG_OK &&
         (!job->got || copy->serial > job->got->serial))
         map_set(&job->got, copy);
     map_unref(copy);
-}
-
-static enum areg_error take_config(struct map_job *job, uint32_t shard, struct slice config)
-{
-    struct slice *slot = shard_table_take(&job->configs, shard);
-    if (!slot)
-        return AREG_ENOMEM;
-    slice_unref(slot);
-    *slot = slice_ref(config);
     return AREG_OK;
 }
 
@@ -249,14 +224,14 @@ static enum areg_error take(struct map_job *job, uint32_t item, const struct cli
 {
     if (job->stage == STAGE_GET)
         return take_register(job, done);
-    if (job->stage == STAGE_VISIT) {
-        take_visit(job, item, done); /* A greeting counts, also if the exchange has failed. */
-        return AREG_OK;
+    if (job->stage == STAGE_VISIT)
+        return take_visit(job, done);
+    if (done->error == AREG_OK && job->stage != STAGE_PUT) {
+        struct slice *config = job->shards.entries[item].slot;
+        slice_unref(config);
+        *config = slice_ref(job->stage == STAGE_VOTE ? done->pending : done->current);
     }
-    if (done->error != AREG_OK || job->stage == STAGE_PUT)
-        return done->error;
-    return job->stage == STAGE_VOTE ? take_config(job, MAP_SHARD, done->pending)
-                                    : take_config(job, job->shards[item], done->current);
+    return done->error;
 }
 
 bool map_job_take(struct map_job *job, const struct client_done *done)
@@ -273,19 +248,18 @@ bool map_job_take(struct map_job *job, const struct client_done *done)
     if (error == AREG_OK || job->result.error != AREG_OK)
         return true;
     job->result.error = error;
-    job->result.denial = done->denial;
     if (done->error != AREG_OK)
         snprintf(job->result.detail, sizeof job->result.detail, "%s", done->detail);
     return true;
 }
 
 /* After an error, a stage begins no further operation. */
-static void submit_due(struct map_job *job, struct client *client, uint64_t now_ns)
+static void submit_due(struct map_job *job, uint64_t now_ns)
 {
     while (job->begun_count < job->item_count && job->running_count < JOB_OPERATION_COUNT_MAX &&
            job->result.error == AREG_OK) {
         struct running *running = &job->running[job->running_count];
-        const enum areg_error error = submit(job, client, now_ns, &running->id);
+        const enum areg_error error = submit(job, now_ns, &running->id);
         if (error == AREG_EBUSY) {
             job->wake_ns = now_ns + RETRY_NS;
             return;
@@ -303,14 +277,15 @@ static void submit_due(struct map_job *job, struct client *client, uint64_t now_
 
 void map_job_step(struct map_job *job, struct client *client, uint64_t now_ns)
 {
+    job->client = client;
     while (!job->is_over && now_ns >= job->wake_ns) {
         job->wake_ns = UINT64_MAX;
-        submit_due(job, client, now_ns);
+        submit_due(job, now_ns);
         if (job->running_count > 0 || (job->begun_count < job->item_count && job->result.error == AREG_OK))
             return;
         if (job->stage == STAGE_VISIT && job->got)
             client_adopt_map(client, now_ns, job->got);
-        job->then(job, client);
+        job->then(job);
         if (job->held)
             client_adopt_map(client, now_ns, job->held);
         job->wake_ns = now_ns + job->delay_ns;

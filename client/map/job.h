@@ -17,23 +17,23 @@
 
 struct map_job;
 
-/** So many earlier maps are kept. Their keys depend on it. */
+/** The number of earlier maps that are kept. Their keys depend on it. */
 enum { MAP_EARLIER_COUNT = 128 };
 
 enum map_goal {
     /*
-     * Read the register. Before the founding, the result is map 0. With `may_write`: if the register is behind `serial`
-     * or client_map(), as after a restore, write the latest copy of any host under a larger number. AREG_EUNAVAIL: that
-     * copy is behind, too.
+     * Read the register. Before the founding, the result is map 0. After a restore, the register may be behind `serial`
+     * or client_map(). With `may_write`, the newest copy of any host is then written under a larger number.
+     * AREG_EUNAVAIL: that copy is behind, too.
      */
     MAP_READ,
     /* The map with the number `serial`, which is not handed to the engine. AREG_ENOTFOUND: it is not kept. */
     MAP_READ_EARLIER,
     /*
-     * Found the map, or complete a founding; nothing happens if map_is_founded() holds for the register. `edited` is
-     * map 0 with the present hosts (racks, weights, incarnations), and with the map's own pool and its members. These
-     * must be up. Hosts that only the configurations name are added. AREG_EVERSION: a member has an older release.
-     * Without `edited`, only a founding that has begun is completed; AREG_ENOTFOUND: there is none.
+     * Found the map, or complete a founding. `edited` is map 0 with the present hosts (racks, weights, incarnations),
+     * and with the map's own pool, whose members must be up. Hosts that only the configurations name are added.
+     * AREG_EVERSION: a member has an older release. Without `edited`, only a founding that has begun is completed;
+     * AREG_ENOTFOUND: there is none.
      */
     MAP_FOUND,
     /*
@@ -46,30 +46,27 @@ enum map_goal {
      * shards, and set it ready. AREG_ESTALE with `is_written`: a later edit has taken the reservation or a member away.
      */
     MAP_CREATE_POOL,
-    /* Hand `base` to all of its hosts. Hosts that do not answer are no error. */
-    MAP_SPREAD,
+    /* The map's shard has lost all members: create it anew, as `edited` wants it. Then go on as a forced MAP_READ. */
+    MAP_RECREATE,
 };
 
 struct map_job_options {
     enum map_goal goal;
-    void *context;        /* of its operations */
-    uint64_t patience_ns; /* each of its operations ends after this time without progress */
-    struct map *base;     /* WRITE, CREATE_POOL, SPREAD: sealed; referenced */
-    /* FOUND, WRITE, CREATE_POOL: copied, with its time, author and reason. The job numbers and seals it. */
-    const struct map *edited;
-    uint64_t serial; /* READ: the `later_serial` of a refusal, or 0. READ_EARLIER */
-    bool is_forced;  /* READ, after a forced rescue: write the latest copy in any case, with far larger numbers */
-    bool may_write;  /* READ: the client is an admin or a host */
+    void *context;            /* of its operations */
+    uint64_t patience_ns;     /* each of its operations ends after this time without progress */
+    struct map *base;         /* WRITE, CREATE_POOL: sealed; referenced */
+    const struct map *edited; /* copied, with its time, author and reason. The job numbers and seals it */
+    uint64_t serial;          /* READ, RECREATE: the largest that a host has shown, or 0. READ_EARLIER */
+    bool is_forced; /* READ, after a forced rescue: write the newest copy in any case, with far larger numbers */
+    bool may_write; /* READ: the client is an admin or a host */
 };
 
 /** Errors are those of the engine's operations, and those named above. AREG_EMAYBE: the map may still be written. */
 struct map_result {
     enum areg_error error;
     char detail[CLUSTER_WHY_BYTES];
-    enum denial denial;
-    struct map *map; /* the last one that was read or written; NULL: none. After AREG_OK, only a spread has none */
+    struct map *map; /* the last one that was read or written; NULL only after an error */
     bool is_written; /* `edited` has taken effect; FOUND: this job has completed the founding */
-    struct host_set hosts; /* of the map that was handed out: those that store it, or a later one */
 };
 
 /** Whether the founding is complete. Only then may a map be edited. */
@@ -80,8 +77,7 @@ static inline bool map_is_founded(const struct map *map)
 
 /** NULL: out of memory. */
 struct map_job *map_job_create(const struct map_job_options *options);
-/** NULL is allowed. Operations that still run are canceled, unless `client` is NULL; their outcomes are to be ignored.
- */
+/** NULL is allowed. With a `client`, operations that still run are canceled. Ignore their outcomes. */
 void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns);
 
 /** Submit the operations that are due. */

@@ -32,7 +32,7 @@ static struct config_facts config_facts_of(const struct cluster_view *view, cons
                                            struct config_health health, enum standing if_down)
 {
     struct config_facts facts = {.config = config, .corrupt = health.silent, .full = health.full};
-    bool is_new_cluster = config->index == 0;
+    bool is_new_cluster = config->index == 0 && shard_is_genesis(config->shard);
     for (unsigned i = 0; i < config->member_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &config->members[i].id);
         facts.standings[i] = standing_of(member_state(config, i, host), host, if_down);
@@ -81,9 +81,14 @@ struct shard_facts shard_facts_of(const struct cluster_view *view, const struct 
 
 /* ---------------------------------------------------------------- one step for all shards */
 
-static bool is_judged(const struct shard *shard)
+/* NULL: the shard is left out. The result may be a copy in `room`. */
+static const struct shard *judged_shard(const struct cluster_view *view, unsigned position, struct shard *room)
 {
-    return shard->is_selected && shard->has_current;
+    const struct shard *shard = &view->shards.at[position];
+    if (!shard->is_selected || shard->has_current)
+        return shard->is_selected ? shard : NULL;
+    *room = *shard;
+    return shard_guess(room, view->shards.map) ? room : NULL;
 }
 
 static void add_to_accept(struct remedy *remedy, const struct host_asked *host)
@@ -167,10 +172,11 @@ static unsigned rank_of(const struct cluster_view *view, const struct remedy *re
 
 static struct remedy choose(const struct cluster_view *view, bool is_pending, enum standing if_down)
 {
-    const struct shard *const end = view->shards.at + view->shards.count;
     struct remedy chosen = {.step = REMEDY_NONE};
-    for (const struct shard *shard = view->shards.at; shard < end; shard++) {
-        if (!is_judged(shard))
+    for (unsigned i = 0; i < view->shards.count; i++) {
+        struct shard guess;
+        const struct shard *shard = judged_shard(view, i, &guess);
+        if (!shard)
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, if_down);
         const struct remedy remedy = leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts));
@@ -186,8 +192,10 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
 static struct remedy rescue_of_all(const struct cluster_view *view)
 {
     struct remedy all = {.step = REMEDY_RESCUE};
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        if (!is_judged(shard))
+    for (unsigned i = 0; i < view->shards.count; i++) {
+        struct shard guess;
+        const struct shard *shard = judged_shard(view, i, &guess);
+        if (!shard)
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, STANDING_GONE);
         const struct remedy rescue = remedy_rescue(&facts);
@@ -200,8 +208,10 @@ static struct remedy rescue_of_all(const struct cluster_view *view)
 static struct remedy room_for_all(const struct cluster_view *view)
 {
     struct remedy all = {.step = REMEDY_NONE};
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        if (!is_judged(shard))
+    for (unsigned i = 0; i < view->shards.count; i++) {
+        struct shard guess;
+        const struct shard *shard = judged_shard(view, i, &guess);
+        if (!shard)
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, STANDING_DOWN);
         const struct remedy room = remedy_make_room(&facts);
@@ -215,7 +225,7 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
 {
     *next = (struct next_step){.view = view, .pool = pool};
     for (unsigned i = 0; i < view->shards.count; i++)
-        next->is_pending |= is_judged(&view->shards.at[i]) && view->shards.at[i].has_pending;
+        next->is_pending |= view->shards.at[i].is_selected && view->shards.at[i].has_pending;
     next->remedy = choose(view, next->is_pending, STANDING_DOWN);
     if (next->remedy.step == REMEDY_START_HOSTS)
         next->if_gone = choose(view, next->is_pending, STANDING_GONE);

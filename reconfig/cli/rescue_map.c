@@ -123,7 +123,7 @@ static enum exit_code ask_successors(struct rescue_map *rescue, const struct map
 enum exit_code rescue_map_draft(struct rescue_map *rescue)
 {
     const struct cluster_view *view = rescue->view;
-    const struct map *map = shards_founded_map(&view->shards);
+    const struct map *map = map_is_founded(view->shards.map) ? view->shards.map : NULL;
     rescue->serial = view->shards.map->serial;
     for (unsigned i = 0; i < view->host_count; i++)
         if (host_is_there(&view->hosts[i]) && !host_is_foreign(&view->hosts[i], view->shards.map->cluster))
@@ -173,16 +173,17 @@ static enum areg_error edit_again(const struct map *base, struct map **edited, v
     return is_possible ? AREG_OK : AREG_EINVAL;
 }
 
-enum exit_code rescue_map_write(struct rescue_map *rescue, bool is_forced)
+enum exit_code rescue_map_write(struct rescue_map *rescue, const struct triage *triage)
 {
     struct map_job *job;
     struct areg_client *client = rescue->admin->inquiry->client;
-    /* The register may have gone back, behind the number that hosts have seen. This read mends that. */
-    enum areg_error error =
-        map_run(client,
-                &(struct map_job_options){
-                    .goal = MAP_READ, .serial = rescue->serial, .may_write = true, .is_forced = is_forced},
-                &job);
+    /* The register may be lost, or behind the number that hosts have seen. This job mends that. */
+    const struct map_job_options options = {.goal = triage->is_map_lost ? MAP_RECREATE : MAP_READ,
+                                            .edited = rescue->draft,
+                                            .serial = rescue->serial,
+                                            .may_write = true,
+                                            .is_forced = triage->may_force};
+    enum areg_error error = map_run(client, &options, &job);
     if (error == AREG_OK) {
         map_job_destroy(job, NULL, 0);
         error = map_update(client, MAP_WRITE, edit_again, rescue, &job);

@@ -8,6 +8,7 @@
 
 #include "client/health/view.h"
 #include "reconfig/cli/program.h"
+#include "reconfig/cli/triage.h"
 #include "reconfig/plan/change.h"
 #include "reconfig/plan/plan.h"
 
@@ -17,7 +18,7 @@ struct rescue_map {
     const struct cluster_view *view;
     const struct change *change; /* by rescue_parse() */
 
-    struct map *draft;   /* one reference; NULL: the cluster has no map */
+    struct map *draft;   /* one reference; NULL: no map is founded */
     uint64_t serial;     /* the largest that any host has seen */
     enum exit_code code; /* of the write */
     struct host_asked successors[CHANGE_HOST_COUNT_MAX];
@@ -30,7 +31,7 @@ void rescue_map_fini(struct rescue_map *rescue);
 /** Like rescue_plan(), for a shard with a named member. */
 enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struct config *last, struct plan *plan);
 
-/** Make the same edit in the map's register. @is_forced  Go on with the latest copy, also if later maps are lost. */
-enum exit_code rescue_map_write(struct rescue_map *rescue, bool is_forced) MUST_USE;
+/** Make the same edit in the map's register. With force, the newest copy of any host is written there first. */
+enum exit_code rescue_map_write(struct rescue_map *rescue, const struct triage *triage) MUST_USE;
 
 #endif

@@ -82,6 +82,7 @@ static void choose(const struct triage *triage, const struct shard *shard, struc
     treatment->must_renew = treatment->rescue.must_force || (gives_up_lost && facts.has_lost && !shard->has_pending);
     treatment->has_named = has_named_member(triage, shard);
     treatment->is_chosen = treatment->must_renew || treatment->has_named ||
+                           (shard->is_guess && shard->shard == MAP_SHARD) ||
                            (shard->has_pending && (gives_up_lost || triage->change->host_count == 0));
 }
 
@@ -162,7 +163,9 @@ static void pass_over(struct triage *triage, const struct shard *shard, struct t
 static enum exit_code check_shard(struct triage *triage, const struct shard *shard, struct treatment *treatment)
 {
     const struct shard_facts facts = shard_facts_of(triage->view, shard, STANDING_GONE);
-    if (!remedy_can_rescue(&facts)) {
+    const bool is_lost =
+        shard->is_guess || !(remedy_survivors(&facts.current).bits | remedy_survivors(&facts.pending).bits);
+    if (is_lost && shard->shard != MAP_SHARD) {
         pass_over(triage, shard, treatment);
         return EXIT_CODE_OK;
     }
@@ -171,6 +174,12 @@ static enum exit_code check_shard(struct triage *triage, const struct shard *sha
         code = check_members(triage, shard, &facts.pending);
     if (code)
         return code;
+    if (is_lost && !triage->may_force)
+        return refuse(triage, shard, EXIT_CODE_REFUSED,
+                      "no member of the map's shard survives: bring one back, or add --force to go on with the newest "
+                      "copy of the map");
+    triage->is_map_lost |= is_lost;
+    treatment->is_chosen = !is_lost;
     treatment->uses_force = treatment->rescue.must_force || remedy_needs_force(&facts);
     if (treatment->uses_force && !triage->may_force)
         return refuse_without_force(triage, shard, &facts);

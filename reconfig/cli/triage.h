@@ -23,6 +23,7 @@ struct triage {
     bool may_force;
     enum on_lost on_lost;
     struct treatment *treatments; /* one for each shard, zeroed */
+    bool is_map_lost;             /* its shard has no survivor, and is to be created anew */
     unsigned hopeless_count;      /* shards that were passed over with a warning, because no rescue can help them */
 };
 

@@ -1,5 +1,6 @@
 #include "reconfig/plan/remedy.h"
 
+#include "core/map.h"
 #include "core/rescue.h"
 
 /* ---------------------------------------------------------------- members */
@@ -39,9 +40,15 @@ bool remedy_needs_force(const struct shard_facts *facts)
            !rescue_is_safe(facts->current.config->code, remedy_survivors(&facts->current));
 }
 
+/* Every host has a copy of the map, so its shard needs no survivor. */
+static bool is_of_map(const struct shard_facts *facts)
+{
+    return facts->current.config->shard == MAP_SHARD;
+}
+
 bool remedy_can_rescue(const struct shard_facts *facts)
 {
-    return remedy_survivors(&facts->current).bits || remedy_survivors(&facts->pending).bits;
+    return remedy_survivors(&facts->current).bits || remedy_survivors(&facts->pending).bits || is_of_map(facts);
 }
 
 /* ---------------------------------------------------------------- the hosts of a step */
@@ -127,7 +134,7 @@ struct remedy remedy_rescue(const struct shard_facts *facts)
     remedy.needs_rescue = true;
     remedy.needs_force = remedy_can_rescue(facts) && remedy_needs_force(facts);
     remedy.may_hide_lost = !has_quorum(&facts->pending);
-    remedy.loses_values = !can_decode(&facts->current) && !can_decode(&facts->pending);
+    remedy.loses_values = !can_decode(&facts->current) && !can_decode(&facts->pending) && !is_of_map(facts);
     return remedy;
 }
 

@@ -114,6 +114,22 @@ class Rescues(MapTest):
         self.admin(0, "pool", "set", "default", "--code", "repl:3")
         self.assert_as_wanted(["s4", "s5", "s6"])
 
+    def test_a_map_whose_members_are_all_lost_is_made_anew_from_a_copy(self) -> None:
+        self.found(7, "repl:3")
+        own = json.loads(must(self.cluster.reconfig("status", "--json")).stdout)["map"]["shard"]["config"]
+        lost = sorted(member["id"] for member in own["members"])
+        left = sorted(set(self.cluster.addresses) - set(lost))
+        self.admin(0, "pool", "set", "default", "--on", ",".join([*left, lost[0]]))
+        self.admin(0, "repair")
+        self.destroy(*lost)
+        self.cluster.seeds = self.cluster.where(*left)
+        self.assertIn("--force", self.next_step()["if_gone"]["command"])
+        words = ["rescue", f"{lost[0]}={self.cluster.add_hosts('s8')[0]}", *lost[1:]]
+        self.assertIn("add --force", self.admin(9, *words))
+        self.assertIn("created anew", self.admin(0, *words, "--force"))
+        self.admin(0, "pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2)
+        self.assert_as_wanted([*left, "s8"])
+
     @slow
     def test_a_cluster_that_is_restored_with_an_earlier_map_can_grow(self) -> None:
         self.found(6, decided=True)

@@ -12,6 +12,7 @@
 #include "reconfig/cli/workers.h"
 #include "reconfig/plan/rescue_plan.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,22 +45,32 @@ static enum exit_code ask_hosts(struct rescuer *rescuer)
     return code;
 }
 
+static enum exit_code look_once(struct rescuer *rescuer)
+{
+    struct admin *admin = rescuer->admin;
+    struct shards *shards = &rescuer->view.shards;
+    view_drop(&rescuer->view);
+    rescuer->view = (struct cluster_view){0};
+    enum exit_code code =
+        admin_fail(admin, shards_look(admin->inquiry, u64_min(LOOK_NS, admin->inquiry->timeout_ns), shards));
+    if (!code && shards_find(shards, MAP_SHARD))
+        shards_find(shards, MAP_SHARD)->is_selected = true;
+    if (!code)
+        code = shards_check_access(admin, shards);
+    return code ? code : ask_hosts(rescuer);
+}
+
+/* The seed's copy of the map may be old, or missing. */
 static enum exit_code look(struct rescuer *rescuer)
 {
     struct admin *admin = rescuer->admin;
     struct shards *shards = &rescuer->view.shards;
     enum exit_code code = admin_open(admin);
-    if (!code)
-        code = admin_fail(admin, shards_look(admin->inquiry, u64_min(LOOK_NS, admin->inquiry->timeout_ns), shards));
-    if (!code && shards_find(shards, MAP_SHARD))
-        shards_find(shards, MAP_SHARD)->is_selected = true;
-    if (!code)
-        code = shards_check_access(admin, shards);
+    for (bool is_due = !code; is_due; is_due = !code && view_take_newer_map(admin->inquiry, &rescuer->view))
+        code = look_once(rescuer);
     for (unsigned i = 0; i < shards->count && !code; i++)
-        if (!shards->at[i].has_current)
-            code = admin_fail(admin, AREG_ENOMEM); /* A look finds at least c0. */
-    if (!code)
-        code = ask_hosts(rescuer);
+        if (!shard_guess(&shards->at[i], shards->map))
+            code = admin_fail(admin, AREG_ENOMEM); /* Without a map, a look finds at least c0. */
     return code ? code : hosts_check_admin(admin, rescuer->view.hosts, rescuer->view.host_count);
 }
 
@@ -248,7 +259,7 @@ static enum exit_code report(struct rescuer *rescuer)
 {
     const struct call *call = rescuer->admin->call;
     struct runs *results = &rescuer->finishes;
-    bool has_changed = false;
+    bool has_changed = rescuer->triage.is_map_lost;
     for (struct run *result = results->at; result < results->at + results->count; result++) {
         const struct config before = result->before;
         for (unsigned i = 0; i < rescuer->changes.count; i++)
@@ -280,6 +291,18 @@ static bool is_map_rescued(const struct runs *runs)
     return !runs->was_interrupted;
 }
 
+static enum exit_code write_map(struct rescuer *rescuer)
+{
+    const enum exit_code code = rescue_map_write(&rescuer->map, &rescuer->triage);
+    if (code || !rescuer->triage.is_map_lost)
+        return code;
+    struct shard *own = shards_find(&rescuer->view.shards, MAP_SHARD);
+    own->has_current = own->has_pending = false; /* The report must not count its former members. */
+    if (shard_guess(own, rescuer->map.draft) && !rescuer->admin->call->flags.json)
+        printf("created anew: the map's shard, from a copy of map %" PRIu64 "\n", rescuer->view.shards.map->serial);
+    return EXIT_CODE_OK;
+}
+
 static enum exit_code carry_out(struct rescuer *rescuer)
 {
     const unsigned shard_count = rescuer->view.shards.count;
@@ -309,7 +332,7 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     if (rescuer->proposal.plan_count > 0)
         make_changes(rescuer);
     if (rescuer->map.draft && is_map_rescued(&rescuer->finishes) && is_map_rescued(&rescuer->changes))
-        code = rescue_map_write(&rescuer->map, rescuer->triage.may_force);
+        code = write_map(rescuer);
     return code ? code : report(rescuer);
 }
 

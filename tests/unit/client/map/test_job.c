@@ -1,6 +1,7 @@
 /* The protocol of the map on real replicas: founding, serial numbers, conditional writes and new pools. */
 #include "client/map/job.h"
 
+#include "server/replica/keep.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
@@ -384,6 +385,85 @@ static void a_register_that_has_gone_back_takes_the_latest_copy(void **state)
     assert_true(result->map->serial == 8 && map_pool_named(result->map, "videos"));
 }
 
+/* ---------------------------------------------------------------- disasters */
+
+static bool spares_the_lost(unsigned host_index, const struct request *request)
+{
+    (void)request;
+    return host_index < 5;
+}
+
+static bool is_spared_until_death(unsigned host_index, const struct request *request)
+{
+    return host_index < 5 && until_death(host_index, request);
+}
+
+static enum areg_error recreate(struct map *copy, const char *hosts)
+{
+    struct map *draft = map_copy(copy);
+    map_remove_pool(draft, draft->pool_count - 1);
+    add_pool(draft, MAP_POOL_NAME, MAP_SHARD, hosts);
+    /* As the command does, show the largest number of any host. */
+    uint64_t serial = 0;
+    for (unsigned i = 0; i < 5; i++) {
+        struct test_reply answer;
+        test_host_read(world_host(i), &(struct request){.kind = MESSAGE_HELLO}, &answer);
+        serial = answer.reply.hello.map_serial > serial ? answer.reply.hello.map_serial : serial;
+        test_reply_fini(&answer);
+    }
+    const enum areg_error error =
+        run((struct map_job_options){.goal = MAP_RECREATE, .edited = draft, .serial = serial});
+    map_unref(draft);
+    return error;
+}
+
+static bool map_can_be_edited_again(unsigned request_count)
+{
+    assert_int_equal(found("567"), AREG_OK);
+    assert_int_equal(set_limit(result->map, 7), AREG_OK);
+    struct map *copy = map_ref(result->map);
+    next_admin();
+    requests_left = request_count;
+    world.on_request = is_spared_until_death;
+    const bool has_died = recreate(copy, "012") != AREG_OK;
+    next_admin();
+    world.on_request = spares_the_lost;
+    assert_int_equal(recreate(copy, "234"), AREG_OK);
+    assert_true(result->map->bytes_per_s == 7 && result->map->serial > copy->serial + (1 << 20));
+    map_unref(copy);
+    next_admin();
+    world.on_request = spares_the_lost;
+    assert_int_equal(set_limit(read_map(), 8), AREG_OK);
+    return has_died;
+}
+
+static void a_map_without_members_is_made_anew_from_a_copy_also_after_an_interruption(void **state)
+{
+    (void)state;
+    for_each_death(map_can_be_edited_again);
+}
+
+static void only_a_rescue_changes_a_restored_shard(void **state)
+{
+    (void)state;
+    unsigned revived_count;
+    assert_int_equal(found("345"), AREG_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        struct store_txn *txn = test_host_begin(world_host(i), STORE_WRITE);
+        assert_int_equal(keep_accept(txn, &revived_count), AREG_OK);
+        assert_int_equal(store_commit(txn), AREG_OK);
+    }
+    world_clear_log();
+    assert_int_equal(change("123", 2), AREG_EINVAL);
+    assert_non_null(strstr(world.done.detail, "rescue --force"));
+    assert_int_equal(world_count(0, MESSAGE_PREPARE, -1), 0);
+    world_drop();
+    const struct rescue rescue = {.may_force = true, .must_force = true};
+    const struct client_op op = {
+        .kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_FINISH, .map_serial = 2, .rescue = &rescue};
+    assert_int_equal(world_do(op, ""), AREG_OK);
+}
+
 /* ---------------------------------------------------------------- writing */
 
 static void an_edit_of_an_old_map_is_a_conflict(void **state)
@@ -392,7 +472,6 @@ static void an_edit_of_an_old_map_is_a_conflict(void **state)
     assert_int_equal(found("012"), AREG_OK);
     struct map *base = map_ref(result->map);
     assert_int_equal(set_limit(base, 1), AREG_OK);
-    assert_true(host_set_has(&result->hosts, 7));
     assert_int_equal(set_limit(base, 2), AREG_ESTALE);
     assert_true(!result->is_written && result->map->serial == 3 && result->map->bytes_per_s == 1);
     map_unref(base);
@@ -569,6 +648,8 @@ int main(void)
         TEST(after_a_sweep_no_plan_of_an_older_map_is_decided),
         TEST(only_force_gives_up_maps_that_a_host_has_seen),
         TEST(a_register_that_has_gone_back_takes_the_latest_copy),
+        TEST(a_map_without_members_is_made_anew_from_a_copy_also_after_an_interruption),
+        TEST(only_a_rescue_changes_a_restored_shard),
         TEST(an_edit_of_an_old_map_is_a_conflict),
         TEST(an_unknown_outcome_is_settled_also_after_later_edits),
         TEST(the_last_128_maps_are_kept),
