@@ -152,7 +152,7 @@ static void only_hosts_that_would_get_the_slots_count_as_room(void **state)
 
     for (unsigned i = 0; i < HOST_COUNT_MAX; i++)
         snprintf(map->hosts[i].rack, sizeof map->hosts[i].rack, "r%u", i % WIDTH);
-    assert_in_range(shortfall_of(view) >> 30, 70, 75); /* The slots stay in a rack with 27 GiB. */
+    assert_in_range(shortfall_of(view) >> 30, 60, 65); /* 8 of 9 slots stay in a rack with 27 GiB. */
 
     map->pools[0].is_on_all = false;
     map->pools[0].on = (struct host_set){{0xFFFF}};
