@@ -478,19 +478,33 @@ static void keep(struct placing *placing, unsigned host_count, const uint16_t *b
     }
 }
 
-/* Remove the members that exceed their rack's limit, highest positions first. */
-static void thin_racks(struct placing *placing)
+/* The fullest member of a shard whose rack exceeds the limit; the last of equals. -1: no rack does. */
+static int most_crowded(struct placing *placing, uint32_t shard)
 {
-    for (uint32_t shard = 0; shard < placing->rules.shard_count; shard++) {
-        for (unsigned i = placing->rules.member_count; i-- > 0;) {
-            const unsigned bin = *slot_of(placing, shard, i);
-            if (bin == PLACEMENT_NOBODY)
-                continue;
-            take_out(placing, shard, i);
-            if (is_fit(placing, shard, bin))
-                put_in(placing, shard, i, bin);
+    int found = -1;
+    const struct bin *fullest = NULL;
+    for (unsigned i = 0; i < placing->rules.member_count; i++) {
+        const unsigned index = *slot_of(placing, shard, i);
+        if (index == PLACEMENT_NOBODY)
+            continue;
+        take_out(placing, shard, i);
+        const bool is_crowded = !is_fit(placing, shard, index);
+        put_in(placing, shard, i, index);
+        const struct bin *bin = &placing->bins[index];
+        if (is_crowded && (!fullest || bin->held * fullest->weight >= fullest->held * bin->weight)) {
+            fullest = bin;
+            found = (int)i;
         }
     }
+    return found;
+}
+
+/* The hosts of a rack must leave shards evenly, because none of them may come back at another position. */
+static void thin_racks(struct placing *placing)
+{
+    for (uint32_t shard = 0; shard < placing->rules.shard_count; shard++)
+        for (int position; (position = most_crowded(placing, shard)) >= 0;)
+            take_out(placing, shard, (unsigned)position);
 }
 
 static bool is_possible(const struct placement_host *hosts, unsigned host_count, const struct placement_rules *rules)

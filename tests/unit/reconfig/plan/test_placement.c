@@ -360,6 +360,23 @@ static void small_cases_are_sound_whatever_they_are(void **state)
     }
 }
 
+static void a_pool_on_its_first_hosts_spreads_in_one_step_whatever_their_racks(void **state)
+{
+    (void)state;
+    for (unsigned n = 3; n <= 9; n += 2)
+        for (unsigned rack_size = 1; rack_size <= 4; rack_size++)
+            for (unsigned host_count = n; host_count <= 24; host_count++) {
+                struct field *field = field_of(64, n, 2);
+                for (unsigned i = 0; i < host_count; i++)
+                    add_host(field, i + 1, 1 + i / rack_size, 100);
+                for (unsigned i = 0; i < slot_count(field); i++)
+                    field->members[i] = (uint16_t)(i % n);
+                settle(field);
+                assert_in_range(settle(field), 0, 4); /* A member that has left a shard may now return. */
+                free(field);
+            }
+}
+
 static void a_life_of_changes_leaves_no_mark(void **state)
 {
     (void)state;
@@ -409,6 +426,7 @@ int main(void)
         cmocka_unit_test(racks_that_do_not_suffice_are_used_evenly),
         cmocka_unit_test(a_rack_rule_that_becomes_possible_is_kept_from_then_on),
         cmocka_unit_test(small_cases_are_sound_whatever_they_are),
+        cmocka_unit_test(a_pool_on_its_first_hosts_spreads_in_one_step_whatever_their_racks),
         cmocka_unit_test(a_life_of_changes_leaves_no_mark),
         cmocka_unit_test(what_can_not_be_is_refused_and_nothing_changes),
     };
