@@ -22,7 +22,7 @@ packages=(
 [[ ${1-} != --full ]] || packages=(debootstrap iproute2 systemd-container)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
-    packages+=(btrfs-progs e2fsprogs xfsprogs tmux)
+    packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)

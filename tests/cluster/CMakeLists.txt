@@ -96,7 +96,7 @@ areg_cluster_test(security)
 # With sanitizers the programs would be too slow for what is promised of time, and too large.
 areg_cluster_test(torture LABELS repeats)
 # Where the compiler has forgotten the release, most of its time is for building that.
-areg_cluster_test(upgrade LABELS repeats)
+areg_cluster_test(upgrade WAITS LABELS repeats)
 areg_cluster_test(upgrade_first LABELS repeats)
 set_tests_properties(cluster.upgrade cluster.upgrade_first PROPERTIES SKIP_RETURN_CODE 77)
 # An areg-lab that binds each function at its first call, so that it starts with an old library that lacks some.
@@ -114,7 +114,7 @@ areg_cluster_test(many_leases WAITS LABELS install)
 areg_cluster_test(python WAITS LABELS install)
 areg_cluster_test(python_exceptions WAITS LABELS install)
 areg_cluster_test(values WAITS LABELS install)
-areg_cluster_test(languages LABELS install)
+areg_cluster_test(languages WAITS LABELS install)
 areg_cluster_test(wheel WAITS LABELS install)
 # Its example is a plain program, which cannot load a library with a sanitizer in it.
 areg_cluster_test(readme WAITS LABELS install)

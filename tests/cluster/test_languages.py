@@ -112,9 +112,9 @@ class Python(Languages):
 
     def setUp(self):
         super().setUp()
-        self.run_here(sys.executable, "-m", "venv", "venv")
+        self.run_here(sys.executable, "-m", "venv", "--without-pip", "venv")
         self.python = str(self.cluster.dir / "venv" / "bin" / "python")
-        self.run_here(self.python, "-m", "pip", "install", "-q", str(SOURCE_DIR / "python"))
+        self.run_here(sys.executable, "-m", "pip", "--python", self.python, "install", "-q", str(SOURCE_DIR / "python"))
 
     test_cpp = test_node = test_java = test_go = test_rust = None
 
