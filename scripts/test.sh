@@ -12,7 +12,8 @@ usage: scripts/test.sh [--preset NAME]... [--quick | --secure | --full]
 With TEST: run the tests whose names contain TEST in the dev build, and show their output.
 
 Without arguments: run the tests in the dev build, then the relevant ones with the address, undefined-behaviour and
-thread sanitizers. The release preset is built, too, because its optimisation reveals more warnings.
+thread sanitizers. The release preset is built, too, because its optimisation reveals more warnings. Later builds and
+the tests that only compute run in the background, at a low priority; their results come last.
 
   --preset NAME  only this preset (see CMakePresets.json); may be repeated
   --quick        only the dev preset, without the tests of real clusters
@@ -26,11 +27,13 @@ thread sanitizers. The release preset is built, too, because its optimisation re
 EOT
 }
 
+arguments=("$@")
 presets=()
 names=()
 ctest_options=()
 is_full=
 is_secure=
+is_background=
 while (($#)); do
     case $1 in
     --preset)
@@ -44,6 +47,7 @@ while (($#)); do
         ;;
     --secure) is_secure=1 ;;
     --full) is_full=1 ;;
+    --background) is_background=1 ;; # how this script starts its other half
     --help | -h)
         usage
         exit 0
@@ -70,20 +74,6 @@ fi
 builds=()
 ((${#presets[@]})) || { presets=(dev asan tsan) && builds=(release); }
 
-scripts/setup.sh --checks || exit 1
-((${#ctest_options[@]})) || scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
-
-# A passed test is one short line; the header and the summary of each run are left out for the one at the end.
-summary='^[0-9]+% tests passed, '
-noise="$summary|^Total Test time|^Test project|^ +Start +[0-9]+:|^Internal ctest|^Errors while running CTest|^\$"
-test_count=0
-failed_count=0
-failed_presets=()
-# Warnings do not stop a user's build, so look for them in the log of a whole one. ccache repeats them.
-for preset in "${builds[@]}"; do
-    scripts/build.sh "$preset" clean >/dev/null && scripts/build.sh "$preset" &&
-        ! grep -A 5 'warning: ' "build/$preset/build.log" || failed_presets+=("$preset (build)")
-done
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
 # Slow tests, which need --full. Those listed for asan always run in the dev build.
 declare -A slow=(
@@ -97,18 +87,89 @@ same='^cluster.(allow_list|demo|experiments|grid|handshakes|power_cuts|roles|rep
 same+='upgrade.*|.*[.]secure)$'
 secure_options=(-R '^cluster[.]' -E "$same")
 [[ -z $is_secure ]] || { slow=() && ctest_options=("${secure_options[@]}"); }
-for preset in "${presets[@]}"; do
-    scripts/build.sh "$preset" ${targets[$preset]:+"${targets[$preset]}"} ||
-        { failed_presets+=("$preset (build)") && continue; }
-    log=build/$preset/test.log
-    echo "test: $preset"
-    ctest --preset "$preset" --no-label-summary "${ctest_options[@]}" ${slow[$preset]:+-E "${slow[$preset]}"} 2>&1 |
-        tee "$log" | grep -vE "$noise"
-    [[ ${PIPESTATUS[0]} == 0 ]] || failed_presets+=("$preset")
-    if [[ $(grep -E "$summary" "$log" | tail -n 1) =~ ,\ ([0-9]+)\ tests?\ failed\ out\ of\ ([0-9]+) ]]; then
+# These tests have no deadlines, so they can make do with the CPU time that the others leave while they wait.
+prefixes=(tidy fault fuzz model install.guest 'cluster.report$' sim.regress unit.{codec,reconfig,sim,lab.scale})
+prefixes+=(unit.net.{link,wire} unit.client.{dap,engine,log,map} unit.server.{dap,tasks})
+computing="^($(IFS='|' && echo "${prefixes[*]}"))"
+
+build() {
+    scripts/build.sh "$1" ${targets[$1]:+"${targets[$1]}"}
+}
+
+if [[ $is_background ]]; then
+    # Linux may share the CPU between sessions first, and each host has its own; nice counts only within a session.
+    { echo 15 >/proc/self/autogroup; } 2>/dev/null
+    renice -n 15 -p $$ >/dev/null
+    built=()
+    for preset in "${builds[@]}"; do
+        build "$preset"
+    done
+    for preset in "${presets[@]}"; do
+        build "$preset" && built+=("$preset")
+    done
+    exit_code=0
+    for preset in "${built[@]}"; do
+        ctest --preset "$preset" --no-label-summary --no-tests=ignore -R "$computing" "${ctest_options[@]}" \
+            ${slow[$preset]:+-E "${slow[$preset]}"} >"build/$preset/test-background.log" 2>&1 || exit_code=1
+    done
+    [[ $exit_code == 0 && ${#built[@]} == "${#presets[@]}" ]]
+    exit
+fi
+
+scripts/setup.sh --checks || exit 1
+[[ $is_secure || ${#ctest_options[@]} != 0 ]] || scripts/setup.sh --tests ||
+    echo "test: tests that need missing packages will fail"
+
+# A passed test is one short line; the header and the summary of each run are left out for the one at the end.
+summary='^[0-9]+% tests passed, '
+noise="$summary|^Total Test time|^Test project|^ +Start +[0-9]+:|^Internal ctest|^Errors while running CTest|^\$"
+noise+='|^No tests were found'
+test_count=0
+failed_count=0
+failed_presets=()
+
+count_tests() {
+    if [[ $(grep -E "$summary" "$1" | tail -n 1) =~ ,\ ([0-9]+)\ tests?\ failed\ out\ of\ ([0-9]+) ]]; then
         failed_count=$((failed_count + BASH_REMATCH[1]))
         test_count=$((test_count + BASH_REMATCH[2]))
     fi
+}
+
+background_pid=
+trap '[[ -z $background_pid ]] || kill -- "-$background_pid"' EXIT
+for preset in "${presets[@]}"; do
+    rm -f "build/$preset/test-background.log"
+done
+for preset in "${presets[@]}"; do
+    # If the background is at this build, this waits for it.
+    build "$preset" || { failed_presets+=("$preset (build)") && continue; }
+    if [[ -z $background_pid && -z $is_secure ]]; then
+        setsid scripts/test.sh --background "${arguments[@]}" >build/background.log 2>&1 &
+        background_pid=$!
+    fi
+    log=build/$preset/test.log
+    echo "test: $preset"
+    # The -E of --secure replaces this one.
+    ctest --preset "$preset" --no-label-summary -E "$computing${slow[$preset]:+|${slow[$preset]}}" \
+        "${ctest_options[@]}" 2>&1 | tee "$log" | grep -vE "$noise"
+    [[ ${PIPESTATUS[0]} == 0 ]] || failed_presets+=("$preset")
+    count_tests "$log"
+done
+if [[ $background_pid ]]; then
+    wait "$background_pid" || failed_presets+=(background)
+    background_pid=
+    for preset in "${presets[@]}"; do
+        log=build/$preset/test-background.log
+        [[ -e $log ]] && grep -qvE "$noise" "$log" || continue
+        echo "test: $preset, in the background"
+        grep -vE "$noise" "$log"
+        count_tests "$log"
+    done
+fi
+# Warnings do not stop a user's build, so look for them in the log of a whole one. ccache repeats them.
+for preset in "${builds[@]}"; do
+    scripts/build.sh "$preset" clean >/dev/null && scripts/build.sh "$preset" &&
+        ! grep -A 5 'warning: ' "build/$preset/build.log" || failed_presets+=("$preset (build)")
 done
 
 # One long test, with the release build; its output is in build/long/NAME.log.
@@ -157,7 +218,8 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long upgrade env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]upgrade'
     run_long wheel env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]wheel$'
     run_long packages env AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_packages.py
-    run_long growth env AREG_TEST_SLOW=1 build/release/tests/unit/sim/test_sim_growth
+    run_long nemesis env AREG_TEST_SLOW=1 build/dev/tests/unit/sim/test_sim_nemesis
+    run_long growth env AREG_TEST_SLOW=1 build/dev/tests/unit/sim/test_sim_growth
     run_long disasters build/release/bin/areg-lab sim -q --disaster --seeds 5000 --ops 200 --clients 3
     export AREG_TEST_SECONDS=${AREG_TEST_SECONDS:-3600}
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"

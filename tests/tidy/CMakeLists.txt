@@ -3,7 +3,7 @@ find_package(Python3 REQUIRED COMPONENTS Interpreter)
 add_test(NAME tidy.selftest COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --selftest)
 add_test(NAME tidy.tree
          COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py --shallow --build ${PROJECT_BINARY_DIR})
-set_tests_properties(tidy.selftest tidy.tree PROPERTIES LABELS tidy TIMEOUT 600 COST 40)
+set_tests_properties(tidy.selftest tidy.tree PROPERTIES LABELS tidy TIMEOUT 1500 COST 40)
 # Python: flake8 for all files, and mypy for all of python/ and scripts/, and for some tests.
 file(GLOB scripts CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/scripts/*.py)
 add_test(NAME tidy.python COMMAND flake8 --max-line-length 120 --extend-ignore E203 python scripts tests
