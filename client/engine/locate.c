@@ -119,7 +119,7 @@ enum areg_error locate_first(struct client *client, struct operation *operation,
     const struct known_shard *known = shard_table_take(&client->shards, operation->shard);
     if (!known)
         return AREG_ENOMEM;
-    const bool may_lack_map = client->map->serial == 0 && now_ns >= client_map_expected_ns(client);
+    const bool may_lack_map = client->map->serial == 0 && client->news.serial == 0;
     if (operation->shard == MAP_SHARD && may_lack_map && is_nowhere(known, operation, now_ns)) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "the cluster has no map");
         return AREG_ENOTFOUND;

@@ -319,7 +319,7 @@ class Upgrade(Upgrades, unittest.TestCase):
             assert_refused(outdated, "s9")
 
             before = state()
-            self.assertNotEqual(old.reconfig("apply", "delta", 4, "--timeout", 1000).returncode, 0)
+            self.assertEqual(old.reconfig("apply", "delta", 4).returncode, 8)
             self.assertEqual(state(), before)
             self.check_clients(cluster)
 

@@ -190,11 +190,13 @@ static uint64_t probe_deadline_ns(const struct backup *backup)
     return now_ns + (handle_deadline_ns(backup->client, backup->timeout_ms) - now_ns) / PROBE_TIME_SHARE;
 }
 
+/* Also true if a host has announced a copy that has not arrived. */
 static bool has_seen_map(struct backup *backup)
 {
-    struct map *map = handle_map(backup->client);
-    const bool is_founded = map->serial > 0;
-    map_unref(map);
+    const struct client *engine = backup->client->engine;
+    hub_lock(backup->client);
+    const bool is_founded = client_map(engine)->serial > 0 || client_map_expected_ns(engine) != 0;
+    hub_unlock(backup->client);
     return is_founded;
 }
 

@@ -7,23 +7,46 @@
 
 #include <cmocka.h>
 
-static void with_a_map_only_the_seed_and_the_members_become_peers(void **state)
+/* A new client, whose only seed has replied with the number of its copy of the map. */
+static void greet_seed(uint64_t copy_serial)
 {
-    (void)state;
     static uint8_t encoded[CLUSTER_ENCODED_BYTES_MAX];
     world_open_hosts((struct pool){0}, "repl:3", "012");
     const char *const seeds[] = {world.cluster.hosts[WORLD_HOST_COUNT - 1].address};
     const struct client_options options = {.random_seed = 1, .inflight_max = 1, .seeds = seeds, .seed_count = 1};
     const struct reply hello = {.kind = MESSAGE_HELLO,
-                                .hello.copy_serial = 1,
+                                .hello.copy_serial = copy_serial,
                                 .payload =
                                     slice_borrow(encoded, cluster_encode(&world.cluster, encoded, sizeof encoded))};
     world.client = client_create(&options, world.now_ns);
     client_receive(world.client, world.now_ns, 0, &hello);
+}
+
+static void with_a_map_only_the_seed_and_the_members_become_peers(void **state)
+{
+    (void)state;
+    greet_seed(1);
     assert_int_equal(client_peer_count(world.client), 1);
     world_submit((struct client_op){.kind = CLIENT_STAT}, "k");
     assert_int_equal(client_peer_count(world.client), 4);
     world_close();
+}
+
+static void a_map_that_a_host_has_announced_is_never_reported_as_absent(void **state)
+{
+    (void)state;
+    const struct reply unknown = {.kind = MESSAGE_HINT, .phase = MAP_SHARD, .status = REPLY_UNKNOWN_CONFIG};
+    for (uint64_t copy_serial = 0; copy_serial <= 1; copy_serial++) {
+        greet_seed(copy_serial);
+        world_submit((struct client_op){.kind = CLIENT_STAT, .is_in_shard = true, .shard = MAP_SHARD}, MAP_KEY);
+        for (unsigned round = 0; round < 10; round++) {
+            for (unsigned i = 0; i < client_peer_count(world.client); i++)
+                client_receive(world.client, world.now_ns, i, &unknown);
+            client_tick(world.client, world.now_ns += 300 * MS);
+        }
+        assert_int_equal(client_has_done(world.client), copy_serial == 0);
+        world_close();
+    }
 }
 
 /* A configuration on three hosts that no other one has. */
@@ -71,6 +94,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(with_a_map_only_the_seed_and_the_members_become_peers),
+        cmocka_unit_test(a_map_that_a_host_has_announced_is_never_reported_as_absent),
         cmocka_unit_test(a_client_outlasts_thousands_of_hosts),
         cmocka_unit_test(shards_that_were_used_once_do_not_keep_their_hosts_for_ever),
     };

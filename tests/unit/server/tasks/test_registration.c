@@ -6,6 +6,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -243,6 +244,32 @@ static void what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start(vo
     close_worker();
 }
 
+static void a_shard_that_was_moving_is_polled_at_once_when_a_host_leaves_the_map(void **state)
+{
+    (void)state;
+    open_genesis_host(1);
+    records = true;
+    struct map *first = map_of_genesis(&world.cluster);
+    own_map = map_copy(first);
+    map_unref(first);
+    own_map->pools[0].shards = malloc(sizeof(struct map_shard));
+    own_map->pools[0].shards[0] = (struct map_shard){.members = {2, 3, 4, 5, 6}};
+    load();
+    run_for(5000 * MS);
+    target = world_describe(0, "repl:5", "23456");
+    world_install(target, "01234");
+    world_finalize(target, "0123456");
+    run_for(5000 * MS);
+    assert_int_equal(finalized_count, 0);
+    map_remove_host(own_map, own_map->host_count - 1U);
+    load();
+    run_for(100 * MS);
+    assert_int_equal(finalized_count, 1);
+    close_worker();
+    map_unref(own_map);
+    own_map = NULL;
+}
+
 static void one_that_has_lost_its_disk_after_the_first_change_is_told_so_once(void **state)
 {
     (void)state;
@@ -269,6 +296,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_that_has_lost_its_disk_after_the_first_change_is_told_so_once),
         cmocka_unit_test(what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start),
+        cmocka_unit_test(a_shard_that_was_moving_is_polled_at_once_when_a_host_leaves_the_map),
         cmocka_unit_test(what_is_finished_by_others_is_given_up),
         cmocka_unit_test(jobs_that_are_done_make_room_for_others),
         cmocka_unit_test(a_job_that_is_gone_is_forgotten),

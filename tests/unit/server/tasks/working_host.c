@@ -31,12 +31,15 @@ struct store_txn *begin(enum store_mode mode)
     return txn;
 }
 
+struct map *own_map;
+
 void load(void)
 {
     struct store_txn *txn = begin(STORE_READ);
     struct task_input input = {0};
     const char *failed;
-    const struct config_source source = {.txn = txn, .self = &own_id, .map = map_of_genesis(&world.cluster)};
+    const struct config_source source = {
+        .txn = txn, .self = &own_id, .map = own_map ? map_ref(own_map) : map_of_genesis(&world.cluster)};
     assert_int_equal(config_snapshot_load(&input.configs, &source), AREG_OK);
     map_unref(source.map);
     assert_int_equal(tasks_load(tasks, TASK_LANE_MAIN, &input, txn, &failed), AREG_OK);

@@ -14,7 +14,8 @@ extern struct store *store;
 extern struct tasks *tasks;
 extern uint32_t slot;
 extern unsigned target;
-extern bool records; /* the host's writer makes notes durable */
+extern struct map *own_map; /* for load(); NULL: map 0 */
+extern bool records;        /* the host's writer makes notes durable */
 
 struct note {
     char after[16];
