@@ -95,6 +95,10 @@ class Names(PoolTest):
         for written, read in (("default", None), ("a", "a")):
             self.client(cluster, written, values=ring).put("secret", b"plain text")
             self.assertEqual(self.client(cluster, read, values=ring)["secret"], b"plain text")
+        switching = self.client(cluster, "b", values=ring)
+        for name in (b"a", b"default", None):
+            self.assertEqual(areg._library.lib.areg_use_pool(switching._handle.at, name), 0)
+            self.assertEqual((switching["secret"], list(switching)), (b"plain text", [b"k", b"secret"]))
         self.client(cluster, "b").put("secret", self.client(cluster, "a")["secret"])
         self.assertRaises(areg.Corrupt, self.client(cluster, "b", values=ring).get, "secret")
         copy = self.client(cluster, "a").export_to(cluster.dir / "a.areg")
