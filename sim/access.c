@@ -101,7 +101,7 @@ void access_forge(struct sim *sim, uint32_t client_index, uint32_t host_index, e
 
 void access_forge_map(struct sim *sim, uint32_t client_index, uint32_t host_index)
 {
-    forge(sim, client_index, host_index, MESSAGE_PUT_DATA, sequence_from(sim, MAP_SHARD));
+    forge(sim, client_index, host_index, MESSAGE_PUT_DATA, sequence_find_shard(sim, MAP_SHARD));
 }
 
 /* A writer may destroy its registers, so only readers forge the last two kinds, except in the map's shard. */

@@ -44,14 +44,6 @@ static const char *const step_names[] = {
     [REMEDY_START_HOSTS] = "start hosts",
 };
 
-static uint32_t host_of(const struct sim *sim, const struct host_id *id)
-{
-    uint32_t host_index = 0;
-    while (!host_id_equal(&sim->hosts[host_index].id, id))
-        CHECK(++host_index < sim->host_count);
-    return host_index;
-}
-
 /* ---------------------------------------------------------------- status */
 
 /* The hosts that answer, and are not fenced. */
@@ -68,7 +60,7 @@ static enum standing find_standing(struct sim *sim, const struct config *config,
 {
     static struct reply reply;
     const struct member *member = &config->members[member_index];
-    const uint32_t host_index = host_of(sim, &member->id);
+    const uint32_t host_index = host_of_id(sim, &member->id);
     const struct sim_host *host = &sim->hosts[host_index];
     const struct request probe = {.kind = MESSAGE_READ_CONFIG, .config = config->id};
     if (disaster_absent(sim) >> host_index & 1)
@@ -317,7 +309,7 @@ static struct wish plan(struct admin *admin, uint32_t number, const struct remed
     const struct sim_config *config = sim->configs[number];
     struct wish wish = reconfigurer_wish_of(sim, number);
     for (unsigned i = 0; i < remedy->host_count; i++) {
-        const uint32_t host_index = host_of(sim, &remedy->hosts[i].id);
+        const uint32_t host_index = host_of_id(sim, &remedy->hosts[i].id);
         const int position = sequence_member(config, host_index);
         const bool is_absent = disaster_absent(sim) >> host_index & 1;
         if (position >= 0)
@@ -380,7 +372,7 @@ static void run_rescue(struct admin *admin, const struct remedy *remedy, enum on
     const uint32_t index = admin->facts.current.config->index + 1;
     disaster->named = 0;
     for (unsigned i = 0; i < remedy->host_count; i++) {
-        const uint32_t host_index = host_of(sim, &remedy->hosts[i].id);
+        const uint32_t host_index = host_of_id(sim, &remedy->hosts[i].id);
         rescue.hosts[i] = remedy->hosts[i].id;
         disaster->named |= UINT64_C(1) << host_index;
     }
@@ -481,11 +473,11 @@ static void take_step(struct admin *admin, const struct remedy *remedy)
     switch (remedy->step) {
     case REMEDY_START_HOSTS:
         for (unsigned i = 0; i < remedy->host_count; i++)
-            host_start(sim, host_of(sim, &remedy->hosts[i].id));
+            host_start(sim, host_of_id(sim, &remedy->hosts[i].id));
         break;
     case REMEDY_ACCEPT_DATA:
         for (unsigned i = 0; i < remedy->host_count; i++)
-            accept_data(sim, host_of(sim, &remedy->hosts[i].id));
+            accept_data(sim, host_of_id(sim, &remedy->hosts[i].id));
         break;
     case REMEDY_RESCUE:
         run_rescue(admin, remedy, admin->on_lost);

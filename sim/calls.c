@@ -295,7 +295,7 @@ static bool are_decided(struct sim *sim)
 {
     bool is_decided = sim->calls != NULL;
     for (uint32_t shard = 0; shard < sim->cluster.shard_count && is_decided; shard++)
-        is_decided = decisions_apply(sim, sequence_base(sequence_from(sim, shard)));
+        is_decided = decisions_apply(sim, sequence_base(sequence_find_shard(sim, shard)));
     return is_decided;
 }
 

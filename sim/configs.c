@@ -8,18 +8,14 @@
 
 /* ---------------------------------------------------------------- shards */
 
-struct sequence *sequence_from(const struct sim *sim, uint32_t shard)
+struct sequence *sequence_find_shard(const struct sim *sim, uint32_t shard)
 {
-    const struct shard_table *table = &sim->sequences;
-    uint32_t low = 0;
-    for (uint32_t high = table->count; low < high;) {
-        const uint32_t middle = low + (high - low) / 2;
-        if (table->entries[middle].shard < shard)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low < table->count ? table->entries[low].slot : NULL;
+    return shard_table_find(&sim->sequences, shard);
+}
+
+struct sequence *sequence_at(const struct sim *sim, uint32_t position)
+{
+    return sim->sequences.entries[position].slot;
 }
 
 struct sequence *sequence_of_shard(struct sim *sim, uint32_t shard)
@@ -209,7 +205,7 @@ void sequence_fini(struct sim *sim)
     }
     free(sim->configs);
     for (uint32_t i = 0; i < sim->sequences.count; i++) {
-        const struct sequence *sequence = sim->sequences.entries[i].slot;
+        const struct sequence *sequence = sequence_at(sim, i);
         free(sequence->keys);
         free(sequence->hosts);
     }

@@ -7,8 +7,8 @@
 
 #include <string.h>
 
-/* Without faults, a command ends within this time, and the hosts complete their work within that one. Both cover
- * several of the longest waits, with clocks at half speed. */
+/* Without faults, a command must end within COMMAND_NS, and the hosts must complete their work within SETTLE_NS. Both
+ * cover several of the longest waits, with clocks at half speed. */
 #define COMMAND_NS (120 * SECOND)
 #define SETTLE_NS (600 * SECOND)
 
@@ -22,17 +22,23 @@ bool editor_is(const struct sim *sim, uint32_t client_index)
     return client_index - sim->options.client_count < sim->options.editor_count;
 }
 
-/* NULL: the process runs no command. */
-static struct sim_editor *editor_of(const struct sim *sim, uint32_t client_index)
+static const char *const edit_names[] = {
+    [EDIT_NOTHING] = "found",           [EDIT_ADD_HOST] = "host add",       [EDIT_REMOVE_HOST] = "host remove",
+    [EDIT_REPLACE_HOST] = "replace",    [EDIT_SET_WEIGHT] = "set weight",   [EDIT_SET_RACK] = "set rack",
+    [EDIT_CREATE_POOL] = "pool create", [EDIT_DELETE_POOL] = "pool delete", [EDIT_SET_CODE] = "set code",
+    [EDIT_SET_DELTA] = "set delta",     [EDIT_SET_DECIDED] = "set decided", [EDIT_PAUSE] = "pause",
+    [EDIT_RESUME] = "resume",
+};
+
+static struct sim_editor *editor_of(struct sim *sim, uint32_t client_index)
 {
-    struct sim_editor *editor =
-        editor_is(sim, client_index) ? &sim->editors[client_index - sim->options.client_count] : NULL;
-    return editor && editor->job ? editor : NULL;
+    return &sim->editors[client_index - sim->options.client_count];
 }
 
-static bool is_well(const struct sim *sim, uint32_t host_index)
+/* NULL: the process runs no command. */
+static struct map_job *job_of(const struct sim *sim, uint32_t client_index)
 {
-    return host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost;
+    return editor_is(sim, client_index) ? sim->editors[client_index - sim->options.client_count].job : NULL;
 }
 
 /* ---------------------------------------------------------------- edits */
@@ -45,11 +51,11 @@ static struct map_host describe_host(const struct sim *sim, uint32_t host_index,
     return described;
 }
 
-/* The commands ask a host before they add it. */
+/* The commands add only a host that answers. */
 static bool has_answered(const struct sim *sim, uint32_t host_index, struct map_edit *edit)
 {
     snprintf(edit->why, sizeof edit->why, "%s is down", host_name(sim, host_index));
-    return is_well(sim, host_index);
+    return host_is_well(sim, host_index);
 }
 
 static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map_edit *edit)
@@ -95,7 +101,7 @@ static bool draft_founding(const struct sim *sim, struct map_edit *edit)
     struct host_set up = {0};
     for (unsigned i = 0; i < edit->map->host_count; i++) {
         const uint32_t host_index = host_of_id(sim, &edit->map->hosts[i].id);
-        if (!is_well(sim, host_index))
+        if (!host_is_well(sim, host_index))
             continue;
         host_set_add(&up, i);
         /* As areg-reconfig does: a host with a new disk does not serve its c0, and has yet to be added. */
@@ -120,7 +126,7 @@ static void begin_job(struct sim *sim, struct sim_editor *editor, struct map_job
 
 static void end(struct sim *sim, uint32_t client_index, enum areg_error error, const char *detail)
 {
-    struct sim_editor *editor = &sim->editors[client_index - sim->options.client_count];
+    struct sim_editor *editor = editor_of(sim, client_index);
     char name[PROCESS_NAME_BYTES];
     editor->error = error;
     snprintf(editor->detail, sizeof editor->detail, "%.*s", SIM_WHY_BYTES - 1, detail);
@@ -131,28 +137,26 @@ static void end(struct sim *sim, uint32_t client_index, enum areg_error error, c
 
 static bool make_edit(struct sim *sim, uint32_t client_index, const struct map *base, struct map_edit *edit)
 {
-    static const char *const words[] = {"found",       "host add",    "host remove", "replace",  "set weight",
-                                        "set rack",    "pool create", "pool delete", "set code", "set delta",
-                                        "set decided", "pause",       "resume"};
-    const struct sim_edit *wish = &sim->editors[client_index - sim->options.client_count].edit;
+    const struct sim_edit *wish = &editor_of(sim, client_index)->edit;
     if (!map_edit_begin(edit, base))
         return false;
     edit->is_forced = true;
     for (unsigned i = 0; i < base->host_count; i++)
-        if (!is_well(sim, host_of_id(sim, &base->hosts[i].id)))
+        if (!host_is_well(sim, host_of_id(sim, &base->hosts[i].id)))
             host_set_add(&edit->down, i);
     edit->map->time_ns = sim->now_ns;
     reconfigurer_author(sim, client_index, sim->clients[client_index].life, edit->map->author);
-    snprintf(edit->map->reason, sizeof edit->map->reason, "%s %s", words[map_is_founded(base) ? wish->kind : 0],
+    snprintf(edit->map->reason, sizeof edit->map->reason, "%s %s",
+             edit_names[map_is_founded(base) ? wish->kind : EDIT_NOTHING],
              wish->pool.name[0] ? wish->pool.name : host_name(sim, wish->host_index));
     return (map_is_founded(base) ? apply(sim, wish, edit) : draft_founding(sim, edit)) && map_edit_finish(edit);
 }
 
-/* Continue with the map that the register has. */
+/* Edit the map that was read; or found it, if it is not founded yet. */
 static void edit_map(struct sim *sim, uint32_t client_index, struct map *base)
 {
     static struct map_edit edit;
-    struct sim_editor *editor = &sim->editors[client_index - sim->options.client_count];
+    struct sim_editor *editor = editor_of(sim, client_index);
     const enum map_goal goal = !map_is_founded(base)                   ? MAP_FOUND
                                : editor->edit.kind == EDIT_CREATE_POOL ? MAP_CREATE_POOL
                                                                        : MAP_WRITE;
@@ -194,45 +198,42 @@ static void take_result(struct sim *sim, uint32_t client_index, struct sim_edito
 
 void editor_step(struct sim *sim, uint32_t client_index)
 {
-    struct sim_editor *editor;
-    while ((editor = editor_of(sim, client_index)) && !sim->is_broken) {
-        map_job_step(editor->job, sim->clients[client_index].engine, process_now(sim, client_index));
-        if (!map_job_result(editor->job))
+    struct map_job *job;
+    while ((job = job_of(sim, client_index)) && !sim->is_broken) {
+        map_job_step(job, sim->clients[client_index].engine, process_now(sim, client_index));
+        if (!map_job_result(job))
             return;
-        take_result(sim, client_index, editor);
+        take_result(sim, client_index, editor_of(sim, client_index));
     }
 }
 
 void editor_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
 {
-    const struct sim_editor *editor = editor_of(sim, client_index);
-    if (editor)
-        map_job_take(editor->job, done);
+    if (job_of(sim, client_index))
+        map_job_take(job_of(sim, client_index), done);
 }
 
 uint64_t editor_wake_ns(const struct sim *sim, uint32_t client_index)
 {
-    const struct sim_editor *editor = editor_of(sim, client_index);
-    return editor ? map_job_wake_ns(editor->job) : UINT64_MAX;
+    return job_of(sim, client_index) ? map_job_wake_ns(job_of(sim, client_index)) : UINT64_MAX;
 }
 
 void editor_stop(struct sim *sim, uint32_t client_index)
 {
-    struct sim_editor *editor = editor_of(sim, client_index);
-    if (!editor)
+    if (!job_of(sim, client_index))
         return;
-    map_job_destroy(editor->job, NULL, 0);
-    editor->job = NULL;
+    map_job_destroy(job_of(sim, client_index), NULL, 0);
+    editor_of(sim, client_index)->job = NULL;
     sim->report->maps.commands.unknown++;
 }
 
 void editor_begin(struct sim *sim, uint32_t client_index, const struct sim_edit *edit, uint64_t patience_ns)
 {
-    struct sim_editor *editor = &sim->editors[client_index - sim->options.client_count];
+    struct sim_editor *editor = editor_of(sim, client_index);
     char name[PROCESS_NAME_BYTES];
     CHECK(editor_is(sim, client_index) && !editor->job);
     *editor = (struct sim_editor){.edit = *edit, .patience_ns = patience_ns};
-    trace_note(sim, "%s: command %d (%s, %s)", process_name(sim, client_index, name), (int)edit->kind,
+    trace_note(sim, "%s: %s (%s, %s)", process_name(sim, client_index, name), edit_names[edit->kind],
                host_name(sim, edit->host_index), edit->pool.name);
     begin_job(sim, editor, (struct map_job_options){.goal = MAP_READ});
     process_drain(sim, client_index);
@@ -242,13 +243,14 @@ void editor_begin(struct sim *sim, uint32_t client_index, const struct sim_edit 
 
 static void switch_on(struct sim *sim, uint32_t host_index)
 {
-    sim->maps.off.words[host_index / 64] &= ~(UINT64_C(1) << host_index % 64);
+    sim->hosts[host_index].is_off = false;
     if (sim->hosts[host_index].is_lost)
         host_renew(sim, host_index);
     else if (!host_is_up(sim, host_index))
         host_start(sim, host_index);
 }
 
+/* Whether the host is outside the map, or the map has it with another disk. */
 static bool needs_adding(const struct sim *sim, uint32_t host_index)
 {
     const struct map *map = sim->maps.latest;
@@ -259,19 +261,29 @@ static bool needs_adding(const struct sim *sim, uint32_t host_index)
     return sim->hosts[host_index].incarnation != (incarnation ? incarnation : host_first_incarnation(host_index));
 }
 
-/* Usually a host that is outside the map or has a new disk; or one that is down, if `is_leaver`. */
-static uint32_t draw_host(struct sim *sim, bool is_leaver)
+/* Usually a host of the map, and preferably one that is down. */
+static uint32_t draw_member(struct sim *sim)
 {
     uint32_t host_index = 0;
     for (unsigned i = 0; i < 2 * sim->host_count; i++) {
         host_index = (uint32_t)random_below(&sim->random, sim->host_count);
-        if (is_leaver
-                ? !needs_adding(sim, host_index) && (!is_well(sim, host_index) || random_below(&sim->random, 3) == 0)
-                : needs_adding(sim, host_index))
+        if (!needs_adding(sim, host_index) && (!host_is_well(sim, host_index) || random_below(&sim->random, 3) == 0))
             break;
     }
-    if (!is_leaver && host_set_has(&sim->maps.off, host_index) && random_below(&sim->random, 2)) {
-        sim->maps.has_lingerer = true; /* It has its old disk. */
+    return host_index;
+}
+
+/* Usually a host that is outside the map, or has a new disk. A removed host may be switched on for this. */
+static uint32_t draw_newcomer(struct sim *sim)
+{
+    uint32_t host_index = 0;
+    for (unsigned i = 0; i < 2 * sim->host_count; i++) {
+        host_index = (uint32_t)random_below(&sim->random, sim->host_count);
+        if (needs_adding(sim, host_index))
+            break;
+    }
+    if (sim->hosts[host_index].is_off && random_below(&sim->random, 2)) {
+        sim->maps.has_removed_host_run = true;
         switch_on(sim, host_index);
     }
     return host_index;
@@ -302,16 +314,16 @@ void editor_strike(struct sim *sim, uint32_t client_index)
                                            EDIT_CREATE_POOL, EDIT_DELETE_POOL, EDIT_DELETE_POOL,  EDIT_SET_CODE,
                                            EDIT_SET_CODE,    EDIT_SET_DELTA,   EDIT_SET_DECIDED,  EDIT_PAUSE};
     const struct map *map = sim->maps.latest;
-    if (editor_of(sim, client_index) || (map && map->serial >= SERIAL_MAX))
+    if (job_of(sim, client_index) || (map && map->serial >= SERIAL_MAX))
         return;
     struct sim_edit edit = {.kind = kinds[random_below(&sim->random, sizeof kinds / sizeof kinds[0])]};
     if ((map && map->is_paused && random_below(&sim->random, 2)) ||
         (edit.kind == EDIT_SET_DECIDED && sim->options.pool == SIM_POOL_PLAIN))
         edit.kind = EDIT_RESUME;
     edit.number = (uint32_t)draw_between(sim, edit.kind == EDIT_ADD_HOST, 3);
-    edit.host_index = draw_host(sim, edit.kind != EDIT_ADD_HOST);
+    edit.host_index = edit.kind == EDIT_ADD_HOST ? draw_newcomer(sim) : draw_member(sim);
     if (edit.kind == EDIT_REPLACE_HOST)
-        edit.other_index = draw_host(sim, false);
+        edit.other_index = draw_newcomer(sim);
     if (edit.kind >= EDIT_CREATE_POOL && edit.kind <= EDIT_SET_DECIDED)
         edit.pool = draw_pool(sim, edit.kind);
     sim->report->fault_counts[FAULT_RECONFIG]++;
@@ -323,19 +335,18 @@ void editor_strike(struct sim *sim, uint32_t client_index)
 static void await_command(struct sim *sim, uint32_t client_index)
 {
     const uint64_t until_ns = sim->now_ns + COMMAND_NS;
-    while (editor_of(sim, client_index) && !sim->is_broken && sim_step(sim, until_ns))
+    while (job_of(sim, client_index) && !sim->is_broken && sim_step(sim, until_ns))
         ;
-    if (editor_of(sim, client_index))
-        broken(sim, "liveness", "a command (kind %d, job %d) did not end within %llu s without faults",
-               (int)editor_of(sim, client_index)->edit.kind, (int)editor_of(sim, client_index)->goal,
-               (unsigned long long)(COMMAND_NS / SECOND));
+    if (job_of(sim, client_index))
+        broken(sim, "liveness", "the command \"%s\" did not end within %llu s without faults",
+               edit_names[editor_of(sim, client_index)->edit.kind], (unsigned long long)(COMMAND_NS / SECOND));
 }
 
 enum areg_error editors_run(struct sim *sim, const struct sim_edit *edit)
 {
     const uint32_t client_index = sim->options.client_count;
     unsigned try_count = 0;
-    do { /* The rebalancer writes maps, too. */
+    do { /* The rebalancer may overtake the command with a map of its own. */
         process_crash(sim, client_index);
         editor_begin(sim, client_index, edit, 30 * SECOND);
         await_command(sim, client_index);
@@ -346,11 +357,11 @@ enum areg_error editors_run(struct sim *sim, const struct sim_edit *edit)
 static void require(struct sim *sim, struct sim_edit edit)
 {
     if (!sim->is_broken && editors_run(sim, &edit) != AREG_OK)
-        broken(sim, "liveness", "a command (kind %d, %s) fails without faults: %s: %.200s", (int)edit.kind,
+        broken(sim, "liveness", "the command \"%s\" (%s) fails without faults: %s: %.200s", edit_names[edit.kind],
                host_name(sim, edit.host_index), error_name(sim->editors[0].error), sim->editors[0].detail);
 }
 
-/* A c0 of the cluster file names no incarnations, so the map may have the new one, and still be content with it. */
+/* Whether the host has lost its disk, and is still a member of a c0 of the cluster file. The map need not show this. */
 static bool has_forgotten_genesis(const struct sim *sim, uint32_t host_index)
 {
     for (uint32_t number = 0; number < sim->cluster.shard_count; number++) {
@@ -369,14 +380,14 @@ static void mend_host(struct sim *sim, uint32_t host_index)
     const struct sim_edit removal = {.kind = EDIT_REMOVE_HOST, .host_index = host_index};
     if (position < 0 || sim->maps.latest->hosts[position].is_leaving)
         return;
-    if (!is_well(sim, host_index) && editors_run(sim, &removal) == AREG_OK)
+    if (!host_is_well(sim, host_index) && editors_run(sim, &removal) == AREG_OK)
         return;
     switch_on(sim, host_index);
     if (needs_adding(sim, host_index) || has_forgotten_genesis(sim, host_index))
         require(sim, (struct sim_edit){.kind = EDIT_ADD_HOST, .host_index = host_index, .number = 1});
 }
 
-/* Otherwise the client needs new seeds. */
+/* Whether the client's map shares a host with the latest one. If not, the client needs new seeds. */
 static bool knows_a_host(const struct sim *sim, uint32_t client_index)
 {
     const struct map *known = client_map(sim->clients[client_index].engine);
@@ -388,9 +399,9 @@ static bool knows_a_host(const struct sim *sim, uint32_t client_index)
 
 void editors_switch_off(struct sim *sim, uint32_t host_index)
 {
-    if (!host_set_has(&sim->maps.left, host_index))
+    if (!sim->hosts[host_index].has_left)
         return;
-    host_set_add(&sim->maps.off, host_index);
+    sim->hosts[host_index].is_off = true;
     heartbeats_end_copy(sim, host_index);
     if (host_is_up(sim, host_index))
         host_crash(sim, host_index);

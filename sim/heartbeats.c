@@ -9,11 +9,6 @@ static struct sim_heartbeat *state_of(struct sim *sim, uint32_t host_index)
     return &sim->hosts[host_index].heartbeat;
 }
 
-static uint64_t local_now(const struct sim *sim, uint32_t host_index)
-{
-    return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
-}
-
 /* The disk that the host's fence works on. */
 static struct store_txn *begin(struct sim *sim, uint32_t host_index, enum store_mode mode)
 {
@@ -69,7 +64,7 @@ static void send_beats(struct sim *sim, uint32_t host_index)
     FOR_EACH_CONTACT (contact, &heartbeat->contacts)
         if (contact->address[0])
             connect_to(sim, contact, false);
-    while (heartbeat_next_beat(heartbeat, local_now(sim, host_index), &beat)) {
+    while (heartbeat_next_beat(heartbeat, host_now(sim, host_index), &beat)) {
         if (beat.request_count == 0)
             connect_to(sim, beat.contact, true);
         if (beat.request_count > 0 && beat.contact->fence.is_member) {
@@ -92,9 +87,9 @@ static void commit_copy(struct sim *sim, uint32_t host_index, bool is_numbered)
     struct store_txn *txn = begin(sim, host_index, STORE_WRITE);
     if (is_numbered)
         fence_note_write(state->fence, &(struct request){.kind = MESSAGE_PUT_DATA}, &(struct reply){0});
-    CHECK(heartbeat_record(state->engine, local_now(sim, host_index), txn, false) == AREG_OK);
+    CHECK(heartbeat_record(state->engine, host_now(sim, host_index), txn, false) == AREG_OK);
     CHECK(store_commit(txn) == AREG_OK);
-    heartbeat_end_txn(state->engine, local_now(sim, host_index), true);
+    heartbeat_end_txn(state->engine, host_now(sim, host_index), true);
     state->has_forked |= is_numbered;
     state->has_stored_verdict = fence_state(state->fence) == FENCE_WENT_BACK;
 }
@@ -117,7 +112,7 @@ static void schedule(struct sim *sim, uint32_t host_index)
 void heartbeats_take_turn(struct sim *sim, uint32_t host_index)
 {
     struct sim_heartbeat *state = state_of(sim, host_index);
-    const uint64_t now_ns = local_now(sim, host_index);
+    const uint64_t now_ns = host_now(sim, host_index);
     heartbeat_tick(state->engine, now_ns);
     send_beats(sim, host_index);
     allow_lists_watch(sim, host_index);
@@ -166,11 +161,11 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
     else if (request->kind == MESSAGE_HELLO)
         reply.hello = (struct hello_reply){.host = host->id, .incarnation = host->incarnation};
     if (request->kind == MESSAGE_HELLO && heartbeat)
-        fence_answer(heartbeat->fence, local_now(sim, host_index), ROLE_HOST, request, &reply);
+        fence_answer(heartbeat->fence, host_now(sim, host_index), ROLE_HOST, request, &reply);
     else if (request->kind == MESSAGE_WRITE_MAP || (request->kind != MESSAGE_HELLO && !host->replica))
         reply.status = REPLY_BUSY;
     else if (request->kind == MESSAGE_ALLOW)
-        allow_sync_answer(heartbeat->allow, local_now(sim, host_index), &(struct public_key){{0}}, request, &reply);
+        allow_sync_answer(heartbeat->allow, host_now(sim, host_index), &(struct public_key){{0}}, request, &reply);
     else
         CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
     CHECK(packet_add_reply(sim->fence_writer, &reply) == AREG_OK);
@@ -209,7 +204,7 @@ static bool take_packet(struct sim *sim, const struct transit *transit, uint32_t
     struct contact *contact = transit->to_host ? NULL : contact_of(sim, asker_index, transit->host_index);
     while (contact && packet_next_reply(&reader, &reply) == AREG_OK) {
         has_numbers |= reply.kind == MESSAGE_HELLO && contact->fence.is_member;
-        if (heartbeat_receive(asker->engine, local_now(sim, asker_index), contact, &reply, &request) &&
+        if (heartbeat_receive(asker->engine, host_now(sim, asker_index), contact, &reply, &request) &&
             !asker->copy_life)
             host_note(sim, asker_index, &request);
     }
@@ -275,7 +270,7 @@ void heartbeats_take_roll_call(struct sim *sim, uint32_t host_index, struct stor
     struct sim_heartbeat *state = state_of(sim, host_index);
     if (!state->engine)
         return;
-    heartbeat_take_roll_call(state->engine, local_now(sim, host_index), txn, request, reply);
+    heartbeat_take_roll_call(state->engine, host_now(sim, host_index), txn, request, reply);
     if (reply->status == REPLY_OK)
         numbers_note_roll_call(sim, host_index, request);
     state->wake_ns = sim->now_ns;
@@ -306,7 +301,7 @@ void heartbeats_record(struct sim *sim, uint32_t host_index)
     struct sim_heartbeat *state = state_of(sim, host_index);
     state->wants_commit = false;
     if (state->fence)
-        CHECK(heartbeat_record(state->engine, local_now(sim, host_index), sim->hosts[host_index].txn, true) == AREG_OK);
+        CHECK(heartbeat_record(state->engine, host_now(sim, host_index), sim->hosts[host_index].txn, true) == AREG_OK);
 }
 
 void heartbeats_settle(struct sim *sim, uint32_t host_index, bool is_committed)
@@ -314,7 +309,7 @@ void heartbeats_settle(struct sim *sim, uint32_t host_index, bool is_committed)
     struct heartbeat *heartbeat = state_of(sim, host_index)->engine;
     if (!heartbeat)
         return;
-    heartbeat_end_txn(heartbeat, local_now(sim, host_index), is_committed);
+    heartbeat_end_txn(heartbeat, host_now(sim, host_index), is_committed);
     if (heartbeat->configs != sim->hosts[host_index].snapshot)
         heartbeat_set_configs(heartbeat, sim->hosts[host_index].snapshot);
     if (is_committed)
@@ -345,7 +340,7 @@ static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
         CHECK(allow_sync_load(&options.stored, txn) == AREG_OK);
         CHECK(allow_merge(&options.list, options.stored, sim->allow_lists.file) == AREG_OK);
     }
-    CHECK(heartbeat_create(&state->engine, &options, txn, local_now(sim, host_index)) == AREG_OK);
+    CHECK(heartbeat_create(&state->engine, &options, txn, host_now(sim, host_index)) == AREG_OK);
     state->fence = state->engine->fence;
     config_snapshot_unref(options.configs);
     allow_unref(options.stored);
@@ -410,7 +405,7 @@ static void greet_as(struct sim *sim, uint32_t host_index, struct heartbeat *cop
             continue;
         struct request hello = {.kind = MESSAGE_HELLO, .op = 1};
         fence_greet(copy->fence, contact, &hello);
-        fence_answer(state_of(sim, other)->fence, local_now(sim, other), ROLE_HOST, &hello, &reply);
+        fence_answer(state_of(sim, other)->fence, host_now(sim, other), ROLE_HOST, &hello, &reply);
         host_set_add(&state_of(sim, other)->answered, host_index);
         heartbeats_take_turn(sim, other);
     }

@@ -17,6 +17,11 @@ bool host_is_up(const struct sim *sim, uint32_t host_index)
     return sim->hosts[host_index].replica != NULL;
 }
 
+bool host_is_well(const struct sim *sim, uint32_t host_index)
+{
+    return host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost;
+}
+
 const char *host_name(const struct sim *sim, uint32_t host_index)
 {
     return sim->hosts[host_index].id.text;

@@ -314,6 +314,8 @@ struct sim_host {
     uint32_t life;
     uint64_t incarnation; /* identifies the disk; written at the first start */
     bool is_lost;         /* the disk is lost and not yet replaced */
+    bool has_left;        /* it has left the map, and was not added again */
+    bool is_off;          /* an admin has switched it off after it left */
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns; /* time of the scheduled wake-up; UINT64_MAX: none */
@@ -353,6 +355,8 @@ static inline uint64_t host_first_incarnation(uint32_t host_index)
 void host_init(struct sim *sim, uint32_t host_index);
 void host_fini(struct sim *sim, uint32_t host_index);
 bool host_is_up(const struct sim *sim, uint32_t host_index);
+/** Whether the host runs, and its disk is not lost. */
+bool host_is_well(const struct sim *sim, uint32_t host_index);
 const char *host_name(const struct sim *sim, uint32_t host_index);
 uint32_t host_of_id(const struct sim *sim, const struct host_id *id);
 /** PROCESS_NONE: it is that of no host. */
@@ -732,7 +736,7 @@ struct sim {
     struct sim_client clients[PROCESS_MAX];
     struct changes changes;
     struct sim_maps maps;
-    struct sim_editor *editors;
+    struct sim_editor editors[SIM_RECONFIGURER_MAX];
     struct sim_link *links; /* by process, then host */
     struct sim_key keys[SIM_KEY_MAX];
     uint32_t key_count; /* options.key_count in the genesis pools, and then those of later pools */
@@ -772,6 +776,10 @@ void sim_destroy(struct sim *sim);
 bool sim_step(struct sim *sim, uint64_t until_ns);
 /** Handle the events of this much time, unless a check fails. */
 void sim_pass(struct sim *sim, uint64_t time_ns);
+/** Without faults: run until all operations and changes have ended, and check that they do so in time. */
+void sim_await_ends(struct sim *sim, const char *what);
+/** Without faults: run one operation to its end. The result is lent until the next operation begins. */
+const struct sim_op *sim_do(struct sim *sim, uint32_t client_index, enum client_op_kind kind, uint32_t key_index);
 /** Run both checkers on the history so far. */
 void sim_check_history(struct sim *sim);
 /** Write the history to `options.history`. */

@@ -18,6 +18,11 @@ void maps_fini(struct sim_maps *maps)
     free(maps->pools);
 }
 
+bool maps_is_founded(const struct sim *sim)
+{
+    return sim->maps.latest && map_is_founded(sim->maps.latest);
+}
+
 /* ---------------------------------------------------------------- requests */
 
 static struct sent_map *find_sent(const struct sim_maps *maps, uint64_t digest)
@@ -76,20 +81,19 @@ static void check_members(struct sim *sim, const struct map *map, uint32_t numbe
 {
     const struct sim_config *config = sim->configs[number];
     for (unsigned i = 0; i < config->config.member_count; i++)
-        if (host_set_has(&sim->maps.left, config->hosts[i]))
+        if (sim->hosts[config->hosts[i]].has_left)
             broken(sim, "P3", "host %s has left the map (map %llu), but is a member of %s",
                    host_name(sim, config->hosts[i]), (unsigned long long)map->serial,
                    sequence_describe(sim, number).text);
 }
 
-/* If the shards of a pool differ in their numbers of members, the founding chooses one of these. */
-static bool keeps_members(const struct map *map, const struct config *config)
+/* Whether the map wants this code, on these hosts. */
+static bool wants_members(const struct map *map, const struct config *config)
 {
     const struct map_shard *wanted = map_shard(map, config->shard);
-    bool is_same = true;
-    for (unsigned i = 0;
-         i < config->member_count && config->member_count == map_pool_of_shard(map, config->shard)->pool.code.n; i++)
-        is_same = is_same && host_id_equal(&config->members[i].id, &map->hosts[wanted->members[i]].id);
+    bool is_same = wanted && code_equal(config->code, map_pool_of_shard(map, config->shard)->pool.code);
+    for (unsigned i = 0; i < config->member_count && is_same; i++)
+        is_same = host_id_equal(&config->members[i].id, &map->hosts[wanted->members[i]].id);
     return is_same;
 }
 
@@ -103,24 +107,27 @@ static void check_shard(struct sim *sim, const struct map *map, const struct seq
     const uint32_t last = last_decided(sim, sequence);
     check_members(sim, map, sequence_base(sequence));
     check_members(sim, map, last);
-    if (is_first && !keeps_members(map, &sim->configs[last]->config))
+    /* If the shards of a pool have different codes, the founding chooses one of them. */
+    const struct config *config = &sim->configs[last]->config;
+    if (is_first && code_equal(config->code, map_pool_of_shard(map, config->shard)->pool.code) &&
+        !wants_members(map, config))
         broken(sim, "wanted", "the founding ends with map %llu, which does not want %s",
                (unsigned long long)map->serial, sequence_describe(sim, last).text);
 }
 
-/* The admin switches most removed hosts off at once. That is an event, since a host may be in its commit now. */
+/* The admin switches most removed hosts off. An event does it, because such a host may be in its commit right now. */
 static void follow_hosts(struct sim *sim, const struct map *before, const struct map *map)
 {
-    struct sim_maps *maps = &sim->maps;
+    const bool was_founded = before && map_is_founded(before);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct host_id *id = &sim->hosts[i].id;
         if (map_host_index(map, id) >= 0) {
-            maps->left.words[i / 64] &= ~(UINT64_C(1) << i % 64);
-        } else if (before && map_is_founded(before) && map_host_index(before, id) >= 0) {
-            host_set_add(&maps->left, i);
+            sim->hosts[i].has_left = false;
+        } else if (was_founded && map_host_index(before, id) >= 0) {
+            sim->hosts[i].has_left = true;
             sim->report->maps.hosts_removed++;
             if (random_below(&sim->random, 8) == 0)
-                maps->has_lingerer = true;
+                sim->maps.has_removed_host_run = true;
             else
                 sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_SWITCH_OFF, .a = i});
         }
@@ -195,7 +202,7 @@ void maps_watch_first(struct sim *sim, uint32_t number, bool is_finalized)
     struct sequence *sequence = config->sequence;
     const bool is_of_map = sequence->shard == MAP_SHARD;
     if (is_of_map && !is_finalized)
-        return; /* Founders compete. */
+        return; /* Each founder joins its own c0, and only one is decided. */
     if (is_of_map && number != sim->maps.founding)
         broken(sim, "P1", "%s is finalized, but was not decided", sequence_describe(sim, number).text);
     if (sequence->first != CONFIG_NONE && sequence->first != number)
@@ -208,12 +215,11 @@ void maps_watch_first(struct sim *sim, uint32_t number, bool is_finalized)
     }
 }
 
-/* A member may have got a new disk since the map was made, so incarnations do not count. */
+/* Incarnations are not compared, because a member may have got a new disk since the map was made. */
 static bool was_wanted(const struct sim_maps *maps, const struct config *config)
 {
     for (const struct sent_map *sent = maps->sent; sent < maps->sent + maps->sent_count; sent++)
-        if (sent->is_chosen && map_shard(sent->map, config->shard) && keeps_members(sent->map, config) &&
-            code_equal(map_pool_of_shard(sent->map, config->shard)->pool.code, config->code))
+        if (sent->is_chosen && wants_members(sent->map, config))
             return true;
     return false;
 }
@@ -241,7 +247,7 @@ void maps_watch_decision(struct sim *sim, uint32_t number, uint32_t decided)
         watch_founding(sim, number, decided);
     } else if (config->config.shard == 0 && maps->founding != CONFIG_NONE && !maps->latest) {
         broken(sim, "P1", "%s is decided over the founding", sequence_describe(sim, decided).text);
-    } else if (maps->latest && map_is_founded(maps->latest) && !config->sequence->is_dropped) {
+    } else if (maps_is_founded(sim) && !config->sequence->is_dropped) {
         check_members(sim, maps->latest, decided);
         if (!was_wanted(maps, &config->config))
             broken(sim, "wanted", "%s is decided, but no map has wanted it", sequence_describe(sim, decided).text);
@@ -250,29 +256,33 @@ void maps_watch_decision(struct sim *sim, uint32_t number, uint32_t decided)
 
 /* ---------------------------------------------------------------- P4 */
 
-/* This does not use map_is_content_with(), which the rebalancer relies on. */
-static bool is_as_wanted(const struct sim *sim, const struct map *map, const struct map_pool *pool, uint32_t place)
+/* The check must not use map_is_content_with(), because the rebalancer relies on that. */
+static bool is_as_wanted(const struct sim *sim, const struct map *map, const struct sequence *sequence)
 {
-    const struct sequence *sequence = sequence_from(sim, pool->pool.shard_first + place);
+    const struct pool *pool = &map_pool_of_shard(map, sequence->shard)->pool;
     const uint32_t number = sequence_base(sequence);
     const struct config *config = &sim->configs[number]->config;
-    bool is_same = number == last_decided(sim, sequence) && code_equal(config->code, pool->pool.code) &&
-                   config->delta == pool->pool.delta && config->is_decided == pool->pool.is_decided;
+    bool is_same = number == last_decided(sim, sequence) && wants_members(map, config) &&
+                   config->delta == pool->delta && config->is_decided == pool->is_decided;
     for (unsigned i = 0; i < config->member_count && is_same; i++)
-        is_same = host_id_equal(&config->members[i].id, &map->hosts[pool->shards[place].members[i]].id) &&
-                  !sequence_has_forgotten(sim, number, i);
+        is_same = !sequence_has_forgotten(sim, number, i);
     return is_same;
+}
+
+bool maps_is_ready(const struct sim *sim, uint32_t shard)
+{
+    const struct map_pool *pool = map_pool_of_shard(sim->maps.latest, shard);
+    return pool && pool->state == POOL_READY;
 }
 
 bool maps_find_work(const struct sim *sim, char what[SIM_WHY_BYTES])
 {
     const struct map *map = sim->maps.latest;
-    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
-        for (uint32_t i = 0; i < pool->pool.shard_count && pool->state == POOL_READY; i++)
-            if (!is_as_wanted(sim, map, pool, i))
-                return snprintf(
-                    what, SIM_WHY_BYTES, "%s is not the finalized configuration that it wants",
-                    sequence_describe(sim, last_decided(sim, sequence_from(sim, pool->pool.shard_first + i))).text);
+    for (uint32_t i = 0; i < sim->sequences.count; i++) {
+        const struct sequence *sequence = sequence_at(sim, i);
+        if (maps_is_ready(sim, sequence->shard) && !is_as_wanted(sim, map, sequence))
+            return snprintf(what, SIM_WHY_BYTES, "%s is not finalized, or not as the map wants it",
+                            sequence_describe(sim, last_decided(sim, sequence)).text);
     }
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         if (pool->state == POOL_DELETING)

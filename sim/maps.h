@@ -21,7 +21,7 @@ struct sim_op;
 struct sent_map {
     uint64_t digest; /* of the value */
     struct map *map;
-    bool is_chosen;
+    bool is_chosen; /* it has taken effect */
 };
 
 /** The members of a configuration that have stored the map's register under a tag. */
@@ -36,7 +36,7 @@ struct sim_pool_record {
     struct pool pool;
     uint32_t key_first;
     uint32_t key_count;
-    uint64_t freed_ns; /* when a map without it took effect; UINT64_MAX: none has */
+    uint64_t freed_ns; /* when its name became free; UINT64_MAX: not yet */
 };
 
 struct sim_maps {
@@ -46,11 +46,9 @@ struct sim_maps {
     struct map_votes *votes;
     uint32_t votes_count;
     size_t votes_room;
-    struct map *latest;   /* the last one that took effect, borrowed from `sent`; NULL: none */
-    uint32_t founding;    /* the c0 of the map's shard that was decided, or CONFIG_NONE */
-    struct host_set left; /* hosts that have left the map, and were not added again */
-    struct host_set off;  /* those of them that are switched off */
-    bool has_lingerer;    /* one of them has kept running, so P5 is not promised */
+    struct map *latest;        /* the last one that took effect, borrowed from `sent`; NULL: none */
+    uint32_t founding;         /* the c0 of the map's shard that was decided, or CONFIG_NONE */
+    bool has_removed_host_run; /* a host has run with its old disk after it left the map, so P5 is not promised */
     struct sim_pool_record *pools;
     uint32_t pool_count;
     size_t pool_room;
@@ -59,6 +57,9 @@ struct sim_maps {
 /* ---------------------------------------------------------------- maps.c */
 
 void maps_fini(struct sim_maps *maps);
+bool maps_is_founded(const struct sim *sim);
+/** Whether the latest map has the shard in a ready pool. */
+bool maps_is_ready(const struct sim *sim, uint32_t shard);
 /** Whether a request with a key is for the map's register. */
 bool maps_is_register(const struct request *request);
 /** A process sends this request. */
@@ -73,7 +74,7 @@ void maps_watch_copy(struct sim *sim, const char *owner, const struct map *copy)
 void maps_watch_first(struct sim *sim, uint32_t number, bool is_finalized);
 /** A quorum of the configuration has accepted this successor, or this c0 of the map's shard (P1, P3). */
 void maps_watch_decision(struct sim *sim, uint32_t number, uint32_t decided);
-/** What the hosts still have to do for the latest map (P4). False: nothing. */
+/** Whether the hosts still have work to do for the latest map (P4). `what` names some of it. */
 bool maps_find_work(const struct sim *sim, char what[SIM_WHY_BYTES]);
 
 /* ---------------------------------------------------------------- editors.c */
@@ -109,7 +110,7 @@ struct sim_editor {
     enum map_goal goal;
     struct sim_edit edit;
     uint64_t patience_ns;
-    uint64_t serial_min; /* of the map that had taken effect when the job began */
+    uint64_t serial_min; /* of the latest map when the job began */
     unsigned try_count;
     enum areg_error error; /* of the last command; AREG_EINVAL: the edit was refused */
     char detail[SIM_WHY_BYTES];
@@ -121,7 +122,7 @@ bool editor_is(const struct sim *sim, uint32_t client_index);
 void editor_begin(struct sim *sim, uint32_t client_index, const struct sim_edit *edit, uint64_t patience_ns);
 /** Begin a random command, if the editor is idle. */
 void editor_strike(struct sim *sim, uint32_t client_index);
-/** These four do nothing for other processes. */
+/** The driver of an editor's job. These four do nothing for other processes. */
 void editor_step(struct sim *sim, uint32_t client_index);
 void editor_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
 uint64_t editor_wake_ns(const struct sim *sim, uint32_t client_index);
@@ -140,10 +141,10 @@ void editors_settle(struct sim *sim);
 /** The pool that a client uses. */
 struct sim_binding {
     bool is_finding;
-    unsigned waiting_count; /* operations that begin when it is found */
-    uint32_t record;        /* plus 1; 0: the pools of the cluster file */
+    unsigned waiting_count; /* operations that begin when the pool is found */
+    uint32_t record;        /* its index in sim->maps.pools, plus 1; 0: the pools of the cluster file */
     char name[POOL_NAME_BYTES_MAX + 1];
-    uint64_t serial; /* of the map that had taken effect when it began to find the pool */
+    uint64_t serial; /* of the latest map when the client began to look for the pool */
 };
 
 /** A map has taken effect: give its new pools registers, and note the pools that it drops. */
@@ -159,5 +160,9 @@ void pools_found(struct sim *sim, uint32_t client_index, const struct client_don
 void pools_shape(struct sim *sim, uint32_t client_index, struct op_request *request);
 /** Check the outcome of an operation against the state of its pool (P5). */
 void pools_watch_outcome(struct sim *sim, const struct sim_op *op);
+/** Without faults: bind the client to the pool of this register. */
+void pools_turn_to(struct sim *sim, uint32_t client_index, uint32_t key_index);
+/** After the faults: each client writes in the pool that it has, which may be deleted (P5), and uses all ready ones. */
+void pools_use_all(struct sim *sim);
 
 #endif

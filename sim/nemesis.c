@@ -188,7 +188,7 @@ static void strike_crash(struct sim *sim, enum fault fault)
 static void revive(struct sim *sim, uint32_t host_index)
 {
     if (!host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost &&
-        !(sim->disaster.off & disaster_bit(host_index)) && !host_set_has(&sim->maps.off, host_index))
+        !(sim->disaster.off & disaster_bit(host_index)) && !sim->hosts[host_index].is_off)
         host_start(sim, host_index);
 }
 
@@ -688,7 +688,7 @@ void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t w
         store_set_quota(sim->hosts[whom].store, 0, 0);
         break;
     case FAULT_LOST:
-        if (sim->hosts[whom].is_lost && !sim->disaster.has_begun && !host_set_has(&sim->maps.off, whom))
+        if (sim->hosts[whom].is_lost && !sim->disaster.has_begun && !sim->hosts[whom].is_off)
             host_renew(sim, whom);
         break;
     default:

@@ -8,6 +8,7 @@
 
 /* ---------------------------------------------------------------- the pools of the maps */
 
+/* NULL: the shard is not in a pool that has become ready during the run. */
 static struct sim_pool_record *record_of(const struct sim *sim, uint32_t shard)
 {
     for (uint32_t i = 0; i < sim->maps.pool_count; i++)
@@ -16,7 +17,7 @@ static struct sim_pool_record *record_of(const struct sim *sim, uint32_t shard)
     return NULL;
 }
 
-/* Each key extends one of genesis, so that the prefixes of grants match it. */
+/* Each key begins with a key of genesis, so that the prefixes of grants match it. */
 static void add_keys(struct sim *sim, struct sim_pool_record *record)
 {
     const struct pool *pool = &record->pool;
@@ -57,8 +58,8 @@ void pools_follow(struct sim *sim, const struct map *map)
             sim->report->maps.pools_deleted++;
         }
     }
-    FOR_EACH_SEQUENCE (sequence, sim)
-        sequence->is_dropped |= pools_is_dropped(sim, sequence->shard);
+    for (uint32_t i = 0; i < sim->sequences.count; i++)
+        sequence_at(sim, i)->is_dropped |= pools_is_dropped(sim, sequence_at(sim, i)->shard);
 }
 
 bool pools_is_dropped(const struct sim *sim, uint32_t shard)
@@ -71,6 +72,13 @@ bool pools_is_dropped(const struct sim *sim, uint32_t shard)
 }
 
 /* ---------------------------------------------------------------- clients */
+
+/* NULL: the client uses the pools of the cluster file. */
+static const struct sim_pool_record *bound_record(const struct sim *sim, uint32_t client_index)
+{
+    const uint32_t record = sim->clients[client_index].binding.record;
+    return record ? &sim->maps.pools[record - 1] : NULL;
+}
 
 void pools_use(struct sim *sim, uint32_t client_index, const char *name)
 {
@@ -138,22 +146,61 @@ void pools_found(struct sim *sim, uint32_t client_index, const struct client_don
 
 void pools_shape(struct sim *sim, uint32_t client_index, struct op_request *request)
 {
-    const uint32_t record = sim->clients[client_index].binding.record;
+    const struct sim_pool_record *record = bound_record(sim, client_index);
     if (record)
-        request->key_index = sim->maps.pools[record - 1].key_first +
-                             (uint32_t)random_below(&sim->random, sim->maps.pools[record - 1].key_count);
+        request->key_index = record->key_first + (uint32_t)random_below(&sim->random, record->key_count);
 }
 
 void pools_watch_outcome(struct sim *sim, const struct sim_op *op)
 {
-    const uint32_t shard = sim->keys[op->key_index].sequence->shard;
-    const struct sim_pool_record *record = shard_pool_number(shard) > 0 ? record_of(sim, shard) : NULL;
+    const struct sim_pool_record *record = record_of(sim, sim->keys[op->key_index].sequence->shard);
     if (!record)
         return;
     sim->report->maps.pool_op_count++;
     sim->report->maps.refused_op_count += op->error == AREG_EINVAL;
     const bool has_result = op->error == AREG_OK || op->error == AREG_ENOTFOUND || op->error == AREG_ESTALE;
-    if (has_result && op->start_ns > record->freed_ns && !sim->maps.has_lingerer)
+    if (has_result && op->start_ns > record->freed_ns && !sim->maps.has_removed_host_run)
         broken(sim, "P5", "%s: an operation ended with %s in pool %s, whose name was free when it began",
                sim->keys[op->key_index].text, error_name(op->error), record->pool.name);
+}
+
+/* ---------------------------------------------------------------- after the faults */
+
+/* A client with an old map may first find a deleted pool of this name. A read there makes it fetch a later map. */
+void pools_turn_to(struct sim *sim, uint32_t client_index, uint32_t key_index)
+{
+    const uint32_t shard = sim->keys[key_index].sequence->shard;
+    for (unsigned i = 0; i < 2 && !sim->is_broken && bound_record(sim, client_index) != record_of(sim, shard); i++) {
+        if (i > 0 && bound_record(sim, client_index))
+            sim_do(sim, client_index, CLIENT_GET, bound_record(sim, client_index)->key_first);
+        pools_use(sim, client_index, shard_is_genesis(shard) ? NULL : record_of(sim, shard)->pool.name);
+        sim_await_ends(sim, "finding a pool");
+    }
+    if (bound_record(sim, client_index) != record_of(sim, shard))
+        broken(sim, "liveness", "c%u does not find the pool of %s", client_index + 1, sim->keys[key_index].text);
+}
+
+static void use_register(struct sim *sim, uint32_t client_index, uint32_t key_index)
+{
+    pools_turn_to(sim, client_index, key_index);
+    enum areg_error error = sim_do(sim, client_index, CLIENT_GET, key_index)->error;
+    if (error == AREG_ENOTFOUND)
+        error = AREG_OK;
+    if (error == AREG_OK && access_allows(sim, client_index, CLIENT_PUT, key_index))
+        error = sim_do(sim, client_index, CLIENT_PUT, key_index)->error;
+    if (error != AREG_OK)
+        broken(sim, "liveness", "%s cannot be read and written after the faults ended: %s", sim->keys[key_index].text,
+               error_name(error));
+}
+
+void pools_use_all(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->options.client_count && !sim->is_broken; i++) {
+        if (bound_record(sim, i))
+            sim_do(sim, i, CLIENT_PUT, bound_record(sim, i)->key_first);
+        for (uint32_t j = sim->options.key_count; j < sim->key_count && !sim->is_broken; j++)
+            if (!sim->keys[j].sequence->is_dropped && access_allows(sim, i, CLIENT_GET, j))
+                use_register(sim, i, j);
+        pools_turn_to(sim, i, 0);
+    }
 }

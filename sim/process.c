@@ -333,10 +333,10 @@ static unsigned seeds_of_today(const struct sim *sim, const char *seeds[SIM_HOST
 {
     struct host_set seen = {0};
     unsigned seed_count = 0;
-    const bool is_founded = sim->maps.latest && map_is_founded(sim->maps.latest); /* One shard leads to all. */
+    const bool is_founded = maps_is_founded(sim); /* Then the map's shard leads to all others. */
     for (uint32_t shard = is_founded ? MAP_SHARD : 0; shard < (is_founded ? MAP_SHARD + 1 : sim->cluster.shard_count);
          shard++) {
-        const struct sim_config *config = sim->configs[sequence_base(sequence_from(sim, shard))];
+        const struct sim_config *config = sim->configs[sequence_base(sequence_find_shard(sim, shard))];
         for (unsigned i = 0; i < config->config.member_count; i++) {
             if (!host_set_has(&seen, config->hosts[i]))
                 seeds[seed_count++] = sim->hosts[config->hosts[i]].address;

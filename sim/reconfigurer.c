@@ -17,11 +17,6 @@ static bool is_in(const struct wish *wish, uint32_t host_index)
     return false;
 }
 
-static bool is_well(const struct sim *sim, uint32_t host_index)
-{
-    return host_is_up(sim, host_index) && !sim->hosts[host_index].is_lost;
-}
-
 /* Choose a host that is not a member, or PROCESS_NONE. Rarely it is a host that is down, which stalls the change. */
 static uint32_t draw_newcomer(struct sim *sim, const struct wish *wish)
 {
@@ -29,7 +24,7 @@ static uint32_t draw_newcomer(struct sim *sim, const struct wish *wish)
     unsigned fit_count = 0;
     const bool is_careless = random_below(&sim->random, 16) == 0;
     for (uint32_t i = 0; i < sim->host_count; i++)
-        if (!is_in(wish, i) && (is_careless || is_well(sim, i)))
+        if (!is_in(wish, i) && (is_careless || host_is_well(sim, i)))
             fit[fit_count++] = i;
     return fit_count ? fit[random_below(&sim->random, fit_count)] : PROCESS_NONE;
 }
@@ -38,7 +33,7 @@ static uint32_t draw_newcomer(struct sim *sim, const struct wish *wish)
 static unsigned draw_leaver(struct sim *sim, const struct wish *wish)
 {
     for (unsigned i = 0; i < wish->count; i++)
-        if (!is_well(sim, wish->hosts[i]) && random_below(&sim->random, 4))
+        if (!host_is_well(sim, wish->hosts[i]) && random_below(&sim->random, 4))
             return i;
     return (unsigned)random_below(&sim->random, wish->count);
 }
@@ -246,7 +241,7 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
 static const struct sequence *draw_sequence(struct sim *sim)
 {
     const uint32_t count = sim->cluster.shard_count;
-    return sequence_from(sim, count > 1 ? (uint32_t)random_below(&sim->random, count) : 0);
+    return sequence_find_shard(sim, count > 1 ? (uint32_t)random_below(&sim->random, count) : 0);
 }
 
 static uint32_t draw_reconfigurer(struct sim *sim)
@@ -316,7 +311,7 @@ void reconfigurer_resume(struct sim *sim, uint32_t client_index, uint32_t life)
 {
     if (sim->clients[client_index].life != life)
         return;
-    const struct sequence *sequence = sequence_from(sim, sim->clients[client_index].doomed_shard);
+    const struct sequence *sequence = sequence_find_shard(sim, sim->clients[client_index].doomed_shard);
     sim->report->fault_counts[FAULT_CLIENT]++;
     process_crash(sim, client_index);
     if (editor_is(sim, client_index))
@@ -338,7 +333,7 @@ static void leave_out_the_gone(const struct sim *sim, struct wish *wish)
 {
     unsigned count = 0;
     for (unsigned i = 0; i < wish->count; i++)
-        if (is_well(sim, wish->hosts[i]))
+        if (host_is_well(sim, wish->hosts[i]))
             wish->hosts[count++] = wish->hosts[i];
     wish->count = count;
 }
@@ -487,7 +482,7 @@ void reconfigurer_cancel(struct sim *sim, struct sim_change *change)
 static bool wants_the_gone(const struct sim *sim, const struct sim_change *change)
 {
     for (uint32_t i = 0; i < sim->host_count; i++)
-        if (host_set_has(&change->wanted_hosts, i) && !is_well(sim, i))
+        if (host_set_has(&change->wanted_hosts, i) && !host_is_well(sim, i))
             return true;
     return false;
 }

@@ -12,7 +12,7 @@
 #define LIVENESS_NS (120 * SECOND)
 /* The first phase ends after this time without progress. A single fault lasts a few minutes at most. */
 #define STALL_NS (3600 * SECOND)
-/* With a map, it ends after this time in any case: hosts are never idle, and clients may know only removed ones. */
+/* With a map, it ends after this time in any case, because clients may be stuck with only removed hosts. */
 #define MAP_FAULTS_NS (90 * SECOND)
 /* The first phase also has a step limit. If hosts crash every few milliseconds, few operations end, and waiting clients
  * start no new ones. */
@@ -49,8 +49,7 @@ static void check_changes(struct sim *sim, const char *what)
     }
 }
 
-/* Run until all operations and changes have ended, and check that they do so in time. */
-static void await_ends(struct sim *sim, const char *what)
+void sim_await_ends(struct sim *sim, const char *what)
 {
     const uint64_t until_ns = sim->now_ns + LIVENESS_NS;
     while (!sim->is_broken && sim->open_op_count + sim->changes.open_count > 0 && sim_step(sim, until_ns))
@@ -71,24 +70,30 @@ static void await_ends(struct sim *sim, const char *what)
            (unsigned long long)(LIVENESS_NS / SECOND));
 }
 
+const struct sim_op *sim_do(struct sim *sim, uint32_t client_index, enum client_op_kind kind, uint32_t key_index)
+{
+    const struct op_request request = {
+        .kind = kind, .key_index = key_index, .value_bytes = 8, .timeout_ns = UINT64_MAX};
+    const uint32_t op_index = workload_submit(sim, client_index, &request);
+    sim_await_ends(sim, op_is_write(kind) ? "final writes" : "final reads");
+    return &sim->ops[op_index];
+}
+
 /* Check that every client can read every register, and one of them the subjects of the calls. */
 static void read_all(struct sim *sim)
 {
     while (!sim->is_broken && calls_read_next(sim))
-        await_ends(sim, "final reads");
+        sim_await_ends(sim, "final reads");
     for (uint32_t i = 0; i < sim->options.client_count; i++) {
         for (uint32_t j = 0; j < sim->options.key_count && !sim->is_broken; j++) {
             if (!access_allows(sim, i, CLIENT_GET, j))
                 continue;
-            const struct op_request request = {.kind = CLIENT_GET, .key_index = j, .timeout_ns = UINT64_MAX};
-            const uint32_t op_index = workload_submit(sim, i, &request);
-            await_ends(sim, "final reads");
-            const enum areg_error error = sim->ops[op_index].error;
-            if (!sim->is_broken && error != AREG_OK && error != AREG_ENOTFOUND)
+            const struct sim_op *read = sim_do(sim, i, CLIENT_GET, j);
+            if (read->error != AREG_OK && read->error != AREG_ENOTFOUND)
                 broken(sim, "liveness", "%s cannot be read after the faults ended: %s", sim->keys[j].text,
-                       error_name(error));
+                       error_name(read->error));
             if (sim->losses.has_struck && i == 0)
-                losses_check_survival(sim, &sim->ops[op_index]);
+                losses_check_survival(sim, read);
         }
     }
 }
@@ -97,63 +102,11 @@ static void read_all(struct sim *sim)
 static void write_all(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->options.key_count && !sim->is_broken; i++) {
-        const struct op_request request = {
-            .kind = CLIENT_PUT, .key_index = i, .value_bytes = 8, .timeout_ns = UINT64_MAX};
         const uint32_t whom = i % sim->options.client_count;
-        const uint32_t op_index = workload_submit(sim, access_allows(sim, whom, CLIENT_PUT, i) ? whom : 0, &request);
-        await_ends(sim, "final writes");
-        if (!sim->is_broken && sim->ops[op_index].error != AREG_OK)
+        const struct sim_op *write = sim_do(sim, access_allows(sim, whom, CLIENT_PUT, i) ? whom : 0, CLIENT_PUT, i);
+        if (write->error != AREG_OK)
             broken(sim, "liveness", "%s cannot be written after the faults ended: %s", sim->keys[i].text,
-                   error_name(sim->ops[op_index].error));
-    }
-}
-
-/* ---------------------------------------------------------------- pools */
-
-static enum areg_error try_op(struct sim *sim, uint32_t client_index, enum client_op_kind kind, uint32_t key_index)
-{
-    const struct op_request request = {
-        .kind = kind, .key_index = key_index, .value_bytes = 8, .timeout_ns = UINT64_MAX};
-    const uint32_t op_index = workload_submit(sim, client_index, &request);
-    await_ends(sim, "final operations in a pool");
-    return sim->ops[op_index].error;
-}
-
-/* A client with an old map may first find a deleted pool of this name. */
-static void use_pool(struct sim *sim, uint32_t client_index, const struct sim_pool_record *record)
-{
-    const struct sim_binding *binding = &sim->clients[client_index].binding;
-    for (unsigned i = 0; i < 2 && !sim->is_broken; i++) {
-        pools_use(sim, client_index, record->pool.name);
-        await_ends(sim, "finding a pool");
-        if (binding->record && &sim->maps.pools[binding->record - 1] == record)
-            break;
-        if (binding->record)
-            try_op(sim, client_index, CLIENT_GET, sim->maps.pools[binding->record - 1].key_first);
-    }
-    if (!binding->record || &sim->maps.pools[binding->record - 1] != record)
-        broken(sim, "liveness", "c%u does not find the pool %s", client_index + 1, record->pool.name);
-    for (uint32_t i = record->key_first; i < record->key_first + record->key_count && !sim->is_broken; i++) {
-        const enum areg_error error = try_op(sim, client_index, CLIENT_GET, i);
-        if ((error != AREG_OK && error != AREG_ENOTFOUND) ||
-            (access_allows(sim, client_index, CLIENT_PUT, i) && try_op(sim, client_index, CLIENT_PUT, i) != AREG_OK))
-            broken(sim, "liveness", "%s cannot be read and written after the faults ended", sim->keys[i].text);
-    }
-}
-
-/* Each client tries the pool that it has, which may be deleted (P5), and then all ready ones. */
-static void use_pools(struct sim *sim)
-{
-    const struct sim_maps *maps = &sim->maps;
-    for (uint32_t i = 0; i < sim->options.client_count && !sim->is_broken; i++) {
-        if (sim->clients[i].binding.record)
-            try_op(sim, i, CLIENT_PUT, maps->pools[sim->clients[i].binding.record - 1].key_first);
-        for (const struct sim_pool_record *record = maps->pools; record < maps->pools + maps->pool_count; record++)
-            if (!pools_is_dropped(sim, record->pool.shard_first) &&
-                access_allows(sim, i, CLIENT_GET, record->key_first))
-                use_pool(sim, i, record);
-        if (!sim->is_broken)
-            pools_use(sim, i, NULL);
+                   error_name(write->error));
     }
 }
 
@@ -164,9 +117,10 @@ static void finish_configurations(struct sim *sim)
 {
     if (sim->options.reconfigurer_count == 0 || sim_has_map(sim) || sim->is_broken)
         return;
-    FOR_EACH_SEQUENCE (sequence, sim) {
+    for (uint32_t i = 0; i < sim->sequences.count; i++) {
+        const struct sequence *sequence = sequence_at(sim, i);
         reconfigurer_finish(sim, sequence);
-        await_ends(sim, "finishing a pending change");
+        sim_await_ends(sim, "finishing a pending change");
         if (sequence->base + 1 < sequence->count)
             broken(sim, "liveness", "%s is still pending after a reconfigurer finished it",
                    sequence_describe(sim, sequence_last(sequence)).text);
@@ -176,7 +130,7 @@ static void finish_configurations(struct sim *sim)
     if (sim->is_broken || random_below(&sim->random, 2))
         return;
     const uint32_t change_index = reconfigurer_change(sim);
-    await_ends(sim, "final change");
+    sim_await_ends(sim, "final change");
     /* AREG_ESTALE is valid: an earlier change may have been decided but never installed. */
     const enum areg_error error = sim->changes.items[change_index]->error;
     if (!sim->is_broken && error != AREG_OK && error != AREG_ESTALE)
@@ -243,7 +197,7 @@ static bool recover(struct sim *sim)
     if (sim->is_broken || !admin_recover(sim))
         return false;
     workload_allow(sim, 0);
-    await_ends(sim, "started during the disaster");
+    sim_await_ends(sim, "started during the disaster");
     read_all(sim);
     admin_bring_back(sim);
     if (sim->losses.lapse != LAPSE_NONE && !sim->is_broken) {
@@ -317,11 +271,11 @@ static void run_without_faults(struct sim *sim)
         nemesis_heal(sim);
     if (sim_has_map(sim) && !sim->is_broken)
         editors_settle(sim);
-    await_ends(sim, "started during the faults");
+    sim_await_ends(sim, "started during the faults");
     finish_configurations(sim);
     repairs_await(sim);
     if (sim_has_map(sim))
-        use_pools(sim);
+        pools_use_all(sim);
     if (!sim->is_broken)
         read_all(sim);
     if (!sim->is_broken)

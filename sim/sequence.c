@@ -406,8 +406,8 @@ static void list_sequence(struct sim *sim, uint32_t host_index, struct sequence 
 
 void watch_touch(struct sim *sim, uint32_t host_index, const struct request *request)
 {
-    struct sequence *sequence = sequence_from(sim, request->shard);
-    if (!sequence || sequence->shard != request->shard)
+    struct sequence *sequence = sequence_find_shard(sim, request->shard);
+    if (!sequence)
         return;
     list_sequence(sim, host_index, sequence);
     sequence->hosts[host_index].is_touched = true;

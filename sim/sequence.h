@@ -73,18 +73,17 @@ struct sequence {
     struct sequence_host *hosts;
 };
 
-#define FOR_EACH_SEQUENCE(name, sim)                                                                                   \
-    for (struct sequence * (name) = sequence_from(sim, 0); (name); (name) = sequence_from(sim, (name)->shard + 1))
-
 /* configs.c: the tables. */
 
 /** Add the genesis shards, and put each register into its shard. */
 void sequence_init(struct sim *sim);
 void sequence_fini(struct sim *sim);
-/** It is added if necessary. */
+/** The shard's sequence, which is added if necessary. */
 struct sequence *sequence_of_shard(struct sim *sim, uint32_t shard);
-/** That of the first shard with at least this number; NULL: none. */
-struct sequence *sequence_from(const struct sim *sim, uint32_t shard);
+/** NULL: the shard has not appeared. */
+struct sequence *sequence_find_shard(const struct sim *sim, uint32_t shard);
+/** By ascending shard; `position` is below sim->sequences.count. */
+struct sequence *sequence_at(const struct sim *sim, uint32_t position);
 void sequence_add_key(struct sim *sim, struct sequence *sequence, uint32_t key_index);
 static inline uint32_t sequence_base(const struct sequence *sequence)
 {
@@ -96,7 +95,7 @@ static inline uint32_t sequence_last(const struct sequence *sequence)
     return sequence->numbers[sequence->count - 1];
 }
 
-/** The configuration's last seen state on a host's disk. Only that of a member may be changed. */
+/** The configuration's last seen state on a host's disk. For a host that is no member, it is read-only. */
 struct config_shadow *shadow_of(const struct sim *sim, uint32_t host_index, uint32_t number);
 /** Whether the configuration is c0, or a host has stored it as a successor. */
 bool sequence_contains(const struct sim *sim, uint32_t number);
@@ -111,7 +110,7 @@ struct config_text sequence_describe(const struct sim *sim, uint32_t number);
 uint32_t sequence_number(struct sim *sim, struct slice descriptor);
 /** Whether a configuration with this reason was decided. Every change has a unique reason. */
 bool sequence_has_reason(const struct sim *sim, const char *reason);
-/** These two add none. */
+/** Like sequence_number(), but an unknown configuration gives CONFIG_NONE. */
 uint32_t sequence_find_descriptor(const struct sim *sim, struct slice descriptor);
 uint32_t sequence_find(const struct sim *sim, struct config_id id);
 /** The position of a host among the members, or -1. */

@@ -425,7 +425,6 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sim->host_count = sim->options.host_count + sim->options.spare_count;
     sim->process_count = sim->options.client_count;
     sim->maps.founding = CONFIG_NONE;
-    sim->editors = calls_allocate(SIM_RECONFIGURER_MAX * sizeof *sim->editors);
     report->maps.runs = sim_has_map(sim);
     report->roles.runs = sim->options.roles == SIM_ROLES_ON;
     if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON ||
@@ -489,7 +488,6 @@ void sim_destroy(struct sim *sim)
     names_fini(&sim->names);
     sequence_fini(sim);
     free(sim->links);
-    free(sim->editors);
     free(sim->ops);
     free(sim);
 }

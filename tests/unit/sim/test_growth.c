@@ -23,7 +23,8 @@ static void use_keys(struct calm *calm, enum client_op_kind kind)
 static void count_shards(const struct sim *sim, uint32_t host_index, unsigned *member_count, unsigned *changed_count)
 {
     *member_count = *changed_count = 0;
-    FOR_EACH_SEQUENCE (sequence, sim) {
+    for (uint32_t i = 0; i < sim->sequences.count; i++) {
+        const struct sequence *sequence = sequence_at(sim, i);
         *member_count += sequence_member(sim->configs[sequence->numbers[0]], host_index) >= 0;
         *changed_count += sequence->count - 1;
     }

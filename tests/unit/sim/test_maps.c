@@ -230,7 +230,7 @@ static void only_a_client_reaches_the_host_of_a_deleted_pool(struct play *play)
     struct sim *sim = play->sim;
     run(play, creation("a", 1));
     assert_int_equal(use_pool(play, CLIENT_PUT), AREG_OK);
-    const uint32_t member = sim->configs[sequence_base(sequence_from(sim, POOL_SHARD_SPAN))]->hosts[0];
+    const uint32_t member = sim->configs[sequence_base(sequence_find_shard(sim, POOL_SHARD_SPAN))]->hosts[0];
     hold(play, 0, (struct rule){0}); /* In a run that holds messages, the fence's numbers may take any time. */
     for (uint32_t i = ALICE; i < sim->process_count; i++)
         for (uint32_t j = 0; j < sim->host_count; j++)
