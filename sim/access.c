@@ -1,6 +1,7 @@
 #include "sim/access.h"
 
 #include "codec/checksum.h"
+#include "core/grant_limits.h"
 #include "server/replica/guard.h"
 #include "sim/inside.h"
 
@@ -20,10 +21,19 @@ static struct grant draw_grant(struct sim *sim)
 {
     static const enum role roles[] = {ROLE_READ, ROLE_READ, ROLE_READ, ROLE_WRITE, ROLE_WRITE, ROLE_ADMIN};
     struct grant grant = {.role = roles[random_below(&sim->random, sizeof roles / sizeof roles[0])]};
-    if (grant.role != ROLE_ADMIN && random_below(&sim->random, 3) == 0)
-        grant.prefix_count = (unsigned)draw_between(sim, 1, 3);
-    for (unsigned i = 0; i < grant.prefix_count; i++)
-        strcpy(grant.prefixes[i], sim->keys[random_below(&sim->random, sim->options.key_count)].text);
+    struct grant_limits limits = {0};
+    if (grant.role == ROLE_ADMIN)
+        return grant;
+    if (random_below(&sim->random, 3) == 0)
+        limits.prefix_count = (unsigned)draw_between(sim, 1, 3);
+    for (unsigned i = 0; i < limits.prefix_count; i++)
+        limits.prefixes[i] = sim->keys[random_below(&sim->random, sim->options.key_count)].text;
+    if (sim_has_map(sim) && random_below(&sim->random, 2)) {
+        limits.pools[limits.pool_count++] = pools_draw_name(sim);
+        if (random_below(&sim->random, 2))
+            limits.pools[limits.pool_count++] = sim->cluster.pools[0].name;
+    }
+    CHECK(grant_set(&grant, &limits) == NULL);
     return grant;
 }
 
@@ -38,21 +48,31 @@ void access_init(struct sim *sim)
     }
 }
 
+static bool allows_pool(const struct sim *sim, const struct grant_limits *limits, uint32_t shard)
+{
+    for (unsigned i = 0; i < limits->pool_count; i++)
+        if (strcmp(limits->pools[i], pools_name(sim, shard)) == 0)
+            return true;
+    return limits->pool_count == 0 && (limits->prefix_count == 0 || shard_is_genesis(shard));
+}
+
 /* The simulator's own rule, to check the guard. */
 bool access_allows(const struct sim *sim, uint32_t client_index, enum client_op_kind kind, uint32_t key_index)
 {
     const struct grant *grant = &sim->clients[client_index].access.grant;
-    bool is_inside = grant->prefix_count == 0 || kind == CLIENT_LIST;
-    for (unsigned i = 0; i < grant->prefix_count; i++)
-        is_inside |= strncmp(sim->keys[key_index].text, grant->prefixes[i], strlen(grant->prefixes[i])) == 0;
-    if (grant->prefix_count > 0 && !shard_is_genesis(sim->keys[key_index].sequence->shard))
-        return false;
-    return is_inside && (grant->role != ROLE_READ || !op_is_write(kind));
+    const struct grant_limits limits = grant_limits(grant);
+    const struct sim_key *key = &sim->keys[key_index];
+    bool is_inside = limits.prefix_count == 0 || kind == CLIENT_LIST;
+    for (unsigned i = 0; i < limits.prefix_count; i++)
+        is_inside |= strncmp(key->text, limits.prefixes[i], strlen(limits.prefixes[i])) == 0;
+    return is_inside && allows_pool(sim, &limits, key->sequence->shard) &&
+           (grant->role != ROLE_READ || !op_is_write(kind));
 }
 
 struct slice access_prefix(const struct sim *sim, uint32_t client_index)
 {
-    const char *prefix = sim->clients[client_index].access.grant.prefixes[0];
+    const struct grant_limits limits = grant_limits(&sim->clients[client_index].access.grant);
+    const char *prefix = limits.prefix_count > 0 ? limits.prefixes[0] : "";
     return slice_borrow(prefix, strlen(prefix));
 }
 
@@ -179,7 +199,8 @@ void access_shape(struct sim *sim, uint32_t client_index, struct op_request *req
         strike_revoke(sim);
     if (draw_chance(sim, FORBIDDEN_PERMYRIAD))
         return;
-    while (!access_allows(sim, client_index, CLIENT_GET, request->key_index))
+    for (uint32_t i = 0;
+         i < sim->options.key_count && !access_allows(sim, client_index, CLIENT_GET, request->key_index); i++)
         request->key_index = (request->key_index + 1) % sim->options.key_count;
     if (!access_allows(sim, client_index, request->kind, request->key_index))
         request->kind = CLIENT_GET;
@@ -278,12 +299,15 @@ static enum areg_error pass_to_tasks(struct sim *sim, const struct caller *from,
 
 bool access_intercept(struct sim *sim, const struct caller *from, const struct request *request)
 {
-    const enum denial denial = guard_judge(&sim->clients[from->client_index].access.grant,
-                                           sim->hosts[from->host_index].snapshot->map, request);
+    const struct grant *grant = &sim->clients[from->client_index].access.grant;
+    const struct map *map = sim->hosts[from->host_index].snapshot->map;
+    enum denial denial = guard_judge(grant, map, request);
     if (denial == DENIAL_NONE && request->kind != MESSAGE_SETTLE)
         return false;
     if (denial == DENIAL_NONE && pass_to_tasks(sim, from, request) == AREG_OK)
         return true;
+    if (denial == DENIAL_PREFIX && guard_awaits_map(grant, map, request))
+        denial = DENIAL_NONE; /* The host cannot judge the request yet, and replies BUSY. */
     if (denial != DENIAL_NONE) {
         sim->report->roles.denied++;
         watch_denial(sim, from, request);

@@ -65,9 +65,19 @@ static struct allow_sync *sync_of(const struct sim *sim, uint32_t host_index)
     return heartbeat ? heartbeat->allow : NULL;
 }
 
-static uint32_t base_of(const struct sim *sim)
+/* The last finalized configuration of a shard; NULL: it has none, or its pool is dropped. */
+static struct sim_config *base_at(const struct sim *sim, uint32_t position)
 {
-    return sim->sequence->numbers[sim->sequence->base];
+    const struct sequence *sequence = sequence_at(sim, position);
+    return sequence->count > 0 && !sequence->is_dropped ? sim->configs[sequence_base(sequence)] : NULL;
+}
+
+static uint32_t count_finalized(const struct sim *sim)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < sim->sequences.count; i++)
+        count += sequence_at(sim, i)->base + (sequence_at(sim, i)->count > 0);
+    return count;
 }
 
 static uint64_t sum_incarnations(const struct sim *sim)
@@ -79,15 +89,17 @@ static uint64_t sum_incarnations(const struct sim *sim)
 }
 
 /* Whether every majority that the host may hear has a member with this removal. */
-static bool binds(const struct sim *sim, const struct removal *removal, uint32_t host_index)
+static bool binds(const struct sim *sim, unsigned number, uint32_t host_index)
 {
     const struct shard_table *groups = &sync_of(sim, host_index)->contacts->final;
-    for (uint32_t i = 0; i < groups->count; i++) /* Removals are counted only in shard 0. */
-        if (groups->entries[i].shard != 0 && ((const struct contact_group *)groups->entries[i].slot)->has_self)
+    bool is_member = false;
+    for (uint32_t i = 0; i < groups->count; i++) {
+        const struct contact_group *group = groups->entries[i].slot;
+        if (group->has_self && !(sim->configs[sequence_find(sim, group->id)]->removals >> number & 1))
             return false;
-    const struct contact_group *final = shard_table_find(groups, 0);
-    return final && final->has_self && config_id_equal(final->id, sim->configs[removal->config]->config.id) &&
-           removal->incarnations == sum_incarnations(sim);
+        is_member |= group->has_self;
+    }
+    return is_member && sim->allow_lists.removals[number].incarnations == sum_incarnations(sim);
 }
 
 /* ---------------------------------------------------------------- admins */
@@ -121,26 +133,38 @@ static uint64_t push(struct sim *sim, uint32_t host_index, unsigned author, stru
     return version;
 }
 
-/* A removal is done when a majority of the finalized configuration shows it. */
+/* A removal is done when a majority of each shard's finalized configuration shows it. */
+static bool is_done(const struct sim *sim, const struct removal *removal)
+{
+    for (uint32_t i = 0; i < sim->sequences.count; i++) {
+        const struct sim_config *config = base_at(sim, i);
+        unsigned count = 0;
+        for (unsigned j = 0; config && j < config->config.member_count; j++)
+            count += host_set_has(&removal->stored, config->hosts[j]);
+        if (config && count < quorum_majority(config->config.member_count))
+            return false;
+    }
+    return true;
+}
+
 void allow_lists_remove(struct sim *sim, uint32_t host_index)
 {
     struct sim_allow_lists *lists = &sim->allow_lists;
     if (lists->done_count == REMOVAL_COUNT_MAX)
         return;
     struct removal *removal = &lists->removals[lists->done_count];
-    const struct sim_config *config = sim->configs[base_of(sim)];
     if (!removal->is_stored)
         removal->incarnations = sum_incarnations(sim);
     if (push(sim, host_index, CHIEF, admin_record(lists->done_count, VERSION_REMOVED)) == VERSION_REMOVED) {
         host_set_add(&removal->stored, host_index);
         removal->is_stored = true;
     }
-    unsigned count = 0;
-    for (unsigned i = 0; i < config->config.member_count; i++)
-        count += host_set_has(&removal->stored, config->hosts[i]);
-    if (count < quorum_majority(config->config.member_count))
+    if (!is_done(sim, removal))
         return;
-    removal->config = base_of(sim);
+    removal->finalized_count = count_finalized(sim);
+    for (uint32_t i = 0; i < sim->sequences.count; i++)
+        if (base_at(sim, i))
+            base_at(sim, i)->removals |= UINT32_C(1) << lists->done_count;
     for (uint32_t i = 0; i < sim->host_count; i++)
         removal->done_local_ns[i] = clock_local(&sim->hosts[i].clock, sim->now_ns);
     lists->done_count++;
@@ -149,7 +173,7 @@ void allow_lists_remove(struct sim *sim, uint32_t host_index)
 void allow_lists_come_back(struct sim *sim, uint32_t host_index)
 {
     const unsigned number = sim->allow_lists.done_count - 1;
-    if (sim->allow_lists.done_count > 0 && binds(sim, &sim->allow_lists.removals[number], host_index))
+    if (sim->allow_lists.done_count > 0 && binds(sim, number, host_index))
         push(sim, host_index, number, admin_record(number, VERSION_BACK));
 }
 
@@ -177,20 +201,20 @@ void allow_lists_watch(struct sim *sim, uint32_t host_index)
     const char *name = sim->hosts[host_index].id.text;
     for (unsigned i = 0; sync && i < sim->allow_lists.done_count; i++) {
         const struct removal *removal = &sim->allow_lists.removals[i];
-        if (!binds(sim, removal, host_index))
+        if (!binds(sim, i, host_index))
             continue;
         const uint64_t version = version_in(sync->list, i);
         if (version == 0 && sync->compared_ns > removal->done_local_ns[host_index])
             broken(sim, "A2", "host %s takes its allow-list for recent, but it lacks a removal that was done", name);
-        if (version == VERSION_BACK && removal->config == base_of(sim))
+        if (version == VERSION_BACK && removal->finalized_count == count_finalized(sim))
             broken(sim, "A3", "a removed admin has put its own key back into the allow-list of %s", name);
     }
 }
 
-/* A running member of the finalized configuration whose list is unconfirmed or not that of the first; else NULL. */
+/* A running member of shard 0 whose list is unconfirmed or not that of the first; else NULL. */
 static const struct sim_host *find_dissenter(const struct sim *sim)
 {
-    const uint32_t base = base_of(sim);
+    const uint32_t base = sequence_base(sim->sequence);
     const struct allow_list *first = NULL;
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct sim_host *host = &sim->hosts[i];

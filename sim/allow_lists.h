@@ -17,7 +17,7 @@ enum { REMOVAL_COUNT_MAX = 32 };
 struct removal {
     struct host_set stored;               /* the hosts whose reply has shown it */
     bool is_stored;                       /* there is one */
-    uint32_t config;                      /* the finalized one, when it was done */
+    uint32_t finalized_count;             /* configurations of all shards, when it was done */
     uint64_t incarnations;                /* the sum over all hosts, when it began: it changes when a disk is lost */
     uint64_t done_local_ns[SIM_HOST_MAX]; /* by each host's clock */
 };

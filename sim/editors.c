@@ -302,7 +302,7 @@ static struct pool draw_pool(struct sim *sim, enum edit_kind kind)
         memcpy(pool.name, sim->cluster.pools[random_below(&sim->random, sim->cluster.pool_count)].name,
                sizeof pool.name);
     else
-        pool.name[0] = random_below(&sim->random, 4) ? 'a' : 'b';
+        snprintf(pool.name, sizeof pool.name, "%s", pools_draw_name(sim));
     return pool;
 }
 

@@ -149,6 +149,10 @@ struct sim_binding {
 
 /** A map has taken effect: give its new pools registers, and note the pools that it drops. */
 void pools_follow(struct sim *sim, const struct map *map);
+/** The name of the pool of a shard that has registers. Lent until the next map takes effect. */
+const char *pools_name(const struct sim *sim, uint32_t shard);
+/** A name for a new pool. There are few, so that they are used again. */
+const char *pools_draw_name(struct sim *sim);
 /** Whether the latest map has deleted the shard's pool, or given it up. */
 bool pools_is_dropped(const struct sim *sim, uint32_t shard);
 /** Begin to find a pool by its name; NULL: use the pools of the cluster file. No operation may be under way. */

@@ -62,6 +62,19 @@ void pools_follow(struct sim *sim, const struct map *map)
         sequence_at(sim, i)->is_dropped |= pools_is_dropped(sim, sequence_at(sim, i)->shard);
 }
 
+const char *pools_name(const struct sim *sim, uint32_t shard)
+{
+    const struct pool *pool = shard_is_genesis(shard) ? sim->cluster.pools : &record_of(sim, shard)->pool;
+    while (shard - pool->shard_first >= pool->shard_count)
+        pool++;
+    return pool->name;
+}
+
+const char *pools_draw_name(struct sim *sim)
+{
+    return random_below(&sim->random, 4) ? "a" : "b";
+}
+
 bool pools_is_dropped(const struct sim *sim, uint32_t shard)
 {
     const struct map *map = sim->maps.latest;
@@ -173,7 +186,7 @@ void pools_turn_to(struct sim *sim, uint32_t client_index, uint32_t key_index)
     for (unsigned i = 0; i < 2 && !sim->is_broken && bound_record(sim, client_index) != record_of(sim, shard); i++) {
         if (i > 0 && bound_record(sim, client_index))
             sim_do(sim, client_index, CLIENT_GET, bound_record(sim, client_index)->key_first);
-        pools_use(sim, client_index, shard_is_genesis(shard) ? NULL : record_of(sim, shard)->pool.name);
+        pools_use(sim, client_index, shard_is_genesis(shard) ? NULL : pools_name(sim, shard));
         sim_await_ends(sim, "finding a pool");
     }
     if (bound_record(sim, client_index) != record_of(sim, shard))
