@@ -27,7 +27,7 @@ static const char *const edit_names[] = {
     [EDIT_REPLACE_HOST] = "replace",    [EDIT_SET_WEIGHT] = "set weight",   [EDIT_SET_RACK] = "set rack",
     [EDIT_CREATE_POOL] = "pool create", [EDIT_DELETE_POOL] = "pool delete", [EDIT_SET_CODE] = "set code",
     [EDIT_SET_DELTA] = "set delta",     [EDIT_SET_DECIDED] = "set decided", [EDIT_PAUSE] = "pause",
-    [EDIT_RESUME] = "resume",
+    [EDIT_RESUME] = "resume",           [EDIT_MOVE_HOSTS] = "host move",
 };
 
 static struct sim_editor *editor_of(struct sim *sim, uint32_t client_index)
@@ -58,6 +58,14 @@ static bool has_answered(const struct sim *sim, uint32_t host_index, struct map_
     return host_is_well(sim, host_index);
 }
 
+static bool move_hosts(const struct sim *sim, struct map_edit *edit)
+{
+    for (const struct sim_host *host = sim->hosts; host < sim->hosts + sim->host_count; host++)
+        if (map_host_index(edit->map, &host->id) >= 0 && !map_edit_move_host(edit, &host->id, host->address))
+            return false;
+    return true;
+}
+
 static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map_edit *edit)
 {
     const struct host_id *id = &sim->hosts[wish->host_index].id;
@@ -74,6 +82,8 @@ static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map
         return map_edit_remove_host(edit, id);
     case EDIT_REPLACE_HOST:
         return has_answered(sim, wish->other_index, edit) && map_edit_replace_host(edit, id, &other);
+    case EDIT_MOVE_HOSTS:
+        return move_hosts(sim, edit);
     case EDIT_SET_WEIGHT:
         return map_edit_set_weight(edit, id, wish->number);
     case EDIT_SET_RACK:
@@ -306,13 +316,24 @@ static struct pool draw_pool(struct sim *sim, enum edit_kind kind)
     return pool;
 }
 
+/* One host moves; or several do, and then all processes get the setting `moved`. */
+static void strike_move(struct sim *sim, uint32_t host_index)
+{
+    const bool are_many = sim->moved.count > 0 || random_below(&sim->random, 4) == 0;
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (host_is_up(sim, i) && (i == host_index || (are_many && random_below(&sim->random, 2))))
+            addresses_move(sim, i);
+    if (are_many)
+        addresses_write_setting(sim);
+}
+
 void editor_strike(struct sim *sim, uint32_t client_index)
 {
-    static const enum edit_kind kinds[] = {EDIT_ADD_HOST,    EDIT_ADD_HOST,    EDIT_ADD_HOST,     EDIT_REMOVE_HOST,
-                                           EDIT_REMOVE_HOST, EDIT_REMOVE_HOST, EDIT_REPLACE_HOST, EDIT_SET_WEIGHT,
-                                           EDIT_SET_RACK,    EDIT_CREATE_POOL, EDIT_CREATE_POOL,  EDIT_CREATE_POOL,
-                                           EDIT_CREATE_POOL, EDIT_DELETE_POOL, EDIT_DELETE_POOL,  EDIT_SET_CODE,
-                                           EDIT_SET_CODE,    EDIT_SET_DELTA,   EDIT_SET_DECIDED,  EDIT_PAUSE};
+    static const enum edit_kind kinds[] = {
+        EDIT_ADD_HOST,     EDIT_ADD_HOST,    EDIT_ADD_HOST,    EDIT_REMOVE_HOST, EDIT_REMOVE_HOST, EDIT_REMOVE_HOST,
+        EDIT_REPLACE_HOST, EDIT_SET_WEIGHT,  EDIT_SET_RACK,    EDIT_CREATE_POOL, EDIT_CREATE_POOL, EDIT_CREATE_POOL,
+        EDIT_CREATE_POOL,  EDIT_DELETE_POOL, EDIT_DELETE_POOL, EDIT_SET_CODE,    EDIT_SET_CODE,    EDIT_SET_DELTA,
+        EDIT_SET_DECIDED,  EDIT_PAUSE,       EDIT_MOVE_HOSTS};
     const struct map *map = sim->maps.latest;
     if (job_of(sim, client_index) || (map && map->serial >= SERIAL_MAX))
         return;
@@ -324,6 +345,9 @@ void editor_strike(struct sim *sim, uint32_t client_index)
     edit.host_index = edit.kind == EDIT_ADD_HOST ? draw_newcomer(sim) : draw_member(sim);
     if (edit.kind == EDIT_REPLACE_HOST)
         edit.other_index = draw_newcomer(sim);
+    /* Only some runs have moves, because a move ends the check that commit numbers spread in time. */
+    if (edit.kind == EDIT_MOVE_HOSTS && maps_is_founded(sim) && sim->options.seed % 2 == 0)
+        strike_move(sim, edit.host_index);
     if (edit.kind >= EDIT_CREATE_POOL && edit.kind <= EDIT_SET_DECIDED)
         edit.pool = draw_pool(sim, edit.kind);
     sim->report->fault_counts[FAULT_RECONFIG]++;
@@ -387,12 +411,13 @@ static void mend_host(struct sim *sim, uint32_t host_index)
         require(sim, (struct sim_edit){.kind = EDIT_ADD_HOST, .host_index = host_index, .number = 1});
 }
 
-/* Whether the client's map shares a host with the latest one. If not, the client needs new seeds. */
+/* Whether the client's map has a host of the latest one, at its present address. If not, the client needs new seeds. */
 static bool knows_a_host(const struct sim *sim, uint32_t client_index)
 {
     const struct map *known = client_map(sim->clients[client_index].engine);
     for (unsigned i = 0; known && i < known->host_count; i++)
-        if (map_host_index(sim->maps.latest, &known->hosts[i].id) >= 0)
+        if (map_host_index(sim->maps.latest, &known->hosts[i].id) >= 0 &&
+            addresses_find_host(sim, known->hosts[i].address) != PROCESS_NONE)
             return true;
     return false;
 }
@@ -437,7 +462,11 @@ void editors_await_hosts(struct sim *sim)
 
 void editors_settle(struct sim *sim)
 {
+    if (addresses_need_setting(sim))
+        addresses_write_setting(sim);
     require(sim, (struct sim_edit){.kind = EDIT_RESUME});
+    if (sim->report->maps.hosts_moved > 0)
+        require(sim, (struct sim_edit){.kind = EDIT_MOVE_HOSTS});
     for (uint32_t i = 0; i < sim->host_count && !sim->is_broken; i++)
         mend_host(sim, i);
     editors_await_hosts(sim);

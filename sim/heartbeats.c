@@ -41,17 +41,19 @@ static bool is_listening(struct sim *sim, uint32_t host_index)
     return host_is_up(sim, host_index) || state_of(sim, host_index)->fence;
 }
 
+/* PROCESS_NONE: no host has its address. */
 static uint32_t host_of_contact(const struct sim *sim, const struct contact *contact)
 {
-    return host_of_address(sim, contact->address);
+    return addresses_find_host(sim, moved_address(&sim->moved, &contact->id, contact->address));
 }
 
 /* A connection has the number of the other host's life. */
 static void connect_to(struct sim *sim, struct contact *contact, bool is_renewed)
 {
     const uint32_t to_index = host_of_contact(sim, contact);
-    const unsigned connection = is_listening(sim, to_index) ? state_of(sim, to_index)->life : 0;
-    const struct proof proof = allow_lists_proof(sim, to_index);
+    const unsigned connection =
+        to_index != PROCESS_NONE && is_listening(sim, to_index) ? state_of(sim, to_index)->life : 0;
+    const struct proof proof = connection ? allow_lists_proof(sim, to_index) : (struct proof){0};
     if (is_renewed || contact->connection != connection)
         heartbeat_note_connection(contact, connection ? &proof : NULL);
     contact->connection = connection;
@@ -72,6 +74,8 @@ static void send_beats(struct sim *sim, uint32_t host_index)
             numbers_watch_greeting(sim, host_index, txn, beat.requests[0].hello.numbers);
             store_abort(txn);
         }
+        if (host_of_contact(sim, beat.contact) == PROCESS_NONE)
+            continue;
         for (unsigned i = 0; i < beat.request_count; i++)
             CHECK(packet_add_request(sim->fence_writer, &beat.requests[i]) == AREG_OK);
         send_packet(sim, host_index, host_of_contact(sim, beat.contact), true);

@@ -34,18 +34,6 @@ uint32_t host_of_id(const struct sim *sim, const struct host_id *id)
     return host_index;
 }
 
-uint32_t host_of_address(const struct sim *sim, const char *address)
-{
-    static const char prefix[] = "tcp://10.0.";
-    uint32_t number = 0;
-    if (memcmp(address, prefix, sizeof prefix - 1) != 0)
-        return PROCESS_NONE;
-    for (const char *digit = address + sizeof prefix + 1; *digit != ':'; digit++)
-        number = 10 * number + (uint32_t)(*digit - '0');
-    number += 256 * (uint32_t)(address[sizeof prefix - 1] - '0');
-    return number - 1 < sim->host_count ? number - 1 : PROCESS_NONE;
-}
-
 uint64_t host_now(const struct sim *sim, uint32_t host_index)
 {
     return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
@@ -686,8 +674,7 @@ void host_init(struct sim *sim, uint32_t host_index)
     struct sim_host *host = &sim->hosts[host_index];
     open_disk(host);
     snprintf(host->id.text, sizeof host->id.text, "s%u", host_index + 1);
-    snprintf(host->address, sizeof host->address, "tcp://10.0.%u.%u:7600", (host_index + 1) / 256,
-             (host_index + 1) % 256);
+    addresses_assign(sim, host_index);
     host->incarnation = host_first_incarnation(host_index);
     host->finalizer = PROCESS_NONE;
     host->wake_ns = UINT64_MAX;

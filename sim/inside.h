@@ -7,6 +7,7 @@
  *   network.c       packets in flight and network faults
  *   connection.c    the links at both ends of each connection
  *   host.c          a host: its disk, its writer, its process
+ *   addresses.c     the addresses of hosts, and their moves
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   agent.c         the client engine that runs a host's worker
  *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
@@ -41,6 +42,7 @@
 #include "core/array.h"
 #include "core/check.h"
 #include "core/minmax.h"
+#include "core/moved.h"
 #include "core/random.h"
 #include "core/shard_table.h"
 #include "core/timer_heap.h"
@@ -306,6 +308,7 @@ struct config_shadow {
 struct sim_host {
     struct host_id id;
     char address[ADDRESS_BYTES_MAX + 1];
+    uint32_t move_count; /* to a new address */
     struct store *store;
     struct replica *replica; /* NULL: the process is down */
     struct config_snapshot *snapshot;
@@ -359,8 +362,6 @@ bool host_is_up(const struct sim *sim, uint32_t host_index);
 bool host_is_well(const struct sim *sim, uint32_t host_index);
 const char *host_name(const struct sim *sim, uint32_t host_index);
 uint32_t host_of_id(const struct sim *sim, const struct host_id *id);
-/** PROCESS_NONE: it is that of no host. */
-uint32_t host_of_address(const struct sim *sim, const char *address);
 /** The time by the host's own clock. */
 uint64_t host_now(const struct sim *sim, uint32_t host_index);
 /** Begin a transaction on the host's disk. */
@@ -389,6 +390,19 @@ enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t num
 /** Forget what the checks have seen on the host's disk. */
 void host_forget(struct sim *sim, uint32_t host_index);
 
+/* ---------------------------------------------------------------- addresses */
+
+/** Give the host the address that follows from its index and its number of moves. */
+void addresses_assign(struct sim *sim, uint32_t host_index);
+/** PROCESS_NONE: no host has this address now. */
+uint32_t addresses_find_host(const struct sim *sim, const char *address);
+/** Restart a running host at a new address. */
+void addresses_move(struct sim *sim, uint32_t host_index);
+/** List all moved hosts in the setting `moved`, and restart all processes with it. */
+void addresses_write_setting(struct sim *sim);
+/** Whether a configuration that is in use has no quorum at the addresses that it names. */
+bool addresses_need_setting(const struct sim *sim);
+
 /* ---------------------------------------------------------------- clients */
 
 struct sim_client {
@@ -409,7 +423,7 @@ struct sim_client {
     unsigned idle_count; /* operations that it did not begin because of `op_count_max` */
     unsigned peers_told;
     uint64_t peer_births;
-    uint32_t peer_hosts[2 * SIM_HOST_MAX]; /* UINT32_MAX: forgotten */
+    uint32_t peer_hosts[2 * SIM_HOST_MAX]; /* PROCESS_NONE: forgotten, or no host has its address */
     uint32_t outstanding_count;
     uint64_t think_ns;               /* mean pause between operations */
     struct nic nic;                  /* an agent uses its host's interface instead */
@@ -430,6 +444,8 @@ void process_crash_all(struct sim *sim, uint32_t first_index);
 void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet);
 void process_wake(struct sim *sim, uint32_t client_index);
 void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_index, bool is_up);
+/** Close the connection without telling the engine, and no longer take any of its peers for this host. */
+void process_drop_peer(struct sim *sim, uint32_t client_index, uint32_t host_index);
 /** Handle all effects of the engine: requests, results and timers. */
 void process_drain(struct sim *sim, uint32_t client_index);
 uint64_t process_now(const struct sim *sim, uint32_t client_index);
@@ -719,6 +735,7 @@ struct sim {
     struct disaster disaster;
     struct losses losses;
     struct cluster cluster;
+    struct moved moved; /* the setting of all processes */
     struct shard_table sequences;
     struct sequence *sequence;   /* of shard 0, the only one of a study or a disaster */
     struct sim_config **configs; /* by number */

@@ -265,7 +265,8 @@ static bool is_as_wanted(const struct sim *sim, const struct map *map, const str
     bool is_same = number == last_decided(sim, sequence) && wants_members(map, config) &&
                    config->delta == pool->delta && config->is_decided == pool->is_decided;
     for (unsigned i = 0; i < config->member_count && is_same; i++)
-        is_same = !sequence_has_forgotten(sim, number, i);
+        is_same = !sequence_has_forgotten(sim, number, i) &&
+                  addresses_find_host(sim, config->members[i].address) != PROCESS_NONE;
     return is_same;
 }
 

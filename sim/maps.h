@@ -84,6 +84,7 @@ enum edit_kind {
     EDIT_ADD_HOST,
     EDIT_REMOVE_HOST,
     EDIT_REPLACE_HOST,
+    EDIT_MOVE_HOSTS, /* give all hosts of the map their present addresses */
     EDIT_SET_WEIGHT,
     EDIT_SET_RACK,
     EDIT_CREATE_POOL,

@@ -1,6 +1,7 @@
 /*
  * The driver for a client engine and its connections: the simulator's counterpart of libareg.
  */
+#include "client/engine/moved.h"
 #include "sim/inside.h"
 
 #include <string.h>
@@ -63,30 +64,39 @@ static void meet_peers(struct sim *sim, uint32_t client_index)
     client->peer_births = client_peer_births(client->engine);
     CHECK(client_peer_count(client->engine) <= 2 * SIM_HOST_MAX);
     while (client->peers_told < client_peer_count(client->engine))
-        client->peer_hosts[client->peers_told++] = UINT32_MAX;
+        client->peer_hosts[client->peers_told++] = PROCESS_NONE;
     for (unsigned i = 0; i < client->peers_told; i++) {
         const char *address = client_peer_address(client->engine, i);
-        if (client->peer_hosts[i] != UINT32_MAX || !address[0])
+        if (client->peer_hosts[i] != PROCESS_NONE)
             continue;
-        client->peer_hosts[i] = host_of_address(sim, address);
-        CHECK(client->peer_hosts[i] != PROCESS_NONE);
+        client->peer_hosts[i] = addresses_find_host(sim, address);
+        if (client->peer_hosts[i] == PROCESS_NONE)
+            continue;
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 1 * MS),
                  (struct event){.kind = EVENT_CONNECTION, .a = client_index, .b = client->peer_hosts[i], .c = 1});
     }
 }
 
-/* As libareg does. Runs without a map keep their connections, on which their scenarios and bounds rely. */
-static void forget_peers(struct sim *sim, uint32_t client_index)
+void process_drop_peer(struct sim *sim, uint32_t client_index, uint32_t host_index)
 {
     struct sim_client *client = &sim->clients[client_index];
+    struct sim_link *link = link_of(sim, client_index, host_index);
+    const unsigned peer_index = peer_of_host(client, host_index);
+    link->is_connected = false;
+    link->connection++;
+    client->access.is_misled[host_index] = false;
+    if (peer_index != UINT32_MAX)
+        client->peer_hosts[peer_index] = PROCESS_NONE;
+}
+
+/* As libareg does. Runs without a map keep their connections, because scenarios and latency bounds rely on them. */
+static void forget_peers(struct sim *sim, uint32_t client_index)
+{
+    const struct sim_client *client = &sim->clients[client_index];
     unsigned peer_index;
-    while (sim_has_map(sim) && client_forget_peer(client->engine, process_now(sim, client_index), &peer_index)) {
-        struct sim_link *link = link_of(sim, client_index, client->peer_hosts[peer_index]);
-        link->is_connected = false;
-        link->connection++;
-        client->access.is_misled[client->peer_hosts[peer_index]] = false;
-        client->peer_hosts[peer_index] = UINT32_MAX;
-    }
+    while (sim_has_map(sim) && client_forget_peer(client->engine, process_now(sim, client_index), &peer_index))
+        if (client->peer_hosts[peer_index] != PROCESS_NONE)
+            process_drop_peer(sim, client_index, client->peer_hosts[peer_index]);
 }
 
 static void send_requests(struct sim *sim, uint32_t client_index)
@@ -96,7 +106,8 @@ static void send_requests(struct sim *sim, uint32_t client_index)
     meet_peers(sim, client_index);
     while (client_next_send(client->engine, process_now(sim, client_index), &send)) {
         meet_peers(sim, client_index);
-        if (!reconfigurer_sends(sim, client_index, &send.request))
+        if (client->peer_hosts[send.peer_index] == PROCESS_NONE ||
+            !reconfigurer_sends(sim, client_index, &send.request))
             continue;
         if (process_role(sim, client_index) == ROLE_AGENT)
             nemesis_meet_task(sim, agent_host(sim, client_index), &send.request);
@@ -114,7 +125,7 @@ static void send_requests(struct sim *sim, uint32_t client_index)
 static struct peer_link *link_to(struct sim *sim, uint32_t client_index, unsigned peer_index)
 {
     const uint32_t host_index = sim->clients[client_index].peer_hosts[peer_index];
-    const struct sim_link *link = host_index == UINT32_MAX ? NULL : link_of(sim, client_index, host_index);
+    const struct sim_link *link = host_index == PROCESS_NONE ? NULL : link_of(sim, client_index, host_index);
     return link && link->is_connected ? link->asks : NULL;
 }
 
@@ -312,7 +323,7 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     memset(client->access.is_misled, 0, sizeof client->access.is_misled);
     connection_drop(sim, client_index);
     client->engine = client_create(&options, process_now(sim, client_index));
-    CHECK(client->engine != NULL);
+    CHECK(client->engine != NULL && client_add_moved(client->engine, &sim->moved, process_now(sim, client_index)));
     trace(sim, TRACE_CLIENT_UP, client_index, client->life, 0, 0);
     process_drain(sim, client_index);
 }

@@ -214,6 +214,7 @@ struct sim_map_counts {
     uint64_t maps; /* that took effect */
     struct sim_outcomes commands;
     uint64_t hosts_removed;
+    uint64_t hosts_moved;
     uint64_t pools_created;
     uint64_t pools_deleted;
     uint64_t pool_op_count;    /* operations in these pools */

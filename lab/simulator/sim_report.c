@@ -107,10 +107,10 @@ static void print_maps(const struct sim_map_counts *counts, FILE *to)
     if (counts->runs == 0)
         return;
     fprintf(to,
-            "maps      runs %" PRIu64 "; maps %" PRIu64 ", hosts removed %" PRIu64 ", pools created %" PRIu64
-            ", deleted %" PRIu64 "; operations in them %" PRIu64 " (%" PRIu64 " refused)\n",
-            counts->runs, counts->maps, counts->hosts_removed, counts->pools_created, counts->pools_deleted,
-            counts->pool_op_count, counts->refused_op_count);
+            "maps      runs %" PRIu64 "; maps %" PRIu64 ", hosts removed %" PRIu64 ", moved %" PRIu64
+            ", pools created %" PRIu64 ", deleted %" PRIu64 "; operations in them %" PRIu64 " (%" PRIu64 " refused)\n",
+            counts->runs, counts->maps, counts->hosts_removed, counts->hosts_moved, counts->pools_created,
+            counts->pools_deleted, counts->pool_op_count, counts->refused_op_count);
     print_outcomes("commands", &counts->commands, to);
 }
 
@@ -229,8 +229,9 @@ static void print_maps_json(const struct sim_map_counts *counts, FILE *to)
 {
     fprintf(to,
             ",\"maps\":{\"runs\":%" PRIu64 ",\"maps\":%" PRIu64 ",\"hosts_removed\":%" PRIu64
-            ",\"pools_created\":%" PRIu64 ",\"pools_deleted\":%" PRIu64 "}",
-            counts->runs, counts->maps, counts->hosts_removed, counts->pools_created, counts->pools_deleted);
+            ",\"hosts_moved\":%" PRIu64 ",\"pools_created\":%" PRIu64 ",\"pools_deleted\":%" PRIu64 "}",
+            counts->runs, counts->maps, counts->hosts_removed, counts->hosts_moved, counts->pools_created,
+            counts->pools_deleted);
 }
 
 static void print_disasters_json(const struct sim_disasters *counts, FILE *to)
