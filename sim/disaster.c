@@ -1,5 +1,6 @@
 #include "sim/disaster.h"
 
+#include "server/replica/keep.h"
 #include "sim/inside.h"
 
 /* Under faults, hosts may need this long to register, and a change to reach a step. */
@@ -263,6 +264,11 @@ static uint64_t copy_disks(struct sim *sim)
 
 void disaster_accept(struct sim *sim, uint32_t host_index)
 {
+    if (sim_has_map(sim)) { /* The checks of runs with one shard do not expect hosts to keep retired data. */
+        unsigned revived_count;
+        struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_WRITE);
+        CHECK(keep_accept(txn, &revived_count) == AREG_OK && store_commit(txn) == AREG_OK);
+    }
     (void)heartbeats_accept_disk(sim, host_index);
     sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
     sim->losses.set_back &= ~(UINT64_C(1) << host_index);

@@ -27,7 +27,7 @@ static const char *const edit_names[] = {
     [EDIT_REPLACE_HOST] = "replace",    [EDIT_SET_WEIGHT] = "set weight",   [EDIT_SET_RACK] = "set rack",
     [EDIT_CREATE_POOL] = "pool create", [EDIT_DELETE_POOL] = "pool delete", [EDIT_SET_CODE] = "set code",
     [EDIT_SET_DELTA] = "set delta",     [EDIT_SET_DECIDED] = "set decided", [EDIT_PAUSE] = "pause",
-    [EDIT_RESUME] = "resume",           [EDIT_MOVE_HOSTS] = "host move",
+    [EDIT_RESUME] = "resume",           [EDIT_MOVE_HOSTS] = "host move",    [EDIT_RESCUE] = "rescue",
 };
 
 static struct sim_editor *editor_of(struct sim *sim, uint32_t client_index)
@@ -43,7 +43,7 @@ static struct map_job *job_of(const struct sim *sim, uint32_t client_index)
 
 /* ---------------------------------------------------------------- edits */
 
-static struct map_host describe_host(const struct sim *sim, uint32_t host_index, uint32_t weight)
+struct map_host editor_describe_host(const struct sim *sim, uint32_t host_index, uint32_t weight)
 {
     const struct sim_host *host = &sim->hosts[host_index];
     struct map_host described = {.id = host->id, .weight = weight, .incarnation = host->incarnation};
@@ -69,8 +69,8 @@ static bool move_hosts(const struct sim *sim, struct map_edit *edit)
 static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map_edit *edit)
 {
     const struct host_id *id = &sim->hosts[wish->host_index].id;
-    const struct map_host host = describe_host(sim, wish->host_index, wish->number);
-    const struct map_host other = describe_host(sim, wish->other_index, 0);
+    const struct map_host host = editor_describe_host(sim, wish->host_index, wish->number);
+    const struct map_host other = editor_describe_host(sim, wish->other_index, 0);
     char rack[16];
     snprintf(rack, sizeof rack, "r%u", wish->number);
     switch (wish->kind) {
@@ -98,6 +98,8 @@ static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map
         return map_edit_set_delta(edit, wish->pool.name, wish->pool.delta);
     case EDIT_SET_DECIDED:
         return map_edit_set_decided(edit, wish->pool.name);
+    case EDIT_RESCUE:
+        return map_disaster_apply(sim, wish->rescue, edit);
     case EDIT_PAUSE:
     case EDIT_RESUME:
         edit->map->is_paused = wish->kind == EDIT_PAUSE;
@@ -145,9 +147,9 @@ static void end(struct sim *sim, uint32_t client_index, enum areg_error error, c
                detail);
 }
 
-static bool make_edit(struct sim *sim, uint32_t client_index, const struct map *base, struct map_edit *edit)
+bool editor_draft(const struct sim *sim, uint32_t client_index, const struct sim_edit *wish, const struct map *base,
+                  struct map_edit *edit)
 {
-    const struct sim_edit *wish = &editor_of(sim, client_index)->edit;
     if (!map_edit_begin(edit, base))
         return false;
     edit->is_forced = true;
@@ -171,7 +173,7 @@ static void edit_map(struct sim *sim, uint32_t client_index, struct map *base)
                                : editor->edit.kind == EDIT_CREATE_POOL ? MAP_CREATE_POOL
                                                                        : MAP_WRITE;
     struct map *genesis = goal == MAP_FOUND ? map_of_genesis(&sim->cluster) : NULL;
-    if (!make_edit(sim, client_index, genesis ? genesis : base, &edit))
+    if (!editor_draft(sim, client_index, &editor->edit, genesis ? genesis : base, &edit))
         end(sim, client_index, AREG_EINVAL, edit.why);
     else if (goal != MAP_FOUND && !map_edit_has_effect(&edit))
         end(sim, client_index, AREG_OK, "");
@@ -245,7 +247,10 @@ void editor_begin(struct sim *sim, uint32_t client_index, const struct sim_edit 
     *editor = (struct sim_editor){.edit = *edit, .patience_ns = patience_ns};
     trace_note(sim, "%s: %s (%s, %s)", process_name(sim, client_index, name), edit_names[edit->kind],
                host_name(sim, edit->host_index), edit->pool.name);
-    begin_job(sim, editor, (struct map_job_options){.goal = MAP_READ});
+    begin_job(sim, editor,
+              (struct map_job_options){.goal = MAP_READ,
+                                       .serial = edit->rescue ? edit->rescue->serial : 0,
+                                       .is_forced = edit->rescue && edit->rescue->named.may_force});
     process_drain(sim, client_index);
 }
 
@@ -346,7 +351,7 @@ void editor_strike(struct sim *sim, uint32_t client_index)
     if (edit.kind == EDIT_REPLACE_HOST)
         edit.other_index = draw_newcomer(sim);
     /* Only some runs have moves, because a move ends the check that commit numbers spread in time. */
-    if (edit.kind == EDIT_MOVE_HOSTS && maps_is_founded(sim) && sim->options.seed % 2 == 0)
+    if (edit.kind == EDIT_MOVE_HOSTS && maps_is_founded(sim) && sim->options.seed % 2 == 0 && !sim->nemesis.is_over)
         strike_move(sim, edit.host_index);
     if (edit.kind >= EDIT_CREATE_POOL && edit.kind <= EDIT_SET_DECIDED)
         edit.pool = draw_pool(sim, edit.kind);

@@ -15,7 +15,7 @@
  *   allow_lists.c   changes of the allow-list, and their invariants
  *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
- *   maps.c          the map and its invariants; editors.c has its admins, and pools.c its clients
+ *   maps.c          the map and its invariants; maps.h lists the other files of runs with a map
  *   workload.c      client operations and their outcomes
  *   nemesis.c       injection and repair of faults
  *   disaster.c      faults beyond the fault model
@@ -477,6 +477,7 @@ struct sim_change {
     uint32_t expected; /* CHANGE: number of the configuration that the plan is based on */
     bool is_limited;   /* it has a deadline, or was canceled */
     bool is_rescue;
+    uint64_t map_serial;
     bool has_ended;
     bool is_lost;         /* its process died */
     uint32_t begun_count; /* changes that had begun when it ended or was lost */
@@ -508,6 +509,7 @@ struct change_request {
     uint32_t expected;           /* number of the configuration that a plan is based on; it gives the shard */
     uint64_t timeout_ns;         /* UINT64_MAX: none */
     const struct rescue *rescue; /* NULL: none */
+    uint64_t map_serial;         /* of the map that the plan is based on */
 };
 
 struct changes {

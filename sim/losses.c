@@ -20,6 +20,7 @@ bool losses_excuse(const struct sim *sim, const char *name)
         {"D1", LAPSE_VALUES},      {"D2", LAPSE_VALUES},   {"D3", LAPSE_VALUES},      {"turn", LAPSE_VALUES},
         {"outcome", LAPSE_VALUES}, {"base", LAPSE_VALUES}, {"listing", LAPSE_VALUES}, {"I1", LAPSE_ALL},
         {"I2", LAPSE_ALL},         {"I3", LAPSE_ALL},      {"I9", LAPSE_ALL},         {"pending", LAPSE_ALL},
+        {"P1", LAPSE_ALL},         {"P3", LAPSE_ALL},      {"wanted", LAPSE_ALL},
     };
     for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
         if (strcmp(name, checks[i].name) == 0)

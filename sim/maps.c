@@ -249,7 +249,7 @@ void maps_watch_decision(struct sim *sim, uint32_t number, uint32_t decided)
         broken(sim, "P1", "%s is decided over the founding", sequence_describe(sim, decided).text);
     } else if (maps_is_founded(sim) && !config->sequence->is_dropped) {
         check_members(sim, maps->latest, decided);
-        if (!was_wanted(maps, &config->config))
+        if (!was_wanted(maps, &config->config) && strcmp(config->config.reason, RESCUE_REASON) != 0)
             broken(sim, "wanted", "%s is decided, but no map has wanted it", sequence_describe(sim, decided).text);
     }
 }

@@ -1,9 +1,10 @@
 /*
  * Runs with a map (docs/research/simulator.md, "The map").
  *
- *   maps.c     the maps that have taken effect, as the disks show them, and P1, P3, P4 and P5
- *   editors.c  the admins who found and edit the map
- *   pools.c    the clients' use of pools by name
+ *   maps.c          the maps that have taken effect, as the disks show them, and P1, P3, P4 and P5
+ *   editors.c       the admins who found and edit the map
+ *   pools.c         the clients' use of pools by name
+ *   map_disaster.c  lost hosts or a restore, and the rescue
  */
 #ifndef SIM_MAPS_H
 #define SIM_MAPS_H
@@ -13,9 +14,11 @@
 #include "sim/sim.h"
 
 struct caller;
+struct map_edit;
 struct op_request;
 struct sim;
 struct sim_op;
+struct sim_rescue;
 
 /** A map that a process has sent to the map's register. */
 struct sent_map {
@@ -94,15 +97,17 @@ enum edit_kind {
     EDIT_SET_DECIDED,
     EDIT_PAUSE,
     EDIT_RESUME,
+    EDIT_RESCUE, /* the last step of a rescue */
 };
 
 /** One command of areg-reconfig. */
 struct sim_edit {
     enum edit_kind kind;
     uint32_t host_index;
-    uint32_t other_index; /* REPLACE_HOST: the new one */
-    uint32_t number;      /* a weight, or a rack */
-    struct pool pool;     /* its name, and what is set */
+    uint32_t other_index;            /* REPLACE_HOST: the new one */
+    uint32_t number;                 /* a weight, or a rack */
+    struct pool pool;                /* its name, and what is set */
+    const struct sim_rescue *rescue; /* RESCUE: borrowed until the command ends */
 };
 
 /** A reconfigurer that works with the map. */
@@ -119,6 +124,10 @@ struct sim_editor {
 
 /** The first `options.editor_count` reconfigurers are editors. The others know no map. */
 bool editor_is(const struct sim *sim, uint32_t client_index);
+struct map_host editor_describe_host(const struct sim *sim, uint32_t host_index, uint32_t weight);
+/** Make an edit without writing it. False: it is refused. Call map_edit_fini() in any case. */
+bool editor_draft(const struct sim *sim, uint32_t client_index, const struct sim_edit *wish, const struct map *base,
+                  struct map_edit *edit);
 /** Begin a command, which founds the map if necessary. The editor must be idle. */
 void editor_begin(struct sim *sim, uint32_t client_index, const struct sim_edit *edit, uint64_t patience_ns);
 /** Begin a random command, if the editor is idle. */
@@ -169,5 +178,22 @@ void pools_watch_outcome(struct sim *sim, const struct sim_op *op);
 void pools_turn_to(struct sim *sim, uint32_t client_index, uint32_t key_index);
 /** After the faults: each client writes in the pool that it has, which may be deleted (P5), and uses all ready ones. */
 void pools_use_all(struct sim *sim);
+
+/* ---------------------------------------------------------------- map_disaster.c */
+
+/** The words of a rescue, and what the command has found. */
+struct sim_rescue {
+    struct rescue named;
+    uint32_t successors[2 * MEMBER_COUNT_MAX]; /* of the named hosts; PROCESS_NONE: the host is removed */
+    unsigned recoded_count;
+    struct pool recoded[POOL_COUNT_MAX]; /* names and new codes */
+    uint64_t serial;                     /* the largest that any host has seen */
+    uint32_t restored_count; /* configurations with smaller numbers are from before the restore; 0: there was none */
+};
+
+/** At the end of a run: strike, rescue, and check that the hosts complete their work and all values have survived. */
+void map_disaster_run(struct sim *sim);
+/** Make the rescue's changes in an edit. False: one is refused. */
+bool map_disaster_apply(const struct sim *sim, const struct sim_rescue *rescue, struct map_edit *edit);
 
 #endif

@@ -271,15 +271,19 @@ static bool may_be_forgotten(const struct sim *sim, uint32_t number)
     return genesis->config.member_count > 1 && unaware_count < (tolerance > 1 ? tolerance : 1);
 }
 
-/* The hosts that are empty already must not be enough to record its incarnation. */
+/* In each shard, the hosts that are empty already must not be enough to record its incarnation. */
 bool nemesis_may_renew(const struct sim *sim, uint32_t host_index)
 {
-    const struct sim_config *genesis = config_of(sim, 0);
-    const unsigned tolerance = code_tolerance(genesis->config.code);
-    unsigned empty_count = 0;
-    for (unsigned i = 0; i < genesis->config.member_count; i++)
-        empty_count += sequence_has_forgotten(sim, 0, i) && !sim->hosts[genesis->hosts[i]].is_lost;
-    return sequence_member(genesis, host_index) < 0 || empty_count < (tolerance > 1 ? tolerance : 1);
+    for (uint32_t number = 0; number < sim->cluster.shard_count; number++) {
+        const struct sim_config *genesis = config_of(sim, number);
+        unsigned empty_count = 0;
+        for (unsigned i = 0; i < genesis->config.member_count; i++)
+            empty_count += sequence_has_forgotten(sim, number, i) && !sim->hosts[genesis->hosts[i]].is_lost;
+        if (sequence_member(genesis, host_index) >= 0 &&
+            empty_count >= u64_max(code_tolerance(genesis->config.code), 1))
+            return false;
+    }
+    return true;
 }
 
 /* Whether every configuration tolerates the loss of this host's disk. */

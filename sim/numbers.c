@@ -185,7 +185,7 @@ static uint64_t telling_ns(const struct sim *sim)
 {
     const uint64_t calm_ns = SECOND + 2 * sim->weather.delay_max_ns;
     /* A scenario may hold commits. A disaster or a move may cut hosts off. */
-    if (sim->weather.delay == DELAY_LOGNORMAL || sim->holds || sim->options.has_disaster ||
+    if (sim->weather.delay == DELAY_LOGNORMAL || sim->holds || sim->options.has_disaster || sim->losses.has_struck ||
         sim->report->maps.hosts_moved > 0)
         return 0;
     if (!(sim->nemesis.enabled & FAULTS_SLOW))

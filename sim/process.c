@@ -166,7 +166,8 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
             throttle_renew(&client->throttle, now_ns, client_hurry_ns(client->engine));
         if (sim->calls && done.context == sim->calls)
             calls_done(sim, client_index, &done);
-        else if (editor_is(sim, client_index))
+        else if (editor_is(sim, client_index) &&
+                 done.context == &sim->editors[client_index - sim->options.client_count])
             editor_done(sim, client_index, &done);
         else if (done.kind == CLIENT_FIND_POOL)
             pools_found(sim, client_index, &done);

@@ -210,6 +210,7 @@ static void submit(struct sim *sim, struct sim_change *change, uint32_t expected
         .expected = sim->configs[expected]->config.id,
         .bytes_per_s = bytes_per_s,
         .rescue = rescue,
+        .map_serial = change->map_serial,
         .deadline_ns = timeout_ns == UINT64_MAX ? UINT64_MAX : now_ns + timeout_ns,
         .context = (void *)(uintptr_t)change_index,
     };
@@ -231,6 +232,7 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
         if (request->reason)
             snprintf(wanted->reason, sizeof wanted->reason, "%s", request->reason);
     }
+    change->map_serial = request->map_serial;
     if (request->rescue)
         losses_allow_rescue(sim, request->rescue);
     submit(sim, change, request->expected, 0, request->timeout_ns, request->rescue);
@@ -408,7 +410,8 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
         broken(sim, "outcome", "\"%s\" ended with an unknown outcome, without a cause", change->wanted.reason);
     const bool is_said_undone =
         done->error == AREG_ESTALE || done->error == AREG_EUNAVAIL || done->error == AREG_ECANCELED;
-    if (change->goal == RECONFIGURE_CHANGE && is_said_undone && pending == CONFIG_NONE &&
+    /* With a map, all rescues have the same reason. */
+    if (change->goal == RECONFIGURE_CHANGE && is_said_undone && pending == CONFIG_NONE && change->map_serial == 0 &&
         sequence_has_reason(sim, change->wanted.reason))
         broken(sim, "outcome", "\"%s\" failed with %s, but took effect", change->wanted.reason,
                error_name(done->error));

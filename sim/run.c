@@ -295,6 +295,8 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     run_under_faults(sim);
     if (!options->has_disaster || (!sim->is_broken && recover(sim)))
         run_without_faults(sim);
+    if (options->has_map_disaster)
+        map_disaster_run(sim);
     /* After a failed invariant, the timeline shows whether clients saw the effect. */
     if (!sim->is_broken || sim->options.timeline)
         sim_check_history(sim);

@@ -608,16 +608,18 @@ void watch_commit(struct sim *sim, uint32_t host_index)
 
 void sequence_rewind(struct sim *sim)
 {
-    struct sequence *sequence = sim->sequence;
     const struct sim_reconfigurations counts = sim->report->reconfigurations;
-    sequence->count = 1;
-    sequence->base = sequence->floor = 0;
+    for (uint32_t i = 0; i < sim->sequences.count; i++) {
+        struct sequence *sequence = sequence_at(sim, i);
+        sequence->count = sequence->count > 0;
+        sequence->base = sequence->floor = 0;
+    }
     for (uint32_t i = 0; i < sim->config_count; i++) {
         struct sim_config *config = sim->configs[i];
         config->linked = (struct voters){0};
         config->parts_moved = config->votes_count = config->quiet_count = 0;
         config->chosen = CONFIG_NONE;
-        config->is_finalized = i == 0;
+        config->is_finalized = config->config.index == 0 && sequence_contains(sim, i);
     }
     for (uint32_t i = 0; i < sim->host_count; i++) {
         if (sim->hosts[i].is_lost || losses_is_abandoned(sim, i))

@@ -49,6 +49,7 @@ const char *fault_name(enum fault fault);
 enum {
     SIM_HOST_MAX = HOST_COUNT_MAX,
     SIM_DISASTER_HOST_MAX = 64, /* also of scenarios and studies */
+    SIM_SPARE_MAX = 4,          /* if the seed chooses their number */
     SIM_POOL_MAX = 8,
     SIM_CLIENT_MAX = 256,
     SIM_RECONFIGURER_MAX = 8,
@@ -110,7 +111,8 @@ struct sim_options {
     enum sim_repairs repairs;
     enum sim_restores restores;
     enum sim_call_use calls;
-    bool has_disaster; /* one fault beyond the fault model, and an admin who recovers from it; needs one shard */
+    bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
+    bool has_map_disaster; /* the same for a run with a map, at its end */
     enum sim_map_use map;
     enum sim_shards shards;
     unsigned pool_count;  /* in genesis */

@@ -287,7 +287,8 @@ static void draw_map(struct sim_options *options)
     if (options->op_count == 0)
         options->op_count = 100 + (unsigned)random_below(&random, 500);
     if (!options->has_spares && options->spare_count == 0)
-        options->spare_count = (unsigned)u64_min(1 + random_below(&random, 4), SIM_HOST_MAX - options->host_count);
+        options->spare_count =
+            (unsigned)u64_min(1 + random_below(&random, SIM_SPARE_MAX), SIM_HOST_MAX - options->host_count);
 }
 
 static void draw_options(struct sim *sim)
@@ -326,7 +327,7 @@ static void draw_options(struct sim *sim)
         options->reconfigurer_count = 0;
     } else {
         const unsigned host_max = options->has_disaster ? SIM_DISASTER_HOST_MAX : SIM_HOST_MAX;
-        const unsigned spare_max = host_max - options->host_count < 4 ? host_max - options->host_count : 4;
+        const unsigned spare_max = (unsigned)u64_min(host_max - options->host_count, SIM_SPARE_MAX);
         if (options->reconfigurer_count == 0)
             options->reconfigurer_count = (unsigned)draw_between(sim, 1, 3);
         if (!options->has_spares && options->spare_count == 0)

@@ -461,10 +461,14 @@ static int settle_and_run(struct sim_flags *flags)
     if (plant_info(plant)->needs_map)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
-    if (options.has_disaster && (options.map == SIM_MAP_ON || flags->shard_count > 1 || flags->pool_count > 1 ||
-                                 flags->host_count > SIM_DISASTER_HOST_MAX))
-        return program_fail_usage("a run with a disaster has one shard, no map, and at most %d hosts",
-                                  SIM_DISASTER_HOST_MAX);
+    if (options.has_disaster &&
+        flags->host_count > SIM_DISASTER_HOST_MAX - (options.map == SIM_MAP_ON ? SIM_SPARE_MAX : 0))
+        return program_fail_usage("a run with a disaster has at most %d hosts, or %d with --map", SIM_DISASTER_HOST_MAX,
+                                  SIM_DISASTER_HOST_MAX - SIM_SPARE_MAX);
+    options.has_map_disaster = options.has_disaster && options.map == SIM_MAP_ON;
+    options.has_disaster &= !options.has_map_disaster;
+    if (options.has_disaster && (flags->shard_count > 1 || flags->pool_count > 1))
+        return program_fail_usage("without --map, a run with a disaster has one shard");
     const bool is_many = flags->seed_count || flags->run_ns || flags->state;
     if ((is_many || flags->lists_plants) && (flags->logs || flags->diff || flags->history))
         return program_fail_usage("--log, --diff and --history are for a single run");
