@@ -316,6 +316,8 @@ void fence_greet(struct fence *fence, struct contact *contact, struct request *h
     if (!contact->fence.is_silent)
         tell_last(fence);
     contact->fence.is_silent = true;
+    if (contact->fence.first_op == 0)
+        contact->fence.first_op = hello->op;
     contact->fence.awaited_op = hello->op;
     contact->fence.told_count = fence->told.count;
     for (struct heard *heard = fence->hearsay.items; heard < fence->hearsay.items + fence->hearsay.count; heard++)
@@ -433,6 +435,9 @@ static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encod
 void fence_hear(struct fence *fence, uint64_t now_ns, struct contact *contact, const struct reply *reply)
 {
     struct report_head head;
+    /* The reply to a greeting without numbers has none, and would pass for that of a release without a fence. */
+    if (contact->fence.first_op == 0 || reply->op < contact->fence.first_op)
+        return;
     if (reply->hello.numbers.bytes == 0) {
         note_answer(fence, &reply->hello.host, reply->fence == FENCE_NONE ? UINT64_MAX : 0, false);
     } else if (take_report(fence, now_ns, reply->hello.numbers, contact, &head) && reply->fence != FENCE_WENT_BACK) {

@@ -184,6 +184,20 @@ static void a_starting_host_waits_for_all_members_or_later_for_a_quorum(void **s
     assert_true(fence_admits_all(s1->fence));
 }
 
+/* Such a greeting has gone to a host of the map, which has become a fellow member since. */
+static void the_reply_to_a_greeting_without_numbers_is_no_answer(void **state)
+{
+    (void)state;
+    struct contact *contact;
+    restart(s1);
+    pass(s1, FENCE_PATIENCE_NS);
+    struct request earlier = greeting(s1, s3, &contact);
+    earlier.op--;
+    const struct reply answer = hello_of(s3, &earlier);
+    fence_hear(s1->fence, now_ns, contact, &answer);
+    assert_true(fence_lacks_quorum(s1->fence));
+}
+
 static void a_configuration_without_a_quorum_stays_closed_beside_the_others(void **state)
 {
     (void)state;
@@ -410,6 +424,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_SITES(a_starting_host_waits_for_all_members_or_later_for_a_quorum),
         WITH_SITES(a_stopping_host_waits_until_a_member_has_asked_for_its_new_run),
+        WITH_SITES(the_reply_to_a_greeting_without_numbers_is_no_answer),
         WITH_SITES(a_configuration_without_a_quorum_stays_closed_beside_the_others),
         WITH_SITES(a_decided_change_can_be_finished_without_a_quorum_of_the_old_members),
         WITH_SITES(a_waiting_host_tells_which_configurations_it_lacks),

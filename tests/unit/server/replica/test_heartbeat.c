@@ -81,7 +81,10 @@ static bool beats_after(uint64_t ns, const struct contact *contact)
 
 static void answer_hello(struct contact *contact, const char *map)
 {
-    reply = (struct reply){.kind = MESSAGE_HELLO, .hello.host = contact->id, .payload = slice_borrow(map, strlen(map))};
+    reply = (struct reply){.kind = MESSAGE_HELLO,
+                           .op = heartbeat->last_op,
+                           .hello.host = contact->id,
+                           .payload = slice_borrow(map, strlen(map))};
     assert_false(heartbeat_receive(heartbeat, host.now_ns, contact, &reply, &note));
 }
 
