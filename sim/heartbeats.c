@@ -21,7 +21,8 @@ static struct store_txn *begin(struct sim *sim, uint32_t host_index, enum store_
 /* ---------------------------------------------------------------- messages */
 
 /* They take the path of the agent's packets, but no link. A restart of either end drops them, like a connection. */
-static void send_packet(struct sim *sim, uint32_t asker_index, uint32_t answerer_index, bool is_request)
+static void send_packet(struct sim *sim, uint32_t asker_index, uint32_t answerer_index, uint32_t contact_index,
+                        bool is_request)
 {
     const struct transit like = {
         .client_index = agent_of_host(sim, asker_index),
@@ -30,6 +31,7 @@ static void send_packet(struct sim *sim, uint32_t asker_index, uint32_t answerer
         .connection = state_of(sim, answerer_index)->life,
         .to_host = is_request,
         .is_of_fence = true,
+        .contact_index = contact_index,
         .exposes = is_request ? numbers_expose(sim, asker_index, answerer_index)
                               : numbers_expose(sim, answerer_index, asker_index),
     };
@@ -78,7 +80,8 @@ static void send_beats(struct sim *sim, uint32_t host_index)
             continue;
         for (unsigned i = 0; i < beat.request_count; i++)
             CHECK(packet_add_request(sim->fence_writer, &beat.requests[i]) == AREG_OK);
-        send_packet(sim, host_index, host_of_contact(sim, beat.contact), true);
+        send_packet(sim, host_index, host_of_contact(sim, beat.contact),
+                    (uint32_t)(beat.contact - heartbeat->contacts.at), true);
     }
 }
 
@@ -179,12 +182,11 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
         host_queue_note(sim, host_index, request);
 }
 
-static struct contact *contact_of(struct sim *sim, uint32_t host_index, uint32_t other_index)
+/* The contact that a reply is for; NULL: it is gone. A moved host may be two contacts, with its old and new address. */
+static struct contact *contact_of(struct sim *sim, uint32_t asker_index, const struct transit *transit)
 {
-    FOR_EACH_CONTACT (contact, &state_of(sim, host_index)->engine->contacts)
-        if (host_of_contact(sim, contact) == other_index)
-            return contact;
-    return NULL;
+    struct contact *contact = &state_of(sim, asker_index)->engine->contacts.at[transit->contact_index];
+    return host_of_contact(sim, contact) == transit->host_index ? contact : NULL;
 }
 
 /* Returns whether the packet was intact, and had a greeting or its reply for the fence. */
@@ -203,9 +205,9 @@ static bool take_packet(struct sim *sim, const struct transit *transit, uint32_t
         has_numbers |= request.kind == MESSAGE_HELLO && request.hello.numbers.bytes > 0;
         answer(sim, transit->host_index, &request);
     }
-    send_packet(sim, asker_index, transit->host_index, false);
+    send_packet(sim, asker_index, transit->host_index, transit->contact_index, false);
     struct sim_heartbeat *asker = state_of(sim, asker_index);
-    struct contact *contact = transit->to_host ? NULL : contact_of(sim, asker_index, transit->host_index);
+    struct contact *contact = transit->to_host ? NULL : contact_of(sim, asker_index, transit);
     while (contact && packet_next_reply(&reader, &reply) == AREG_OK) {
         has_numbers |= reply.kind == MESSAGE_HELLO && contact->fence.is_member;
         if (heartbeat_receive(asker->engine, host_now(sim, asker_index), contact, &reply, &request) &&

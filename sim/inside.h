@@ -139,6 +139,7 @@ struct transit {
     uint32_t connection; /* sequence number of the connection between this process and this host */
     bool to_host;
     bool is_of_fence;       /* `client_life` and `connection` are the lives of two heartbeats */
+    uint32_t contact_index; /* of the fence: among the asking heartbeat's contacts */
     bool exposes;           /* see numbers_expose() */
     enum message_kind kind; /* kind of the first message; 0 if the packet has no messages */
     enum transit_stage stage;

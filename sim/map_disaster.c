@@ -77,8 +77,10 @@ static uint32_t draw_successor(struct sim *sim, const struct sim_rescue *rescue,
         host_renew(sim, host_index);
         return host_index;
     }
-    return dice == 1 && spare < sim->host_count && host_is_well(sim, spare) && !is_in_map(sim, spare) ? spare
-                                                                                                      : PROCESS_NONE;
+    if (dice != 1 || spare >= sim->host_count || !host_is_well(sim, spare) || is_in_map(sim, spare))
+        return PROCESS_NONE;
+    sim->hosts[spare].has_left = false;
+    return spare;
 }
 
 static void lose_hosts(struct sim *sim, struct sim_rescue *rescue)
