@@ -63,7 +63,7 @@ void maps_handled(struct sim *sim, const struct caller *from, const struct reque
         request->map_serial < host->snapshot->map->serial)
         broken(sim, "serial", "host %s stores map %llu, but votes for a plan of map %llu", host->id.text,
                (unsigned long long)host->snapshot->map->serial, (unsigned long long)request->map_serial);
-    if (is_write && request->shard == MAP_SHARD && from->client_index != PROCESS_NONE &&
+    if (is_write && reply->status == REPLY_OK && request->shard == MAP_SHARD &&
         role_is_limited(sim->clients[from->client_index].access.grant.role))
         broken(sim, "access", "host %s lets a limited key write in the map's shard", host->id.text);
 }

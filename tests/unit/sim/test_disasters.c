@@ -58,12 +58,37 @@ static void every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster(void **s
     assert_true(sum.without_lapse > 0 && sum.values_kept > 0 && sum.hosts_fenced > 0);
 }
 
+static void a_cluster_with_a_map_is_rescued_and_restored(void **state)
+{
+    (void)state;
+    struct sim_disasters sum = {0};
+    for (uint64_t seed = 1; seed <= 4 || sum.with_lost_hosts == 0 || sum.with_restore == 0; seed++) {
+        const struct sim_options options = {.seed = seed,
+                                            .pool = SIM_POOL_ANY,
+                                            .map = SIM_MAP_ON,
+                                            .has_map_disaster = true,
+                                            .has_faults = true,
+                                            .code = code_plain(5, 3),
+                                            .client_count = 1,
+                                            .op_count = 5};
+        struct sim_report report;
+        sim_run(&options, &report);
+        if (report.broken[0])
+            fail_msg("seed %llu: %s: %s", (unsigned long long)seed, report.broken, report.why);
+        sum.with_lost_hosts += report.disasters.with_lost_hosts;
+        sum.with_restore += report.disasters.with_restore;
+        sum.values_kept += report.disasters.values_kept;
+    }
+    assert_true(sum.values_kept > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rescue_that_moves_an_older_value_is_found),
         cmocka_unit_test(a_rescue_that_reads_an_open_survivor_is_found),
         cmocka_unit_test(every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster),
+        cmocka_unit_test(a_cluster_with_a_map_is_rescued_and_restored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,7 @@
  * planted bug.
  */
 #include "calm.h"
+#include "core/grant_limits.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -73,6 +74,15 @@ static void await_hold(struct play *play)
     while (sim->held_count == held_count && !sim->is_broken && sim_step(sim, until_ns))
         ;
     sim_pass(sim, 5 * MS);
+}
+
+static void open_play(struct play *play, struct calm_options options)
+{
+    options.reconfigurer_count = 3;
+    options.editor_count = 2;
+    *play = (struct play){0};
+    calm_init(&play->calm, &options);
+    play->sim = play->calm.sim;
 }
 
 static void begin(struct play *play, uint32_t admin, struct sim_edit edit)
@@ -266,46 +276,48 @@ static void a_key_with_a_prefix_reads_in_a_new_pool(struct play *play)
 static const struct schedule {
     void (*play)(struct play *play);
     const char *check; /* that fails with the bug */
+    const char *why;   /* a part of its message */
     enum plant plant;
     unsigned host_count;
 } schedules[] = {
-    {two_admins_found_at_once, "P1", PLANT_FOUND_UNDECIDED, 3},
-    {a_change_meets_a_decided_founding, "P1", PLANT_FOUND_IGNORED, 3},
-    {a_founding_meets_a_decided_change, "wanted", PLANT_FOUND_UNSWEPT, 3},
-    {a_proposal_arrives_after_a_later_map, "serial", PLANT_CHANGE_OLD_MAP, 3},
-    {a_host_is_removed_after_a_decision_that_nobody_knows, "P3", PLANT_REMOVE_UNSWEPT, 3},
-    {many_hosts_commit, "fence", PLANT_GREET_ONLY_IN_TURN, 56},
-    {two_admins_create_pools_at_once, "P1", PLANT_POOL_NUMBER_LATE, 3},
-    {a_reservation_is_replaced, "P1", PLANT_POOL_PUBLISH_BLIND, 3},
-    {an_old_map_reaches_a_member_of_a_new_pool, "I10", PLANT_CLEANUP_FUTURE_NUMBER, 3},
-    {only_a_client_reaches_the_host_of_a_deleted_pool, "P5", PLANT_POOL_NAME_EARLY, 3},
-    {a_writer_puts_in_the_shard_of_the_map, "access", PLANT_MAP_BY_WRITER, 3},
-    {a_key_with_a_prefix_reads_in_a_new_pool, "access", PLANT_POOL_BY_PREFIX_GRANT, 3},
+    {two_admins_found_at_once, "P1", "is finalized, but was not decided", PLANT_FOUND_UNDECIDED, 3},
+    {a_change_meets_a_decided_founding, "P1", "is decided over the founding", PLANT_FOUND_IGNORED, 3},
+    {a_founding_meets_a_decided_change, "wanted", "which does not want c1", PLANT_FOUND_UNSWEPT, 3},
+    {a_proposal_arrives_after_a_later_map, "serial", "votes for a plan of map 3", PLANT_CHANGE_OLD_MAP, 3},
+    {a_host_is_removed_after_a_decision_that_nobody_knows, "P3", "s4 has left the map", PLANT_REMOVE_UNSWEPT, 3},
+    {many_hosts_commit, "fence", "has not stored commit", PLANT_GREET_ONLY_IN_TURN, 56},
+    {two_admins_create_pools_at_once, "P1", "has two c0", PLANT_POOL_NUMBER_LATE, 3},
+    {a_reservation_is_replaced, "P1", "no host has finalized c0", PLANT_POOL_PUBLISH_BLIND, 3},
+    {an_old_map_reaches_a_member_of_a_new_pool, "I10", "no map has dropped its pool", PLANT_CLEANUP_FUTURE_NUMBER, 3},
+    {only_a_client_reaches_the_host_of_a_deleted_pool, "P5", "whose name was free", PLANT_POOL_NAME_EARLY, 3},
+    {a_writer_puts_in_the_shard_of_the_map, "access", "write in the map's shard", PLANT_MAP_BY_WRITER, 3},
+    {a_key_with_a_prefix_reads_in_a_new_pool, "access", "outside its client's grant ended with AREG_ENOTFOUND",
+     PLANT_POOL_BY_PREFIX_GRANT, 3},
 };
 enum { SCHEDULE_COUNT = sizeof schedules / sizeof schedules[0] };
 
 /* Returns whether the expected check, or none, has failed. */
 static bool perform(const struct schedule *schedule, bool is_planted)
 {
-    struct play play = {0};
+    struct play play;
     plant_set(is_planted ? schedule->plant : PLANT_NONE);
-    calm_init(&play.calm, &(struct calm_options){.code = "repl:3",
-                                                 .host_count = schedule->host_count,
-                                                 .spare_count = 1,
-                                                 .shard_count = 4,
-                                                 .reconfigurer_count = 3,
-                                                 .editor_count = 2,
-                                                 .has_roles = strcmp(schedule->check, "access") == 0});
-    play.sim = play.calm.sim;
+    open_play(&play, (struct calm_options){.code = "repl:3",
+                                           .host_count = schedule->host_count,
+                                           .spare_count = 1,
+                                           .shard_count = 4,
+                                           .has_roles = strcmp(schedule->check, "access") == 0});
     schedule->play(&play);
     sim_pass(play.sim, 100 * MS);
     if (!play.sim->is_broken && schedule->host_count == 3)
         editors_settle(play.sim);
     const struct sim_report *report = &play.calm.report;
-    printf("%-22s %-9s %s\n", plant_info(is_planted ? schedule->plant : PLANT_NONE)->name, report->broken, report->why);
+    if (report->broken[0])
+        printf("%-22s %-7s %s\n", plant_info(is_planted ? schedule->plant : PLANT_NONE)->name, report->broken,
+               report->why);
     sim_destroy(play.sim);
     plant_set(PLANT_NONE);
-    return strcmp(report->broken, is_planted ? schedule->check : "") == 0;
+    return is_planted ? strcmp(report->broken, schedule->check) == 0 && strstr(report->why, schedule->why)
+                      : !report->broken[0];
 }
 
 static void each_schedule_fails_only_with_its_planted_bug(void **state)
@@ -328,11 +340,46 @@ static void every_planted_bug_of_the_map_has_a_schedule(void **state)
     }
 }
 
+/* ---------------------------------------------------------------- without a planted bug */
+
+static void one_host_moves_without_the_setting_and_all_hosts_move_with_it(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "rs:5,3", .shard_count = 2});
+    run(&play, founding);
+    calm_do(&play.calm, CLIENT, CLIENT_PUT, 0, 100);
+    addresses_move(play.sim, 0);
+    editors_settle(play.sim);
+    assert_int_equal(play.sim->moved.count, 0);
+    for (uint32_t i = 0; i < 5; i++)
+        addresses_move(play.sim, i);
+    editors_settle(play.sim);
+    assert_int_equal(play.sim->moved.count, 5);
+    assert_int_equal(calm_do(&play.calm, CLIENT, CLIENT_GET, 0, 0)->error, AREG_OK);
+    calm_fini(&play.calm);
+}
+
+static void a_key_for_one_pool_reaches_only_that_pool(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3", .has_roles = true});
+    assert_null(
+        grant_set(&play.sim->clients[CLIENT].access.grant, &(struct grant_limits){.pool_count = 1, .pools = {"a"}}));
+    run(&play, creation("a", 3));
+    assert_int_equal(calm_do(&play.calm, CLIENT, CLIENT_PUT, 0, 100)->error, AREG_EACCES);
+    assert_int_equal(use_pool(&play, CLIENT_PUT), AREG_OK);
+    calm_fini(&play.calm);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_schedule_fails_only_with_its_planted_bug),
         cmocka_unit_test(every_planted_bug_of_the_map_has_a_schedule),
+        cmocka_unit_test(one_host_moves_without_the_setting_and_all_hosts_move_with_it),
+        cmocka_unit_test(a_key_for_one_pool_reaches_only_that_pool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -117,6 +117,35 @@ static void every_planted_bug_has_a_scenario(void **state)
             fail_msg("no scenario is about the planted bug %s", plant_info((enum plant)plant)->name);
 }
 
+/* These bugs could also break a later step of their scenarios, which would show less. */
+static void bugs_of_moves_and_rescues_are_caught_for_their_own_reasons(void **state)
+{
+    (void)state;
+    static const struct {
+        enum plant plant;
+        const char *name;
+        const char *why;
+    } cases[] = {
+        {PLANT_RESUME_NO_VOTE, "finish-ends-a-proposal", "I9 failed: a finish has found nothing"},
+        {PLANT_FRAGMENT_FREED_EARLY, "shared-fragment-outlives-its-configuration", "P2 failed"},
+        {PLANT_ADOPT_UNCLAIMED, "decided-adoption-keeps-promises", "D1 failed"},
+        {PLANT_ADOPT_UNREAD, "damaged-fragment-is-not-shared", "adopted a damaged fragment"},
+        {PLANT_ADDRESS_SELF_ANNOUNCED, "backup-is-tried-out", "s2 is fenced"},
+        {PLANT_RESCUE_OPEN_SURVIVOR, "rescue-closes-every-survivor", "I4 failed: a rescue reports"},
+        {PLANT_RESCUE_OLDER_VALUE, "rescue-reports-a-lost-value", "c1 has ended: ok"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char path[512];
+        struct scenario_report report;
+        snprintf(path, sizeof path, "%s/%s.scenario", SCENARIO_FOLDER, cases[i].name);
+        plant_set(cases[i].plant);
+        scenario_run(&(struct scenario_options){.path = path}, &report);
+        plant_set(PLANT_NONE);
+        if (!strstr(report.why, cases[i].why))
+            fail_msg("%s: %s", plant_info(cases[i].plant)->name, report.why);
+    }
+}
+
 static char *read_text(const char *path)
 {
     char *text = calloc(1, 1 << 16);
@@ -512,6 +541,7 @@ int main(void)
         cmocka_unit_test(every_scenario_holds),
         cmocka_unit_test(every_scenario_fails_with_the_bugs_that_it_is_about),
         cmocka_unit_test(every_planted_bug_has_a_scenario),
+        cmocka_unit_test(bugs_of_moves_and_rescues_are_caught_for_their_own_reasons),
         cmocka_unit_test(the_manual_shows_a_file_that_is_played),
         cmocka_unit_test(what_happens_is_printed_step_by_step),
         cmocka_unit_test(the_same_file_gives_the_same_run),
