@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "core/grant_limits.h"
+#include "core/lineage.h"
 #include "server/replica/guard.h"
 #include "sim/inside.h"
 
@@ -107,6 +108,13 @@ static void forge(struct sim *sim, uint32_t client_index, uint32_t host_index, e
                                          (uint32_t)random_below(&sim->random, forged.index + 1), tag, 0};
     if (request_has_key(&request))
         request.key = slice_borrow(sim->keys[0].text, sim->keys[0].text_bytes);
+    struct lineage lineage;
+    if (sequence->shard == MAP_SHARD) { /* a put that would delete the map */
+        lineage_init_child(&lineage, (struct slice){0}, tag);
+        request.put_data.entry.lineage = lineage_slice(&lineage);
+        request.put_data.entry.value_digest = checksum_value((struct slice){0});
+        request.key = slice_borrow(MAP_KEY, strlen(MAP_KEY));
+    }
     if (!link_of(sim, client_index, host_index)->is_connected)
         return;
     sim->report->roles.forged++;

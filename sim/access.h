@@ -31,7 +31,7 @@ void access_shape(struct sim *sim, uint32_t client_index, struct op_request *req
 
 /** Send a request that no engine has made. It is about the last finalized configuration, or a forged successor. */
 void access_forge(struct sim *sim, uint32_t client_index, uint32_t host_index, enum message_kind kind);
-/** The same for a put in the map's shard. */
+/** The same for a put that deletes the map. */
 void access_forge_map(struct sim *sim, uint32_t client_index, uint32_t host_index);
 /** Reconnect the process to the address of one host, which leads to another host until the connection breaks. */
 void access_mislead(struct sim *sim, uint32_t client_index, uint32_t host_index, uint32_t other_index);

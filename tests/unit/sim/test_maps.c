@@ -256,7 +256,7 @@ static void only_a_client_reaches_the_host_of_a_deleted_pool(struct play *play)
 
 /* ---------------------------------------------------------------- roles */
 
-static void a_writer_puts_in_the_shard_of_the_map(struct play *play)
+static void a_writer_deletes_the_map(struct play *play)
 {
     run(play, new_delta);
     calm_do(&play->calm, CLIENT, CLIENT_PUT, 0, 100);
@@ -290,7 +290,7 @@ static const struct schedule {
     {a_reservation_is_replaced, "P1", "no host has finalized c0", PLANT_POOL_PUBLISH_BLIND, 3},
     {an_old_map_reaches_a_member_of_a_new_pool, "I10", "no map has dropped its pool", PLANT_CLEANUP_FUTURE_NUMBER, 3},
     {only_a_client_reaches_the_host_of_a_deleted_pool, "P5", "whose name was free", PLANT_POOL_NAME_EARLY, 3},
-    {a_writer_puts_in_the_shard_of_the_map, "access", "write in the map's shard", PLANT_MAP_BY_WRITER, 3},
+    {a_writer_deletes_the_map, "access", "write in the map's shard", PLANT_MAP_BY_WRITER, 3},
     {a_key_with_a_prefix_reads_in_a_new_pool, "access", "outside its client's grant ended with AREG_ENOTFOUND",
      PLANT_POOL_BY_PREFIX_GRANT, 3},
 };
