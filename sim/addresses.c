@@ -1,6 +1,5 @@
-/*
- * The addresses of hosts, and hosts that move. A move changes the port, and nothing answers at the old one afterwards.
- */
+#include "sim/addresses.h"
+
 #include "sim/inside.h"
 
 #include <stdlib.h>

@@ -53,6 +53,7 @@
 #include "server/store/store_memory.h"
 #include "server/tasks/tasks.h"
 #include "sim/access.h"
+#include "sim/addresses.h"
 #include "sim/allow_lists.h"
 #include "sim/calls.h"
 #include "sim/decisions.h"
@@ -60,6 +61,7 @@
 #include "sim/heartbeats.h"
 #include "sim/losses.h"
 #include "sim/maps.h"
+#include "sim/nemesis.h"
 #include "sim/repairs.h"
 #include "sim/sequence.h"
 #include "sim/sim.h"
@@ -391,19 +393,6 @@ enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t num
 /** Forget what the checks have seen on the host's disk. */
 void host_forget(struct sim *sim, uint32_t host_index);
 
-/* ---------------------------------------------------------------- addresses */
-
-/** Give the host the address that follows from its index and its number of moves. */
-void addresses_assign(struct sim *sim, uint32_t host_index);
-/** PROCESS_NONE: no host has this address now. */
-uint32_t addresses_find_host(const struct sim *sim, const char *address);
-/** Restart a running host at a new address. */
-void addresses_move(struct sim *sim, uint32_t host_index);
-/** List all moved hosts in the setting `moved`, and restart all processes with it. */
-void addresses_write_setting(struct sim *sim);
-/** Whether a configuration that is in use has no quorum at the addresses that it names. */
-bool addresses_need_setting(const struct sim *sim);
-
 /* ---------------------------------------------------------------- clients */
 
 struct sim_client {
@@ -692,32 +681,6 @@ void watch_end(struct sim *sim, const struct sim_op *op);
 /** Returns NULL if the tag has not been seen yet. */
 struct named *names_find(const struct names *names, uint32_t key_index, struct tag tag);
 void names_fini(struct names *names);
-
-/* ---------------------------------------------------------------- faults */
-
-struct nemesis {
-    uint32_t enabled;
-    bool is_over;                  /* no more faults are injected */
-    bool keeps_retired;            /* keep enough hosts of retired configurations to redirect late clients */
-    bool keeps_quorums;            /* no configuration has more members down than it tolerates */
-    unsigned down_max;             /* otherwise, the maximum number of members that are down */
-    uint32_t victim;               /* the host that loses its disk, and the first member with bit rot */
-    unsigned rot_max;              /* number of consecutive members that may have bit rot */
-    uint64_t pace_ns[FAULT_COUNT]; /* mean time between two faults of each class */
-};
-
-void nemesis_init(struct sim *sim);
-void nemesis_strike(struct sim *sim, enum fault fault);
-void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t what);
-/** End all faults. Some hosts may stay down, within the code's tolerance. */
-void nemesis_heal(struct sim *sim);
-/** Whether all hosts of genesis have registered. Until then they need each other, so none may fail permanently. */
-bool nemesis_has_begun(const struct sim *sim);
-/** Whether a host may start with an empty disk, and is sure not to be taken for a founding member. */
-bool nemesis_may_renew(const struct sim *sim, uint32_t host_index);
-/** A host's tasks send this request. Now and then a rebalancer is paused until another one has taken over. */
-void nemesis_meet_task(struct sim *sim, uint32_t host_index, const struct request *request);
-bool fault_is_on(const struct sim *sim, enum fault fault);
 
 /* ---------------------------------------------------------------- the world */
 
