@@ -1,40 +1,11 @@
-/* Runs with a disaster: an admin who follows status recovers, and the planted bugs of rescue are found. */
-#include "plant_find.h"
-#include "tests/unit/sim/history/search.h"
+/* Runs with a disaster: an admin who follows status recovers. */
+#include "sim/sim.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
 #include <cmocka.h>
-
-/* Runs are short without other faults. */
-static void expect_found(enum plant plant, const char *code, unsigned seeds_needed)
-{
-    struct sim_options options = {.seed = search_seed(),
-                                  .has_disaster = true,
-                                  .has_faults = true,
-                                  .client_count = 1,
-                                  .key_count = 8,
-                                  .op_count = 100};
-    unsigned needed[PLANT_COUNT] = {0};
-    needed[plant] = seeds_needed;
-    assert_int_equal(code_parse(code, &options.code), AREG_OK);
-    assert_int_equal(plant_find_all(&options, needed), 0);
-}
-
-static void a_rescue_that_moves_an_older_value_is_found(void **state)
-{
-    (void)state;
-    expect_found(PLANT_RESCUE_OLDER_VALUE, "rs:5,3", 50);
-}
-
-/* It needs more survivors than a majority. */
-static void a_rescue_that_reads_an_open_survivor_is_found(void **state)
-{
-    (void)state;
-    expect_found(PLANT_RESCUE_OPEN_SURVIVOR, "rs:9,5", 15);
-}
 
 static void every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster(void **state)
 {
@@ -85,8 +56,6 @@ static void a_cluster_with_a_map_is_rescued_and_restored(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_rescue_that_moves_an_older_value_is_found),
-        cmocka_unit_test(a_rescue_that_reads_an_open_survivor_is_found),
         cmocka_unit_test(every_kind_of_disaster_occurs_and_ends_in_a_healthy_cluster),
         cmocka_unit_test(a_cluster_with_a_map_is_rescued_and_restored),
     };

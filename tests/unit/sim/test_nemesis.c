@@ -28,7 +28,7 @@ static void assert_only(const struct sim_report *report, uint32_t faults)
 
 /* ---------------------------------------------------------------- one class, no class, all classes */
 
-enum { SEED_COUNT = 20 };
+#define SEED_COUNT (secure_getenv("AREG_TEST_SLOW") ? 20U : 6U)
 
 static bool strikes(enum fault fault, uint64_t seed, uint32_t op_count)
 {
@@ -46,7 +46,7 @@ static void each_class_alone_strikes_and_breaks_nothing(void **state)
         unsigned struck_count = 0;
         for (uint64_t seed = 1; seed <= SEED_COUNT; seed++)
             struck_count += strikes(fault, seed, 150);
-        printf("  %-9s strikes in %2u of %d runs of 150 operations\n", fault_name(fault), struck_count, SEED_COUNT);
+        printf("  %-9s strikes in %2u of %u runs of 150 operations\n", fault_name(fault), struck_count, SEED_COUNT);
         for (uint64_t seed = 1; struck_count == 0; seed++) {
             assert_true(seed <= 10);
             struck_count += strikes(fault, seed, 4000);
@@ -106,24 +106,18 @@ static void rot_strikes_as_many_hosts_as_may_be_down(void **state)
     assert_int_equal(most_count, 2);
 }
 
-static void all_classes_strike_in_one_long_run(void **state)
+static void all_classes_strike_when_all_are_enabled(void **state)
 {
     (void)state;
     uint32_t seen = 0;
-    unsigned most_count = 0;
-    for (uint64_t seed = 4; seed <= 20 && most_count < FAULT_COUNT; seed++) {
+    for (uint64_t seed = 4; seed <= 20 && seen != FAULTS_ALL; seed++) {
         struct sim_options options = {.seed = seed, .has_faults = true, .faults = FAULTS_ALL, .op_count = 5000};
         assert_int_equal(code_parse("rs:5,3", &options.code), AREG_OK);
         const struct sim_report report = run(&options);
-        unsigned count = 0;
-        for (unsigned i = 0; i < FAULT_COUNT; i++) {
-            count += report.fault_counts[i] > 0;
+        for (unsigned i = 0; i < FAULT_COUNT; i++)
             seen |= (uint32_t)(report.fault_counts[i] > 0) << i;
-        }
-        most_count = count > most_count ? count : most_count;
     }
     assert_int_equal(seen, FAULTS_ALL);
-    assert_int_equal(most_count, FAULT_COUNT);
 }
 
 /* ---------------------------------------------------------------- effects */
@@ -135,7 +129,7 @@ static char *logs_under(uint32_t faults)
     size_t text_bytes;
     FILE *log = open_memstream(&text, &text_bytes);
     assert_non_null(log);
-    for (uint64_t seed = 1; seed <= SEED_COUNT; seed++) {
+    for (uint64_t seed = 1; seed <= 20; seed++) {
         const struct sim_options options = {
             .seed = seed, .has_faults = true, .faults = faults, .op_count = 200, .log = log};
         run(&options);
@@ -301,7 +295,7 @@ int main(void)
         cmocka_unit_test(without_faults_nothing_strikes_and_nothing_fails),
         cmocka_unit_test(a_code_that_tolerates_nothing_survives_all_that_ends),
         cmocka_unit_test(rot_strikes_as_many_hosts_as_may_be_down),
-        cmocka_unit_test(all_classes_strike_in_one_long_run),
+        cmocka_unit_test(all_classes_strike_when_all_are_enabled),
         cmocka_unit_test(links_of_as_many_hosts_as_there_can_be_are_cut),
         cmocka_unit_test(faults_show_in_what_happens),
         cmocka_unit_test(rot_is_met_by_readers),

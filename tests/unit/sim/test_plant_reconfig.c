@@ -28,6 +28,34 @@ static void every_planted_bug_is_found(void **state)
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
+/* Runs with a disaster are short without other faults. */
+static void expect_found(enum plant plant, const char *code, unsigned seed_count)
+{
+    struct sim_options options = {.seed = search_seed(),
+                                  .has_disaster = true,
+                                  .has_faults = true,
+                                  .client_count = 1,
+                                  .key_count = 8,
+                                  .op_count = 100};
+    unsigned needed[PLANT_COUNT] = {0};
+    needed[plant] = seed_count;
+    assert_int_equal(code_parse(code, &options.code), AREG_OK);
+    assert_int_equal(plant_find_all(&options, needed), 0);
+}
+
+static void a_rescue_that_moves_an_older_value_is_found(void **state)
+{
+    (void)state;
+    expect_found(PLANT_RESCUE_OLDER_VALUE, "rs:5,3", 50);
+}
+
+/* It needs more survivors than a majority. */
+static void a_rescue_that_reads_an_open_survivor_is_found(void **state)
+{
+    (void)state;
+    expect_found(PLANT_RESCUE_OPEN_SURVIVOR, "rs:9,5", 15);
+}
+
 static void nothing_is_found_where_nothing_is_planted(void **state)
 {
     (void)state;
@@ -44,6 +72,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_planted_bug_is_found),
+        cmocka_unit_test(a_rescue_that_moves_an_older_value_is_found),
+        cmocka_unit_test(a_rescue_that_reads_an_open_survivor_is_found),
         cmocka_unit_test(nothing_is_found_where_nothing_is_planted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
