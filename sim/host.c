@@ -199,7 +199,7 @@ static void answer_read(struct sim *sim, const struct request *request, const st
         heartbeats_take_roll_call(sim, host_index, txn, request, &reply);
     watch_told(sim, host_index, watch_answer(sim, host_index, txn, request, &reply));
     connection_answer(sim, to, &reply);
-    if (request->kind == MESSAGE_GET_DATA)
+    if (request->kind == MESSAGE_GET_DATA && process_counts_costs(sim, to->client_index))
         sim->report->payload_bytes_answered += reply.payload.bytes;
     slice_unref(&reply.payload);
     store_abort(txn);

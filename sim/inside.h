@@ -421,6 +421,8 @@ struct sim_client {
 };
 
 enum process_role process_role(const struct sim *sim, uint32_t client_index);
+/** Whether its payloads count as costs of reads and writes. Maps and rebalancing would dwarf those of clients. */
+bool process_counts_costs(const struct sim *sim, uint32_t client_index);
 /** "c3", "r1", "s2" for the agent of s2. */
 const char *process_name(const struct sim *sim, uint32_t client_index, char name[PROCESS_NAME_BYTES]);
 /** Create the process's client engine with these seed addresses. */

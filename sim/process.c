@@ -15,6 +15,11 @@ enum process_role process_role(const struct sim *sim, uint32_t client_index)
     return client_index - sim->options.client_count < sim->options.reconfigurer_count ? ROLE_RECONFIGURER : ROLE_AGENT;
 }
 
+bool process_counts_costs(const struct sim *sim, uint32_t client_index)
+{
+    return !sim_has_map(sim) || process_role(sim, client_index) == ROLE_CLIENT;
+}
+
 const char *process_name(const struct sim *sim, uint32_t client_index, char name[PROCESS_NAME_BYTES])
 {
     const enum process_role role = process_role(sim, client_index);
@@ -114,7 +119,8 @@ static void send_requests(struct sim *sim, uint32_t client_index)
         maps_sent(sim, &send.request);
         decisions_sent(sim, client_index, &send.request);
         access_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
-        sim->report->payload_bytes_sent += send.request.payload.bytes;
+        if (process_counts_costs(sim, client_index))
+            sim->report->payload_bytes_sent += send.request.payload.bytes;
         if (sim->listener)
             sim->listener->on_request(client_index, &send.request, sim->listener->arg);
     }
