@@ -160,7 +160,7 @@ if [[ $background_pid ]]; then
     background_pid=
     for preset in "${presets[@]}"; do
         log=build/$preset/test-background.log
-        [[ -e $log ]] && grep -qvE "$noise" "$log" || continue
+        grep -sqvE "$noise" "$log" || continue
         echo "test: $preset, in the background"
         grep -vE "$noise" "$log"
         count_tests "$log"

@@ -79,7 +79,7 @@ class OnCluster(unittest.TestCase):
         told = []
         for count in range(4, 12):  # from too few descriptors for a handle to enough for an answer
             arguments = ["prlimit", f"--nofile={count}", harness.program("areg"), "ping", "--seeds", self.cluster.seeds]
-            told.append(subprocess.run(arguments, capture_output=True, timeout=30).stderr)
+            told.append(subprocess.run([*arguments, "--timeout", "500"], capture_output=True, timeout=30).stderr)
         self.assertTrue(any(b"no file descriptor" in text for text in told), told)
 
     def test_a_missing_key_exits_3_and_leaves_the_file_as_it_was(self):
