@@ -97,6 +97,7 @@ areg_cluster_test(security)
 areg_cluster_test(torture LABELS repeats)
 # Where the compiler has forgotten the release, most of its time is for building that.
 areg_cluster_test(upgrade WAITS LABELS repeats)
+set_property(TEST cluster.upgrade APPEND PROPERTY ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1) # it has one core
 areg_cluster_test(upgrade_first LABELS repeats)
 set_tests_properties(cluster.upgrade cluster.upgrade_first PROPERTIES SKIP_RETURN_CODE 77)
 # An areg-lab that binds each function at its first call, so that it starts with an old library that lacks some.
