@@ -450,8 +450,9 @@ void host_commit(struct sim *sim, uint32_t host_index)
     trace(sim, TRACE_COMMIT, host_index, error, 0, 0);
     replica_settle(host->replica, error == AREG_OK);
     const uint64_t serial = host->snapshot->map->serial;
-    const bool has_news = replica_has_news_for_worker(host->replica);
-    if (replica_has_changed_configs(host->replica))
+    const bool has_changed = replica_has_changed_configs(host->replica);
+    const bool has_news = has_changed || replica_has_news_for_worker(host->replica);
+    if (has_changed)
         publish_configs(host);
     CHECK(error == AREG_OK || error == AREG_EFULL || error == AREG_EIO);
     if (error == AREG_EFULL) {

@@ -130,9 +130,10 @@ bool map_disaster_apply(const struct sim *sim, const struct sim_rescue *rescue, 
             return false;
     for (unsigned i = 0; i < rescue->named.host_count; i++) {
         const struct host_id *id = &rescue->named.hosts[i];
-        if (map_host_index(edit->map, id) < 0)
+        const int position = map_host_index(edit->map, id);
+        if (position < 0)
             continue;
-        const bool is_replaced = rescue->successors[i] != PROCESS_NONE;
+        const bool is_replaced = rescue->successors[i] != PROCESS_NONE && edit->map->hosts[position].weight > 0;
         const struct map_host host =
             is_replaced ? editor_describe_host(sim, rescue->successors[i], 0) : (struct map_host){0};
         if (!(is_replaced ? map_edit_replace_host(edit, id, &host) : map_edit_remove_host(edit, id)))

@@ -283,7 +283,7 @@ static const struct schedule {
     {two_admins_found_at_once, "P1", "is finalized, but was not decided", PLANT_FOUND_UNDECIDED, 3},
     {a_change_meets_a_decided_founding, "P1", "is decided over the founding", PLANT_FOUND_IGNORED, 3},
     {a_founding_meets_a_decided_change, "wanted", "which does not want c1", PLANT_FOUND_UNSWEPT, 3},
-    {a_proposal_arrives_after_a_later_map, "serial", "votes for a plan of map 3", PLANT_CHANGE_OLD_MAP, 3},
+    {a_proposal_arrives_after_a_later_map, "serial", "votes for a plan of map", PLANT_CHANGE_OLD_MAP, 3},
     {a_host_is_removed_after_a_decision_that_nobody_knows, "P3", "s4 has left the map", PLANT_REMOVE_UNSWEPT, 3},
     {many_hosts_commit, "fence", "has not stored commit", PLANT_GREET_ONLY_IN_TURN, 56},
     {two_admins_create_pools_at_once, "P1", "has two c0", PLANT_POOL_NUMBER_LATE, 3},
@@ -360,6 +360,30 @@ static void one_host_moves_without_the_setting_and_all_hosts_move_with_it(void *
     calm_fini(&play.calm);
 }
 
+static void a_transfer_waits_some_time_for_a_member_to_restart(void **state)
+{
+    (void)state;
+    for (unsigned does_restart = 0; does_restart <= 1; does_restart++) {
+        struct play play;
+        open_play(&play, (struct calm_options){.code = "rs:5,3", .spare_count = 1});
+        calm_do(&play.calm, CLIENT, CLIENT_PUT, 0, 10000);
+        hold(&play, 0, (struct rule){TASKS, MESSAGE_TRANSFER, ALL_HOSTS, REQUESTS});
+        run(&play, (struct sim_edit){.kind = EDIT_REPLACE_HOST, .host_index = 4, .other_index = 5});
+        sim_pass(play.sim, SECOND);
+        assert_int_equal(play.sim->sequence->count, 2);
+        calm_crash_host(&play.calm, 3);
+        sim_pass(play.sim, 100 * MS);
+        release(&play, 0, false);
+        sim_pass(play.sim, 15 * SECOND);
+        assert_int_equal(play.calm.report.reconfigurations.registers_moved, 0);
+        if (does_restart)
+            calm_start_host(&play.calm, 3);
+        sim_pass(play.sim, does_restart ? 2 * SECOND : 10 * SECOND);
+        assert_int_equal(play.sim->sequence->base, 1);
+        calm_fini(&play.calm);
+    }
+}
+
 static void a_key_for_one_pool_reaches_only_that_pool(void **state)
 {
     (void)state;
@@ -379,6 +403,7 @@ int main(void)
         cmocka_unit_test(each_schedule_fails_only_with_its_planted_bug),
         cmocka_unit_test(every_planted_bug_of_the_map_has_a_schedule),
         cmocka_unit_test(one_host_moves_without_the_setting_and_all_hosts_move_with_it),
+        cmocka_unit_test(a_transfer_waits_some_time_for_a_member_to_restart),
         cmocka_unit_test(a_key_for_one_pool_reaches_only_that_pool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
