@@ -111,7 +111,7 @@ static const struct plant_info plants[] = {
                                .needs_calls = true},
     [PLANT_GREET_ONLY_IN_TURN] = {"greet-only-in-turn",
                                   "a host greets only the next contacts in turn, also after a commit",
-                                  .needs_map = true},
+                                  .scenario = "schedule", .needs_map = true},
     [PLANT_FOUND_UNDECIDED] = {"found-undecided", "the map's c0 is finalized before it is decided (P1)",
                                .needs_map = true},
     [PLANT_FOUND_IGNORED] = {"found-ignored", "a proposer without a map ignores an accepted founding (P1)",
@@ -122,12 +122,14 @@ static const struct plant_info plants[] = {
     [PLANT_POOL_NUMBER_LATE] = {"pool-number-late", "a pool's shards are created before its number is reserved (P1)",
                                 .needs_map = true},
     [PLANT_POOL_PUBLISH_BLIND] = {"pool-publish-blind", "a pool is set ready although its reservation is gone",
-                                  .needs_map = true},
+                                  .scenario = "schedule", .needs_map = true},
     [PLANT_CLEANUP_FUTURE_NUMBER] = {"cleanup-future-number", "a host with an old map deletes a later pool",
                                      .needs_map = true},
     [PLANT_POOL_NAME_EARLY] = {"pool-name-early", "a deleted pool's name is free at once (P5)", .needs_map = true},
-    [PLANT_MAP_BY_WRITER] = {"map-by-writer", "a writer's key may write the map", .needs_map = true},
-    [PLANT_POOL_BY_PREFIX_GRANT] = {"pool-by-prefix-grant", "a key with prefixes reaches new pools", .needs_map = true},
+    [PLANT_MAP_BY_WRITER] = {"map-by-writer", "a writer's key may write the map", .needs_roles = true,
+                             .needs_map = true},
+    [PLANT_POOL_BY_PREFIX_GRANT] = {"pool-by-prefix-grant", "a key with prefixes reaches new pools",
+                                    .needs_roles = true, .needs_map = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

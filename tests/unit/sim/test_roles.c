@@ -22,7 +22,7 @@ static void every_planted_bug_is_found(void **state)
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_roles &&
                                                       !plant_info(plant)->needs_restores &&
-                                                      !plant_info(plant)->scenario);
+                                                      !plant_info(plant)->needs_map && !plant_info(plant)->scenario);
     const struct sim_options options = {.seed = search_seed(), .roles = SIM_ROLES_ON, .op_count = 400};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
