@@ -366,6 +366,8 @@ struct reconfigure_progress {
     uint64_t register_count; /* moved so far */
     uint64_t bytes;          /* network traffic so far */
     uint32_t stuck_count;    /* registers whose last move failed */
+    bool is_paused;          /* as the workers report it */
+    uint64_t bytes_per_s;    /* the same */
     struct voters missing;   /* members (of the target, or of the current configuration) that are waited for */
 };
 /** False if there is no such operation under way. */

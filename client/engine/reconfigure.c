@@ -740,6 +740,8 @@ void reconfigure_progress(const struct operation *operation, struct reconfigure_
         progress->register_count = all.register_count;
         progress->bytes = all.bytes;
         progress->stuck_count = all.stuck_count;
+        progress->is_paused = all.is_paused;
+        progress->bytes_per_s = all.bytes_per_s;
     }
     if (operation->ask.config)
         progress->missing = ask_missing(&operation->ask);

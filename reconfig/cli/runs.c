@@ -77,6 +77,7 @@ static void begin_run(struct runs *runs, struct run *run)
     }
     const struct ticket how = {.outcome = end_run, .arg = run};
     run->changed_ns = clock_now_ns();
+    run->bytes_per_s = runs->bytes_per_s;
     run->error = ticket_begin(runs->admin->inquiry->client, &op, &how, &run->ticket);
     run->state = run->error ? RUN_ENDED : RUN_UNDER_WAY;
 }
@@ -319,6 +320,16 @@ static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
         give_up(runs, run, stall.end, stall.text);
 }
 
+/* `throttle` reaches only the pending shards. Their workers report the new limit, which the later runs then take. */
+static void follow_throttle(struct runs *runs, const struct run *run, const struct reconfigure_progress *progress)
+{
+    const uint64_t before = run->progress.bytes_per_s;
+    const bool is_first_report = before == 0 && progress->bytes_per_s == run->bytes_per_s;
+    if (run->plan && progress->is_own && progress->step == RECONFIGURE_TRANSFERRING &&
+        progress->bytes_per_s != before && !is_first_report)
+        runs->bytes_per_s = progress->bytes_per_s;
+}
+
 static void look_at_run(struct runs *runs, struct run *run)
 {
     struct ticket *ticket = ticket_find(runs->admin->inquiry->client, run->ticket);
@@ -333,6 +344,7 @@ static void look_at_run(struct runs *runs, struct run *run)
     /* A worker that waits for its rate limit goes on reporting bytes, even when it has lost its quorum. */
     if (progress.bytes != run->progress.bytes)
         runs->changed_ns = now_ns;
+    follow_throttle(runs, run, &progress);
     run->progress = progress;
     if (runs->is_trial && progress.step > RECONFIGURE_JOINING)
         give_up(runs, run, RUN_END_INTERRUPTED, ""); /* It has met another change, and would complete it. */
@@ -363,12 +375,16 @@ void runs_run(struct runs *runs)
     unsigned begun_count = 0;
     for (;;) {
         unsigned active_count = 0;
-        for (unsigned i = 0; i < begun_count; i++) {
-            active_count += runs->at[i].state == RUN_UNDER_WAY;
-            if (runs->at[i].state == RUN_UNDER_WAY)
-                look_at_run(runs, &runs->at[i]);
+        bool is_paused = false;
+        for (struct run *run = runs->at; run < runs->at + begun_count; run++) {
+            active_count += run->state == RUN_UNDER_WAY;
+            is_paused |= run->state == RUN_UNDER_WAY ? run->progress.is_paused : run->end == RUN_END_PAUSED;
+            if (run->state == RUN_UNDER_WAY)
+                look_at_run(runs, run);
         }
-        while (active_count < RUNS_AT_ONCE && begun_count < runs->count && !runs->was_interrupted) {
+        if (is_paused && active_count == 0 && begun_count < runs->count)
+            interrupt(runs, begun_count);
+        while (active_count < RUNS_AT_ONCE && begun_count < runs->count && !runs->was_interrupted && !is_paused) {
             struct run *run = &runs->at[begun_count++];
             begin_run(runs, run);
             active_count += run->state == RUN_UNDER_WAY;

@@ -29,6 +29,7 @@ struct run {
     struct config before;        /* the finalized configuration at its start */
     enum run_state state;
     uint64_t ticket;
+    uint64_t bytes_per_s; /* the rate limit that it began with */
     enum run_end end;
     enum areg_error error; /* AREG_ECANCELED: interrupted */
     char detail[512];
@@ -46,7 +47,7 @@ struct runs {
     struct admin *admin;
     unsigned count;
     struct run *at;
-    uint64_t bytes_per_s; /* rate limit of each worker; 0: none */
+    uint64_t bytes_per_s; /* rate limit of each worker in the next runs; 0: none. It follows `throttle` */
     uint64_t map_serial;  /* that hosts are shown; 0: the cluster has no map */
     bool is_trial;        /* end each run when its hosts have shown that they reach each other, and propose nothing */
     /* Called periodically; returning false interrupts all runs. May be NULL. */
@@ -66,7 +67,7 @@ void run_skip(struct run *run);
 
 /**
  * Carry out all runs, RUNS_AT_ONCE at a time, and update their shards. A run without progress within the timeout ends
- * with AREG_EUNAVAIL.
+ * with AREG_EUNAVAIL. No run begins while one is paused.
  */
 void runs_run(struct runs *runs);
 bool runs_have_met_map(const struct runs *runs);
