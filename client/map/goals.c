@@ -161,10 +161,11 @@ static void begin_recreating(struct map_job *job)
 
 static void after_reading_earlier(struct map_job *job)
 {
-    struct map *found = job->got && job->got->serial == job->options.serial ? job->got : client_map(job->client);
+    struct map *const present = client_map(job->client);
+    struct map *found = job->options.serial < present->serial ? job->got : present;
     if (job_has_failed(job))
         return;
-    if (found->serial != job->options.serial) {
+    if (!found || found->serial > job->options.serial || job->options.serial > present->serial) {
         job_fail(job, AREG_ENOTFOUND, "map %" PRIu64 " is not kept", job->options.serial);
         return;
     }

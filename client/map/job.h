@@ -27,7 +27,7 @@ enum map_goal {
      * AREG_EUNAVAIL: that copy is behind, too.
      */
     MAP_READ,
-    /* The map with the number `serial`, which is not handed to the engine. AREG_ENOTFOUND: it is not kept. */
+    /* The kept map `serial`, or an earlier one in its place, after a leap. AREG_ENOTFOUND: there is neither. */
     MAP_READ_EARLIER,
     /*
      * Found the map, or complete a founding. `edited` is map 0 with the present hosts (racks, weights, incarnations),
