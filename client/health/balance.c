@@ -24,7 +24,7 @@ bool host_is_obstacle(const struct map *map, unsigned position, const struct clu
         snprintf(why, room, "%s denies access: %s", id, denial_sentence(asked->denial));
     else if (!asked || !host_is_there(asked))
         snprintf(why, room,
-                 map_can_spare(map, &lost)
+                 map_can_spare(map, &lost, view)
                      ? "%s does not answer: start it, or run: areg-reconfig host remove %s"
                      : "%s does not answer: start it, or run: areg-reconfig apply replace %s NEW@ADDRESS",
                  id, id);
@@ -85,8 +85,27 @@ struct host_slots host_slots_of(const struct cluster_view *view, const struct ho
     return slots;
 }
 
+/* The data of hosts that do not answer is estimated from their weights. */
+static bool has_room_without(const struct map *map, const struct host_set *lost, const struct cluster_view *view)
+{
+    double all_weight = 0;
+    double weight = 0;
+    double used_bytes = 0;
+    double capacity_bytes = 0;
+    for (unsigned i = 0; i < map->host_count; i++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &map->hosts[i].id);
+        all_weight += map->hosts[i].weight;
+        if (!host || host_set_has(lost, i) || host_capacity_bytes(host) == 0 || map->hosts[i].weight == 0)
+            continue;
+        weight += map->hosts[i].weight;
+        used_bytes += (double)host->facts.used_bytes;
+        capacity_bytes += (double)host_capacity_bytes(host);
+    }
+    return used_bytes * all_weight <= capacity_bytes * weight;
+}
+
 /* The map's own pool takes a smaller code by itself. */
-bool map_can_spare(const struct map *map, const struct host_set *lost)
+bool map_can_spare(const struct map *map, const struct host_set *lost, const struct cluster_view *view)
 {
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         unsigned count = 0;
@@ -95,7 +114,7 @@ bool map_can_spare(const struct map *map, const struct host_set *lost)
         if (map_pool_is_chosen(pool, NULL) && count < pool->pool.code.n)
             return false;
     }
-    return true;
+    return has_room_without(map, lost, view);
 }
 
 /* ---------------------------------------------------------------- capacity */
@@ -125,16 +144,6 @@ struct repair {
     double taken_counts[HOST_COUNT_MAX];
 };
 
-/* The members of a shard in the rack of a host. A host without a rack is a rack of its own. */
-static unsigned count_in_rack(const struct map *map, const uint8_t *members, unsigned n, unsigned host)
-{
-    const char *rack = map->hosts[host].rack;
-    unsigned count = 0;
-    for (unsigned i = 0; i < n; i++)
-        count += members[i] == host || (rack[0] && strcmp(map->hosts[members[i]].rack, rack) == 0);
-    return count;
-}
-
 /* As placement does on average: by weight, among the hosts whose racks would not get too many members of the shard. */
 static void share_slot(struct repair *repair, const struct map_pool *pool, const uint8_t *members)
 {
@@ -143,7 +152,8 @@ static void share_slot(struct repair *repair, const struct map_pool *pool, const
     unsigned other_count = 0;
     unsigned rack_count_max = 0;
     for (unsigned i = 0; i < pool->pool.code.n; i++) {
-        rack_count_max = (unsigned)u64_max(rack_count_max, count_in_rack(map, members, pool->pool.code.n, members[i]));
+        rack_count_max =
+            (unsigned)u64_max(rack_count_max, map_count_in_rack(map, members, pool->pool.code.n, members[i]));
         others[other_count] = members[i];
         other_count += members[i] != repair->lost;
     }
@@ -154,7 +164,7 @@ static void share_slot(struct repair *repair, const struct map_pool *pool, const
         for (unsigned i = 0; i < map->host_count; i++) {
             const bool may_take = repair->up[i] && map_pool_may_use(map, pool, i) &&
                                   !memchr(members, (int)i, pool->pool.code.n) &&
-                                  count_in_rack(map, others, other_count, i) < rack_count_max;
+                                  map_count_in_rack(map, others, other_count, i) < rack_count_max;
             weights[i] = may_take ? map->hosts[i].weight : 0;
             sum += weights[i];
         }

@@ -26,8 +26,8 @@ struct host_slots {
 };
 struct host_slots host_slots_of(const struct cluster_view *view, const struct host_asked *host);
 
-/** Whether each pool of a founded map still has enough hosts for its code without these. */
-bool map_can_spare(const struct map *map, const struct host_set *lost);
+/** Whether each pool of a founded map has enough hosts without the `lost` ones, and these have room for the data. */
+bool map_can_spare(const struct map *map, const struct host_set *lost, const struct cluster_view *view);
 
 /** The used and the free bytes together; 0: unknown. `host` may be NULL. */
 uint64_t host_capacity_bytes(const struct host_asked *host);

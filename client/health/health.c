@@ -86,7 +86,7 @@ static struct config_health judge_members(const struct evidence *evidence, const
         if (!host)
             continue;
         voters_add(&health.up, i);
-        if (health_is_full(config->code, i, host))
+        if (config->shard != MAP_SHARD && health_is_full(config->code, i, host)) /* Full hosts store the map, too. */
             voters_add(&health.full, i);
         note_lack(&health, i, lack_in_shard(host, config->shard));
         for (unsigned j = 0; j < i; j++)

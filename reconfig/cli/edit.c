@@ -1,6 +1,7 @@
 #include "reconfig/cli/edit.h"
 
 #include "client/health/balance.h"
+#include "client/health/findings.h"
 #include "core/address.h"
 #include "core/check.h"
 #include "reconfig/cli/checks.h"
@@ -195,6 +196,8 @@ static enum exit_code prepare(struct edit *edit)
         code = check_pool(edit);
     if (!code)
         code = make(edit, newcomers);
+    if (edit->made.short_pool && findings_worst_health(&edit->view) == HEALTH_STOPPED)
+        call_warn(admin->call, "some shards are unavailable, and may need a rescue; see: areg-reconfig status");
     if (!code && edit->is_apply)
         code = check_as_apply(edit);
     if (!code && edit->base->serial == 0)
@@ -210,6 +213,7 @@ static void forget(struct edit *edit)
 {
     proposal_fini(&edit->proposal);
     map_edit_fini(&edit->made);
+    edit->made.short_pool = NULL;
     view_drop(&edit->view);
     map_unref(edit->base);
     edit->base = NULL;

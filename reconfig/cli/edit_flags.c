@@ -17,7 +17,8 @@ static struct rows rows_of(struct edit_flags *to)
 {
     return (struct rows){{
         {EDIT_HOST_ADD | EDIT_HOST_SET,
-         {"rack", 0, FLAG_TEXT, &to->rack, "RACK", "the hosts' rack; a shard's members are in different racks", 0, 0}},
+         {"rack", 0, FLAG_TEXT, &to->rack, "RACK",
+          "the hosts' rack; a shard's members are spread evenly over the racks", 0, 0}},
         {EDIT_HOST_ADD | EDIT_HOST_SET,
          {"weight", 0, FLAG_COUNT, &to->weight, "N", "each host's share of the data (default: by its capacity)", 0,
           HOST_WEIGHT_MAX}},
@@ -28,8 +29,9 @@ static struct rows rows_of(struct edit_flags *to)
          {"shards", 0, FLAG_COUNT, &to->shard_count, "N", "the new pool's shards; this cannot be changed (default: 64)",
           1, MAP_SHARD_COUNT_MAX}},
         {EDIT_POOL_CREATE, {"plain", 0, FLAG_SWITCH, &to->is_plain, NULL, "a plain pool: the last write wins", 0, 0}},
-        {EDIT_POOL_CREATE,
-         {"decided", 0, FLAG_SWITCH, &to->is_decided, NULL, "a decided pool, for compare-and-set", 0, 0}},
+        {EDIT_POOL_CREATE | EDIT_POOL_SET,
+         {"decided", 0, FLAG_SWITCH, &to->is_decided, NULL,
+          "a decided pool, for compare-and-set; this cannot be undone", 0, 0}},
         {EDIT_POOL_DELETE, {"yes", 0, FLAG_SWITCH, &to->is_confirmed, NULL, "really delete the pool's values", 0, 0}},
         {EDIT_HOST | EDIT_POOL,
          {"message", 'm', FLAG_TEXT, &to->reason, "WHY", "a note for areg-reconfig history", 0, 0}},
@@ -67,6 +69,8 @@ enum exit_code edit_flags_check(const struct admin *admin, enum edit_verb verb, 
 {
     const struct call *call = admin->call;
     const struct rows rows = rows_of(flags);
+    if (verb == EDIT_POOL_SET && flags->shard_count != NOT_GIVEN)
+        return call_fail_usage(call, "the shards of a pool cannot change: create another pool, and copy the data");
     for (const struct row *row = rows.at; row < rows.at + ROW_COUNT; row++)
         if (!(row->verbs & verb) && is_given(&row->flag))
             return call_fail_usage(call, "--%s does not apply to this command", row->flag.name);

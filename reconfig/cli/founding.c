@@ -148,25 +148,35 @@ static enum areg_error await_spares(struct inquiry *inquiry, struct cluster_view
                     : AREG_OK;
 }
 
-enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view)
+/* `*map` is the register's map, or NULL. The hosts' copies may be later: another admin may just have founded it. */
+static enum exit_code survey(struct admin *admin, struct map **map, struct cluster_view *view)
 {
-    *view = (struct cluster_view){0};
-    enum exit_code code = admin_read_map(admin, map);
-    if (!code)
-        code = admin_take_view(admin, VIEW_ALL_LIST, view);
-    if (!code)
-        code = shards_check_access(admin, &view->shards);
+    enum exit_code code = admin_take_view(admin, VIEW_ALL_LIST, view);
     if (!code)
         code = admin_fail(admin, await_spares(admin->inquiry, view));
     if (code)
         return code;
     hosts_take_facts(view->hosts, view->host_count);
-    if (map_is_founded(*map))
-        return EXIT_CODE_OK;
+    if (*map && map_is_founded(*map))
+        return shards_check_access(admin, &view->shards);
     map_unref(*map);
-    /* Another admin may have founded the map between the two reads. */
     *map = map_is_founded(view->shards.map) ? map_ref(view->shards.map) : NULL;
     return *map ? EXIT_CODE_OK : forecast_map(admin, view, map);
+}
+
+enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view)
+{
+    *view = (struct cluster_view){0};
+    const enum exit_code code = admin_read_map(admin, map);
+    return code ? code : survey(admin, map, view);
+}
+
+enum exit_code admin_survey_quickly(struct admin *admin, struct map **map, struct cluster_view *view)
+{
+    if (admin->call->flags.timeout_ms == TIMEOUT_MS_LONG)
+        admin->call->flags.timeout_ms = TIMEOUT_MS_QUICK;
+    *map = NULL;
+    return survey(admin, map, view);
 }
 
 /* ---------------------------------------------------------------- carrying it out */

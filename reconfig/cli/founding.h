@@ -9,6 +9,8 @@
  * with the serial number 0. Drop `map` and `view` in any case.
  */
 enum exit_code admin_survey(struct admin *admin, struct map **map, struct cluster_view *view) MUST_USE;
+/** The same with the latest copy of the map that a host has, and without a long wait for quorums. */
+enum exit_code admin_survey_quickly(struct admin *admin, struct map **map, struct cluster_view *view) MUST_USE;
 /** Add the reasons why the map cannot be founded now. */
 void founding_check(const struct cluster_view *view, struct problems *problems);
 /** Found the map that admin_survey() has given. */

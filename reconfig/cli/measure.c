@@ -3,6 +3,7 @@
 #include "client/lib/handle.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "reconfig/cli/sizes.h"
 #include "reconfig/plan/plan.h"
 
 #include <stdlib.h>
@@ -117,6 +118,13 @@ static void note_machines(struct measuring *measuring, const struct host_asked *
     measured->commit_max_ns = longest_sum_us * 1000 / count;
 }
 
+static void set_size(struct measured *measured, double register_count, double bytes)
+{
+    measured->register_count =
+        (uint64_t)(register_count < REGISTER_COUNT_MAX ? register_count + 0.5 : REGISTER_COUNT_MAX);
+    measured->value_bytes = register_count >= 1 ? value_bytes_of(bytes / register_count) : 0;
+}
+
 static void note_registers(const struct measuring *measuring, const struct host_asked *hosts, unsigned host_count)
 {
     double register_count = 0;
@@ -128,9 +136,26 @@ static void note_registers(const struct measuring *measuring, const struct host_
         register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
         bytes += shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * shard->current.code.k;
     }
-    measuring->measured->register_count =
-        (uint64_t)(register_count < REGISTER_COUNT_MAX ? register_count + 0.5 : REGISTER_COUNT_MAX);
-    measuring->measured->value_bytes = register_count >= 1 ? value_bytes_of(bytes / register_count) : 0;
+    set_size(measuring->measured, register_count, bytes);
+}
+
+/* The hosts' totals are those of all pools, so one pool among several is measured by its keys. */
+static enum areg_error measure_pool(struct inquiry *inquiry, const struct shards *shards, struct measured *measured)
+{
+    struct cluster_view view = {.shards = *shards};
+    struct pool_size sizes[POOL_COUNT_MAX + 1] = {0};
+    enum areg_error error =
+        shards_ask_hosts(inquiry, shards, inquiry_answer_ns(inquiry), &view.hosts, &view.host_count);
+    if (error)
+        return error;
+    hosts_take_facts(view.hosts, view.host_count);
+    error = sizes_estimate(inquiry, &view, sizes);
+    hosts_free(view.hosts, view.host_count);
+    const struct pool_size *size =
+        &sizes[map_pool_of_shard(shards->map, inquiry->pool->shard_first) - shards->map->pools];
+    if (size->is_known && (size->value_bytes > 0 || size->register_count == 0))
+        set_size(measured, size->register_count, size->value_bytes);
+    return error;
 }
 
 /* Ask all hosts once. */
@@ -168,5 +193,7 @@ enum exit_code measure(struct admin *admin, const struct shards *shards, struct 
     }
     measure_rates(before.at, after.at, after.count, (double)(after.time_ns - before.time_ns) / 1e9, code, measured);
     settle_round_trips(&measuring);
+    if (!outcome && admin->inquiry->pool && shards->map->pool_count > 1)
+        outcome = admin_fail(admin, measure_pool(admin->inquiry, shards, measured));
     return outcome;
 }

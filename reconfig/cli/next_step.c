@@ -238,8 +238,12 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
         remedy_add(&next->if_gone, &next->rescue);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         next->moves_hosts |= host->new_address && (!host_is_there(host) || next->remedy.step == REMEDY_NONE);
-    if (next->remedy.step == REMEDY_NONE)
-        next->remedy = room_for_all(view);
+    /* With a map, resume only ends a pause. If hosts are full, they are what holds a change up. */
+    const struct map *map = shards_founded_map(&view->shards);
+    const struct remedy room = room_for_all(view);
+    if (next->remedy.step == REMEDY_NONE ||
+        (next->remedy.step == REMEDY_RESUME && map && !map->is_paused && room.step != REMEDY_NONE))
+        next->remedy = room;
 }
 
 bool next_step_rebuilds(const struct next_step *next, const struct host_id *id)
@@ -270,7 +274,7 @@ static bool is_removal(const struct next_step *next, const struct remedy *remedy
             return false;
         host_set_add(&lost, (unsigned)position);
     }
-    return map_can_spare(map, &lost);
+    return map_can_spare(map, &lost, next->view);
 }
 
 /* Ids of hosts and names of pools need no quotes, in a shell or in JSON. */
@@ -406,9 +410,8 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
     case REMEDY_RESCUE:
         print_preparation_and_command(to, next, remedy);
         if (remedy->loses_values)
-            fputs("  too few members survive to decode any value, so this only lists the lost keys; first try to bring "
-                  "back "
-                  "another member\n",
+            fputs("  in some shards, too few members survive to decode any value; first try to bring back another "
+                  "member\n",
                   to);
         else if (remedy->needs_force)
             fputs("  this keeps the newest values that are left; acknowledged writes may be missing\n", to);
@@ -417,6 +420,8 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
         break;
     case REMEDY_MAKE_ROOM:
         print_hosts(to, "make room on", remedy, ": delete values, free disk space, or raise storage.quota\n");
+        if (shards_founded_map(&next->view->shards))
+            fputs("  or start a new host, and run: areg-reconfig host add NEW@ADDRESS\n", to);
         break;
     case REMEDY_START_OVER:
         fputs("some shards cannot be rescued: start a new cluster, and import your backups\n"

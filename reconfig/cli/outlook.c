@@ -8,6 +8,7 @@
 #include "reconfig/cli/sizes.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 enum {
     FILL_PERCENT_MAX = 90,
@@ -57,13 +58,13 @@ static void add_shard(struct outlook *outlook, const struct map_pool *pool, uint
 static enum areg_error count_cost(struct outlook *outlook, struct inquiry *inquiry, const struct cluster_view *view)
 {
     const struct map *after = outlook->after;
-    double shard_bytes[POOL_COUNT_MAX + 1] = {0};
-    const enum areg_error error = sizes_estimate(inquiry, view, shard_bytes);
+    struct pool_size sizes[POOL_COUNT_MAX + 1] = {0};
+    const enum areg_error error = sizes_estimate(inquiry, view, sizes);
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
         const struct map_pool *seen = map_pool_of_shard(view->shards.map, pool->pool.shard_first);
         for (unsigned i = 0; pool->shards && pool->pool.shard_first != MAP_SHARD && i < pool->pool.shard_count; i++)
             add_shard(outlook, pool, pool->pool.shard_first + i,
-                      seen ? shard_bytes[seen - view->shards.map->pools] : 0);
+                      seen ? sizes[seen - view->shards.map->pools].shard_bytes : 0);
     }
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(after, &shard->current))
@@ -90,7 +91,9 @@ static void check_room(struct outlook *outlook, const struct host_load *host, co
         return;
     const double batch_bytes = RECEIVING_COUNT_MAX * host->bytes / host->slot_count;
     const double needed_bytes = batch_bytes < host->received_bytes ? batch_bytes : host->received_bytes;
-    const bool is_allowed = outlook->is_forced || outlook->replaces_lost;
+    /* A lost member must be replaced, unless that would fill up a host that serves other shards. */
+    const bool overflows = percent_of(host) > 100 && host->received_bytes < host->bytes;
+    const bool is_allowed = outlook->is_forced || (outlook->replaces_lost && !overflows);
     struct problems *list = is_allowed ? &outlook->notes : problems;
     char needed[UNITS_TEXT_BYTES];
     char room[UNITS_TEXT_BYTES];
@@ -113,8 +116,8 @@ static void check_obstacle(struct outlook *outlook, unsigned position, const str
 {
     const struct map *after = outlook->after;
     char why[OBSTACLE_TEXT_BYTES];
-    if (!host_is_obstacle(after, position, view, why))
-        return;
+    if (!host_is_obstacle(after, position, view, why) || (outlook->before->serial == 0 && problems->count > 0))
+        return; /* founding_check() may have named the host already. */
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
         if (!is_changed(outlook, pool) || map_pool_slot_count(pool, position) == 0)
             continue;
@@ -143,6 +146,48 @@ static void check_quorums(const struct outlook *outlook, const struct cluster_vi
     }
 }
 
+/* Racks count before weights, so hosts in a large rack may get far fewer slots than their weight asks for. */
+static void advise_on_racks(struct outlook *outlook, const struct map_pool *pool)
+{
+    const struct map *map = outlook->after;
+    const char *rack = map_pool_fatal_rack(map, pool);
+    double weight_sum = 0;
+    if (rack)
+        note(outlook, "pool %s does not tolerate the loss of rack %s; that takes more racks, or another code",
+             pool->pool.name, rack);
+    for (unsigned i = 0; i < map->host_count; i++)
+        weight_sum += map_pool_may_use(map, pool, i) ? map->hosts[i].weight : 0;
+    for (unsigned i = 0; i < map->host_count && map_pool_host_count(map, pool) > pool->pool.code.n; i++) {
+        const double share = (double)pool->pool.shard_count * pool->pool.code.n * map->hosts[i].weight / weight_sum;
+        const unsigned count = map_pool_slot_count(pool, i);
+        if (!map_pool_may_use(map, pool, i) || !map->hosts[i].rack[0] || host_set_has(&outlook->down, i) ||
+            share > pool->pool.shard_count || count + 2 > 0.8 * share)
+            continue;
+        note(outlook,
+             "pool %s gives %s only %u slots instead of %.0f, because rack %s is too large; a host without a rack "
+             "counts as a rack",
+             pool->pool.name, map->hosts[i].id.text, count, share, map->hosts[i].rack);
+        return;
+    }
+}
+
+static bool has_new_racks(const struct outlook *outlook)
+{
+    for (unsigned i = 0; i < outlook->before->host_count; i++)
+        if (strcmp(outlook->before->hosts[i].rack, outlook->after->hosts[i].rack) != 0)
+            return true;
+    return false;
+}
+
+/* A small pool beside a larger one need not spread evenly. */
+static bool has_most_shards(const struct map *map, const struct map_pool *pool)
+{
+    for (const struct map_pool *other = map->pools; other < map->pools + map->pool_count; other++)
+        if (other->pool.shard_count > pool->pool.shard_count)
+            return false;
+    return true;
+}
+
 static void advise(struct outlook *outlook, const struct map_pool *pool)
 {
     const char *name = pool->pool.name;
@@ -152,13 +197,16 @@ static void advise(struct outlook *outlook, const struct map_pool *pool)
     char code[CODE_TEXT_BYTES];
     if (has_grown && !pool->is_on_all && !is_changed(outlook, pool))
         note(outlook, "pool %s keeps its hosts; to spread it, run: areg-reconfig pool set %s --on all", name, name);
+    if (is_changed(outlook, pool) || (pool->is_on_all && has_new_racks(outlook)))
+        advise_on_racks(outlook, pool);
     if (!is_changed(outlook, pool) && !(has_grown && pool->is_on_all))
         return;
-    if (host_count > pool->pool.code.n && slot_count < EVEN_SLOT_COUNT_MIN * host_count)
+    if (host_count > pool->pool.code.n && slot_count < EVEN_SLOT_COUNT_MIN * host_count &&
+        (pool->state == POOL_CREATING || has_most_shards(outlook->after, pool)))
         note(outlook,
-             "pool %s has %u shard%s, too few to spread evenly over %u hosts; a new pool should have --shards %u", name,
-             pool->pool.shard_count, pool->pool.shard_count == 1 ? "" : "s", host_count,
-             20 * host_count / pool->pool.code.n);
+             "pool %s has %u shard%s, too few to spread evenly over %u hosts; for a pool with more, see: areg-reconfig "
+             "pool --help",
+             name, pool->pool.shard_count, pool->pool.shard_count == 1 ? "" : "s", host_count);
     else if (host_count >= WIDE_HOST_COUNT && code_tolerance(pool->pool.code) < 2)
         note(outlook,
              "with %s on %u hosts, almost any two that are down stop some shard; to tolerate two, run: areg-reconfig "
@@ -185,7 +233,8 @@ enum areg_error outlook_make(struct outlook *outlook, struct inquiry *inquiry, c
         if (!newcomer)
             check_obstacle(outlook, i, view, problems);
         else if (host->slot_count == 0)
-            note(outlook, "%s gets no slots; compare weights and racks with: areg-reconfig host list", asked->id.text);
+            note(outlook, "%s gets no slots: the pools have too few shards, or its weight or rack prevents it",
+                 asked->id.text);
     }
     if (outlook->before->serial > 0)
         check_quorums(outlook, view, problems);

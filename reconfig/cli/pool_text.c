@@ -2,6 +2,7 @@
 
 #include "client/health/balance.h"
 #include "client/health/summary.h"
+#include "core/map_pools.h"
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/health_text.h"
@@ -165,6 +166,11 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     fprintf(to, " on %u host%s", host_count, plural(host_count));
     if (spare_count >= 0)
         fprintf(to, ", tolerates the loss of %d more", spare_count);
+    const char *rack = map_pool_fatal_rack(view->shards.map, map_pool_of_shard(view->shards.map, first->shard));
+    if (spare_count > 0 && rack)
+        fprintf(to, ", but not of rack %s", rack);
+    if (summary->health == HEALTH_STOPPED && pool.shard_count > 1)
+        fprintf(to, "; unavailable shards: %u", summary->health_counts[HEALTH_STOPPED]);
     fputc('\n', to);
 }
 
@@ -218,6 +224,9 @@ static void print_obstacles(FILE *to, const struct cluster_view *view)
     char why[OBSTACLE_BYTES_MAX];
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (host_text(host, FIGURE_HELD_UP, why, sizeof why) && why[0]) {
+            char *advice = strstr(why, "; for the next step, run: areg-reconfig status");
+            if (advice)
+                *advice = 0;
             fprintf(to, "warning: the rebalancer on %s is held up: ", host->id.text);
             escape_print_message(to, why);
             fputc('\n', to);
@@ -229,12 +238,18 @@ void rebalancing_print(FILE *to, const struct cluster_view *view)
     const struct map *map = shards_founded_map(&view->shards);
     struct rebalancing work;
     char why[OBSTACLE_TEXT_BYTES];
+    char rate[UNITS_TEXT_BYTES];
     if (!map)
         return;
     rebalancing_take(view, &work);
     if (work.moving_count + work.waiting_count > 0)
         fprintf(to, "rebalancing: %u shard%s moving, %u waiting; %s\n", work.moving_count, plural(work.moving_count),
                 work.waiting_count, findings_change_sentence(map->is_paused ? CHANGE_PAUSED : CHANGE_MOVING));
+    else if (map->is_paused)
+        fputs("rebalancing: paused, also for later changes, until: areg-reconfig resume\n", to);
+    if (map->bytes_per_s > 0)
+        fprintf(to, "rebalancing: at most %s/s for each host, until: areg-reconfig throttle none\n",
+                units_print_bytes(map->bytes_per_s, rate));
     for (unsigned i = 0; i < map->host_count; i++)
         if (work.held_counts[i] > 0 && host_is_obstacle(map, i, view, why))
             fprintf(to, "  %u wait%s, because %s\n", work.held_counts[i], work.held_counts[i] == 1 ? "s" : "", why);

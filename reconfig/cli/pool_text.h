@@ -9,7 +9,7 @@
  * founding, a pool's shards mostly read the same, and stand in place of that line.
  */
 void pools_print(FILE *to, const struct next_step *next, bool is_verbose);
-/** The line "rebalancing: ...", and what holds it up; nothing if all shards are as the map wants. */
+/** The lines "rebalancing: ...": the work that is left, what holds it up, and a pause or a rate limit. */
 void rebalancing_print(FILE *to, const struct cluster_view *view);
 /** A warning if the loss of the largest host could not be repaired. */
 void capacity_print_warning(FILE *to, const struct cluster_view *view);

@@ -1,11 +1,22 @@
-/* Estimates the sizes of shards. Hosts report only their totals, so a few listings tell small pools from large ones. */
+/*
+ * Estimates the sizes of pools. Hosts report only their totals, so the first page of keys of some shards is read. That
+ * measures a small pool; the large ones share the bytes that remain.
+ */
 #ifndef RECONFIG_CLI_SIZES_H
 #define RECONFIG_CLI_SIZES_H
 
 #include "client/health/view.h"
 
-/** The bytes on disk of one copy of a shard's values, by the position of its pool in the view's map. AREG_ENOMEM. */
+struct pool_size {
+    bool is_known; /* some shard was listed; otherwise only the last two fields are set */
+    double register_count;
+    double value_bytes;  /* of all values */
+    double stored_bytes; /* on all disks */
+    double shard_bytes;  /* k times what one member stores of one shard */
+};
+
+/** Fill in `sizes`, by the positions of the pools in the view's map. Call hosts_take_facts() first. AREG_ENOMEM. */
 enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_view *view,
-                               double shard_bytes[POOL_COUNT_MAX + 1]) MUST_USE;
+                               struct pool_size sizes[POOL_COUNT_MAX + 1]) MUST_USE;
 
 #endif

@@ -158,9 +158,11 @@ static void print_pool(struct page *page, unsigned index)
         snprintf(tolerance, sizeof tolerance, "tolerates the loss of %d more",
                  summary->read_spare_count < summary->write_spare_count ? summary->read_spare_count
                                                                         : summary->write_spare_count);
-    print_line(page, summary->health == HEALTH_GOOD ? PLAIN : colour_of(summary->health), "pool %s (%s): %s, %s",
-               shorten(summary->pool.name, name_columns(page, BESIDE_NAME_COLUMNS), name), code_print(pool->code, code),
-               health_name(summary->health), tolerance);
+    const bool is_map = summary->pool.shard_first == MAP_SHARD;
+    print_line(page, summary->health == HEALTH_GOOD ? PLAIN : colour_of(summary->health), "%s%s (%s): %s, %s",
+               is_map ? "" : "pool ",
+               is_map ? "map" : shorten(summary->pool.name, name_columns(page, BESIDE_NAME_COLUMNS), name),
+               code_print(pool->code, code), health_name(summary->health), tolerance);
     if (pool->change.state != CHANGE_NONE)
         print_change(page, &pool->change);
 }

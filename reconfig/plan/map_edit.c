@@ -53,11 +53,7 @@ static struct map_host *find_host(struct map_edit *edit, const struct host_id *i
     const int position = map_host_index(edit->map, id);
     if (position >= 0)
         return &edit->map->hosts[position];
-    const char *ids[HOST_COUNT_MAX + 1] = {0};
-    for (unsigned i = 0; i < edit->map->host_count; i++)
-        ids[i] = edit->map->hosts[i].id.text;
-    map_edit_refuse(edit, "the cluster has no host %s%s; see: areg-reconfig host list", id->text,
-                    text_hint(id->text, ids).text);
+    map_edit_refuse(edit, "the cluster has no host %s; see: areg-reconfig host list", id->text);
     return NULL;
 }
 
@@ -491,7 +487,6 @@ static bool check_code(struct map_edit *edit, const struct pool *pool)
 static bool check_host_count(struct map_edit *edit, const struct map_pool *pool)
 {
     char code[CODE_TEXT_BYTES];
-    char near[CODE_TEXT_BYTES];
     const unsigned count = map_pool_host_count(edit->map, pool);
     const char *name = pool->pool.name;
     if (count >= pool->pool.code.n)
@@ -500,17 +495,19 @@ static bool check_host_count(struct map_edit *edit, const struct map_pool *pool)
         return map_edit_refuse(edit, "pool %s would have no hosts", name);
     edit->short_pool = pool;
     edit->short_count = count;
-    code_print(pool->pool.code, code);
-    code_print(code_like(pool->pool.code, count), near);
+    const struct code smaller = code_like(pool->pool.code, count);
+    char other[CODE_TEXT_BYTES + POOL_NAME_BYTES_MAX + 64] = "";
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->pool.shard_first);
-    if (!before || !code_equal(before->pool.code, pool->pool.code))
-        return map_edit_refuse(edit, "%s needs %u hosts, but pool %s would have %u: use %s, or %s", code,
-                               pool->pool.code.n, name, count, near,
-                               pool->is_on_all ? "first run: areg-reconfig host add" : "more hosts with --on");
-    return map_edit_refuse(
-        edit, "pool %s needs %u hosts for %s, but would have %u: first %s, or run: areg-reconfig pool set %s --code %s",
-        name, pool->pool.code.n, code, count, pool->is_on_all ? "add a host" : "give it more hosts with pool set --on",
-        name, near);
+    if (code_tolerance(smaller) > 0 && before && code_equal(before->pool.code, pool->pool.code))
+        snprintf(other, sizeof other, ", or run: areg-reconfig pool set %s --code %s", name, code_print(smaller, code));
+    else if (code_tolerance(smaller) > 0)
+        snprintf(other, sizeof other, ", or use %s", code_print(smaller, code));
+    return map_edit_refuse(edit, "%s needs %u hosts, but pool %s would have %u: %s%s",
+                           code_print(pool->pool.code, code), pool->pool.code.n, name, count,
+                           pool->is_on_all ? "first add a host"
+                           : before        ? "first give it more hosts with pool set --on (see pool list)"
+                                           : "name more hosts with --on",
+                           other);
 }
 
 /* A connection proves no id, so an address must not stand for two hosts. A host that leaves may be dead, though. */

@@ -51,7 +51,10 @@ class Commands(MapTest):
         self.assertEqual((plan["problems"], plan["pools"][0]["hosts"][-1]), ([], "s6"))
         self.assertIn(plan["moved_slots"], (6, 7))
         self.assertIn("too few to spread", self.admin(0, "plan", *CREATE, "repl:3", "--shards", 1))
+        notes = self.admin(0, "plan", "host", "set", "s1", "s2", "--rack", "r1")
+        self.assertIn("does not tolerate the loss of rack r1", notes)
         for exit_code, text, words in (
+            (NOT_FOUND, "nothing to undo", ["plan", "undo"]),
             (REFUSED, "host move", ["host", "add", s6.replace("s6@", "s5@")]),
             (REFUSED, "address of s7 is missing", ["host", "add", "s7"]),
             (REFUSED, "first add a host", ["host", "remove", "s1"]),
@@ -82,11 +85,13 @@ class Commands(MapTest):
         self.assertEqual(replaced["discard"], ["s1"])
         self.assertEqual([result["outcome"] for result in replaced["results"]], ["finalized"] * before["s1"])
         self.assertEqual([shard["comes"] for shard in replaced["shards"]], [["s7"]] * before["s1"])
+        self.assertIn("removes s7", self.admin(0, "plan", "undo"))
         self.assertEqual(self.document("undo")["discard"], ["s7"])
         self.assertEqual(self.slots(), before)
         self.admin(0, "apply", "--pool", "few", "add", "s4")
         self.admin(REFUSED, "apply", "--pool", "few", "add", "s4")
-        self.assertEqual([pool["code"] for pool in self.pools().values()], ["rs:5,3", "repl:4"])
+        listed = [(pool["code"], pool["registers"] > 10) for pool in self.pools().values()]
+        self.assertEqual(listed, [("rs:5,3", True), ("repl:4", False)])
 
         self.admin(0, "pause")
         self.assertIn("paused", self.admin(UNFINISHED, "apply", "--pool", "default", "recode", "rs:6,2"))
@@ -123,6 +128,37 @@ class Commands(MapTest):
         self.assertLess(self.document("plan", "pool", "set", "empty", "--code", "repl:5")["moved_bytes"], 1 << 20)
         copies = self.document("plan", "pool", "set", "default", "--code", "repl:5")["moved_bytes"] / (300 * 96 << 10)
         self.assertAlmostEqual(copies, 5, delta=1)
+        self.assertAlmostEqual(self.pools()["default"]["value_bytes"] / (96 << 10), 300, delta=10)
+        self.assertIn("300 registers", self.admin(0, "advise", "--pool", "default", "--window", "100ms"))
+        self.admin(0, "pause")
+        self.assertIn("at most 20 B/s", self.admin(0, "throttle", 20))
+        status = self.cluster.reconfig("status").stdout.decode()
+        self.assertRegex(status, "rebalancing: paused.*\nrebalancing: at most 20")
+        self.admin(0, "resume", "--rate", "none")
+        self.admin(0, "pool", "set", "empty", "--decided")
+        self.assertTrue(self.pools()["empty"]["decided"])
+
+    @slow_only
+    def test_without_a_map_throttle_and_pause_also_reach_the_shards_that_have_not_begun(self) -> None:
+        self.start(shards=48)
+        self.fill(480, "64KiB")
+
+        def count_limited() -> int:
+            shards = self.document("progress")["pending"]
+            return sum(all(worker.get("bytes_per_s") for worker in shard["workers"]) for shard in shards)
+
+        def begin(code: str) -> Any:
+            command = self.cluster.reconfig_begin("apply", "recode", code, "--rate", "20 kB/s", "--timeout", "5s")
+            harness.wait_until(lambda: count_limited() == 16, 30, "16 shards are moving")
+            return command
+
+        command = begin("rs:5,2")
+        self.admin(0, "throttle", "100 MB/s")
+        harness.must(harness.finish(command, 60))  # With the first rate, it would take ten minutes.
+        command = begin("rs:5,3")
+        self.admin(0, "pause")
+        self.assertEqual(harness.finish(command, 60).returncode, UNFINISHED)
+        self.assertEqual(len(self.document("progress")["pending"]), 16)
 
 
 class Troubles(MapTest):
@@ -150,6 +186,15 @@ class Troubles(MapTest):
         for each in self.cluster.proxies.values():
             each.heal()
         self.admin(0, "host", "add", s6.word)
+
+    @slow_only
+    def test_history_and_undo_reach_back_beyond_a_forced_rescue(self) -> None:
+        self.start()
+        self.admin(0, "pool", "set", "default", "--code", "rs:5,2", "-m", "before the rescue")
+        self.admin(0, "rescue", "--force")
+        self.assertRegex(self.admin(0, "history"), r"^map 2 .*\nmap \d{7} .* recodes .*before the rescue")
+        self.admin(0, "undo")
+        self.assertEqual(self.pools()["default"]["code"], "rs:5,3")
 
     @slow_only
     def test_no_map_is_founded_while_a_shard_lacks_its_quorum(self) -> None:

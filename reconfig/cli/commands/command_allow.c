@@ -336,6 +336,10 @@ static enum exit_code carry_out(struct allow_place *place, const struct allow_fl
         code = allow_place_store(place, changes);
     if (code == EXIT_CODE_OK)
         print_changes(place, changes);
+    for (unsigned i = 0; !code && !place->path && i < flags->pools.count; i++)
+        if (!map_pool_named(place->view.shards.map, flags->pools.at[i]))
+            call_warn(place->admin->call, "warning: there is no pool %s yet; see: areg-reconfig pool list",
+                      flags->pools.at[i]);
     allow_unref(changes);
     return code;
 }

@@ -161,7 +161,7 @@ static enum exit_code list_hosts(struct admin *admin)
 {
     struct map *map;
     struct cluster_view view;
-    const enum exit_code code = admin_survey(admin, &map, &view);
+    const enum exit_code code = admin_survey_quickly(admin, &map, &view);
     if (!code)
         (admin->call->flags.json ? print_hosts_json : print_hosts)(map, &view);
     view_drop(&view);
@@ -178,8 +178,10 @@ enum exit_code host_words_run(struct admin *admin, const char *const *words, uns
     const int found = count > 0 ? text_find(words[0], names) : -1;
     const bool is_plan = admin->call->command == &command_plan;
     if (found < 0)
-        return call_fail_usage(admin->call, "unknown command \"host %s\"%s; available: %s", count > 0 ? words[0] : "",
-                               count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
+        return call_fail_usage(
+            admin->call,
+            "unknown command \"host %s\"%s; available: %s; to preview one, run: areg-reconfig plan host ...",
+            count > 0 ? words[0] : "", count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
     struct host_words parsed = {.verb = verbs[found], .count = count - 1};
     struct edit edit = {.admin = admin, .flags = flags, .is_plan = is_plan, .make = make, .arg = &parsed};
     enum exit_code code = edit_flags_check(admin, parsed.verb, flags);

@@ -121,6 +121,19 @@ static void print_steps(const struct setup *setup, const char *dir)
         printf("  " SPREAD_FORMAT "\n", cluster->pools[i].name);
 }
 
+/* Whether a shard can have its n members with no more in one rack than the code tolerates. */
+static bool tolerates_racks(const struct cluster *cluster, struct code code)
+{
+    unsigned usable_count = 0;
+    for (const struct cluster_host *host = cluster->hosts; host < cluster->hosts + cluster->host_count; host++) {
+        unsigned mate_count = 0;
+        for (const struct cluster_host *other = cluster->hosts; other < host; other++)
+            mate_count += host->rack[0] && strcmp(other->rack, host->rack) == 0;
+        usable_count += mate_count < code_tolerance(code);
+    }
+    return usable_count >= code.n;
+}
+
 static void warn_of_risks(const struct call *call, const struct setup *setup)
 {
     const struct cluster *cluster = &setup->cluster;
@@ -131,6 +144,9 @@ static void warn_of_risks(const struct call *call, const struct setup *setup)
                  code_print(cluster->pools[0].code, code));
         return;
     }
+    if (!tolerates_racks(cluster, cluster->pools[0].code))
+        call_say(call, "warning: with so few racks, %s does not tolerate the loss of a rack",
+                 code_print(cluster->pools[0].code, code));
     for (unsigned i = 0; i < cluster->host_count; i++)
         if (!setup->hosts[i].is_local && setup->hosts[i].neighbour_count >= tolerance) {
             call_say(call, "warning: the machine of %s has %u hosts, so the cluster does not tolerate its loss",

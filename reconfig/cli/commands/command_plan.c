@@ -10,6 +10,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+static bool is_undo(const struct admin *admin)
+{
+    return admin->call->word_count == 1 && strcmp(admin->call->words[0], command_undo.name) == 0;
+}
+
 static bool keep(const struct admin *admin, const struct proposal *proposal)
 {
     struct kept_plan kept = {
@@ -43,7 +48,7 @@ static enum exit_code show(struct admin *admin, const struct shards *shards, str
         return code;
     if (problems.count == 0)
         forecast_reach(admin, shards, proposal, &problems);
-    const bool is_kept = problems.code != EXIT_CODE_REFUSED && keep(admin, proposal);
+    const bool is_kept = problems.code != EXIT_CODE_REFUSED && !is_undo(admin) && keep(admin, proposal);
     if (!is_admin)
         problems_add(&problems, EXIT_CODE_DENIED, "apply needs an admin's key");
     if (admin->call->flags.json) {
@@ -73,7 +78,12 @@ static enum exit_code plan_configs(struct admin *admin, const struct shards *sha
 {
     struct proposal proposal = {0};
     const bool is_denied = !may_apply(admin, shards);
-    enum exit_code code = proposal_make(admin, shards, change, &proposal);
+    struct past past = {0};
+    enum exit_code code =
+        is_undo(admin) ? past_gather(&past, admin, shards) : proposal_make(admin, shards, change, &proposal);
+    if (!code && is_undo(admin))
+        code = proposal_undo(admin, &past, change->is_forced, &proposal);
+    past_fini(&past);
     if (!code && proposal.plan_count == 0)
         code = call_fail(admin->call, EXIT_CODE_REFUSED,
                          "nothing changes: the configurations already have these addresses");
@@ -85,22 +95,28 @@ static enum exit_code plan_configs(struct admin *admin, const struct shards *sha
 
 static enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
 {
-    struct change change;
+    struct change change = {0};
     char why[CHANGE_WHY_BYTES];
     enum exit_code code = edit_flags_check(admin, EDIT_APPLY, flags);
     if (code)
         return code;
-    if (change_parse(admin->call->words, admin->call->word_count, &change, why) != AREG_OK)
+    if (!is_undo(admin) && change_parse(admin->call->words, admin->call->word_count, &change, why) != AREG_OK)
         return call_fail_usage(admin->call, "%s", why);
     change.is_forced = flags->is_forced;
     struct shards shards;
-    struct edit edit = {
-        .admin = admin, .flags = flags, .pool_name = admin->pool_name, .is_apply = true, .is_plan = true, .keep = keep};
+    struct edit edit = {.admin = admin,
+                        .flags = flags,
+                        .pool_name = admin->pool_name,
+                        .is_apply = true,
+                        .is_plan = true,
+                        .keep = is_undo(admin) ? NULL : keep};
     code = moves_look(admin, &change, &shards);
     if (!code)
         code = change_check_scope(admin, &change, flags);
-    if (!code)
-        code = admin_has_map(admin) ? map_apply(&edit, &change) : plan_configs(admin, &shards, &change);
+    if (!code && !admin_has_map(admin))
+        code = plan_configs(admin, &shards, &change);
+    else if (!code)
+        code = is_undo(admin) ? map_undo(&edit) : map_apply(&edit, &change);
     shards_fini(&shards);
     return code;
 }
@@ -122,7 +138,7 @@ static enum exit_code run_plan(struct call *call)
 
 const struct command command_plan = {
     .name = "plan",
-    .synopsis = "plan [FLAG...] host ... | pool ... | CHANGE...",
+    .synopsis = "plan [FLAG...] host ... | pool ... | undo | CHANGE...",
     .summary = "show what a change would do, without changing anything",
     .text =
         "Before a host or pool command, with its flags: show the slots and bytes that would move, the fullest host\n"

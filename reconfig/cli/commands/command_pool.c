@@ -2,13 +2,15 @@
 #include "core/cli/cluster_file.h"
 #include "core/cli/table.h"
 #include "core/map_pools.h"
+#include "core/text/append.h"
 #include "core/text/suggest.h"
+#include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/edit.h"
 #include "reconfig/cli/founding.h"
-#include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/sizes.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -38,8 +40,9 @@ static enum exit_code make(struct edit *edit)
         is_made = map_edit_create_pool(made, &words->pool);
     else if (words->verb == EDIT_POOL_DELETE)
         is_made = map_edit_delete_pool(made, name);
-    else if (edit->flags->code)
-        is_made = map_edit_set_code(made, name, words->pool.code);
+    else
+        is_made = (!edit->flags->code || map_edit_set_code(made, name, words->pool.code)) &&
+                  (!edit->flags->is_decided || map_edit_set_decided(made, name));
     if (is_made && edit->flags->on)
         is_made = map_edit_set_hosts(made, name, words->hosts, words->host_count);
     if (is_made || (creates ? !known || known->state == POOL_CREATING : known != NULL))
@@ -84,8 +87,8 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
     if (creates && flags->is_plain == flags->is_decided)
         return call_fail_usage(call, "pool create needs either --plain (the last write wins) or --decided (for "
                                      "compare-and-set, locks and logs)");
-    if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on)
-        return call_fail_usage(call, "pool set needs --code or --on");
+    if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided)
+        return call_fail_usage(call, "pool set needs --code, --on or --decided");
     if (words->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !edit->is_plan)
         return call_fail(call, EXIT_CODE_REFUSED, "this deletes all values of pool %s for good; to do so, add --yes",
                          edit->pool_name);
@@ -99,7 +102,10 @@ struct pool_row {
     char code[CODE_TEXT_BYTES];
     char kind[8];
     char shards[8];
-    char hosts[16];
+    char hosts[64];
+    char registers[24];
+    char values[UNITS_TEXT_BYTES];
+    char stored[UNITS_TEXT_BYTES];
     char state[16];
     char keys[POOL_PREFIX_BYTES_MAX + 16];
 };
@@ -109,32 +115,50 @@ static const char *state_name(enum pool_state state)
     return state == POOL_READY ? "ready" : state == POOL_CREATING ? "creating" : "deleting";
 }
 
-static void describe(const struct map *map, const struct map_pool *pool, struct pool_row *row)
+static void describe(const struct map *map, const struct map_pool *pool, const struct pool_size *size,
+                     struct pool_row *row)
 {
+    *row = (struct pool_row){.registers = "-", .values = "-", .stored = "-"};
+    if (size->is_known) {
+        snprintf(row->registers, sizeof row->registers, "%.0f", size->register_count);
+        units_print_bytes((uint64_t)size->value_bytes, row->values);
+        units_print_bytes((uint64_t)size->stored_bytes, row->stored);
+    }
     memcpy(row->name, pool->pool.name, sizeof row->name);
     code_print(pool->pool.code, row->code);
     snprintf(row->kind, sizeof row->kind, "%s", pool->pool.is_decided ? "decided" : "plain");
     snprintf(row->shards, sizeof row->shards, "%u", pool->pool.shard_count);
-    snprintf(row->hosts, sizeof row->hosts, "%s%u", pool->is_on_all ? "all " : "", map_pool_host_count(map, pool));
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (map_pool_may_use(map, pool, i))
+            text_append(row->hosts, sizeof row->hosts, "%s%s", row->hosts[0] ? "," : "", map->hosts[i].id.text);
+    if (pool->is_on_all || strlen(row->hosts) == sizeof row->hosts - 1)
+        snprintf(row->hosts, sizeof row->hosts, pool->is_on_all ? "all %u" : "%u (see --json)",
+                 map_pool_host_count(map, pool));
     snprintf(row->state, sizeof row->state, "%s", state_name(pool->state));
     snprintf(row->keys, sizeof row->keys, shard_is_genesis(pool->pool.shard_first) ? "prefix \"%s\"" : "name",
              pool->pool.prefix);
     make_printable(row->keys);
 }
 
-static void print_pools(const struct map *map)
+static void print_pools(const struct map *map, const struct pool_size *sizes)
 {
-    struct column columns[] = {
-        {"pool", -1, offsetof(struct pool_row, name)},       {"code", -1, offsetof(struct pool_row, code)},
-        {"kind", -1, offsetof(struct pool_row, kind)},       {"shards", 1, offsetof(struct pool_row, shards)},
-        {"hosts", 1, offsetof(struct pool_row, hosts)},      {"state", -1, offsetof(struct pool_row, state)},
-        {"reached by", -1, offsetof(struct pool_row, keys)}, {0}};
+    struct column columns[] = {{"pool", -1, offsetof(struct pool_row, name)},
+                               {"code", -1, offsetof(struct pool_row, code)},
+                               {"kind", -1, offsetof(struct pool_row, kind)},
+                               {"shards", 1, offsetof(struct pool_row, shards)},
+                               {"hosts", -1, offsetof(struct pool_row, hosts)},
+                               {"registers", 1, offsetof(struct pool_row, registers)},
+                               {"values", 1, offsetof(struct pool_row, values)},
+                               {"on disk", 1, offsetof(struct pool_row, stored)},
+                               {"state", -1, offsetof(struct pool_row, state)},
+                               {"reached by", -1, offsetof(struct pool_row, keys)},
+                               {0}};
     struct pool_row rows[POOL_COUNT_MAX + 1];
     unsigned count = 0;
     table_fit(columns, NULL);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         if (pool->pool.shard_first != MAP_SHARD) {
-            describe(map, pool, &rows[count]);
+            describe(map, pool, &sizes[pool - map->pools], &rows[count]);
             table_fit(columns, &rows[count++]);
         }
     table_print(columns, NULL, stdout);
@@ -142,7 +166,7 @@ static void print_pools(const struct map *map)
         table_print(columns, &rows[i], stdout);
 }
 
-static void print_pools_json(const struct map *map)
+static void print_pools_json(const struct map *map, const struct pool_size *sizes)
 {
     printf("{\"v\":1,\"serial\":%" PRIu64 ",\"pools\":[", map->serial);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
@@ -150,23 +174,27 @@ static void print_pools_json(const struct map *map)
             continue;
         fputs(pool > map->pools ? ",{" : "{", stdout);
         map_print_pool_json(stdout, map, pool);
-        printf(",\"state\":\"%s\"}", state_name(pool->state));
+        printf(",\"state\":\"%s\",", state_name(pool->state));
+        const struct pool_size *size = &sizes[pool - map->pools];
+        if (size->is_known)
+            printf("\"registers\":%.0f,\"value_bytes\":%.0f,\"stored_bytes\":%.0f}", size->register_count,
+                   size->value_bytes, size->stored_bytes);
+        else
+            fputs("\"registers\":null,\"value_bytes\":null,\"stored_bytes\":null}", stdout);
     }
     puts("]}");
 }
 
-/* Before the founding, only the configurations show the present codes and hosts. */
 static enum exit_code list_pools(struct admin *admin)
 {
     struct map *map;
-    struct cluster_view view = {0};
-    enum exit_code code = admin_read_map(admin, &map);
-    if (!code && !map_is_founded(map)) {
-        map_unref(map);
-        code = admin_survey(admin, &map, &view);
-    }
+    struct cluster_view view;
+    struct pool_size sizes[POOL_COUNT_MAX + 1] = {0};
+    enum exit_code code = admin_survey_quickly(admin, &map, &view);
     if (!code)
-        (admin->call->flags.json ? print_pools_json : print_pools)(map);
+        code = admin_fail(admin, sizes_estimate(admin->inquiry, &view, sizes));
+    if (!code)
+        (admin->call->flags.json ? print_pools_json : print_pools)(map, sizes);
     view_drop(&view);
     map_unref(map);
     return code;
@@ -219,9 +247,9 @@ const struct command command_pool = {
     .text =
         "  create  make an empty pool, with a --code, and --plain or --decided. Clients reach it by name, as in\n"
         "          areg put --pool NAME. Choose --shards as 20 x hosts / n, for the largest cluster that you expect\n"
-        "  set     change a pool's --code, or the hosts that it is --on, while clients go on reading and writing\n"
+        "  set     change a pool's --code or the hosts that it is --on, or make it --decided, while clients work\n"
         "  delete  delete a pool and its values, with --yes. Pools of the cluster file cannot be deleted\n"
-        "  list    show codes, shards and hosts\n\n"
+        "  list    show codes, shards, hosts and sizes. Sizes are estimated from the first keys of some shards\n\n"
         "Put \"plan\" before a command to see what it would do. The first create or set founds the map. Hosts "
         "complete\n"
         "a set or a delete also after Ctrl-C; repeat an interrupted create.\n\n"

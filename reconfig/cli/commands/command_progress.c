@@ -219,6 +219,9 @@ static enum exit_code change_pace(struct admin *admin, struct shards *shards, co
     else if (code == EXIT_CODE_OK)
         printf("%s: %u shard%s%s\n", pace->is_paused ? "paused" : "throttled", pending_count,
                pending_count == 1 ? "" : "s", has_map ? ", and later changes" : "");
+    char rate[UNITS_TEXT_BYTES];
+    if (code == EXIT_CODE_OK && has_map && pace->bytes_per_s > 0)
+        call_say(admin->call, "each host now transfers at most %s/s", units_print_bytes(pace->bytes_per_s, rate));
     return code;
 }
 

@@ -95,8 +95,8 @@ static void print_security(const struct cluster_view *view, const struct drift *
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)
         if (is_spare_host(view, i))
             printf("  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
-                   "%s\n",
-                   view->list->records[i].name, view->list->records[i].name);
+                   "%s; if it is new: areg-reconfig host add %s\n",
+                   view->list->records[i].name, view->list->records[i].name, view->list->records[i].name);
 }
 
 static void print_security_json(const struct cluster_view *view, const struct drift *drift)
@@ -208,6 +208,15 @@ static void print_hosts(const struct admin *admin, const struct cluster_view *vi
                hidden_count == 1 ? " is" : "s are");
 }
 
+static void print_older_hosts(const struct cluster_view *view)
+{
+    unsigned count = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_is_there(host) && !host->hello.knows_maps)
+            printf("%s %s", count++ ? "" : "hosts with a release before 0.2.0:", host->id.text);
+    fputs(count > 0 ? "\n" : "", stdout);
+}
+
 static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
     struct next_step step;
@@ -219,6 +228,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
     putchar('\n');
     findings_print_warnings(stdout, admin->inquiry->cluster, view);
     capacity_print_warning(stdout, view);
+    print_older_hosts(view);
     struct census census;
     census_take(view, &census);
     census_print(stdout, view, &census, admin->call->flags.verbose);

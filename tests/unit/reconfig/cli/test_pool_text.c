@@ -109,6 +109,9 @@ static void a_dead_host_is_to_be_removed_and_then_left_to_the_rebalancer(void **
     assert_non_null(
         strstr(text, "\nnext: bring back s100\n  if that is impossible: run: areg-reconfig host remove s100\n"));
 
+    const struct host_set lost = {{0, UINT64_MAX, UINT64_MAX, UINT64_MAX}};
+    assert_false(map_can_spare(view->shards.map, &lost, view)); /* The others are half full. */
+
     for (unsigned i = 0; i < MAP_SHARD_COUNT_MAX; i++) {
         uint8_t *member = memchr(view->shards.map->pools[0].shards[i].members, 100, WIDTH);
         if (member)

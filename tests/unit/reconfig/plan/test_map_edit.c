@@ -322,6 +322,9 @@ static void refusals_name_a_way_forward(void **state)
     assert_refused(bench, remove_host(bench, 3), "areg-reconfig pool set default --code rs:4,2");
     assert_refused(bench, remove_host(bench, 9), "no host s9");
     assert_refused(bench, create(bench, "wide", code_plain(9, 5), 4), "rs:9,5 needs 9 hosts");
+    assert_true(create(bench, "few", code_plain(3, 1), 4));
+    assert_refused(bench, map_edit_set_hosts(edit, "few", (struct host_id[]){{"s1"}, {"s2"}}, 2),
+                   "more hosts with --on");
     assert_refused(bench, create(bench, "bold", code_plain(5, 4), 4), "or --force");
     assert_refused(bench, create(bench, "huge", code_plain(3, 1), 4096), "at most 4096 shards");
     assert_refused(bench, create(bench, MAP_POOL_NAME, code_plain(3, 1), 1), "exists already");
