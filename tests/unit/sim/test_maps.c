@@ -342,6 +342,18 @@ static void every_planted_bug_of_the_map_has_a_schedule(void **state)
 
 /* ---------------------------------------------------------------- without a planted bug */
 
+static void p4_fails_if_the_hosts_leave_work_undone(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3"});
+    run(&play, (struct sim_edit){.kind = EDIT_PAUSE});
+    run(&play, new_delta);
+    editors_await_hosts(play.sim);
+    assert_string_equal(play.calm.report.broken, "P4");
+    sim_destroy(play.sim);
+}
+
 static void one_host_moves_without_the_setting_and_all_hosts_move_with_it(void **state)
 {
     (void)state;
@@ -402,6 +414,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_schedule_fails_only_with_its_planted_bug),
         cmocka_unit_test(every_planted_bug_of_the_map_has_a_schedule),
+        cmocka_unit_test(p4_fails_if_the_hosts_leave_work_undone),
         cmocka_unit_test(one_host_moves_without_the_setting_and_all_hosts_move_with_it),
         cmocka_unit_test(a_transfer_waits_some_time_for_a_member_to_restart),
         cmocka_unit_test(a_key_for_one_pool_reaches_only_that_pool),
