@@ -137,7 +137,7 @@ static void begin_creating(struct map_job *job)
         register_read(job, write_draft);
 }
 
-/* ---------------------------------------------------------------- creating the map's shard anew */
+/* ---------------------------------------------------------------- creating lost shards anew */
 
 /* After JOIN, and again after FINALIZE. */
 static void go_on_recreating(struct map_job *job)
@@ -153,7 +153,6 @@ static void begin_recreating(struct map_job *job)
 {
     job->options.is_forced = true;
     job->draft->serial = u64_max(job->options.serial, job->draft->serial) + FORCED_SERIAL_LEAP;
-    job_add_shards(job, MAP_SHARD, 1);
     job_begin(job, STAGE_JOIN, job->draft, go_on_recreating);
 }
 

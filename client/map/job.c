@@ -35,6 +35,8 @@ struct map_job *map_job_create(const struct map_job_options *options)
     job->shards.slot_bytes = sizeof(struct slice);
     job->then = goal_begin;
     job->draft = options->edited ? map_copy(options->edited) : NULL;
+    for (uint32_t i = 0; i < options->shard_count; i++)
+        job_add_shards(job, options->shards[i], 1);
     if (options->edited && !job->draft) {
         map_job_destroy(job, NULL, 0);
         return NULL;

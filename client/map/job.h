@@ -46,7 +46,8 @@ enum map_goal {
      * shards, and set it ready. AREG_ESTALE with `is_written`: a later edit has taken the reservation or a member away.
      */
     MAP_CREATE_POOL,
-    /* The map's shard has lost all members: create it anew, as `edited` wants it. Then go on as a forced MAP_READ. */
+    /* Create `shards` anew and empty, as `edited` wants them. Then a forced MAP_READ follows, which refills the map's.
+     */
     MAP_RECREATE,
 };
 
@@ -57,6 +58,8 @@ struct map_job_options {
     struct map *base;         /* WRITE, CREATE_POOL: sealed; referenced */
     const struct map *edited; /* copied, with its time, author and reason. The job numbers and seals it */
     uint64_t serial;          /* READ, RECREATE: the largest that a host has shown, or 0. READ_EARLIER */
+    const uint32_t *shards;   /* RECREATE: those that have lost all members; copied */
+    uint32_t shard_count;
     bool is_forced; /* READ, after a forced rescue: write the newest copy in any case, with far larger numbers */
     bool may_write; /* READ: the client is an admin or a host */
 };

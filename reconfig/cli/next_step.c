@@ -106,11 +106,25 @@ static struct remedy mend_of(const struct cluster_view *view, const struct shard
     return mend;
 }
 
+/* After a rescue, the map wants a lost shard on hosts that serve, while its former members still wait to leave. */
+static bool has_absent_leaver(const struct cluster_view *view)
+{
+    const struct map *map = view->shards.map;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const int position = map_host_index(map, &host->id);
+        if (position >= 0 && map->hosts[position].is_leaving && !host_is_there(host))
+            return true;
+    }
+    return false;
+}
+
 /* Before a step gives up values, use the data that hosts have and do not serve. */
 static struct remedy remedy_with_all_data(const struct cluster_view *view, const struct shard *shard,
                                           const struct shard_facts *facts)
 {
-    const struct remedy remedy = remedy_of(facts);
+    struct remedy remedy = remedy_of(facts);
+    if (shard->is_guess && remedy.step == REMEDY_NONE && has_absent_leaver(view))
+        remedy.step = REMEDY_START_OVER;
     const bool gives_up_all = remedy.step == REMEDY_START_OVER || remedy.loses_values;
     const struct remedy mend = mend_of(view, shard, FIGURE_FENCE_CAN_MEND);
     if (mend.host_count > 0 && (gives_up_all || remedy.needs_rescue || remedy.step == REMEDY_ACCEPT_DATA ||
@@ -394,6 +408,22 @@ static void print_accept(FILE *to, const struct cluster_view *view, const struct
                     "  reads may then return older values; status shows the next step\n");
 }
 
+static void print_start_over(FILE *to, const struct next_step *next)
+{
+    struct remedy rescue = next->rescue;
+    rescue.needs_rescue = rescue.needs_force = true;
+    fputs("some shards cannot be rescued: ", to);
+    if (!shards_founded_map(&next->view->shards)) {
+        fputs("start a new cluster, and import your backups\n"
+              "  first save each pool that still works: areg export --pool NAME -o FILE\n",
+              to);
+        return;
+    }
+    fputs("to give up their keys, run: ", to);
+    print_command(to, next, &rescue);
+    fputs(" --on-lost delete\n", to);
+}
+
 static void print_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
     switch (remedy->step) {
@@ -424,9 +454,7 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
             fputs("  or start a new host, and run: areg-reconfig host add NEW@ADDRESS\n", to);
         break;
     case REMEDY_START_OVER:
-        fputs("some shards cannot be rescued: start a new cluster, and import your backups\n"
-              "  first save each pool that still works: areg export --pool NAME -o FILE\n",
-              to);
+        print_start_over(to, next);
         break;
     case REMEDY_ACCEPT_DATA:
         print_accept(to, next->view, remedy);

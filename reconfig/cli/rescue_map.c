@@ -25,28 +25,47 @@ static bool is_named(const struct change *change, const struct host_id *id)
     return false;
 }
 
-/* Whether --code is for this pool: it is selected, and has a named member. */
-static bool is_recoded(const struct rescue_map *rescue, const struct map *map, const struct map_pool *pool)
+/* Whether the pool would have fewer hosts than its code needs. */
+static bool is_short(const struct map *edited, const struct map_pool *pool)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < edited->host_count; i++)
+        count += edited->hosts[i].weight > 0 && (pool->is_on_all || host_set_has(&pool->on, i));
+    return count < pool->pool.code.n;
+}
+
+/* --code is for the pool of --pool, or else for the pools that would have too few hosts. */
+static bool edit_codes(const struct rescue_map *rescue, struct map_edit *edit)
 {
     const struct pool *selected = rescue->admin->inquiry->pool;
-    if (!rescue->change->has_code || pool->pool.shard_first == MAP_SHARD ||
-        (selected && selected->shard_first != pool->pool.shard_first))
-        return false;
-    for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
-        for (unsigned j = 0; j < pool->pool.code.n; j++)
-            if (is_named(rescue->change, &map->hosts[pool->shards[i].members[j]].id))
-                return true;
-    return false;
+    const struct map *map = edit->map;
+    bool is_used = !rescue->change->has_code;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        if (!rescue->change->has_code || !pool->shards || pool->pool.shard_first == MAP_SHARD)
+            continue;
+        if ((selected ? selected->shard_first == pool->pool.shard_first : is_short(map, pool)) &&
+            !map_edit_set_code(edit, pool->pool.name, rescue->change->code))
+            return false;
+        is_used |= code_equal(pool->pool.code, rescue->change->code);
+    }
+    if (!is_used)
+        snprintf(edit->why, sizeof edit->why, "every pool keeps enough hosts: leave out --code, or add --pool");
+    return is_used;
 }
 
 static bool edit_host(const struct rescue_map *rescue, unsigned index, struct map_edit *edit)
 {
     const struct host_change *change = &rescue->change->hosts[index];
     const struct host_asked *successor = &rescue->successors[index];
-    if (map_host_index(edit->map, &change->out) < 0)
+    const int position = map_host_index(edit->map, &change->out);
+    if (position < 0)
         return true; /* It has left after an earlier run. */
     if (change->kind == HOST_REMOVE)
         return map_edit_remove_host(edit, &change->out);
+    if (host_id_equal(&change->in, &change->out) && edit->map->hosts[position].weight == 0) {
+        edit->map->hosts[position].incarnation = successor->hello.incarnation; /* It gets no slots back. */
+        return map_edit_move_host(edit, &change->in, successor->address);
+    }
     struct map_host host = {.id = change->in, .incarnation = successor->hello.incarnation};
     memcpy(host.address, successor->address, sizeof host.address);
     return map_edit_replace_host(edit, &change->out, &host);
@@ -66,13 +85,11 @@ static bool make_edit(const struct rescue_map *rescue, const struct map *base, s
         is_possible = map_edit_move_host(
             edit, &host->id, client_address_of(rescue->admin->inquiry->client->engine, &host->id, host->address));
     }
-    for (const struct map_pool *pool = base->pools; pool < base->pools + base->pool_count && is_possible; pool++)
-        is_possible = !is_recoded(rescue, base, pool) || map_edit_set_code(edit, pool->pool.name, rescue->change->code);
     for (unsigned i = 0; i < rescue->change->host_count && is_possible; i++)
         is_possible = edit_host(rescue, i, edit);
     if (is_possible)
         map_sign(edit->map, RESCUE_REASON);
-    return is_possible && map_edit_finish(edit);
+    return is_possible && edit_codes(rescue, edit) && map_edit_finish(edit);
 }
 
 static enum exit_code refuse_edit(const struct rescue_map *rescue, const struct map_edit *edit, const char *consequence)
@@ -83,9 +100,10 @@ static enum exit_code refuse_edit(const struct rescue_map *rescue, const struct 
         return call_fail(rescue->admin->call, EXIT_CODE_REFUSED, "%s; %s", edit->why, consequence);
     return call_fail(
         rescue->admin->call, EXIT_CODE_REFUSED,
-        "pool %s would be left with %u hosts: give each lost host a successor (OLD=NEW@ADDRESS), or give a "
-        "code for that many hosts, like --code %s%s; %s",
-        pool->pool.name, edit->short_count, code_print(code_like(pool->pool.code, edit->short_count), code),
+        "pool %s would be left with %u hosts: %sgive each lost host a successor (OLD=NEW@ADDRESS), or give "
+        "such pools a code for that many hosts, like --code %s%s; %s",
+        pool->pool.name, edit->short_count, pool->is_on_all ? "" : "first add hosts with pool set --on, ",
+        code_print(code_like(pool->pool.code, edit->short_count), code),
         rescue->admin->inquiry->pool ? ", without --pool" : "", consequence);
 }
 
@@ -177,8 +195,10 @@ enum exit_code rescue_map_write(struct rescue_map *rescue, const struct triage *
 {
     struct map_job *job;
     struct areg_client *client = rescue->admin->inquiry->client;
-    /* The register may be lost, or behind the number that hosts have seen. This job mends that. */
-    const struct map_job_options options = {.goal = triage->is_map_lost ? MAP_RECREATE : MAP_READ,
+    /* The register may be behind the number that hosts have seen. Both jobs mend that. */
+    const struct map_job_options options = {.goal = triage->recreated_count > 0 ? MAP_RECREATE : MAP_READ,
+                                            .shards = triage->recreated,
+                                            .shard_count = triage->recreated_count,
                                             .edited = rescue->draft,
                                             .serial = rescue->serial,
                                             .may_write = true,

@@ -1,6 +1,7 @@
 #include "reconfig/cli/triage.h"
 
 #include "client/health/findings.h"
+#include "client/map/job.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
@@ -81,8 +82,7 @@ static void choose(const struct triage *triage, const struct shard *shard, struc
     treatment->rescue.must_force = triage->may_force && facts.is_restored;
     treatment->must_renew = treatment->rescue.must_force || (gives_up_lost && facts.has_lost && !shard->has_pending);
     treatment->has_named = has_named_member(triage, shard);
-    treatment->is_chosen = treatment->must_renew || treatment->has_named ||
-                           (shard->is_guess && shard->shard == MAP_SHARD) ||
+    treatment->is_chosen = treatment->must_renew || treatment->has_named || shard->is_guess ||
                            (shard->has_pending && (gives_up_lost || triage->change->host_count == 0));
 }
 
@@ -98,7 +98,9 @@ static void choose_all(const struct triage *triage)
         struct treatment *treatment = &triage->treatments[i];
         if (shards->at[i].is_selected)
             choose(triage, &shards->at[i], treatment);
-        has_chosen |= triage->may_force ? treatment->rescue.must_force : treatment->is_chosen;
+        has_chosen |= triage->may_force
+                          ? treatment->rescue.must_force || (treatment->is_chosen && shards->at[i].is_guess)
+                          : treatment->is_chosen;
     }
     for (unsigned i = 0; i < shards->count && !has_chosen; i++)
         triage->treatments[i] = (struct treatment){
@@ -150,36 +152,56 @@ static enum exit_code refuse_without_force(const struct triage *triage, const st
                   voters_count(remedy_survivors(worst)), worst->config->member_count, worst->config->index);
 }
 
-static void pass_over(struct triage *triage, const struct shard *shard, struct treatment *treatment)
+/* A host that is only down may be the shard's last member, also if the map wants it elsewhere. */
+static enum exit_code check_hosts(const struct triage *triage, const struct shard *shard)
 {
-    call_warn(triage->admin->call,
-              "pool %s, shard %u cannot be rescued: no member that runs has its data; for the "
-              "next step, run: areg-reconfig status --pool %s",
-              shard->pool->name, shard->shard, shard->pool->name);
-    treatment->is_chosen = false;
-    triage->hopeless_count++;
+    const struct map *map = triage->view->shards.map;
+    for (const struct map_host *listed = map->hosts; listed < map->hosts + map->host_count; listed++) {
+        const struct host_asked *host = hosts_find(triage->view->hosts, triage->view->host_count, &listed->id);
+        if (!(host && host_is_there(host)) && !listed->is_leaving && !is_named(triage, &listed->id))
+            return refuse(triage, shard, EXIT_CODE_UNAVAILABLE,
+                          "%s does not answer, and may have its data: bring it back, or add %s to the command",
+                          listed->id.text, listed->id.text);
+    }
+    return EXIT_CODE_OK;
+}
+
+/* No member survives. With a map, the shard can be created anew: the map's own from a copy, and others empty. */
+static enum exit_code check_lost(struct triage *triage, const struct shard *shard, const struct shard_facts *facts)
+{
+    const bool has_map = map_is_founded(triage->view->shards.map);
+    const bool may_recreate =
+        has_map && triage->may_force && (shard->shard == MAP_SHARD || triage->on_lost == ON_LOST_DELETE);
+    if (!may_recreate && shard->shard == MAP_SHARD)
+        return refuse(triage, shard, EXIT_CODE_REFUSED,
+                      "no member of the map's shard survives: bring one back, or add --force to go on with the newest "
+                      "copy of the map");
+    if (!may_recreate) {
+        call_warn(triage->admin->call, "pool %s, shard %u cannot be rescued: no member that runs has its data; %s%s",
+                  shard->pool->name, shard->shard,
+                  has_map ? "to give up its keys, repeat the command with --force --on-lost delete"
+                          : "for the next step, run: areg-reconfig status --pool ",
+                  has_map ? "" : shard->pool->name);
+        triage->hopeless_count++;
+        return EXIT_CODE_OK;
+    }
+    triage->recreated[triage->recreated_count++] = shard->shard;
+    const enum exit_code code = check_members(triage, shard, &facts->current);
+    return code ? code : check_hosts(triage, shard);
 }
 
 static enum exit_code check_shard(struct triage *triage, const struct shard *shard, struct treatment *treatment)
 {
     const struct shard_facts facts = shard_facts_of(triage->view, shard, STANDING_GONE);
-    const bool is_lost =
-        shard->is_guess || !(remedy_survivors(&facts.current).bits | remedy_survivors(&facts.pending).bits);
-    if (is_lost && shard->shard != MAP_SHARD) {
-        pass_over(triage, shard, treatment);
-        return EXIT_CODE_OK;
+    if (shard->is_guess || !(remedy_survivors(&facts.current).bits | remedy_survivors(&facts.pending).bits)) {
+        treatment->is_chosen = false;
+        return check_lost(triage, shard, &facts);
     }
     enum exit_code code = check_members(triage, shard, &facts.current);
     if (!code)
         code = check_members(triage, shard, &facts.pending);
     if (code)
         return code;
-    if (is_lost && !triage->may_force)
-        return refuse(triage, shard, EXIT_CODE_REFUSED,
-                      "no member of the map's shard survives: bring one back, or add --force to go on with the newest "
-                      "copy of the map");
-    triage->is_map_lost |= is_lost;
-    treatment->is_chosen = !is_lost;
     treatment->uses_force = treatment->rescue.must_force || remedy_needs_force(&facts);
     if (treatment->uses_force && !triage->may_force)
         return refuse_without_force(triage, shard, &facts);

@@ -23,8 +23,9 @@ struct triage {
     bool may_force;
     enum on_lost on_lost;
     struct treatment *treatments; /* one for each shard, zeroed */
-    bool is_map_lost;             /* its shard has no survivor, and is to be created anew */
     unsigned hopeless_count;      /* shards that were passed over with a warning, because no rescue can help them */
+    uint32_t recreated_count;
+    uint32_t recreated[MAP_SHARD_COUNT_MAX + 1]; /* shards without a survivor, which are to be created anew */
 };
 
 /** Fill in the treatments. Nothing has been changed if this fails. */

@@ -175,7 +175,8 @@ static void tell_events(struct watch *watch, struct run *run)
 static bool watch_turn(struct runs *runs, void *arg)
 {
     struct watch *watch = arg;
-    for (unsigned i = 0; i < runs->count; i++) {
+    /* With a map, commands print a line for each pool instead. */
+    for (unsigned i = 0; i < runs->count && runs->map_serial == 0; i++) {
         struct run *run = &runs->at[i];
         tell_events(watch, run);
         if (run->state == RUN_ENDED && !run->is_told) {

@@ -188,6 +188,17 @@ static bool hand_on(struct map_edit *edit, struct map_pool *pool, unsigned from,
     return true;
 }
 
+static uint32_t mean_weight(const struct map *map)
+{
+    uint32_t sum = 0;
+    unsigned count = 0;
+    for (unsigned i = 0; i < map->host_count; i++) {
+        sum += map->hosts[i].weight;
+        count += map->hosts[i].weight > 0;
+    }
+    return count > 0 ? sum / count : 1;
+}
+
 bool map_edit_replace_host(struct map_edit *edit, const struct host_id *old, const struct map_host *host)
 {
     const struct map_host *from = find_host(edit, old);
@@ -207,7 +218,7 @@ bool map_edit_replace_host(struct map_edit *edit, const struct host_id *old, con
             return false;
     struct map_host added = *host;
     if (added.weight == 0)
-        added.weight = to->weight ? to->weight : from->weight;
+        added.weight = to->weight ? to->weight : from->weight ? from->weight : mean_weight(edit->map);
     return map_edit_add_host(edit, &added) && (to == from || map_edit_remove_host(edit, old));
 }
 
@@ -342,17 +353,6 @@ bool map_edit_set_hosts(struct map_edit *edit, const char *name, const struct ho
     }
     edit_of(edit, pool)->is_loose = true;
     return true;
-}
-
-static uint32_t mean_weight(const struct map *map)
-{
-    uint32_t sum = 0;
-    unsigned count = 0;
-    for (unsigned i = 0; i < map->host_count; i++) {
-        sum += map->hosts[i].weight;
-        count += map->hosts[i].weight > 0;
-    }
-    return count > 0 ? sum / count : 1;
 }
 
 bool map_edit_want(struct map_edit *edit, const struct config *config)

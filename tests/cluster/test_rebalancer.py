@@ -7,7 +7,7 @@ from typing import Any
 
 import harness
 import test_moved
-from disasters import DisasterTest, slow
+from disasters import LARGE, DisasterTest, slow, value_of
 from harness import must
 
 
@@ -94,14 +94,20 @@ class Rescues(MapTest):
         self.assert_as_wanted(["s3", "s4", "s6"])
 
     @slow
-    def test_a_rescue_completes_a_removal_that_found_no_quorum(self) -> None:
+    def test_a_removal_without_a_quorum_is_left_to_the_rescue(self) -> None:
         self.found(7)
+        self.put({f"large{i}": value_of(f"large{i}", LARGE) for i in range(60)})
+        self.admin(0, "repair")
         self.admin(0, "pause")
         self.admin(0, "host", "remove", "s1", "s2", "--no-wait")
-        self.destroy("s1", "s2")
+        self.destroy("s1")
+        self.empty("s2")
         self.cluster.reconfig("resume", "--timeout", "500ms")
         self.await_held_up("too few of its members serve")
-        self.admin(0, "rescue", "s1", "s2")
+        interrupted = self.cluster.reconfig_begin("rescue", "s1", "s2=s2", "--rate", "1 kB/s")
+        self.await_held_up("a rescue is pending")
+        interrupted.kill()
+        self.admin(0, "rescue", "s1", "s2=s2", "--rate", "none")
         self.assert_as_wanted(["s3", "s4", "s5", "s6", "s7"])
 
     @slow
@@ -114,6 +120,7 @@ class Rescues(MapTest):
         self.admin(0, "pool", "set", "default", "--code", "repl:3")
         self.assert_as_wanted(["s4", "s5", "s6"])
 
+    @slow
     def test_a_map_whose_members_are_all_lost_is_made_anew_from_a_copy(self) -> None:
         self.found(7, "repl:3")
         own = json.loads(must(self.cluster.reconfig("status", "--json")).stdout)["map"]["shard"]["config"]
@@ -129,6 +136,54 @@ class Rescues(MapTest):
         self.assertIn("created anew", self.admin(0, *words, "--force"))
         self.admin(0, "pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2)
         self.assert_as_wanted([*left, "s8"])
+
+    @slow
+    def test_shards_without_a_survivor_are_given_up_only_on_request(self) -> None:
+        self.found(6)
+        for pool in ("scratch", "other"):
+            self.admin(0, "pool", "create", pool, "--code", "repl:1", "--force", "--decided", "--shards", 12)
+            lines = b"".join(b"k%d\tv\n" % i for i in range(60))
+            must(self.cluster.areg("put", "--pool", pool, "--stdin", stdin=lines))
+        self.destroy("s6")
+        self.assertIn("rescue s6 --force --on-lost delete", self.await_status("cannot be rescued"))
+        self.assertIn("pool scratch, shard", self.admin(4, "rescue", "s6", "--force"))
+        self.admin(0, "pool", "delete", "other", "--yes", "--no-wait")
+        self.cluster.stop("s5")
+        self.assertIn("s5 does not answer", self.admin(4, "rescue", "s6", "--force", "--on-lost", "delete"))
+        self.cluster.start_hosts("s5")
+        words = self.advised(self.await_status("cannot be rescued"))
+        self.assertIn("created anew: pool scratch", self.admin(0, *words))
+        self.assertIn(len(must(self.cluster.areg("ls", "--pool", "scratch")).stdout.split()), range(1, 60))
+        self.admin(0, "pool", "set", "scratch", "--code", "repl:3")
+        self.assert_as_wanted(["s1", "s2", "s3", "s4", "s5"])
+
+    @slow
+    def test_a_smaller_code_is_only_for_pools_that_would_have_too_few_hosts(self) -> None:
+        self.found(7)
+        self.assertIn("leave out --code", self.admin(9, "rescue", "s1", "s2", "--code", "repl:2"))
+        self.admin(0, "pool", "create", "locks", "--code", "repl:3", "--decided", "--shards", 1, "--on", "s1,s6,s7")
+        self.destroy("s1", "s2")
+        self.assertIn("pool set --on", self.admin(9, "rescue", "s1", "s2"))
+        self.assertNotIn("shard 0", self.admin(0, "rescue", "s1", "s2", "--code", "repl:2"))
+        pools = json.loads(must(self.cluster.reconfig("pool", "list", "--json")).stdout)["pools"]
+        self.assertEqual({pool["name"]: pool["code"] for pool in pools}, {"default": "rs:5,3", "locks": "repl:2"})
+
+    def test_after_a_restore_no_shard_moves_before_its_own_rescue(self) -> None:
+        self.found(5)
+        self.admin(0, "pool", "create", "locks", "--code", "repl:3", "--decided", "--shards", 2)
+        must(self.cluster.areg("put", "--pool", "locks", "k", "v"))
+        self.admin(0, "repair")
+        self.cluster.stop()
+        self.accept(*self.cluster.ids)
+        self.cluster.start_hosts()
+        self.admin(0, "rescue", "--force", "--pool", "default")
+        self.admin(0, "pool", "set", "locks", "--code", "repl:5", "--no-wait")
+        self.await_held_up("pool locks, shard 4096: it was restored")
+        self.admin(0, "rescue", "--force")
+        self.admin(0, "resume")
+        tag = json.loads(must(self.cluster.areg("stat", "--pool", "locks", "k", "--json")).stdout)["tag"]
+        self.assertGreater(int(tag.split(".")[0]), 2**32)
+        self.assert_values()
 
     @slow
     def test_a_cluster_that_is_restored_with_an_earlier_map_can_grow(self) -> None:
@@ -147,6 +202,39 @@ class Rescues(MapTest):
         self.admin(0, "rescue", "s6=s6", "--force")
         self.admin(0, "host", "add", *self.cluster.add_hosts("s7"), "--weight", 1)
         self.assert_as_wanted([f"s{i + 1}" for i in range(7)])
+
+
+class Repairs(MapTest):
+    @slow
+    def test_a_scrub_mends_a_created_pool(self) -> None:
+        self.found(6)
+        self.admin(0, "pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2, "--on", "s4,s5,s6")
+        must(self.cluster.areg("put", "--pool", "videos", "k", "-", stdin=b"<video>".ljust(LARGE)))
+        self.admin(0, "repair")
+        self.rot(b"<video>", "s6")
+        self.cluster.reconfig("scrub")
+        self.admin(0, "repair")
+        self.assertGreater(self.cluster.own_status("s6")["repair"]["fragments"], 0)
+        self.assert_recovered()
+
+    @slow
+    def test_all_other_hosts_rebuild_a_dead_one_at_once(self) -> None:
+        self.found(9)
+        self.admin(0, "pool", "create", "videos", "--code", "rs:5,3", "--plain", "--shards", 36)
+        lines = "".join(f"k{i}\t{value_of(str(i), LARGE)}\n" for i in range(360))
+        must(self.cluster.areg("put", "--pool", "videos", "--stdin", stdin=lines.encode()))
+        self.destroy("s9")
+        self.admin(0, "host", "remove", "s9", "--rate", "1 kB/s", "--no-wait")
+
+        def receivers() -> set[str]:
+            status = json.loads(self.cluster.reconfig("status", "--json").stdout)
+            changes = [(shard["config"], shard["pending"]) for shard in status["shards"] if shard["pending"]]
+            ids = [[{member["id"] for member in config["members"]} for config in change] for change in changes]
+            return set().union(*(after - before for before, after in ids))
+
+        harness.wait_until(lambda: len(receivers()) == 8, 60, "eight hosts receive at the same time")
+        self.admin(0, "throttle", "none")
+        self.assert_as_wanted([f"s{i + 1}" for i in range(8)])
 
 
 class Moves(unittest.TestCase):

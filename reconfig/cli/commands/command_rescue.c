@@ -4,6 +4,7 @@
 #include "core/os/clock.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/map_print.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/rescue_map.h"
@@ -45,6 +46,15 @@ static enum exit_code ask_hosts(struct rescuer *rescuer)
     return code;
 }
 
+/* Whether a shard may be created anew. That would retire a configuration that the look has missed. */
+static bool may_recreate(const struct rescuer *rescuer)
+{
+    const struct shards *shards = &rescuer->view.shards;
+    const struct shard *own = shards_find(shards, MAP_SHARD);
+    return rescuer->triage.may_force && own &&
+           (!own->has_current || (rescuer->triage.on_lost == ON_LOST_DELETE && shards->unknown_count > 0));
+}
+
 static enum exit_code look_once(struct rescuer *rescuer)
 {
     struct admin *admin = rescuer->admin;
@@ -60,13 +70,15 @@ static enum exit_code look_once(struct rescuer *rescuer)
     return code ? code : ask_hosts(rescuer);
 }
 
-/* The seed's copy of the map may be old, or missing. */
+/* The seed's copy of the map may be old. A second look also reaches the hosts that were slow to connect. */
 static enum exit_code look(struct rescuer *rescuer)
 {
     struct admin *admin = rescuer->admin;
     struct shards *shards = &rescuer->view.shards;
     enum exit_code code = admin_open(admin);
     for (bool is_due = !code; is_due; is_due = !code && view_take_newer_map(admin->inquiry, &rescuer->view))
+        code = look_once(rescuer);
+    if (!code && may_recreate(rescuer))
         code = look_once(rescuer);
     for (unsigned i = 0; i < shards->count && !code; i++)
         if (!shard_guess(&shards->at[i], shards->map))
@@ -168,6 +180,8 @@ static void warn(struct rescuer *rescuer)
     for (unsigned i = 0; i < rescuer->view.shards.count; i++)
         if (rescuer->triage.treatments[i].is_chosen && rescuer->triage.treatments[i].uses_force)
             warn_of_force(rescuer);
+    if (rescuer->triage.recreated_count > 0)
+        warn_of_force(rescuer);
     if (rescuer->triage.on_lost != ON_LOST_KEEP)
         call_warn(rescuer->admin->call,
                   "warning: lost registers %s; this can break a lock, a log or a queue that uses one of them",
@@ -247,11 +261,35 @@ static void make_changes(struct rescuer *rescuer)
             memcpy(plan->wanted.reason, RESCUE_REASON_FORCED, sizeof RESCUE_REASON_FORCED);
         add_run(rescuer, &rescuer->changes, shards_find(shards, plan->base.shard), plan);
     }
-    if (!call->flags.quiet && !call->flags.json)
+    if (!call->flags.quiet && !call->flags.json && !rescuer->map.draft)
         proposal_print(shards, proposal, stderr);
     proposal_hand_over_history(rescuer->admin, shards, proposal);
     watch_carry_out(&rescuer->changes, proposal->register_count);
     warn_if_forced(rescuer, &rescuer->changes);
+}
+
+/* With a map, each pool gets one line in place of several for each shard. */
+static void print_pools(const struct rescuer *rescuer)
+{
+    const struct map *map = rescuer->map.draft;
+    const struct runs *results = &rescuer->finishes;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        unsigned count = 0;
+        unsigned finalized_count = 0;
+        for (const struct run *run = results->at; run < results->at + results->count; run++) {
+            const bool is_finalized = run->error == AREG_OK && run->shard->current.index != run->before.index;
+            if (run->shard->pool->shard_first != pool->pool.shard_first)
+                continue;
+            count += is_finalized || run->error;
+            finalized_count += is_finalized;
+        }
+        if (count == 0)
+            continue;
+        fputs(finalized_count == count ? "finalized: " : "pending: ", stdout);
+        map_print_pool(stdout, map, pool);
+        printf("; %u of %u shard%s rescued\n", finalized_count, count, count == 1 ? "" : "s");
+    }
+    fflush(stdout);
 }
 
 /* Each shard's result is that of its last run. */
@@ -259,7 +297,7 @@ static enum exit_code report(struct rescuer *rescuer)
 {
     const struct call *call = rescuer->admin->call;
     struct runs *results = &rescuer->finishes;
-    bool has_changed = rescuer->triage.is_map_lost;
+    bool has_changed = rescuer->triage.recreated_count > 0;
     for (struct run *result = results->at; result < results->at + results->count; result++) {
         const struct config before = result->before;
         for (unsigned i = 0; i < rescuer->changes.count; i++)
@@ -270,6 +308,8 @@ static enum exit_code report(struct rescuer *rescuer)
             run_skip(result);
         has_changed |= result->shard->current.index != before.index;
     }
+    if (rescuer->map.draft && !call->flags.json)
+        print_pools(rescuer);
     const struct proposal *proposal = rescuer->proposal.plan_count > 0 ? &rescuer->proposal : NULL;
     const enum exit_code code = watch_report(&rescuer->view.shards, results, proposal);
     if (code)
@@ -294,13 +334,14 @@ static bool is_map_rescued(const struct runs *runs)
 static enum exit_code write_map(struct rescuer *rescuer)
 {
     const enum exit_code code = rescue_map_write(&rescuer->map, &rescuer->triage);
-    if (code || !rescuer->triage.is_map_lost)
-        return code;
-    struct shard *own = shards_find(&rescuer->view.shards, MAP_SHARD);
-    own->has_current = own->has_pending = false; /* The report must not count its former members. */
-    if (shard_guess(own, rescuer->map.draft) && !rescuer->admin->call->flags.json)
-        printf("created anew: the map's shard, from a copy of map %" PRIu64 "\n", rescuer->view.shards.map->serial);
-    return EXIT_CODE_OK;
+    for (unsigned i = 0; i < rescuer->triage.recreated_count && !code; i++) {
+        struct shard *shard = shards_find(&rescuer->view.shards, rescuer->triage.recreated[i]);
+        shard->has_current = shard->has_pending = false; /* The report must not count its former members. */
+        if (shard_guess(shard, rescuer->map.draft) && !rescuer->admin->call->flags.json)
+            printf("created anew: pool %s, shard %" PRIu32 ", %s\n", shard->pool->name, shard->shard,
+                   shard->shard == MAP_SHARD ? "from the newest copy" : "empty");
+    }
+    return code;
 }
 
 static enum exit_code carry_out(struct rescuer *rescuer)
@@ -362,7 +403,8 @@ static enum exit_code run_rescue(struct call *call)
     rescuer.triage = (struct triage){.admin = rescuer.admin, .view = &rescuer.view, .change = &rescuer.change};
     rescuer.map = (struct rescue_map){.admin = rescuer.admin, .view = &rescuer.view, .change = &rescuer.change};
     const struct flag flags[] = {
-        {"code", 0, FLAG_TEXT, &code_text, "CODE", "the new code, as in repl:3 (default: unchanged)", 0, 0},
+        {"code", 0, FLAG_TEXT, &code_text, "CODE",
+         "the new code, as in repl:3; with a map, only for pools with too few hosts (default: unchanged)", 0, 0},
         {"force", 0, FLAG_SWITCH, &rescuer.triage.may_force, NULL, "go on although acknowledged writes may be missing",
          0, 0},
         {"on-lost", 0, FLAG_TEXT, &on_lost, "ACTION",

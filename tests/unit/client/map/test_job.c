@@ -411,8 +411,8 @@ static enum areg_error recreate(struct map *copy, const char *hosts)
         serial = answer.reply.hello.map_serial > serial ? answer.reply.hello.map_serial : serial;
         test_reply_fini(&answer);
     }
-    const enum areg_error error =
-        run((struct map_job_options){.goal = MAP_RECREATE, .edited = draft, .serial = serial});
+    const enum areg_error error = run((struct map_job_options){
+        .goal = MAP_RECREATE, .shards = (uint32_t[]){MAP_SHARD}, .shard_count = 1, .edited = draft, .serial = serial});
     map_unref(draft);
     return error;
 }

@@ -306,6 +306,19 @@ static void a_host_fetches_one_copy_and_sends_one_only_to_a_contact_that_stays_b
     map_unref(greeter.map);
 }
 
+static void the_copy_of_a_fenced_host_is_not_fetched(void **state)
+{
+    (void)state;
+    static struct contact contact;
+    struct map *map = sealed(draft(READY), 3);
+    struct request request;
+    const struct reply hello = {
+        .kind = MESSAGE_HELLO, .fence = FENCE_WENT_BACK, .hello = {.knows_maps = true, .copy_serial = 4}};
+    assert_false(map_sync_hear(&(struct map_sync){0}, map, SECOND, &contact, &hello, &request));
+    assert_false(map_sync_ask(map, &contact, &(struct request){0}, &request));
+    map_unref(map);
+}
+
 static void the_largest_map_gives_a_host_eight_contacts(void **state)
 {
     (void)state;
@@ -336,6 +349,7 @@ int main(void)
         CASE(data_is_kept_if_a_map_deletes_another_pool_under_its_number),
         CASE(an_empty_pool_that_was_given_up_goes),
         CASE(a_host_fetches_one_copy_and_sends_one_only_to_a_contact_that_stays_behind),
+        CASE(the_copy_of_a_fenced_host_is_not_fetched),
         CASE(the_largest_map_gives_a_host_eight_contacts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
