@@ -664,11 +664,14 @@ static bool look_again_if_retired(struct client *client, struct operation *opera
     return is_late;
 }
 
-/* An ordinary change would end the restore without raising the versions (docs/internals/map.md, "Rescue"). */
+/*
+ * An ordinary change would end the restore without raising the versions (docs/internals/map.md, "Rescue"). Map 1 only
+ * sweeps, and a rescue needs the founding to be complete before it can renew the map's shard.
+ */
 static bool refuse_if_restored(struct client *client, struct operation *operation)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
-    if (reconfiguration->map_serial == 0 || reconfiguration->is_rescue || operation->ask.state != ASK_DONE ||
+    if (reconfiguration->map_serial <= 1 || reconfiguration->is_rescue || operation->ask.state != ASK_DONE ||
         !reconfiguration->question.is_restored)
         return false;
     snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
