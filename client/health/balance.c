@@ -158,7 +158,7 @@ static void share_slot(struct repair *repair, const struct map_pool *pool, const
         other_count += members[i] != repair->lost;
     }
     /* If no rack has room, placement allows one more member in each. */
-    double weights[HOST_COUNT_MAX];
+    double weights[HOST_COUNT_MAX] = {0};
     double sum = 0;
     for (; sum == 0 && rack_count_max <= pool->pool.code.n; rack_count_max++)
         for (unsigned i = 0; i < map->host_count; i++) {

@@ -48,7 +48,7 @@ static enum exit_code complete_newcomer(const struct edit *edit, struct map_host
     return EXIT_CODE_OK;
 }
 
-/* They are asked apart from the view, where an old host may have the same id. */
+/* Newcomers are not taken from the view, where an old host may have the same id. */
 static enum exit_code ask_newcomers(struct edit *edit, struct host_asked *asked)
 {
     struct inquiry *inquiry = edit->admin->inquiry;
@@ -72,8 +72,7 @@ static enum exit_code ask_newcomers(struct edit *edit, struct host_asked *asked)
     return admin_fail(edit->admin, error);
 }
 
-/* Whether the shard's change can show that one of the `untried` hosts reaches the others. It takes them from the set.
- */
+/* Whether the shard gets one of the `untried` hosts, and can change now. If so, its members leave that set. */
 static bool is_trial(const struct edit *edit, const struct shard *shard, struct plan *plan, struct host_set *untried)
 {
     plan->base = shard->current;
@@ -209,7 +208,8 @@ static enum exit_code prepare(struct edit *edit)
     return code;
 }
 
-static void forget(struct edit *edit)
+/* Drop what prepare() has made. */
+static void reset(struct edit *edit)
 {
     proposal_fini(&edit->proposal);
     map_edit_fini(&edit->made);
@@ -345,7 +345,7 @@ enum exit_code edit_run(struct edit *edit)
     for (unsigned i = 0; i < ATTEMPT_COUNT_MAX; i++) {
         bool is_again = false;
         const enum exit_code code = attempt(edit, &is_again);
-        forget(edit);
+        reset(edit);
         edit->is_repeated = true;
         if (!is_again)
             return code;

@@ -9,6 +9,9 @@
 /* The pause between two queries. Each query makes the hosts greet their peers. */
 #define AGAIN_NS UINT64_C(100000000)
 
+/* Each plan takes hundreds of look-ups in the hosts' status. So only this many different ones are checked. */
+enum { CHECKED_PLAN_COUNT_MAX = 128 };
+
 /* A majority suffices to read a configuration, but its registers can be moved only with a quorum of its code. */
 static bool has_quorum(const struct shards *shards, const struct proposal *proposal, const struct config *base,
                        struct problems *problems)
@@ -46,11 +49,15 @@ static bool has_newcomer(const struct plan *plan)
 static bool reach_each_other(const struct proposal *proposal, const struct host_asked *hosts, unsigned host_count,
                              char why[PROPOSAL_PROBLEM_BYTES])
 {
-    for (unsigned i = 0; i < proposal->plan_count; i++) {
+    for (unsigned i = 0, checked_count = 0; i < proposal->plan_count && checked_count < CHECKED_PLAN_COUNT_MAX; i++) {
         const struct plan *plan = &proposal->plans[i];
+        if (has_newcomer(plan) || (i > 0 && configs_are_alike(&plan->base, &plan[-1].base) &&
+                                   configs_are_alike(&plan->wanted, &plan[-1].wanted)))
+            continue;
         const struct shard shard = {.current = plan->base, .pending = plan->wanted};
-        if (!has_newcomer(plan) && !reach_is_proven(&shard, voters_all(MEMBER_COUNT_MAX), hosts, host_count,
-                                                    GREETING_INTERVAL_MS, why, PROPOSAL_PROBLEM_BYTES))
+        checked_count++;
+        if (!reach_is_proven(&shard, voters_all(MEMBER_COUNT_MAX), hosts, host_count, GREETING_INTERVAL_MS, why,
+                             PROPOSAL_PROBLEM_BYTES))
             return false;
     }
     return true;

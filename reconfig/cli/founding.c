@@ -229,7 +229,7 @@ enum exit_code founding_complete(struct admin *admin)
     struct map *map;
     struct cluster_view view;
     enum exit_code code = admin_survey(admin, &map, &view);
-    if (!code && map->serial == 0)
+    if (!code && map && map->serial == 0)
         code = founding_run(admin, map);
     view_drop(&view);
     map_unref(map);
