@@ -136,7 +136,7 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
 enum exit_code proposal_of_map(const struct admin *admin, const struct shards *shards, const struct map *before,
                                const struct map *after, struct proposal *proposal)
 {
-    *proposal = (struct proposal){.plans = calloc(shards->count, sizeof *proposal->plans)};
+    *proposal = (struct proposal){.is_of_map = true, .plans = calloc(shards->count, sizeof *proposal->plans)};
     if (!proposal->plans)
         return admin_fail(admin, AREG_ENOMEM);
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
@@ -585,7 +585,7 @@ enum exit_code proposal_check(struct admin *admin, const struct shards *shards, 
             check_host(proposal, &hosts[i], list, problems);
         for (unsigned i = 0; i < proposal->plan_count; i++)
             note_moves(&proposal->plans[i], hosts, host_count);
-        for (unsigned i = 0; i < host_count; i++)
+        for (unsigned i = 0; i < host_count && !proposal->is_of_map; i++)
             check_room(proposal, &hosts[i], problems);
         for (unsigned i = 0; i < proposal->plan_count && !proposal->is_rescue; i++)
             if (!check_sources(shards, &proposal->plans[i].base, hosts, host_count, problems))

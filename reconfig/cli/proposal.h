@@ -13,6 +13,7 @@
 struct proposal {
     bool is_forced;
     bool is_rescue; /* the old configurations may be without a quorum */
+    bool is_of_map; /* hosts change a few shards at a time, so the room is checked by outlook.h instead */
     unsigned plan_count;
     struct plan *plans; /* one for each shard that changes, sorted by shard */
     char id[PLAN_ID_TEXT_BYTES];

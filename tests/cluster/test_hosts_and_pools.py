@@ -5,6 +5,7 @@ import json
 import signal
 import time
 import unittest
+import unittest.mock
 from typing import Any
 
 import harness
@@ -267,6 +268,21 @@ class Troubles(MapTest):
     @slow_only
     def test_the_same_with_small_values_in_a_decided_pool(self) -> None:
         self.grow_when_full(17000, 1000, decided=True)
+
+    @slow_only
+    def test_a_dead_host_of_a_full_cluster_is_replaced_and_not_removed(self) -> None:
+        self.start(shards=64)
+        self.admin(0, "host", "add", *self.cluster.add_hosts("s6"))
+        self.cluster.stop()
+        variables = harness.environment() | {"AREG_STORAGE_QUOTA": "8 MiB"}
+        with unittest.mock.patch("harness.environment", return_value=variables):
+            self.cluster.start_hosts()
+        load = "bench --mix w --keys 400 --ops 400 --value 64KiB --dist in-turn --clients 1"  # The last writes fail.
+        harness.run([harness.program("areg-lab"), *load.split()], self.cluster.seeds, seconds_max=120)
+        self.cluster.kill("s6")
+        self.assertIn(b"areg-reconfig apply replace s6 NEW@ADDRESS", self.cluster.reconfig("status").stdout)
+        self.assertIn("% full", self.admin(REFUSED, "host", "remove", "s6"))
+        self.admin(0, "apply", "replace", "s6", *self.cluster.add_hosts("s7"))
 
 
 if __name__ == "__main__":
