@@ -499,7 +499,8 @@ static bool check_host_count(struct map_edit *edit, const struct map_pool *pool)
     char other[CODE_TEXT_BYTES + POOL_NAME_BYTES_MAX + 64] = "";
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->pool.shard_first);
     if (code_tolerance(smaller) > 0 && before && code_equal(before->pool.code, pool->pool.code))
-        snprintf(other, sizeof other, ", or run: areg-reconfig pool set %s --code %s", name, code_print(smaller, code));
+        snprintf(other, sizeof other, ", or run: areg-reconfig pool set %.*s --code %s", POOL_NAME_BYTES_MAX, name,
+                 code_print(smaller, code));
     else if (code_tolerance(smaller) > 0)
         snprintf(other, sizeof other, ", or use %s", code_print(smaller, code));
     return map_edit_refuse(edit, "%s needs %u hosts, but pool %s would have %u: %s%s",
