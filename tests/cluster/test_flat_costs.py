@@ -1,15 +1,19 @@
 """Idle traffic and the CPU for one operation do not grow with the hosts. It prints the figures; run it with --full."""
 
+import contextlib
 import ctypes
-import os
 import pathlib
+import statistics
 import time
 import unittest
+from typing import Any
 
 import harness
 from harness import Cluster, wait_until
+from test_backup import areg
 
 IDLE_S = 10
+KEY_COUNT, OP_COUNT, ROUND_COUNT = 200, 2000, 7
 
 
 def enter_own_network() -> bool:
@@ -28,8 +32,8 @@ def cpu_ns(pid: int) -> int:
     return sum(int(path.read_text().split()[0]) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
 
 
-def grown(host_count: int, shard_count: int) -> Cluster:
-    return Cluster(host_count, "rs:5,3", name=f"flat{host_count}", sync="none", shards=shard_count, spare=False)
+def grown(host_count: int, shard_count: int, **options: Any) -> Cluster:
+    return Cluster(host_count, "rs:5,3", name=f"flat{host_count}", shards=shard_count, spare=False, **options)
 
 
 def await_health(cluster: Cluster) -> None:
@@ -42,7 +46,7 @@ class FlatCosts(unittest.TestCase):
             self.skipTest("it needs a network namespace")
         rates = {}
         for host_count in 32, 64:
-            with grown(host_count, 20 * host_count // 5) as cluster:
+            with grown(host_count, 20 * host_count // 5, sync="none") as cluster:
                 await_health(cluster)
                 samples = []
                 for _ in range(3):  # The first ones may contain the surveys after the last changes.
@@ -55,19 +59,36 @@ class FlatCosts(unittest.TestCase):
         self.assertLessEqual(rates[64] / 64, 1.2 * rates[32] / 32)
 
     def test_an_operation_takes_little_more_cpu_with_24_hosts_than_with_5(self) -> None:
-        costs: dict[int, list[float]] = {5: [], 24: []}
-        op_count = 10000
-        with grown(5, 64) as few, grown(24, 64) as many:
-            for cluster in few, many:
+        """
+        On one machine, 24 processes also evict each other from the CPU's caches. Five clusters of 5 hosts that are
+        used in turn do the same, so they show which part of the cost is the machine's.
+        """
+        choices = harness.seeded_random()
+        value = bytes(4096)
+
+        def cost_us(clusters: list[Cluster]) -> float:
+            pids = [host["pid"] for cluster in clusters for host in cluster.hosts().values()]
+            before = sum(map(cpu_ns, pids)) + time.process_time_ns()
+            for i in range(OP_COUNT):
+                client, key = clients[choices.choice(clusters)], str(choices.randrange(KEY_COUNT))
+                if i % 2:
+                    client.put(key, value)
+                else:
+                    client.get(key)
+            return (sum(map(cpu_ns, pids)) + time.process_time_ns() - before) / OP_COUNT / 1000
+
+        with contextlib.ExitStack() as stack:
+            *small, large = [stack.enter_context(grown(count, 64)) for count in (5, 5, 5, 5, 5, 24)]
+            clients = {cluster: stack.enter_context(areg.Client(cluster.seeds)) for cluster in [*small, large]}
+            for cluster, client in clients.items():
                 await_health(cluster)
-            for cluster in [few, many] * 3:
-                pids = [host["pid"] for host in cluster.hosts().values()]
-                before = sum(map(cpu_ns, pids)) + sum(os.times()[2:4]) * 1e9
-                cluster.bench("--mix", "a", "--keys", 1000, "--clients", 1, "--ops", op_count, seconds_max=600)
-                after = sum(map(cpu_ns, pids)) + sum(os.times()[2:4]) * 1e9
-                costs[len(pids)].append((after - before) / op_count / 1000)
-        few_us, many_us = (sorted(costs[count])[1] for count in (5, 24))
-        print(f"CPU for one operation: {few_us:.0f} us with 5 hosts, {many_us:.0f} us with 24: {many_us / few_us:.2f}")
+                for key in range(KEY_COUNT):
+                    client.put(str(key), value)
+            rounds = [(cost_us(small[:1]), cost_us(small), cost_us([large])) for _ in range(ROUND_COUNT)]
+        for i, name in enumerate(("5 hosts", "5 times 5 hosts", "24 hosts")):
+            print(f"{name}: {statistics.median(costs[i] for costs in rounds):.0f} us of CPU for one operation; "
+                  f"24 hosts: {statistics.median(costs[2] / costs[i] for costs in rounds):.2f} times that")  # fmt: skip
+        self.assertLessEqual(statistics.median(many / five_few for _, five_few, many in rounds), 1.3)
 
 
 if __name__ == "__main__":
