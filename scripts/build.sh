@@ -9,9 +9,6 @@ shift || true
 jobs=${AREG_JOBS:-$(nproc)}
 log=build/$preset/build.log
 mkdir -p "build/$preset"
-# Two builds in one folder would spoil each other's files.
-exec 9<"build/$preset"
-flock 9
 # Take the list of headers from the compiler, instead of running the preprocessor twice.
 export CCACHE_DEPEND=1
 

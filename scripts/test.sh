@@ -92,9 +92,12 @@ prefixes=(tidy fault fuzz model install.guest 'cluster.report$' sim.regress unit
 prefixes+=(unit.net.{link,wire} unit.client.{dap,engine,log,map} unit.server.{dap,tasks})
 computing="^($(IFS='|' && echo "${prefixes[*]}"))"
 
-build() {
-    scripts/build.sh "$1" ${targets[$1]:+"${targets[$1]}"}
-}
+# Only the half that comes first builds a preset: a second build could relink programs while tests run them.
+build() (
+    flock 8
+    [[ ! -e build/$1.built ]] || exit 0
+    scripts/build.sh "$1" ${targets[$1]:+"${targets[$1]}"} 8>&- && touch "build/$1.built"
+) 8>"build/$1.lock"
 
 if [[ $is_background ]]; then
     # Linux may share the CPU between sessions first, and each host has its own; nice counts only within a session.
@@ -137,9 +140,8 @@ count_tests() {
 
 background_pid=
 trap '[[ -z $background_pid ]] || kill -- "-$background_pid"' EXIT
-for preset in "${presets[@]}"; do
-    rm -f "build/$preset/test-background.log"
-done
+mkdir -p build
+rm -f build/*.built build/*/test-background.log
 for preset in "${presets[@]}"; do
     # If the background is at this build, this waits for it.
     build "$preset" || { failed_presets+=("$preset (build)") && continue; }
