@@ -310,7 +310,10 @@ static void decide_transfer(struct ask *ask, uint64_t now_ns)
         ask_fail(ask, AREG_ECORRUPT);
         return;
     }
-    const uint64_t open_ns = question->begun_ns + ask->hedge_ns;
+    /* Any worker but a receiver sends each fragment twice, so wait longer for the first one. A rescue hurries. */
+    const bool lacks_receiver = question->order.bytes == 0 && question->preferred.bits &&
+                                !voters_common(question->preferred, ask->replied).bits;
+    const uint64_t open_ns = question->begun_ns + ask->hedge_ns + (lacks_receiver ? ASK_PATIENCE_NS : 0);
     if (ask_missing(ask).bits && now_ns < open_ns) {
         ask_wake_at(ask, open_ns);
         return;
