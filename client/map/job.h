@@ -46,8 +46,7 @@ enum map_goal {
      * shards, and set it ready. AREG_ESTALE with `is_written`: a later edit has taken the reservation or a member away.
      */
     MAP_CREATE_POOL,
-    /* Create `shards` anew and empty, as `edited` wants them. Then a forced MAP_READ follows, which refills the map's.
-     */
+    /* Create `shards` anew and empty, as `edited` wants them. A forced MAP_READ then writes the map again. */
     MAP_RECREATE,
 };
 

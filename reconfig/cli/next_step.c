@@ -106,25 +106,26 @@ static struct remedy mend_of(const struct cluster_view *view, const struct shard
     return mend;
 }
 
-/* After a rescue, the map wants a lost shard on hosts that serve, while its former members still wait to leave. */
-static bool has_absent_leaver(const struct cluster_view *view)
+/* The map wants a shard on other hosts as soon as its members begin to leave. They may still have its only data. */
+static struct remedy start_leavers(const struct cluster_view *view)
 {
-    const struct map *map = view->shards.map;
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+    const struct map *map = shards_founded_map(&view->shards);
+    struct remedy leavers = {.step = REMEDY_START_HOSTS};
+    for (const struct host_asked *host = view->hosts; map && host < view->hosts + view->host_count; host++) {
         const int position = map_host_index(map, &host->id);
         if (position >= 0 && map->hosts[position].is_leaving && !host_is_there(host))
-            return true;
+            remedy_add(&leavers, &(struct remedy){.host_count = 1, .hosts = {{host->id, SUCCESSOR_OTHER}}});
     }
-    return false;
+    return leavers;
 }
 
 /* Before a step gives up values, use the data that hosts have and do not serve. */
 static struct remedy remedy_with_all_data(const struct cluster_view *view, const struct shard *shard,
-                                          const struct shard_facts *facts)
+                                          const struct shard_facts *facts, enum standing if_down)
 {
     struct remedy remedy = remedy_of(facts);
-    if (shard->is_guess && remedy.step == REMEDY_NONE && has_absent_leaver(view))
-        remedy.step = REMEDY_START_OVER;
+    if (shard->is_guess && remedy.step == REMEDY_NONE && start_leavers(view).host_count > 0)
+        remedy = if_down == STANDING_GONE ? (struct remedy){.step = REMEDY_START_OVER} : start_leavers(view);
     const bool gives_up_all = remedy.step == REMEDY_START_OVER || remedy.loses_values;
     const struct remedy mend = mend_of(view, shard, FIGURE_FENCE_CAN_MEND);
     if (mend.host_count > 0 && (gives_up_all || remedy.needs_rescue || remedy.step == REMEDY_ACCEPT_DATA ||
@@ -193,7 +194,8 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
         if (!shard)
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, if_down);
-        const struct remedy remedy = leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts));
+        const struct remedy remedy =
+            leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts, if_down));
         if (rank_of(view, &remedy, is_pending) > rank_of(view, &chosen, is_pending))
             chosen = remedy;
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)
@@ -215,6 +217,10 @@ static struct remedy rescue_of_all(const struct cluster_view *view)
         const struct remedy rescue = remedy_rescue(&facts);
         remedy_add(&all, &rescue);
         all.needs_rescue |= remedy_can_rescue(&facts);
+        if (shard->is_guess || !remedy_can_rescue(&facts)) {
+            const struct remedy leavers = start_leavers(view);
+            remedy_add(&all, &leavers);
+        }
     }
     return all;
 }

@@ -3,6 +3,7 @@
 #include "client/engine/moved.h"
 #include "client/lib/map_jobs.h"
 #include "core/check.h"
+#include "core/map_pools.h"
 #include "core/minmax.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/plan/map_edit.h"
@@ -17,23 +18,6 @@ void rescue_map_fini(struct rescue_map *rescue)
 
 /* ---------------------------------------------------------------- the edit */
 
-static bool is_named(const struct change *change, const struct host_id *id)
-{
-    for (unsigned i = 0; i < change->host_count; i++)
-        if (host_id_equal(&change->hosts[i].out, id))
-            return true;
-    return false;
-}
-
-/* Whether the pool would have fewer hosts than its code needs. */
-static bool is_short(const struct map *edited, const struct map_pool *pool)
-{
-    unsigned count = 0;
-    for (unsigned i = 0; i < edited->host_count; i++)
-        count += edited->hosts[i].weight > 0 && (pool->is_on_all || host_set_has(&pool->on, i));
-    return count < pool->pool.code.n;
-}
-
 /* --code is for the pool of --pool, or else for the pools that would have too few hosts. */
 static bool edit_codes(const struct rescue_map *rescue, struct map_edit *edit)
 {
@@ -43,7 +27,8 @@ static bool edit_codes(const struct rescue_map *rescue, struct map_edit *edit)
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         if (!rescue->change->has_code || !pool->shards || pool->pool.shard_first == MAP_SHARD)
             continue;
-        if ((selected ? selected->shard_first == pool->pool.shard_first : is_short(map, pool)) &&
+        const bool is_short = map_pool_host_count(map, pool) < pool->pool.code.n;
+        if ((selected ? selected->shard_first == pool->pool.shard_first : is_short) &&
             !map_edit_set_code(edit, pool->pool.name, rescue->change->code))
             return false;
         is_used |= code_equal(pool->pool.code, rescue->change->code);
@@ -167,7 +152,7 @@ enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struc
     for (unsigned i = 0; i < plan->wanted.member_count; i++) {
         struct member *member = &plan->wanted.members[i];
         const int before = config_member_index(last, &member->id);
-        if (before >= 0 && is_named(rescue->change, &member->id) &&
+        if (before >= 0 && change_takes_out(rescue->change, &member->id) &&
             last->members[before].incarnation != member->incarnation)
             voters_add(&plan->renewed, i);
         member->incarnation = 0;

@@ -55,6 +55,8 @@ struct runs {
     void *arg;
     uint64_t changed_ns; /* when any run last made progress */
     bool was_interrupted;
+    const uint32_t *recreated; /* for the report: the shards that a rescue has created anew, without a run */
+    unsigned recreated_count;
 };
 
 /** Allocate room for `count_max` runs. After an error there is nothing to free. */

@@ -25,14 +25,6 @@ static enum exit_code refuse(const struct triage *triage, const struct shard *sh
 
 /* ---------------------------------------------------------------- names */
 
-static bool is_named(const struct triage *triage, const struct host_id *id)
-{
-    for (unsigned i = 0; i < triage->change->host_count; i++)
-        if (host_id_equal(&triage->change->hosts[i].out, id))
-            return true;
-    return false;
-}
-
 /* Whether a selected shard has this host as a member, or shows that an earlier run has replaced or removed it. */
 static bool is_known(const struct triage *triage, const struct host_change *host)
 {
@@ -125,7 +117,7 @@ static enum exit_code check_members(const struct triage *triage, const struct sh
                           "%s runs, and may have its data (%s): correct the key, or "
                           "stop the host",
                           id->text, findings_state_text(state, host, text));
-        if (!is_survivor && !is_named(triage, id))
+        if (!is_survivor && !change_takes_out(triage->change, id))
             return refuse(triage, shard, EXIT_CODE_UNAVAILABLE,
                           "every member must serve or be named, and %s is not named (%s): bring it back, or add "
                           "%s%s%s to the command",
@@ -152,13 +144,13 @@ static enum exit_code refuse_without_force(const struct triage *triage, const st
                   voters_count(remedy_survivors(worst)), worst->config->member_count, worst->config->index);
 }
 
-/* A host that is only down may be the shard's last member, also if the map wants it elsewhere. */
+/* A host that is only down may be the shard's last member, also if it is leaving. */
 static enum exit_code check_hosts(const struct triage *triage, const struct shard *shard)
 {
     const struct map *map = triage->view->shards.map;
     for (const struct map_host *listed = map->hosts; listed < map->hosts + map->host_count; listed++) {
         const struct host_asked *host = hosts_find(triage->view->hosts, triage->view->host_count, &listed->id);
-        if (!(host && host_is_there(host)) && !listed->is_leaving && !is_named(triage, &listed->id))
+        if (!(host && host_is_there(host)) && !change_takes_out(triage->change, &listed->id))
             return refuse(triage, shard, EXIT_CODE_UNAVAILABLE,
                           "%s does not answer, and may have its data: bring it back, or add %s to the command",
                           listed->id.text, listed->id.text);
@@ -177,7 +169,8 @@ static enum exit_code check_lost(struct triage *triage, const struct shard *shar
                       "no member of the map's shard survives: bring one back, or add --force to go on with the newest "
                       "copy of the map");
     if (!may_recreate) {
-        call_warn(triage->admin->call, "pool %s, shard %u cannot be rescued: no member that runs has its data; %s%s",
+        call_warn(triage->admin->call,
+                  "pool %s, shard %u cannot be rescued: none of its members runs with its data; %s%s",
                   shard->pool->name, shard->shard,
                   has_map ? "to give up its keys, repeat the command with --force --on-lost delete"
                           : "for the next step, run: areg-reconfig status --pool ",

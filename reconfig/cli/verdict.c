@@ -69,7 +69,9 @@ static struct run_verdict verdict_of_change(const struct run *run)
         verdict.code = EXIT_CODE_UNKNOWN_OUTCOME;
     } else {
         verdict.outcome = run->state == RUN_WAITING ? "not_begun" : "failed";
-        verdict.consequence = "nothing was changed";
+        verdict.consequence = run->state == RUN_WAITING
+                                  ? "nothing was changed; repeat the command when no change is pending"
+                                  : "nothing was changed";
         /* AREG_EINVAL here means that a host refused the change. */
         verdict.code = run->error == AREG_EINVAL ? EXIT_CODE_REFUSED : exit_code_of(run->error);
     }

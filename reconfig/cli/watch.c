@@ -314,6 +314,9 @@ void watch_print_results(const struct runs *runs)
         ask_for_lost(runs, &lost);
     if (runs->admin->call->flags.json) {
         print_results_json(runs);
+        for (unsigned i = 0; i < runs->recreated_count; i++)
+            printf("%s%" PRIu32 "%s", i == 0 ? "\"recreated\":[" : "", runs->recreated[i],
+                   i + 1 == runs->recreated_count ? "]," : ",");
         fputs("\"lost\":", stdout);
         lost_keys_print_json(stdout, &lost);
         printf(",\"more_lost\":%s,\"discard\":[", lost.has_more ? "true" : "false");

@@ -293,6 +293,14 @@ static bool names_host(const struct host_change *host, const struct host_id *id)
            (host->kind != HOST_REMOVE && host_id_equal(&host->in, id));
 }
 
+bool change_takes_out(const struct change *change, const struct host_id *id)
+{
+    for (unsigned i = 0; i < change->host_count; i++)
+        if (host_id_equal(&change->hosts[i].out, id))
+            return true;
+    return false;
+}
+
 bool change_repeats_host(const struct change *change, char why[CHANGE_WHY_BYTES])
 {
     for (unsigned i = 0; i < change->host_count; i++)

@@ -50,6 +50,8 @@ enum areg_error change_parse(const char *const *words, unsigned word_count, stru
 
 /** Whether two parts of the change name the same host; `why` is the message for that case. */
 bool change_repeats_host(const struct change *change, char why[CHANGE_WHY_BYTES]);
+/** Whether the change removes or replaces this host. */
+bool change_takes_out(const struct change *change, const struct host_id *id);
 
 enum change_verdict {
     CHANGE_POSSIBLE,

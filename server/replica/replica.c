@@ -216,8 +216,9 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
     case MESSAGE_LIST_KEYS:
         return pages_answer(&seat, &request->list_keys, reply);
     case MESSAGE_READ_CONFIG:
-    case MESSAGE_RESCUE:
         reply->is_restored = is_restored(&seat);
+        return AREG_OK;
+    case MESSAGE_RESCUE:
         return AREG_OK;
     default:
         reply->status = REPLY_INVALID;

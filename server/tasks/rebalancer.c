@@ -6,6 +6,7 @@
  * that have left and pools that were deleted out of the map.
  */
 #include "client/map/job.h"
+#include "core/map_pools.h"
 #include "server/tasks/shard_moves.h"
 #include "server/tasks/task.h"
 
@@ -158,9 +159,8 @@ static void watch_register(struct rebalancer *self, struct client *client, uint6
 static bool is_wanted(const struct map *map, unsigned position)
 {
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
-        for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++)
-            if (memchr(pool->shards[i].members, (int)position, pool->pool.code.n))
-                return true;
+        if (map_pool_slot_count(pool, position) > 0)
+            return true;
     return false;
 }
 

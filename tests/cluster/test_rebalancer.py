@@ -151,8 +151,11 @@ class Rescues(MapTest):
         self.cluster.stop("s5")
         self.assertIn("s5 does not answer", self.admin(4, "rescue", "s6", "--force", "--on-lost", "delete"))
         self.cluster.start_hosts("s5")
-        words = self.advised(self.await_status("cannot be rescued"))
-        self.assertIn("created anew: pool scratch", self.admin(0, *words))
+        self.assertIn("s6 does not answer", self.admin(4, "rescue", "--force", "--on-lost", "delete"))  # It is leaving.
+        status = self.await_status("cannot be rescued")
+        self.assertIn("next: bring back s6", status)
+        result = json.loads(must(self.cluster.reconfig(*self.advised(status), "--json")).stdout)
+        self.assertEqual(len(result["recreated"]), 2)
         self.assertIn(len(must(self.cluster.areg("ls", "--pool", "scratch")).stdout.split()), range(1, 60))
         self.admin(0, "pool", "set", "scratch", "--code", "repl:3")
         self.assert_as_wanted(["s1", "s2", "s3", "s4", "s5"])

@@ -19,6 +19,8 @@
 
 /* A rescue expects to find no quorum. This is time enough for the seeds to name the latest configurations. */
 #define LOOK_NS UINT64_C(1500000000)
+/* Before a shard is created anew, also the slowest host that counts as running must have had its say. */
+#define LAST_LOOK_NS UINT64_C(5000000000)
 
 /* One run of the command. */
 struct rescuer {
@@ -70,7 +72,16 @@ static enum exit_code look_once(struct rescuer *rescuer)
     return code ? code : ask_hosts(rescuer);
 }
 
-/* The seed's copy of the map may be old. A second look also reaches the hosts that were slow to connect. */
+/* It grows whenever a look finds a later configuration. */
+static uint64_t knowledge_of(const struct shards *shards)
+{
+    uint64_t sum = 0;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        sum += shard->has_current ? UINT64_C(2) * shard->current.index + 1 + shard->has_pending : 0;
+    return sum;
+}
+
+/* The seed's copy of the map may be old. And hosts that have answered after a look may have missed it. */
 static enum exit_code look(struct rescuer *rescuer)
 {
     struct admin *admin = rescuer->admin;
@@ -78,8 +89,13 @@ static enum exit_code look(struct rescuer *rescuer)
     enum exit_code code = admin_open(admin);
     for (bool is_due = !code; is_due; is_due = !code && view_take_newer_map(admin->inquiry, &rescuer->view))
         code = look_once(rescuer);
-    if (!code && may_recreate(rescuer))
+    while (!code && may_recreate(rescuer)) {
+        const uint64_t known = knowledge_of(shards);
+        code = admin_fail(admin, shards_look_again(admin->inquiry, LAST_LOOK_NS, shards));
+        if (code || knowledge_of(shards) <= known)
+            break;
         code = look_once(rescuer);
+    }
     for (unsigned i = 0; i < shards->count && !code; i++)
         if (!shard_guess(&shards->at[i], shards->map))
             code = admin_fail(admin, AREG_ENOMEM); /* Without a map, a look finds at least c0. */
@@ -298,6 +314,8 @@ static enum exit_code report(struct rescuer *rescuer)
     const struct call *call = rescuer->admin->call;
     struct runs *results = &rescuer->finishes;
     bool has_changed = rescuer->triage.recreated_count > 0;
+    results->recreated = rescuer->triage.recreated;
+    results->recreated_count = rescuer->triage.recreated_count;
     for (struct run *result = results->at; result < results->at + results->count; result++) {
         const struct config before = result->before;
         for (unsigned i = 0; i < rescuer->changes.count; i++)
@@ -444,9 +462,10 @@ const struct command command_rescue = {
         "If a majority and at least k members survive, reads never return an outdated value. Otherwise --force is\n"
         "needed. Without names, --force renews the shards after a restore of their directories.\n\n"
         "Registers with fewer than k fragments are lost. They are listed, and the change stays pending until you\n"
-        "repeat the command with --on-lost. Without names, --on-lost ends any change that waits for lost registers.\n\n"
-        "Exit code: 0 finalized, 3 a host is not a member, 4 a member is neither up nor named, 6 interrupted, 7 no\n"
-        "admin's key, 9 refused as unsafe, 12 some registers are lost.",
+        "repeat the command with --on-lost. Without names, --on-lost ends any change that waits for lost registers.\n"
+        "With a map, --force --on-lost delete also empties each shard that has no surviving member.\n\n"
+        "Exit code: 0 finalized, 3 a host is not a member, 4 a member is neither up nor named, or a shard has no\n"
+        "survivor, 6 interrupted, 7 no admin's key, 9 refused as unsafe, 12 some registers are lost.",
     .examples = "  areg-reconfig rescue s3=s6@tcp://10.0.0.6:7600 s4=s7@tcp://10.0.0.7:7600\n"
                 "  areg-reconfig rescue s3=s3 s4=s4 --on-lost older\n"
                 "  areg-reconfig rescue s3 s4 --code repl:3\n",
