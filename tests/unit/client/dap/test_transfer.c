@@ -79,14 +79,14 @@ static void slices_are_shared_evenly(void **state)
     script_close();
 }
 
-static void the_dead_are_not_waited_for_and_get_nothing(void **state)
+static void a_silent_receiver_is_awaited_for_a_second_and_then_gets_nothing(void **state)
 {
     (void)state;
     script_open("repl:3");
     begin_transfer(1 << 0);
     report(1, (struct transfer_progress){0});
     assert_int_equal(ask->due.bits, 0);
-    script_pass(HEDGE_NS - 1);
+    script_pass(HEDGE_NS + ASK_PATIENCE_NS - 1);
     assert_int_equal(script.question.parts_given[1], 0);
     script_pass(1);
     /* The preferred worker is silent, so another gets the parts. */
@@ -292,7 +292,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(slices_are_given_to_those_that_must_receive_once_all_were_asked),
         cmocka_unit_test(slices_are_shared_evenly),
-        cmocka_unit_test(the_dead_are_not_waited_for_and_get_nothing),
+        cmocka_unit_test(a_silent_receiver_is_awaited_for_a_second_and_then_gets_nothing),
         cmocka_unit_test(what_an_earlier_reconfigurer_gave_out_stays_there),
         cmocka_unit_test(a_silent_workers_parts_go_to_others),
         cmocka_unit_test(it_is_done_when_every_slice_is_moved_by_somebody),
