@@ -22,8 +22,9 @@
 enum { PAGE_KEY_COUNT = 256 };
 /* Transfers that one host works on at a time, one for each shard. Further ones begin when others have ended. */
 enum { JOB_COUNT_MAX = 64 };
-/* Each job lists one page at a time. */
-enum { RUNNING_COUNT_MAX = JOB_COUNT_MAX + TRANSFER_BATCH_MAX };
+/* Each job lists one page at a time, and may have one move outside the limit: see watch_still(). */
+enum { RUNNING_COUNT_MAX = 2 * JOB_COUNT_MAX + TRANSFER_BATCH_MAX };
+#define STILL_NS UINT64_C(5000000000)
 /* A page that fails again waits twice as long each time. */
 enum { RETRY_DOUBLINGS_MAX = 6 };
 /* The same for lost registers. An admin who has just deleted them should not have to wait. */
@@ -99,6 +100,8 @@ struct job {
     bool has_canceled;    /* moves of this page */
     bool has_more;
     unsigned moving_count;
+    uint64_t heard_ns; /* when a move last ended, or the first one began */
+    bool is_still;
     struct slice page; /* counted */
     struct slice page_end;
     struct bytes_reader reader;
@@ -129,6 +132,7 @@ struct transfers {
     struct job *jobs[JOB_COUNT_MAX];
     struct running running[RUNNING_COUNT_MAX];
     unsigned moving_count;     /* of all jobs */
+    unsigned still_count;      /* jobs that stand still */
     unsigned turn;             /* the job that is served first; jobs take turns */
     uint64_t usual_bytes;      /* moving average of the bytes per move */
     uint64_t least_ns;         /* duration of the fastest move */
@@ -384,15 +388,17 @@ static bool waits_for_restart(const struct transfers *all, struct job *job, stru
 
 static void move_some(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
-    while (next_key(job) && all->moving_count < window_of(all, job) && has_rested(all, job, now_ns) &&
-           may_go_on(all, job, now_ns) && !waits_for_restart(all, job, client, now_ns)) {
+    while (next_key(job) && !job->is_still && all->moving_count < window_of(all, job) + all->still_count &&
+           has_rested(all, job, now_ns) && may_go_on(all, job, now_ns) &&
+           !waits_for_restart(all, job, client, now_ns)) {
         const struct client_op op = {
             .kind = CLIENT_MOVE, .key = job->key.key, .listed = job->key.has_content ? &job->key : NULL};
         if (!submit(all, job, client, now_ns, op))
             return;
         job->has_key = false;
         all->batch_count += job->key.has_content;
-        job->moving_count++;
+        if (job->moving_count++ == 0)
+            job->heard_ns = now_ns;
         all->moving_count++;
     }
 }
@@ -534,18 +540,28 @@ static void note_between_pages(struct task *task, struct job *job, uint64_t now_
 }
 
 /*
- * Whether a rescue fills a later configuration of the same shard. Then this job's target has lost its quorum, and its
- * moves would wait for ever in the places that the rescue needs.
+ * Without a quorum, moves wait for ever, in places that the other jobs need. So a job that stands still keeps only one
+ * move, which does not count towards the limit.
  */
-static bool is_overtaken(const struct transfers *all, const struct job *job)
+static void watch_still(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
-    for (unsigned i = 0; i < all->job_count; i++) {
-        const struct job *other = all->jobs[i];
-        if (other->is_known && other->order.bytes > 0 && other->progress.stuck_count == 0 &&
-            other->target.shard == job->target.shard && other->target.slot > job->target.slot)
-            return true;
+    if (job->moving_count == 0 || job->is_still || all->job_count == 1)
+        return;
+    if (now_ns < job->heard_ns + STILL_NS) {
+        task_wake_at(&all->task, job->heard_ns + STILL_NS);
+        return;
     }
-    return false;
+    bool has_kept = false;
+    for (const struct running *running = all->running; running < all->running + RUNNING_COUNT_MAX; running++) {
+        if (running->id == 0 || running->job != job || running->key.bytes == 0)
+            continue;
+        if (has_kept)
+            (void)!client_cancel(client, now_ns, running->id); /* It may have ended just now. */
+        has_kept = true;
+    }
+    job->is_still = true;
+    all->still_count++;
+    all->task.wake_ns = 0;
 }
 
 static void list_after(struct transfers *all, struct job *job, struct client *client, uint64_t now_ns,
@@ -566,14 +582,13 @@ static void step_job(struct transfers *all, struct job *job, struct client *clie
     const struct transferred unrecorded = {.parts = job->unrecorded_parts};
     if (unrecorded.parts != 0 && note_progress(&all->task, job, now_ns, unrecorded))
         job->unrecorded_parts = 0;
-    const bool must_yield = is_overtaken(all, job);
-    if (job->has_new_order || must_yield)
+    if (job->has_new_order)
         cancel_running(all, job, client, now_ns);
     if (job->parts_at_work == 0) {
         slice_unref(&job->after);
         job->parts_at_work = job->progress.parts_given & ~job->progress.parts_moved;
     }
-    if (!job->is_known || job->is_superseded || must_yield || job->progress.is_paused || job->parts_at_work == 0 ||
+    if (!job->is_known || job->is_superseded || job->progress.is_paused || job->parts_at_work == 0 ||
         job->again_ns > now_ns)
         return;
     note_between_pages(&all->task, job, now_ns);
@@ -599,6 +614,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     for (unsigned i = 0; i < all->job_count; i++) {
         struct job *job = all->jobs[(all->turn + i) % all->job_count];
         step_job(all, job, client, now_ns);
+        watch_still(all, job, client, now_ns);
         if (job->again_ns > now_ns)
             task_wake_at(task, job->again_ns);
     }
@@ -681,6 +697,11 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         return;
     }
     job->moving_count--;
+    if (job->is_still && (done->error != AREG_ECANCELED || job->moving_count == 0)) {
+        job->is_still = false;
+        all->still_count--;
+    }
+    job->heard_ns = now_ns;
     if (--all->moving_count == 0)
         all->rested_ns = u64_min(all->rested_ns, now_ns + rest_ns_of(job, now_ns - all->batch_ns));
     /* Failed moves have sent bytes, too. But to fail again is no progress. */

@@ -396,6 +396,33 @@ static void a_transfer_waits_some_time_for_a_member_to_restart(void **state)
     }
 }
 
+static void a_transfer_without_a_quorum_holds_up_no_other(void **state)
+{
+    (void)state;
+    enum { KEY_COUNT = 60 };
+    struct play play;
+    open_play(&play,
+              (struct calm_options){.code = "repl:3", .shard_count = 2, .spare_count = 3, .key_count = KEY_COUNT});
+    for (uint32_t key_index = 0; key_index < KEY_COUNT; key_index++)
+        calm_do(&play.calm, CLIENT, CLIENT_PUT, key_index, 10000);
+    hold(&play, 0, (struct rule){TASKS, MESSAGE_PUT_DATA, 1 << 4, REQUESTS});
+    const struct sim_change *changes[2];
+    for (uint32_t shard = 0; shard < 2; shard++) {
+        const struct wish wish = {.code = code_plain(2, 1), .count = 2, .hosts = {3, 4 + shard}};
+        const struct change_request request = {
+            .goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = shard, .timeout_ns = UINT64_MAX};
+        const uint32_t change_index = reconfigurer_submit(play.sim, shard == 0 ? ALICE : MAPLESS, &request);
+        changes[shard] = play.sim->changes.items[change_index];
+        sim_pass(play.sim, SECOND);
+    }
+    sim_pass(play.sim, 10 * SECOND);
+    assert_true(changes[1]->has_ended && changes[1]->error == AREG_OK && !changes[0]->has_ended);
+    release(&play, 0, false);
+    sim_pass(play.sim, 10 * SECOND);
+    assert_true(changes[0]->has_ended && changes[0]->error == AREG_OK);
+    calm_fini(&play.calm);
+}
+
 static void a_key_for_one_pool_reaches_only_that_pool(void **state)
 {
     (void)state;
@@ -417,6 +444,7 @@ int main(void)
         cmocka_unit_test(p4_fails_if_the_hosts_leave_work_undone),
         cmocka_unit_test(one_host_moves_without_the_setting_and_all_hosts_move_with_it),
         cmocka_unit_test(a_transfer_waits_some_time_for_a_member_to_restart),
+        cmocka_unit_test(a_transfer_without_a_quorum_holds_up_no_other),
         cmocka_unit_test(a_key_for_one_pool_reaches_only_that_pool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
