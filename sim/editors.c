@@ -11,6 +11,7 @@
  * cover several of the longest waits, with clocks at half speed. */
 #define COMMAND_NS (120 * SECOND)
 #define SETTLE_NS (600 * SECOND)
+#define LOOK_AGAIN_NS (120 * SECOND)
 
 /* A command gives up after this many edits that others have overtaken. */
 enum { TRY_COUNT_MAX = 4 };
@@ -468,15 +469,27 @@ void editors_await_hosts(struct sim *sim)
     }
 }
 
-void editors_settle(struct sim *sim)
+static void clear_the_way(struct sim *sim)
 {
     if (addresses_need_setting(sim))
         addresses_write_setting(sim);
     require(sim, (struct sim_edit){.kind = EDIT_RESUME});
+}
+
+void editors_settle(struct sim *sim)
+{
+    char what[SIM_WHY_BYTES];
+    clear_the_way(sim);
     if (sim->report->maps.hosts_moved > 0)
         require(sim, (struct sim_edit){.kind = EDIT_MOVE_HOSTS});
     for (uint32_t i = 0; i < sim->host_count && !sim->is_broken; i++)
         mend_host(sim, i);
+    const uint64_t look_ns = sim->now_ns + LOOK_AGAIN_NS;
+    while (!sim->is_broken && maps_find_work(sim, what) && sim->now_ns < look_ns)
+        sim_pass(sim, 100 * MS);
+    /* A pause with an unknown outcome, or a proposal with an old address, may have taken effect since. */
+    if (sim->now_ns >= look_ns)
+        clear_the_way(sim);
     editors_await_hosts(sim);
     for (uint32_t i = 0; i < sim->options.client_count && !sim->is_broken; i++)
         if (!knows_a_host(sim, i))
