@@ -5,6 +5,7 @@
 #include "core/check.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
+#include "core/text/append.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/plan/map_edit.h"
 
@@ -77,19 +78,38 @@ static bool make_edit(const struct rescue_map *rescue, const struct map *base, s
     return is_possible && edit_codes(rescue, edit) && map_edit_finish(edit);
 }
 
+/* The map's own pool shrinks by itself. */
+static const struct map_pool *find_short_pool(const struct map_edit *edit)
+{
+    for (unsigned i = 0; edit->map && i < edit->map->pool_count; i++)
+        if (edit->map->pools[i].shards && edit->map->pools[i].pool.shard_first != MAP_SHARD &&
+            map_pool_host_count(edit->map, &edit->map->pools[i]) == 0)
+            return &edit->map->pools[i];
+    return edit->short_pool;
+}
+
+/* Only the first way is always open: pool set needs spare hosts, and a quorum of the map's shard. */
 static enum exit_code refuse_edit(const struct rescue_map *rescue, const struct map_edit *edit, const char *consequence)
 {
-    const struct map_pool *pool = edit->short_pool;
-    char code[CODE_TEXT_BYTES];
+    const struct map_pool *pool = find_short_pool(edit);
     if (!pool)
         return call_fail(rescue->admin->call, EXIT_CODE_REFUSED, "%s; %s", edit->why, consequence);
-    return call_fail(
-        rescue->admin->call, EXIT_CODE_REFUSED,
-        "pool %s would be left with %u hosts: %sgive each lost host a successor (OLD=NEW@ADDRESS), or give "
-        "such pools a code for that many hosts, like --code %s%s; %s",
-        pool->pool.name, edit->short_count, pool->is_on_all ? "" : "first add hosts with pool set --on, ",
-        code_print(code_like(pool->pool.code, edit->short_count), code),
-        rescue->admin->inquiry->pool ? ", without --pool" : "", consequence);
+    const unsigned count = map_pool_host_count(edit->map, pool);
+    const struct code smaller = code_like(pool->pool.code, count > 0 ? count : 1);
+    const struct map_pool *own = map_pool_of_shard(edit->map, MAP_SHARD);
+    const struct shard *own_shard = shards_find(&rescue->view->shards, MAP_SHARD);
+    char code[CODE_TEXT_BYTES];
+    char others[POOL_NAME_BYTES_MAX + 256] = "";
+    if (own && map_pool_host_count(edit->map, own) >= pool->pool.code.n && own_shard && !own_shard->error)
+        text_append(others, sizeof others, ", or first run: areg-reconfig pool set %s --on all --no-wait",
+                    pool->pool.name);
+    if (code_tolerance(smaller) > 0)
+        text_append(others, sizeof others, ", or give such pools a smaller code, like --code %s%s",
+                    code_print(smaller, code), rescue->admin->inquiry->pool ? ", without --pool" : "");
+    return call_fail(rescue->admin->call, EXIT_CODE_REFUSED,
+                     "pool %s needs %u host%s, but would be left with %u: start new hosts, and name them as successors "
+                     "(OLD=NEW@ADDRESS)%s; %s",
+                     pool->pool.name, pool->pool.code.n, pool->pool.code.n == 1 ? "" : "s", count, others, consequence);
 }
 
 /* ---------------------------------------------------------------- the draft */

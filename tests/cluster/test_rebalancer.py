@@ -166,10 +166,21 @@ class Rescues(MapTest):
         self.assertIn("leave out --code", self.admin(9, "rescue", "s1", "s2", "--code", "repl:2"))
         self.admin(0, "pool", "create", "locks", "--code", "repl:3", "--decided", "--shards", 1, "--on", "s1,s6,s7")
         self.destroy("s1", "s2")
-        self.assertIn("pool set --on", self.admin(9, "rescue", "s1", "s2"))
-        self.assertNotIn("shard 0", self.admin(0, "rescue", "s1", "s2", "--code", "repl:2"))
+        self.assertNotIn("--code", self.admin(9, "rescue", "s1", "s2"))
+        self.assertIn("tolerates no failure", self.admin(9, "rescue", "s1", "s2", "--code", "repl:2"))
+        self.assertNotIn("shard 0", self.admin(0, "rescue", "s1", "s2", "--code", "repl:2", "--force"))
         pools = json.loads(must(self.cluster.reconfig("pool", "list", "--json")).stdout)["pools"]
         self.assertEqual({pool["name"]: pool["code"] for pool in pools}, {"default": "rs:5,3", "locks": "repl:2"})
+
+    @slow
+    def test_a_pool_that_would_have_too_few_hosts_is_first_spread(self) -> None:
+        self.found(7)
+        self.admin(0, "pool", "create", "locks", "--code", "repl:3", "--decided", "--shards", 1, "--on", "s1,s2,s7")
+        self.destroy("s1", "s2")
+        advice = self.admin(9, "rescue", "s1", "s2", "--force").split("run: areg-reconfig ")[1].split(";")[0]
+        self.admin(0, *advice.split())
+        self.admin(0, "rescue", "s1", "s2", "--force")
+        self.assert_as_wanted(["s3", "s4", "s5", "s6", "s7"])
 
     def test_after_a_restore_no_shard_moves_before_its_own_rescue(self) -> None:
         self.found(5)

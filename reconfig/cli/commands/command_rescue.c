@@ -177,6 +177,22 @@ static enum exit_code plan(struct rescuer *rescuer, const char *consequence)
 
 /* ---------------------------------------------------------------- warnings */
 
+/* It follows the triage, so that an admin who adds --force for the code has seen what else that allows. */
+static enum exit_code check_code(const struct rescuer *rescuer)
+{
+    char code[CODE_TEXT_BYTES];
+    if (!rescuer->change.has_code || code_tolerance(rescuer->change.code) > 0)
+        return EXIT_CODE_OK;
+    code_print(rescuer->change.code, code);
+    if (!rescuer->triage.may_force)
+        return call_fail(rescuer->admin->call, EXIT_CODE_REFUSED,
+                         "%s tolerates no failure: leave out --code, and give the lost hosts successors "
+                         "(OLD=NEW@ADDRESS), or add --force; nothing was changed",
+                         code);
+    call_warn(rescuer->admin->call, "warning: %s tolerates no failure; afterwards, see: areg-reconfig status", code);
+    return EXIT_CODE_OK;
+}
+
 static void warn_of_force(struct rescuer *rescuer)
 {
     const struct call *call = rescuer->admin->call;
@@ -371,6 +387,8 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     if (!code)
         code = rescue_map_draft(&rescuer->map);
     if (!code)
+        code = check_code(rescuer);
+    if (!code)
         code = plan(rescuer, "nothing was changed");
     if (!code)
         code = runs_init(&rescuer->finishes, rescuer->admin, shard_count);
@@ -423,8 +441,8 @@ static enum exit_code run_rescue(struct call *call)
     const struct flag flags[] = {
         {"code", 0, FLAG_TEXT, &code_text, "CODE",
          "the new code, as in repl:3; with a map, only for pools with too few hosts (default: unchanged)", 0, 0},
-        {"force", 0, FLAG_SWITCH, &rescuer.triage.may_force, NULL, "go on although acknowledged writes may be missing",
-         0, 0},
+        {"force", 0, FLAG_SWITCH, &rescuer.triage.may_force, NULL,
+         "allow missing acknowledged writes, and a --code that tolerates no failure", 0, 0},
         {"on-lost", 0, FLAG_TEXT, &on_lost, "ACTION",
          "older: give lost registers their newest readable values; delete: delete them", 0, 0},
         {"rate", 0, FLAG_TEXT, &rate, "RATE",
