@@ -99,7 +99,8 @@ static void print_warnings(const struct copy *copy, FILE *out)
 {
     fprintf(out,
             "The directory is accepted as it is%s. The host serves it from its next start on.\n"
-            "Accept a directory only if the whole cluster is restored; rebuild a single host instead.\n\n",
+            "If \"areg-reconfig status\" has advised this, start the host, and follow status again.\n"
+            "Otherwise accept it only if the whole cluster is restored; rebuild a single host instead.\n\n",
             copy->was_fenced ? ", and is no longer fenced" : "");
     if (copy->revived_count > 0)
         fputs("warning: the host serves the data that it had kept again, and forgets the later configurations.\n", out);
@@ -118,16 +119,16 @@ static void print_warnings(const struct copy *copy, FILE *out)
                 "warning: the allow-list went back: keys that were removed since are valid again, and added ones are "
                 "missing%s. Check it (areg-reconfig allow list), and repeat these changes.\n",
                 copy->is_closed ? "" : "; the cluster is open to clients without a key");
-    fputs("warning: configuration changes since the copy are undone. Keep hosts that are not restored off, or empty "
-          "them: a host with a later configuration makes the others stop serving their data.\n",
+    fputs("warning: configuration changes since the copy are undone. If the whole cluster is restored, keep other "
+          "hosts off, or empty them: a later configuration makes restored hosts stop serving their data.\n",
           out);
     if (copy->last_slot > 0) {
-        fputs("  All copies must show the same configuration for a shard. If they differ, use those that agree, and "
-              "start the other hosts with empty directories. This copy has:\n",
+        fputs("  All its copies must show the same configuration for a shard. If they differ, use those that agree, "
+              "and start the other hosts with empty directories. This copy has:\n",
               out);
         print_shards(copy, out);
     }
-    fputs("\nNext steps:\n"
+    fputs("\nNext steps, if the whole cluster is restored:\n"
           "  1. Stop all clients, accept the directories of all restored hosts, and start the hosts.\n"
           "  2. Run: areg-reconfig rescue --force\n"
           "     If some hosts are off or empty, \"areg-reconfig status\" shows the command instead.\n"

@@ -121,6 +121,20 @@ class Rescues(MapTest):
         self.assert_as_wanted(["s4", "s5", "s6"])
 
     @slow
+    def test_a_named_host_that_returns_as_status_advises_saves_the_lost_registers(self) -> None:
+        self.found(8)
+        self.cluster.kill("s1", "s2", "s3")
+        self.assertIn("only if status advises it", self.admin(12, "rescue", "s1", "s2", "s3", "--force"))
+        self.await_status("next: bring back s1 s2 s3")
+        self.cluster.start_hosts("s2")
+        self.await_status("the old copies on s2")
+        self.cluster.stop("s2")
+        self.accept("s2")
+        self.cluster.start_hosts("s2")
+        self.admin(0, *self.advised(self.await_status("rescue s1 s3 --force")))
+        self.assert_as_wanted(["s4", "s5", "s6", "s7", "s8"])
+
+    @slow
     def test_a_map_whose_members_are_all_lost_is_made_anew_from_a_copy(self) -> None:
         self.found(7, "repl:3")
         own = json.loads(must(self.cluster.reconfig("status", "--json")).stdout)["map"]["shard"]["config"]

@@ -204,7 +204,7 @@ static void warn_of_force(struct rescuer *rescuer)
     if (rescuer->admin->inquiry->client->keyring)
         call_warn(call, "warning: removed keys may be valid again; check: areg-reconfig allow list");
     if (rescuer->change.host_count > 0)
-        call_warn(call, "warning: never start the named hosts with their old data directories");
+        call_warn(call, "warning: start the named hosts with their old data directories only if status advises it");
 }
 
 static void warn(struct rescuer *rescuer)
