@@ -76,12 +76,13 @@ struct voters operation_absent(struct client *client, const struct operation *op
 
 /*
  * These operations do not wait for a member that is down to find out whether a value is lost. Hosts try again later,
- * and a write that replaces the value does not need it. A rescue waits for all survivors of its source.
+ * and a write that replaces the value does not need it. After its first put it does, to learn its outcome. A rescue
+ * waits for all survivors of its source.
  */
 static bool is_impatient(const struct operation *operation)
 {
     if (operation_is_write(operation))
-        return !operation->write.is_conditional;
+        return !operation->write.is_conditional && !operation->write.may_have_effect;
     return operation->kind == CLIENT_REBUILD ||
            (operation->kind == CLIENT_MOVE && (!operation->has_order || operation->view == operation->target));
 }
