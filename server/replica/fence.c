@@ -19,9 +19,8 @@ static const char VERDICT_NAME[] = "fenced";
 /* Commits of several hours; see fence_accept(). */
 #define ACCEPT_LEAP_COUNT (UINT64_C(1) << 24)
 
-/* A forced rescue raises a gone member's count by more than a host ever reaches, in a run that no host draws. */
+/* A forced rescue raises a gone member's count by more than a host ever reaches. */
 #define GONE_LEAP_COUNT (UINT64_C(1) << 56)
-#define GONE_RUN UINT64_MAX
 
 /** The last vote that the host has granted in a configuration. */
 struct vote {
@@ -365,6 +364,9 @@ static bool is_unproved(struct fence *fence, const struct report_item *item, boo
     const struct heard *heard = hearsay_find(&fence->hearsay, &item->of);
     if (heard && (heard->latest.run == item->number.run || heard->latest.count >= item->number.count))
         return false;
+    /* The reply of a fenced host releases no replaced number, so two such hosts would ask each other without end. */
+    if (heard && heard->replaced.count != 0 && fence->state == FENCE_WENT_BACK)
+        return true;
     FOR_EACH_CONTACT (contact, fence->contacts) {
         if (item->number.count == 0 || !is_member_named(contact, &item->of.host))
             continue;
@@ -409,9 +411,12 @@ static void note_answer(struct fence *fence, const struct host_id *from, uint64_
     judge(fence);
 }
 
-/* `asked` is the contact whose reply it is; NULL: it is a request. False: it is malformed, or from another cluster. */
+/*
+ * `asked` is the contact whose reply it is; NULL: it is a request. The sender has checked the greeting `passed_op`, and
+ * is not fenced; 0: none. False: the report is malformed, or from another cluster.
+ */
 static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encoded, struct contact *asked,
-                        struct report_head *head)
+                        uint64_t passed_op, struct report_head *head)
 {
     struct report report;
     if (!report_open(&report, encoded) || !config_id_equal(report.head.cluster, fence->with.cluster))
@@ -421,6 +426,9 @@ static bool take_report(struct fence *fence, uint64_t now_ns, struct slice encod
         head->is_urgent = asked->fence.has_urgent_run;
         asked->fence.has_urgent_run = false;
     }
+    struct heard *shown = hearsay_find(&fence->hearsay, &head->sender);
+    if (shown && shown->shown_op != 0 && shown->shown_op <= passed_op)
+        shown->replaced = (struct commit_number){0}; /* first, to make room for a new run in this report */
     const struct report_item own = take_items(fence, now_ns, &report, !asked);
     const struct heard *heard = hearsay_find(&fence->hearsay, &head->sender);
     const bool is_urgent = head->is_urgent && heard && heard->stored_count < heard->latest.count;
@@ -438,13 +446,11 @@ void fence_hear(struct fence *fence, uint64_t now_ns, struct contact *contact, c
     /* The reply to a greeting without numbers has none, and would pass for that of a release without a fence. */
     if (contact->fence.first_op == 0 || reply->op < contact->fence.first_op)
         return;
-    if (reply->hello.numbers.bytes == 0) {
+    if (reply->hello.numbers.bytes == 0)
         note_answer(fence, &reply->hello.host, reply->fence == FENCE_NONE ? UINT64_MAX : 0, false);
-    } else if (take_report(fence, now_ns, reply->hello.numbers, contact, &head) && reply->fence != FENCE_WENT_BACK) {
-        struct heard *heard = hearsay_find(&fence->hearsay, &head.sender);
-        if (heard && heard->shown_op != 0 && heard->shown_op <= reply->op)
-            heard->replaced = (struct commit_number){0};
-    }
+    else
+        take_report(fence, now_ns, reply->hello.numbers, contact, reply->fence == FENCE_WENT_BACK ? 0 : reply->op,
+                    &head);
     contact->fence.is_silent = false;
     if (contact->fence.awaited_op == reply->op)
         contact->fence.awaited_op = 0;
@@ -457,7 +463,7 @@ void fence_answer(struct fence *fence, uint64_t now_ns, enum role role, const st
 {
     struct report_head head = {0};
     if (request->hello.numbers.bytes > 0 && (role == ROLE_HOST || role == ROLE_OPEN)) {
-        if (take_report(fence, now_ns, request->hello.numbers, NULL, &head))
+        if (take_report(fence, now_ns, request->hello.numbers, NULL, 0, &head))
             tell_last(fence);
         reply->hello.numbers = make_report(fence, &head.sender.host, false);
     }

@@ -190,7 +190,9 @@ bool heard_raise(struct heard *heard, struct commit_number number)
 {
     if (number.count <= heard->latest.count)
         return false;
-    if (number.run != heard->latest.run && heard->replaced.count == 0) {
+    if (number.run != heard->latest.run && number.run != GONE_RUN) {
+        if (heard->replaced.count != 0)
+            return false;
         heard->replaced = heard->latest;
         heard->shown_op = 0;
     }

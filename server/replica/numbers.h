@@ -21,6 +21,9 @@ struct commit_number {
 /* No host gets this far, and a count up to here can be raised without overflow. */
 #define COMMIT_COUNT_MAX (UINT64_C(1) << 62)
 
+/* No host draws this run. A forced rescue gives it to a gone member, so every directory of that member lacks it. */
+#define GONE_RUN UINT64_MAX
+
 /* ---------------------------------------------------------------- a host's own */
 
 /** The commits that a data directory has made. */
@@ -48,7 +51,7 @@ struct heard {
     struct commit_number latest; /* with the largest count */
     /*
      * A number that one of another run has replaced. That run may have begun from an old copy, so this one is kept
-     * until its host has checked it.
+     * until its host has checked it. Meanwhile `latest` stays in its run, since it would have to be kept, too.
      */
     struct commit_number replaced;
     uint64_t stored_count;  /* of `latest`, as far as it is on the disk */
@@ -72,7 +75,7 @@ struct heard *hearsay_find(struct hearsay *hearsay, const struct registration *o
 /** Add an empty item for a contact. At the limit it replaces one of a host that is none; NULL: there is no such item.
  */
 struct heard *hearsay_add(struct hearsay *hearsay, const struct registration *of);
-/** Take a number if it is later than the known one. Returns whether it is. */
+/** Take a number if it is later than the known one, and need not wait for `replaced`. Returns whether it was taken. */
 bool heard_raise(struct heard *heard, struct commit_number number);
 
 /* ---------------------------------------------------------------- reports */

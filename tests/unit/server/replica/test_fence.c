@@ -292,6 +292,61 @@ static void a_witness_keeps_its_number_when_it_hears_a_larger_one_of_another_run
     assert_int_equal(fence_state(s1->fence), FENCE_WENT_BACK);
 }
 
+/* s2 learns a commit of a new run of s1, which has not checked the number that this one replaces. */
+static void hear_of_a_new_run(void)
+{
+    restart(s1);
+    commit(s1, MESSAGE_PUT_DATA);
+    greet_as(s2, s1, ROLE_HOST);
+}
+
+static void a_witness_keeps_its_numbers_of_two_runs_when_it_hears_of_a_third(void **state)
+{
+    (void)state;
+    commit(s1, MESSAGE_PUT_DATA);
+    greet(s1, s2);
+    struct store *copy = copy_of(s1);
+    hear_of_a_new_run();
+    bring_back(s1, copy);
+    greet(s1, s3);
+    pass(s1, FENCE_PATIENCE_NS);
+    commit(s1, MESSAGE_PUT_DATA);
+    commit(s1, MESSAGE_PUT_DATA);
+    greet(s1, s3);
+    greet(s3, s2);
+    assert_int_equal(fence_state(s1->fence), FENCE_NONE);
+    greet(s2, s1);
+    assert_int_equal(fence_state(s1->fence), FENCE_WENT_BACK);
+}
+
+static void one_reply_is_enough_to_learn_a_third_run(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 3; i++)
+        hear_of_a_new_run();
+    greet_as(s1, s2, ROLE_HOST);
+    assert_false(fence_awaits(&s1->heartbeat->contacts.at[0]));
+}
+
+static void a_fenced_host_does_not_ask_for_a_third_run(void **state)
+{
+    (void)state;
+    hear_of_a_new_run();
+    hear_of_a_new_run();
+    commit(s2, 0);
+    struct store *copy = copy_of(s2);
+    commit(s2, MESSAGE_PUT_DATA);
+    greet(s2, s3);
+    bring_back(s2, copy);
+    greet(s2, s3);
+    assert_int_equal(fence_state(s2->fence), FENCE_WENT_BACK);
+    commit(s1, MESSAGE_PUT_DATA);
+    restart(s1);
+    commit(s1, MESSAGE_PUT_DATA);
+    greet_as(s1, s2, ROLE_HOST);
+    assert_false(s2->heartbeat->contacts.at[0].is_due);
+}
+
 static void a_host_that_was_set_back_with_its_memory_is_fenced_after_more_commits(void **state)
 {
     (void)state;
@@ -431,6 +486,9 @@ int main(void)
         WITH_SITES(a_number_that_was_passed_on_fences_a_copy),
         WITH_SITES(only_hosts_are_believed),
         WITH_SITES(a_witness_keeps_its_number_when_it_hears_a_larger_one_of_another_run),
+        WITH_SITES(a_witness_keeps_its_numbers_of_two_runs_when_it_hears_of_a_third),
+        WITH_SITES(one_reply_is_enough_to_learn_a_third_run),
+        WITH_SITES(a_fenced_host_does_not_ask_for_a_third_run),
         WITH_SITES(a_host_that_was_set_back_with_its_memory_is_fenced_after_more_commits),
         WITH_SITES(a_number_from_before_many_restarts_is_still_its_own),
         WITH_SITES(an_accepted_directory_is_fenced_by_no_number_from_before),
