@@ -184,6 +184,18 @@ class Backup(PoolTest):
         must(target.areg("import", full, "--pool", "b"))
         self.assertEqual(self.client(target, "b")["k"], b"default")
 
+    def test_only_force_merges_the_pools_of_the_cluster_file(self) -> None:
+        cluster = self.enterContext(harness.Cluster(3, "repl:3", name="pool-merge", pools=True, sync="none"))
+        file = cluster.dir / "old.areg"
+        for key in ("k", "meta/k"):
+            must(cluster.areg("put", key, "v"))
+        must(cluster.areg("export", "-o", file))
+        must(cluster.reconfig(*creation("p")))
+        self.assert_refused(cluster.areg("import", file, "--pool", "p"), 2, "add --force to merge")
+        self.assertEqual(self.client(cluster, "p").list_keys(), [])
+        must(cluster.areg("import", file, "--pool", "p", "--force"))
+        self.assertEqual(list(self.client(cluster, "p")), [b"k", b"meta/k"])
+
 
 if __name__ == "__main__":
     harness.main()

@@ -72,6 +72,12 @@ static bool choose_one(struct importer *importer)
                            "%s has several pools, and none is named %s; nothing was written. To copy a pool into "
                            "another, export only that pool, with --pool",
                            reader->name, name);
+    /* The file does not tell the pools of the cluster file apart. */
+    if (!source && !is_genesis && !reader->header.pool[0] && backup->cluster->pool_count > 1 && !importer->is_forced)
+        return backup_fail(backup, AREG_EINVAL,
+                           "%s has no pool %s, only the pools of the cluster file; nothing was written. Leave out "
+                           "--pool, or add --force to merge them all into %s",
+                           reader->name, name, name);
     choose(importer, source ? source : &genesis_pools, &backup->pool);
     return true;
 }

@@ -230,8 +230,9 @@ bool writes_add(struct writes *writes, const struct export_record *record, uint6
     struct envelope envelope;
     if (writes->changes_pool && envelope_parse(&record->value, 1, &envelope))
         return backup_fail(writes->backup, AREG_EINVAL,
-                           "the export has encrypted values, which only a pool of the same name can hold; the import "
-                           "has stopped at the first one. Copy such values with a client that has the value keys");
+                           "encrypted values are bound to their pool, so the import has stopped at the first one. To "
+                           "restore them, import without --pool. To copy them to another pool, get and put each with "
+                           "the value keys");
     const uint64_t end_offset = offset + record->value.bytes;
     if (!writes_finish(writes, end_offset - u64_min(end_offset, BACKUP_WINDOW_BYTES)) ||
         (writes->end - writes->first == BACKUP_WINDOW_COUNT && !finish_first(writes)))
