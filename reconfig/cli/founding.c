@@ -3,6 +3,7 @@
 #include "client/health/balance.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
+#include "core/minmax.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/plan/map_edit.h"
@@ -37,9 +38,15 @@ uint32_t default_weight(const struct map *map, const struct cluster_view *view, 
 
 void weigh_hosts(struct map *map, const struct cluster_view *view)
 {
+    const double gib_bytes = 1 << 30;
+    uint64_t bytes_max = 0;
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        bytes_max = u64_max(bytes_max, host_capacity_bytes(hosts_find(view->hosts, view->host_count, &host->id)));
+    /* Whole GiB are too coarse for small hosts. */
+    const double unit_bytes = (double)bytes_max < 10 * gib_bytes ? (double)bytes_max / 100 : gib_bytes;
     for (struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++) {
         const uint64_t bytes = host_capacity_bytes(hosts_find(view->hosts, view->host_count, &host->id));
-        host->weight = bytes > 0 ? round_weight((double)bytes / (1 << 30)) : 0;
+        host->weight = bytes > 0 ? round_weight((double)bytes / unit_bytes) : 0;
     }
     const uint32_t mean = default_weight(map, view, 0);
     for (struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)

@@ -1,6 +1,7 @@
 """areg-lab up spreads its pools over more hosts than the code takes, and status sums such a cluster up."""
 
 import json
+import re
 import unittest
 import unittest.mock
 from typing import Any
@@ -50,6 +51,22 @@ class Spread(unittest.TestCase):
             document = status(cluster)
             self.assertGreater(document["capacity"]["shortfall_bytes"], 0)
             self.assertTrue(any(host["nearly_full"] for host in document["hosts"]))
+
+    def test_a_small_host_gets_a_warning_at_80_percent_and_a_small_weight(self) -> None:
+        with Cluster(5, "rs:5,3", "spread-80", sync="none") as cluster:
+            for key in range(20):  # 60 MiB for each host. With less than 11 MiB free, it would count as full.
+                must(cluster.areg("put", key, "-", "--timeout", "60s", stdin=bytes(9 << 20)))
+            cluster.stop()
+            for quota, ids in (("74 MiB", ["s1"]), ("296 MiB", cluster.ids[1:])):
+                variables = harness.environment() | {"AREG_STORAGE_QUOTA": quota}
+                with unittest.mock.patch("harness.environment", return_value=variables):
+                    cluster.start_hosts(*ids)
+            wait_until(lambda: cluster.reconfig("scrub").returncode == 0, 60, "all hosts serve, and have all data")
+            text = cluster.reconfig("status").stdout.decode()
+            self.assertEqual(re.findall(r"warning: (s\d) is 8\d % full", text), ["s1"], text)
+            must(cluster.reconfig("pool", "create", "p", "--code", "repl:3", "--plain", "--shards", 1))
+            hosts = json.loads(must(cluster.reconfig("host", "list", "--json")).stdout)["hosts"]
+            self.assertEqual([host["weight"] for host in hosts], [25, 100, 100, 100, 100])
 
 
 if __name__ == "__main__":
