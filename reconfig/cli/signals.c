@@ -1,12 +1,17 @@
 #include "reconfig/cli/signals.h"
 
+#include "core/cli/exit_code.h"
+
 #include <signal.h>
+#include <string.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
+static const char *_Atomic exit_text;
+
 static void list_signals(sigset_t *set)
 {
-    static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
     sigemptyset(set);
     for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
         struct sigaction action;
@@ -40,4 +45,23 @@ void signals_close(int signal_fd)
     sigprocmask(SIG_UNBLOCK, &set, NULL);
     if (signal_fd >= 0)
         close(signal_fd);
+}
+
+static void exit_at_once(int number)
+{
+    (void)number;
+    const char *text = exit_text;
+    (void)!write(STDERR_FILENO, text, strlen(text));
+    _exit(EXIT_CODE_UNKNOWN_OUTCOME);
+}
+
+void signals_exit_with(const char *text)
+{
+    struct sigaction action = {.sa_handler = text ? exit_at_once : SIG_DFL};
+    list_signals(&action.sa_mask);
+    if (text)
+        exit_text = text;
+    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++)
+        if (sigismember(&action.sa_mask, signals[i]))
+            sigaction(signals[i], &action, NULL);
 }

@@ -11,4 +11,7 @@ bool signals_take(int signal_fd);
 /** Unblock the signals, so that the next one ends the program at once. */
 void signals_close(int signal_fd);
 
+/** From now on, a signal that is not blocked prints this borrowed text, and exits with 6. NULL ends that. */
+void signals_exit_with(const char *text);
+
 #endif

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import pathlib
 import signal
 import time
 import unittest
@@ -73,6 +74,22 @@ class Commands(MapTest):
         if not self.cluster.is_secure:
             self.assertIn("is s6, not s7", self.admin(UNAVAILABLE, "host", "add", s6.replace("s6@", "s7@")))
         self.assertEqual(self.document("host", "list")["serial"], 0)
+
+    def test_an_interrupted_pool_create_names_the_way_forward(self) -> None:
+        self.start()
+        self.cluster.pause("s2", "s3", "s4")
+        command = self.cluster.reconfig_begin(*CREATE, "repl:3")
+
+        def catches_signals() -> bool:
+            mask = pathlib.Path(f"/proc/{command.pid}/status").read_text().split("SigCgt:")[1].split()[0]
+            return bool(int(mask, 16) >> (signal.SIGTERM - 1) & 1)
+
+        harness.wait_until(catches_signals, 30, "the command has begun")
+        command.terminate()
+        result = harness.finish(command, 30)
+        self.cluster.resume("s2", "s3", "s4")
+        self.assertEqual(result.returncode, UNFINISHED, result)
+        self.assertIn(b"repeat the command", result.stderr)
 
     def test_the_older_commands_edit_the_map(self) -> None:
         self.start()

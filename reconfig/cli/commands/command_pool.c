@@ -10,6 +10,7 @@
 #include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/signals.h"
 #include "reconfig/cli/sizes.h"
 
 #include <inttypes.h>
@@ -224,9 +225,15 @@ enum exit_code pool_words_run(struct admin *admin, const char *const *words, uns
                         .make = make,
                         .arg = &parsed};
     code = read_pool(&edit, &parsed);
-    if (!code)
-        code = edit_run(&edit);
-    if (!code && parsed.verb == EDIT_POOL_CREATE && !edit.is_plan && !call->flags.json)
+    if (code)
+        return code;
+    const bool creates = parsed.verb == EDIT_POOL_CREATE && !edit.is_plan;
+    if (creates)
+        signals_exit_with("areg-reconfig: pool: interrupted; the pool may be missing or incomplete (no data is lost): "
+                          "see areg-reconfig pool list; unless it is ready, repeat the command\n");
+    code = edit_run(&edit);
+    signals_exit_with(NULL);
+    if (!code && creates && !call->flags.json)
         printf("created: pool %s\n", edit.pool_name);
     return code;
 }
