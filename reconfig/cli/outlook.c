@@ -62,9 +62,14 @@ static enum areg_error count_cost(struct outlook *outlook, struct inquiry *inqui
     const enum areg_error error = sizes_estimate(inquiry, view, sizes);
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
         const struct map_pool *seen = map_pool_of_shard(view->shards.map, pool->pool.shard_first);
+        const struct pool_size size = seen ? sizes[seen - view->shards.map->pools] : (struct pool_size){0};
+        char bytes[UNITS_TEXT_BYTES];
+        if (pool->state == POOL_DELETING && size.is_known)
+            note(outlook, "pool %s has about %s in %.0f register%s", pool->pool.name,
+                 units_print_bytes((uint64_t)size.value_bytes, bytes), size.register_count,
+                 size.register_count == 1 ? "" : "s");
         for (unsigned i = 0; pool->shards && pool->pool.shard_first != MAP_SHARD && i < pool->pool.shard_count; i++)
-            add_shard(outlook, pool, pool->pool.shard_first + i,
-                      seen ? sizes[seen - view->shards.map->pools].shard_bytes : 0);
+            add_shard(outlook, pool, pool->pool.shard_first + i, size.shard_bytes);
     }
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(after, &shard->current))

@@ -93,7 +93,6 @@ static struct pool_size size_of(const struct sample *sample, const struct shard 
     return (struct pool_size){.is_known = sample->shard_count > 0,
                               .register_count = factor * sample->register_count,
                               .value_bytes = factor * sample->value_bytes,
-                              .stored_bytes = slot_bytes * sample->slot_count,
                               .shard_bytes =
                                   slot_bytes * (first->has_current ? first->current.code.k : first->pool->code.k)};
 }

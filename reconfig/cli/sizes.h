@@ -8,11 +8,10 @@
 #include "client/health/view.h"
 
 struct pool_size {
-    bool is_known; /* some shard was listed; otherwise only the last two fields are set */
+    bool is_known; /* some shard was listed; otherwise only the last field is set */
     double register_count;
-    double value_bytes;  /* of all values */
-    double stored_bytes; /* on all disks */
-    double shard_bytes;  /* k times what one member stores of one shard */
+    double value_bytes; /* of all values */
+    double shard_bytes; /* k times what one member stores of one shard */
 };
 
 /** Fill in `sizes`, by the positions of the pools in the view's map. Call hosts_take_facts() first. AREG_ENOMEM. */

@@ -106,7 +106,6 @@ struct pool_row {
     char hosts[64];
     char registers[24];
     char values[UNITS_TEXT_BYTES];
-    char stored[UNITS_TEXT_BYTES];
     char state[16];
     char keys[POOL_PREFIX_BYTES_MAX + 16];
 };
@@ -119,11 +118,10 @@ static const char *state_name(enum pool_state state)
 static void describe(const struct map *map, const struct map_pool *pool, const struct pool_size *size,
                      struct pool_row *row)
 {
-    *row = (struct pool_row){.registers = "-", .values = "-", .stored = "-"};
+    *row = (struct pool_row){.registers = "-", .values = "-"};
     if (size->is_known) {
         snprintf(row->registers, sizeof row->registers, "%.0f", size->register_count);
         units_print_bytes((uint64_t)size->value_bytes, row->values);
-        units_print_bytes((uint64_t)size->stored_bytes, row->stored);
     }
     memcpy(row->name, pool->pool.name, sizeof row->name);
     code_print(pool->pool.code, row->code);
@@ -143,17 +141,12 @@ static void describe(const struct map *map, const struct map_pool *pool, const s
 
 static void print_pools(const struct map *map, const struct pool_size *sizes)
 {
-    struct column columns[] = {{"pool", -1, offsetof(struct pool_row, name)},
-                               {"code", -1, offsetof(struct pool_row, code)},
-                               {"kind", -1, offsetof(struct pool_row, kind)},
-                               {"shards", 1, offsetof(struct pool_row, shards)},
-                               {"hosts", -1, offsetof(struct pool_row, hosts)},
-                               {"registers", 1, offsetof(struct pool_row, registers)},
-                               {"values", 1, offsetof(struct pool_row, values)},
-                               {"on disk", 1, offsetof(struct pool_row, stored)},
-                               {"state", -1, offsetof(struct pool_row, state)},
-                               {"reached by", -1, offsetof(struct pool_row, keys)},
-                               {0}};
+    struct column columns[] = {
+        {"pool", -1, offsetof(struct pool_row, name)},       {"code", -1, offsetof(struct pool_row, code)},
+        {"kind", -1, offsetof(struct pool_row, kind)},       {"shards", 1, offsetof(struct pool_row, shards)},
+        {"hosts", -1, offsetof(struct pool_row, hosts)},     {"registers", 1, offsetof(struct pool_row, registers)},
+        {"values", 1, offsetof(struct pool_row, values)},    {"state", -1, offsetof(struct pool_row, state)},
+        {"reached by", -1, offsetof(struct pool_row, keys)}, {0}};
     struct pool_row rows[POOL_COUNT_MAX + 1];
     unsigned count = 0;
     table_fit(columns, NULL);
@@ -178,10 +171,9 @@ static void print_pools_json(const struct map *map, const struct pool_size *size
         printf(",\"state\":\"%s\",", state_name(pool->state));
         const struct pool_size *size = &sizes[pool - map->pools];
         if (size->is_known)
-            printf("\"registers\":%.0f,\"value_bytes\":%.0f,\"stored_bytes\":%.0f}", size->register_count,
-                   size->value_bytes, size->stored_bytes);
+            printf("\"registers\":%.0f,\"value_bytes\":%.0f}", size->register_count, size->value_bytes);
         else
-            fputs("\"registers\":null,\"value_bytes\":null,\"stored_bytes\":null}", stdout);
+            fputs("\"registers\":null,\"value_bytes\":null}", stdout);
     }
     puts("]}");
 }
