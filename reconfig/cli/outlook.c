@@ -102,7 +102,13 @@ static void check_room(struct outlook *outlook, const struct host_load *host, co
     struct problems *list = is_allowed ? &outlook->notes : problems;
     char needed[UNITS_TEXT_BYTES];
     char room[UNITS_TEXT_BYTES];
-    if (percent_of(host) > FILL_PERCENT_MAX && host->bytes > (double)asked->facts.used_bytes)
+    const bool fills = percent_of(host) > FILL_PERCENT_MAX && host->bytes > (double)asked->facts.used_bytes;
+    if (fills && outlook->replaces_lost)
+        problems_add(list, EXIT_CODE_REFUSED, "%s would be about %.0f %% full: %s", asked->id.text, percent_of(host),
+                     is_allowed ? "add hosts, or delete values"
+                                : "delete values, or give the lost host a successor: areg-reconfig apply replace OLD "
+                                  "NEW@ADDRESS");
+    else if (fills)
         problems_add(list, EXIT_CODE_REFUSED,
                      "%s would be about %.0f %% full, above %d %%: add hosts, delete values, or lower its weight%s",
                      asked->id.text, percent_of(host), FILL_PERCENT_MAX, is_allowed ? "" : ", or use --force");
@@ -198,7 +204,7 @@ static void advise(struct outlook *outlook, const struct map_pool *pool)
     const char *name = pool->pool.name;
     const unsigned host_count = map_pool_host_count(outlook->after, pool);
     const unsigned slot_count = pool->pool.shard_count * pool->pool.code.n;
-    const bool has_grown = outlook->after->host_count > outlook->before->host_count;
+    const bool has_grown = outlook->after->host_count > outlook->before->host_count || outlook->has_idle_newcomer;
     char code[CODE_TEXT_BYTES];
     if (has_grown && !pool->is_on_all && !is_changed(outlook, pool))
         note(outlook, "pool %s keeps its hosts; to spread it, run: areg-reconfig pool set %s --on all", name, name);
@@ -238,8 +244,11 @@ enum areg_error outlook_make(struct outlook *outlook, struct inquiry *inquiry, c
         if (!newcomer)
             check_obstacle(outlook, i, view, problems);
         else if (host->slot_count == 0)
-            note(outlook, "%s gets no slots: the pools have too few shards, or its weight or rack prevents it",
+            note(outlook,
+                 "%s gets no slots: the pools keep their hosts or have too few shards, or its weight or rack prevents "
+                 "it",
                  asked->id.text);
+        outlook->has_idle_newcomer |= newcomer && host->slot_count == 0;
     }
     if (outlook->before->serial > 0)
         check_quorums(outlook, view, problems);

@@ -29,9 +29,10 @@ struct outlook {
     struct move_cost pools[POOL_COUNT_MAX + 1]; /* by position in `after` */
     struct host_load hosts[HOST_COUNT_MAX];
     unsigned fullest;
-    double register_count; /* of the shards that change */
-    bool replaces_lost;    /* some member that is replaced has no data to give */
-    struct problems notes; /* advice, which prevents nothing */
+    double register_count;  /* of the shards that change */
+    bool replaces_lost;     /* some member that is replaced has no data to give */
+    bool has_idle_newcomer; /* it gets no slots; as a spare of the cluster file, it may be in both maps */
+    struct problems notes;  /* advice, which prevents nothing */
 };
 
 /** Estimate it from the hosts' status, and add the problems that prevent the edit. AREG_ENOMEM. */

@@ -299,7 +299,7 @@ class Troubles(MapTest):
         harness.run([harness.program("areg-lab"), *load.split()], self.cluster.seeds, seconds_max=120)
         self.cluster.kill("s6")
         self.assertIn(b"areg-reconfig apply replace s6 NEW@ADDRESS", self.cluster.reconfig("status").stdout)
-        self.assertIn("% full", self.admin(REFUSED, "host", "remove", "s6"))
+        self.assertRegex(self.admin(REFUSED, "host", "remove", "s6"), "% full: .* apply replace")
         self.admin(0, "apply", "replace", "s6", *self.cluster.add_hosts("s7"))
 
 
