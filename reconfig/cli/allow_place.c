@@ -181,9 +181,9 @@ static enum exit_code store_in_cluster(struct allow_place *place, const struct a
     const struct shard *shard = view_find_minority(&place->view, counts_as_stored, place);
     if (shard)
         return call_fail(call, EXIT_CODE_UNKNOWN_OUTCOME,
-                         "outcome unknown: no majority of pool %s, shard %u has stored the change (missing:%s); it may "
+                         "outcome unknown: no majority of %s has stored the change (missing:%s); it may "
                          "still take effect; repeat the command when the hosts reach each other",
-                         shard->pool->name, shard->shard, lacking);
+                         shard_name(shard).text, lacking);
     if (lacking[0])
         call_warn(call, "not stored yet on:%s; these hosts fetch the change when they reach the others", lacking);
     return EXIT_CODE_OK;

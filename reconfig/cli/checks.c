@@ -2,13 +2,14 @@
 
 #include "core/text/append.h"
 #include "core/text/suggest.h"
+#include "reconfig/cli/print.h"
 
 enum exit_code shards_check_access(const struct admin *admin, const struct shards *shards)
 {
     for (unsigned i = 0; i < shards->count; i++)
         if (shards->at[i].is_selected && shards->at[i].error == AREG_EACCES)
-            return call_fail(admin->call, EXIT_CODE_DENIED, "pool %s, shard %u: access denied: %s",
-                             shards->at[i].pool->name, shards->at[i].shard, shards->at[i].detail);
+            return call_fail(admin->call, EXIT_CODE_DENIED, "%s: access denied: %s", shard_name(&shards->at[i]).text,
+                             shards->at[i].detail);
     return EXIT_CODE_OK;
 }
 
@@ -55,8 +56,8 @@ static enum exit_code fail_minority(const struct admin *admin, const struct clus
         denial = host && host->denial ? host->denial : denial;
     }
     return call_fail(admin->call, denial ? EXIT_CODE_DENIED : EXIT_CODE_UNAVAILABLE,
-                     "pool %s, shard %u: no majority has sent its allow-list (missing:%s); nothing was changed; %s",
-                     shard->pool->name, shard->shard, missing,
+                     "%s: no majority has sent its allow-list (missing:%s); nothing was changed; %s",
+                     shard_name(shard).text, missing,
                      denial ? denial_sentence(denial) : "try again when more hosts are up");
 }
 
@@ -68,8 +69,7 @@ enum exit_code view_check_list(const struct admin *admin, const struct cluster_v
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->error || !shard->has_current)
             return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
-                                   "pool %s, shard %u: cannot read its configuration: %s; nothing was changed",
-                                   shard->pool->name, shard->shard,
+                                   "%s: cannot read its configuration: %s; nothing was changed", shard_name(shard).text,
                                    shard->detail[0] ? shard->detail : areg_strerror(shard->error));
     const struct shard *short_shard = view_find_minority(view, view_has_list_of, view);
     return short_shard ? fail_minority(admin, view, short_shard) : EXIT_CODE_OK;

@@ -3,6 +3,7 @@
 #include "client/engine/moved.h"
 #include "client/lib/moved.h"
 #include "core/os/clock.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
 
@@ -195,8 +196,8 @@ static enum exit_code run_silently(struct runs *runs)
     for (const struct run *run = runs->at; run < runs->at + runs->count; run++)
         if (run->error)
             return call_fail(runs->admin->call, verdict_of(run).code,
-                             "pool %s, shard %u: the pending change could not be completed: %s", run->shard->pool->name,
-                             run->shard->shard, run->detail[0] ? run->detail : areg_strerror(run->error));
+                             "%s: the pending change could not be completed: %s", shard_name(run->shard).text,
+                             run->detail[0] ? run->detail : areg_strerror(run->error));
     return EXIT_CODE_OK;
 }
 

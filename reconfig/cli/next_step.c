@@ -3,6 +3,9 @@
 #include "client/health/balance.h"
 #include "client/health/health.h"
 
+#include <stdlib.h>
+#include <string.h>
+
 /* ---------------------------------------------------------------- the facts of a shard */
 
 static enum standing standing_of(enum member_state state, const struct host_asked *host, enum standing if_down)
@@ -241,6 +244,16 @@ static struct remedy room_for_all(const struct cluster_view *view)
     return all;
 }
 
+static int compare_hosts(const void *a, const void *b)
+{
+    return strverscmp(((const struct remedy_host *)a)->id.text, ((const struct remedy_host *)b)->id.text);
+}
+
+static void sort_hosts(struct remedy *remedy)
+{
+    qsort(remedy->hosts, remedy->host_count, sizeof remedy->hosts[0], compare_hosts);
+}
+
 void next_step_take(const struct cluster_view *view, const char *pool, struct next_step *next)
 {
     *next = (struct next_step){.view = view, .pool = pool};
@@ -264,6 +277,9 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
     if (next->remedy.step == REMEDY_NONE ||
         (next->remedy.step == REMEDY_RESUME && map && !map->is_paused && room.step != REMEDY_NONE))
         next->remedy = room;
+    sort_hosts(&next->remedy);
+    sort_hosts(&next->if_gone);
+    sort_hosts(&next->rescue);
 }
 
 bool next_step_rebuilds(const struct next_step *next, const struct host_id *id)

@@ -5,6 +5,7 @@
 #include "core/map_pools.h"
 #include "core/text/units.h"
 #include "reconfig/cli/map_print.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/cli/sizes.h"
 
 #include <inttypes.h>
@@ -148,10 +149,9 @@ static void check_quorums(const struct outlook *outlook, const struct cluster_vi
             (shard->has_current && map_is_content_with(outlook->after, &shard->current)))
             continue;
         if (shard->error || shard_health(shard, view->hosts, view->host_count, NULL, 0).spare_count < 0) {
-            problems_add(
-                problems, EXIT_CODE_UNAVAILABLE,
-                "pool %s, shard %u has no quorum, so it cannot move; for the next step, run: areg-reconfig status",
-                pool->pool.name, shard->shard);
+            problems_add(problems, EXIT_CODE_UNAVAILABLE,
+                         "%s has no quorum, so it cannot move; for the next step, run: areg-reconfig status",
+                         shard_name(shard).text);
             return;
         }
     }

@@ -163,7 +163,8 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     else
         fprintf(to, "pool %s: %s, %s%s, %u shard%s", pool.name, health_name(summary->health), code,
                 pool.is_decided ? ", decided" : "", pool.shard_count, plural(pool.shard_count));
-    fprintf(to, " on %u host%s", host_count, plural(host_count));
+    if (host_count > 0) /* Otherwise no configuration could be read. */
+        fprintf(to, " on %u host%s", host_count, plural(host_count));
     if (spare_count >= 0)
         fprintf(to, ", tolerates the loss of %d more", spare_count);
     const char *rack = map_pool_fatal_rack(view->shards.map, map_pool_of_shard(view->shards.map, first->shard));

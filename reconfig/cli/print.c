@@ -26,6 +26,14 @@ void print_config(FILE *to, const struct config *config)
         fputs(" (decided pool)", to);
 }
 
+struct shard_name shard_name(const struct shard *shard)
+{
+    struct shard_name name = {"the map"};
+    if (shard->shard != MAP_SHARD)
+        snprintf(name.text, sizeof name.text, "pool %s, shard %" PRIu32, shard->pool->name, shard->shard);
+    return name;
+}
+
 void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last)
 {
     fprintf(to, "pool %s, shard%s %u", pool, last > first ? "s" : "", first);

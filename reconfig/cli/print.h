@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_PRINT_H
 #define RECONFIG_CLI_PRINT_H
 
+#include "client/health/shards.h"
 #include "core/config.h"
 #include "core/quorum.h"
 
@@ -11,6 +12,12 @@
 void print_config(FILE *to, const struct config *config);
 /** "s1 s2 s3": the members at these positions, with a separator between them. */
 void print_members(FILE *to, const struct config *config, struct voters which, const char *separator);
+
+struct shard_name {
+    char text[POOL_NAME_BYTES_MAX + 32];
+};
+/** "pool default, shard 3", or "the map". */
+struct shard_name shard_name(const struct shard *shard);
 /** "pool default, shard 3", or "pool default, shards 3..7". */
 void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last);
 /** Print free text from a descriptor, with '?' for control characters and invalid UTF-8. */

@@ -18,14 +18,14 @@ enum exit_code shard_check_settled(const struct admin *admin, const struct shard
 {
     if (shard->error || !shard->has_current)
         return call_fail_error(admin->call, shard->error ? shard->error : AREG_EUNAVAIL,
-                               "pool %s, shard %u: cannot read its configuration: %s%s%s; for the next step, run: "
+                               "%s: cannot read its configuration: %s%s%s; for the next step, run: "
                                "areg-reconfig status",
-                               shard->pool->name, shard->shard, areg_strerror(shard->error),
-                               shard->detail[0] ? ": " : "", shard->detail);
+                               shard_name(shard).text, areg_strerror(shard->error), shard->detail[0] ? ": " : "",
+                               shard->detail);
     if (shard->has_pending)
         return call_fail(admin->call, EXIT_CODE_CONFLICT,
-                         "pool %s, shard %u: the change to c%u is pending; complete it first: areg-reconfig resume",
-                         shard->pool->name, shard->shard, shard->pending.index);
+                         "%s: the change to c%u is pending; complete it first: areg-reconfig resume",
+                         shard_name(shard).text, shard->pending.index);
     return EXIT_CODE_OK;
 }
 
@@ -115,8 +115,7 @@ enum exit_code proposal_make(const struct admin *admin, const struct shards *sha
         const enum change_verdict verdict =
             change_apply(&narrowed, &moved, admin->inquiry->cluster, &plan->wanted, &plan->renewed, why);
         if (verdict == CHANGE_REFUSED)
-            return call_fail(admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
-                             why);
+            return call_fail(admin->call, EXIT_CODE_REFUSED, "%s: %s", shard_name(shard).text, why);
         if (verdict == CHANGE_NOTHING && !first_why[0])
             snprintf(first_why, sizeof first_why, "%s", why);
         if (verdict == CHANGE_POSSIBLE) {
@@ -204,14 +203,14 @@ enum exit_code proposal_undo(const struct admin *admin, const struct past *past,
             continue;
         if (!past_parent(past, admin, shard->shard, &before))
             return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                             "pool %s, shard %u: the previous configuration, c%u, is not recorded on this machine, "
+                             "%s: the previous configuration, c%u, is not recorded on this machine, "
                              "nor on the hosts that answered; describe the change instead: areg-reconfig apply CHANGE",
-                             shard->pool->name, shard->shard, shard->current.index - 1);
+                             shard_name(shard).text, shard->current.index - 1);
         if (shard->current.is_decided && !before.is_decided)
             return call_fail(admin->call, EXIT_CODE_REFUSED,
-                             "pool %s, shard %u: the switch to a decided pool cannot be undone; to change its hosts "
+                             "%s: the switch to a decided pool cannot be undone; to change its hosts "
                              "or its code, use: areg-reconfig apply CHANGE",
-                             shard->pool->name, shard->shard);
+                             shard_name(shard).text);
         plan->base = shard->current;
         plan_return(plan, &before);
         proposal->plan_count++;

@@ -49,6 +49,7 @@ class Spread(unittest.TestCase):
                 cluster.start_hosts()
             self.assertRegex(cluster.reconfig("status").stdout.decode(), r"the loss of s\d could not be repaired")
             document = status(cluster)
+            self.assertEqual(document["next"]["hosts"], sorted(document["next"]["hosts"]))
             self.assertGreater(document["capacity"]["shortfall_bytes"], 0)
             self.assertTrue(any(host["nearly_full"] for host in document["hosts"]))
 

@@ -42,9 +42,8 @@ static enum exit_code check_unknown(const struct admin *admin, const struct shar
         const struct shard *shard = &shards->at[i];
         if (!shard->is_selected || !shard->error)
             continue;
-        call_warn(admin->call, "pool %s, shard %" PRIu32 ": %s%s%s; for the next step, run: areg-reconfig status",
-                  shard->pool->name, shard->shard, areg_strerror(shard->error), shard->detail[0] ? ": " : "",
-                  shard->detail);
+        call_warn(admin->call, "%s: %s%s%s; for the next step, run: areg-reconfig status", shard_name(shard).text,
+                  areg_strerror(shard->error), shard->detail[0] ? ": " : "", shard->detail);
         return exit_code_of(shard->error);
     }
     return EXIT_CODE_OK;
@@ -77,7 +76,7 @@ static void print_pace(const struct transfer_progress *progress)
 static void print_progress(const struct shard *shard, const struct workers *workers)
 {
     char bytes[UNITS_TEXT_BYTES];
-    printf("pool %s, shard %" PRIu32 ": ", shard->pool->name, shard->shard);
+    printf("%s: ", shard_name(shard).text);
     print_config(stdout, &shard->current);
     fputs(" -> ", stdout);
     print_config(stdout, &shard->pending);
@@ -194,7 +193,7 @@ static enum exit_code set_pace(const struct admin *admin, const struct shards *s
         if (!error)
             continue;
         workers_list_silent(&workers, silent, sizeof silent);
-        call_warn(admin->call, "pool %s, shard %" PRIu32 ": %s: %s", shard->pool->name, shard->shard,
+        call_warn(admin->call, "%s: %s: %s", shard_name(shard).text,
                   error == AREG_EUNAVAIL ? "no answer, transfer settings unchanged" : areg_strerror(error), silent);
         code = exit_code_of(error);
     }

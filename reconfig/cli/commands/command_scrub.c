@@ -10,6 +10,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/cli/scrubs.h"
 #include "reconfig/cli/signals.h"
 
@@ -342,8 +343,8 @@ static enum exit_code check_view(const struct admin *admin, const struct cluster
         code = hosts_check_admin(admin, view->hosts, view->host_count);
     for (const struct shard *shard = view->shards.at; !code && shard < view->shards.at + view->shards.count; shard++)
         if (shard->is_selected && !shard->has_current)
-            code = call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: its members are unknown: %s",
-                             shard->pool->name, shard->shard, shard->detail);
+            code = call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "%s: its members are unknown: %s",
+                             shard_name(shard).text, shard->detail);
     return code ? code : view_check_members(admin, view, ids);
 }
 

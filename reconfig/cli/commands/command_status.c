@@ -95,7 +95,7 @@ static void print_security(const struct cluster_view *view, const struct drift *
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)
         if (is_spare_host(view, i))
             printf("  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
-                   "%s; if it is new: areg-reconfig host add %s\n",
+                   "%s; if it is new: areg-reconfig host add %s@ADDRESS\n",
                    view->list->records[i].name, view->list->records[i].name, view->list->records[i].name);
 }
 
@@ -409,14 +409,13 @@ static enum exit_code refuse_stop(const struct admin *admin, const struct shard 
 {
     char why[2 * MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 256] = "";
     if (!shard->has_current)
-        return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "pool %s, shard %u: %s", shard->pool->name, shard->shard,
-                         shard->detail);
+        return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "%s: %s", shard_name(shard).text, shard->detail);
     FILE *text = fmemopen(why, sizeof why, "w");
     if (text) {
         findings_print_refusal(text, shard, health, shortage);
         fclose(text);
     }
-    return call_fail(admin->call, EXIT_CODE_REFUSED, "no: pool %s, shard %u %s", shard->pool->name, shard->shard, why);
+    return call_fail(admin->call, EXIT_CODE_REFUSED, "no: %s %s", shard_name(shard).text, why);
 }
 
 /* The judgement assumes that all lacking members lack the same value, and knows nothing of older hosts' fragments. */

@@ -79,8 +79,8 @@ static void a_rescue_names_the_hosts_that_any_shard_has_lost(void **state)
     cluster.hosts[2].is_up = false;
     assert_string_equal(printed_by(next_step_print_json, "p"),
                         "\"next\":{\"step\":\"start_hosts\",\"hosts\":[\"s2\"],\"if_gone\":{\"step\":\"rescue\","
-                        "\"hosts\":[\"s0\",\"s2\",\"s1\"],\"empty_first\":[],\"command\":\"areg-reconfig rescue s0=s0 "
-                        "s2=NEW@ADDRESS s1=s1 --pool p --force\"}}");
+                        "\"hosts\":[\"s0\",\"s1\",\"s2\"],\"empty_first\":[],\"command\":\"areg-reconfig rescue s0=s0 "
+                        "s1=s1 s2=NEW@ADDRESS --pool p --force\"}}");
 }
 
 static void no_change_is_advised_while_one_is_pending_in_another_shard(void **state)
