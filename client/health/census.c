@@ -130,10 +130,17 @@ static struct tally tally_up(const struct cluster_view *view, uint64_t (*count_o
     return tally;
 }
 
+static const char *pool_of(const struct cluster_view *view, uint32_t number)
+{
+    const struct shard *shard = shards_find(&view->shards, number);
+    return shard ? shard->pool->name : "";
+}
+
 static bool has_key(const struct census *census, const struct lacking_key *key)
 {
     for (const struct lacking_key *known = census->keys; known < census->keys + census->key_count; known++)
-        if (known->is_base64 == key->is_base64 && known->key.text_bytes == key->key.text_bytes &&
+        if (known->shard == key->shard && known->is_base64 == key->is_base64 &&
+            known->key.text_bytes == key->key.text_bytes &&
             memcmp(known->key.text, key->key.text, key->key.text_bytes) == 0)
             return true;
     return false;
@@ -213,7 +220,7 @@ static void print_string(FILE *to, const struct json_field *field)
         escape_print_bytes(to, text, bytes);
 }
 
-static void print_keys(FILE *to, const struct census *census, bool is_verbose)
+static void print_keys(FILE *to, const struct cluster_view *view, const struct census *census, bool is_verbose)
 {
     unsigned count = 0;
     uint64_t unnamed_count = census->lost.count;
@@ -225,7 +232,8 @@ static void print_keys(FILE *to, const struct census *census, bool is_verbose)
         print_string(to, &key->state);
         fputs(": \"", to);
         print_string(to, &key->key);
-        fputs(key->is_base64 ? "\" (base64)\n" : "\"\n", to);
+        fputs(key->is_base64 ? "\" (base64)" : "\"", to);
+        fprintf(to, shards_founded_map(&view->shards) ? " in pool %s\n" : "\n", pool_of(view, key->shard));
     }
     if (unnamed_count > 0 && unnamed_count == census->lost.count)
         fputs("  hosts name the lost registers only to admins, and in their logs\n", to);
@@ -256,7 +264,7 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
     print_hosts(to, view, is_behind, "; missing some for under a minute: ", "");
     print_hosts(to, view, is_catching_up, "; still catching up: ", "");
     fputc('\n', to);
-    print_keys(to, census, is_verbose);
+    print_keys(to, view, census, is_verbose);
     print_hosts(to, view, is_absent, "  not checked: ", " (not serving)\n");
     print_hosts(to, view, is_older, "  not checked: ", " (an older release, which finds damage only in a read)\n");
 }
@@ -307,7 +315,8 @@ void census_print_json(FILE *to, const struct cluster_view *view, const struct c
             census->lost.is_exact ? "true" : "false");
     fputs(",\"registers\":[", to);
     for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++) {
-        fprintf(to, "%s{\"shard\":%" PRIu32, key > census->keys ? "," : "", key->shard);
+        fprintf(to, "%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\"", key > census->keys ? "," : "", key->shard,
+                pool_of(view, key->shard));
         print_string_json(to, key->is_base64 ? "key_base64" : "key", &key->key);
         print_string_json(to, "state", &key->state);
         fputc('}', to);

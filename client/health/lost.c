@@ -1,5 +1,6 @@
 #include "client/health/lost.h"
 
+#include "client/map/job.h"
 #include "core/key.h"
 #include "core/key_page.h"
 #include "core/text/escape.h"
@@ -8,7 +9,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-static enum areg_error add_page(struct lost_keys *lost, uint32_t shard, struct slice page)
+static enum areg_error add_page(struct lost_keys *lost, const struct shard *shard, struct slice page)
 {
     struct listed_key listed;
     size_t count = lost->count;
@@ -20,7 +21,7 @@ static enum areg_error add_page(struct lost_keys *lost, uint32_t shard, struct s
     lost->at = keys;
     for (struct bytes_reader reader = bytes_reader_on(page.at, page.bytes);
          key_page_get(&reader, &listed) == AREG_OK;) {
-        keys[lost->count] = (struct lost_key){shard, slice_copy(listed.key)};
+        keys[lost->count] = (struct lost_key){shard->shard, shard->pool, slice_copy(listed.key)};
         if (!keys[lost->count].key.owner)
             return AREG_ENOMEM;
         lost->count++;
@@ -69,7 +70,7 @@ enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, s
         if (asked->error || asked->reply.status != REPLY_OK)
             continue;
         lost->has_more |= asked->reply.keys.has_more;
-        error = add_page(lost, shard->shard, asked->reply.payload);
+        error = add_page(lost, shard, asked->reply.payload);
     }
     direct_fini(&direct);
     shard->has_lost = lost->count > first;
@@ -86,12 +87,12 @@ void lost_keys_fini(struct lost_keys *lost)
     *lost = (struct lost_keys){0};
 }
 
-void lost_keys_print(FILE *to, const struct lost_keys *lost)
+void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, const struct map *map)
 {
     for (size_t i = 0; i < lost->count; i++) {
-        fputs("lost: \"", to);
+        fprintf(to, "%s: \"", word);
         escape_print_bytes(to, lost->at[i].key.at, lost->at[i].key.bytes);
-        fputs("\"\n", to);
+        fprintf(to, map_is_founded(map) ? "\" in pool %s\n" : "\"\n", lost->at[i].pool->name);
     }
 }
 
@@ -99,7 +100,8 @@ void lost_keys_print_json(FILE *to, const struct lost_keys *lost)
 {
     fputc('[', to);
     for (size_t i = 0; i < lost->count; i++) {
-        fprintf(to, "%s{\"shard\":%" PRIu32 ",", i > 0 ? "," : "", lost->at[i].shard);
+        fprintf(to, "%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\",", i > 0 ? "," : "", lost->at[i].shard,
+                lost->at[i].pool->name);
         json_print_member(to, "key", lost->at[i].key.at, lost->at[i].key.bytes);
         fputs(",\"state\":\"lost\"}", to);
     }

@@ -8,7 +8,8 @@
 
 struct lost_key {
     uint32_t shard;
-    struct slice key; /* counted */
+    const struct pool *pool; /* borrowed from the shard */
+    struct slice key;        /* counted */
 };
 
 /** Zero it first. */
@@ -26,9 +27,9 @@ enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, s
                               const struct host_asked *hosts, unsigned host_count) MUST_USE;
 void lost_keys_fini(struct lost_keys *lost);
 
-/** A line `lost: "KEY"` for each. */
-void lost_keys_print(FILE *to, const struct lost_keys *lost);
-/** An array in the form of FIGURE_REPAIR_KEYS. */
+/** A line `WORD: "KEY"` for each. With a founded map, a key does not tell its pool, so ` in pool NAME` follows. */
+void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, const struct map *map);
+/** An array in the form of FIGURE_REPAIR_KEYS, with the pools. */
 void lost_keys_print_json(FILE *to, const struct lost_keys *lost);
 
 #endif

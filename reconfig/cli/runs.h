@@ -2,7 +2,7 @@
 #ifndef RECONFIG_CLI_RUNS_H
 #define RECONFIG_CLI_RUNS_H
 
-#include "client/health/shards.h"
+#include "client/health/lost.h"
 #include "reconfig/cli/program.h"
 #include "reconfig/plan/plan.h"
 
@@ -57,6 +57,7 @@ struct runs {
     bool was_interrupted;
     const uint32_t *recreated; /* for the report: the shards that a rescue has created anew, without a run */
     unsigned recreated_count;
+    const struct lost_keys *deleted; /* for the report: what a rescue has given up; may be NULL */
 };
 
 /** Allocate room for `count_max` runs. After an error there is nothing to free. */

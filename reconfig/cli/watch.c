@@ -257,7 +257,7 @@ void watch_advise_keys(const struct admin *admin)
 }
 
 /* A forced rescue may be filling the successor of the pending configuration. */
-static void ask_for_lost(const struct runs *runs, struct lost_keys *lost)
+void watch_ask_for_lost(const struct runs *runs, struct lost_keys *lost)
 {
     struct shards stuck = {.at = calloc(runs->count, sizeof *stuck.at)};
     for (const struct run *run = runs->at; stuck.at && run < runs->at + runs->count; run++) {
@@ -289,8 +289,8 @@ static const char *remedy_for_lost(const struct run *run)
                "rescue --on-lost older (or delete)";
     if (run->rescue->on_lost == ON_LOST_OLDER)
         return "no older value is readable either; to delete them, repeat the command with --on-lost delete";
-    return "if no other host can be brought back, repeat the command with --on-lost older (their newest readable "
-           "values), or with --on-lost delete";
+    return "if no other host can be brought back (see areg-reconfig status), repeat the command with --on-lost older "
+           "(their newest readable values), or with --on-lost delete";
 }
 
 static void say_lost(const struct admin *admin, const struct run *stuck, const struct lost_keys *lost)
@@ -299,9 +299,9 @@ static void say_lost(const struct admin *admin, const struct run *stuck, const s
     if (lost->count == 0)
         call_warn(admin->call, "for the next step, run: areg-reconfig status");
     else
-        call_warn(admin->call, "%s%zu register%s lost, the first is \"%s\": %s", lost->has_more ? "more than " : "",
-                  lost->count, lost->count == 1 ? " is" : "s are", key_print(lost->at[0].key, first),
-                  remedy_for_lost(stuck));
+        call_warn(admin->call, "%s%zu register%s lost, the first is \"%s\" in pool %s: %s",
+                  lost->has_more ? "more than " : "", lost->count, lost->count == 1 ? " is" : "s are",
+                  key_print(lost->at[0].key, first), lost->at[0].pool->name, remedy_for_lost(stuck));
 }
 
 void watch_print_results(const struct runs *runs)
@@ -311,17 +311,22 @@ void watch_print_results(const struct runs *runs)
     for (const struct run *run = runs->at; run < runs->at + runs->count; run++)
         stuck = run_is_stuck(run) ? run : stuck;
     if (stuck)
-        ask_for_lost(runs, &lost);
+        watch_ask_for_lost(runs, &lost);
     if (runs->admin->call->flags.json) {
         print_results_json(runs);
         for (unsigned i = 0; i < runs->recreated_count; i++)
             printf("%s%" PRIu32 "%s", i == 0 ? "\"recreated\":[" : "", runs->recreated[i],
                    i + 1 == runs->recreated_count ? "]," : ",");
+        if (runs->deleted) {
+            fputs("\"deleted\":", stdout);
+            lost_keys_print_json(stdout, runs->deleted);
+            printf(",\"more_deleted\":%s,", runs->deleted->has_more ? "true" : "false");
+        }
         fputs("\"lost\":", stdout);
         lost_keys_print_json(stdout, &lost);
         printf(",\"more_lost\":%s,\"discard\":[", lost.has_more ? "true" : "false");
     } else {
-        lost_keys_print(stdout, &lost);
+        lost_keys_print(stdout, &lost, "lost", runs->admin->inquiry->map);
         fflush(stdout);
     }
     if (stuck)

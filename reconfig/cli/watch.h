@@ -36,6 +36,8 @@ void watch_open(struct watch *watch, struct admin *admin, double register_count)
 /** Show the progress, if that is due. Returns false if a signal has arrived. */
 bool watch_show(struct watch *watch, const struct runs *runs);
 void watch_close(struct watch *watch);
+/** Add the lost registers that hold up any of the runs. */
+void watch_ask_for_lost(const struct runs *runs, struct lost_keys *lost);
 /** Print the lost registers; with --json, the members from "results" to the opening bracket of "discard". */
 void watch_print_results(const struct runs *runs);
 /** After hosts have left a cluster with keys, tell the admin to remove theirs. */

@@ -1,6 +1,7 @@
 """What holds the rebalancer up, and disasters in a cluster with a map. test_growth.py has the good cases."""
 
 import json
+import re
 import shutil
 import unittest
 from typing import Any
@@ -125,13 +126,24 @@ class Rescues(MapTest):
         self.found(8)
         self.cluster.kill("s1", "s2", "s3")
         self.assertIn("only if status advises it", self.admin(12, "rescue", "s1", "s2", "s3", "--force"))
-        self.await_status("next: bring back s1 s2 s3")
+        self.assertIn('" in pool default\n', self.await_status("(?s)  lost: .*next: bring back s1 s2 s3"))
         self.cluster.start_hosts("s2")
         self.await_status("the old copies on s2")
         self.cluster.stop("s2")
         self.accept("s2")
         self.cluster.start_hosts("s2")
         self.admin(0, *self.advised(self.await_status("rescue s1 s3 --force")))
+        self.assert_as_wanted(["s4", "s5", "s6", "s7", "s8"])
+
+    @slow
+    def test_a_rescue_that_deletes_lost_registers_at_once_lists_them_with_their_pool(self) -> None:
+        self.found(8, decided=True)
+        self.destroy("s1", "s2", "s3")
+        text = self.admin(0, "rescue", "s1", "s2", "s3", "--force", "--on-lost", "delete")
+        deleted = re.findall(r'deleting: "(.*)" in pool default\n', text)
+        self.assertTrue(deleted)
+        self.assertIn(f"lost registers deleted: {len(deleted)}\n", text)
+        self.values = {key: value for key, value in self.values.items() if key not in deleted}
         self.assert_as_wanted(["s4", "s5", "s6", "s7", "s8"])
 
     @slow

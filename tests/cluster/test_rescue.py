@@ -64,7 +64,9 @@ class Rescues(DisasterTest):
         result = self.cluster.reconfig(*self.advised(status), "--on-lost", "older", "--json")
         self.assertEqual(result.returncode, 12, result.stderr)
         self.assertIn("k1", [register["key"] for register in json.loads(result.stdout)["lost"]])
-        self.assertIn("can break a lock", self.admin(0, *words, "--on-lost", "delete"))
+        text = self.admin(0, *words, "--on-lost", "delete")
+        self.assertIn("can break a lock", text)
+        self.assertIn('deleting: "k1"\n', text)
         del self.values["k1"]
         self.assert_recovered()
 

@@ -9,6 +9,7 @@
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/rescue_map.h"
 #include "reconfig/cli/triage.h"
+#include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
 #include "reconfig/plan/rescue_plan.h"
@@ -34,6 +35,7 @@ struct rescuer {
     struct runs finishes; /* complete the changes that are pending or half proposed */
     struct runs changes;
     struct pace pace;
+    struct lost_keys deleted;
     bool has_warned_of_force;
 };
 
@@ -251,6 +253,58 @@ static void set_pace(const struct rescuer *rescuer, const struct shard *shard)
     (void)error; /* Workers that stay paused end the run with their own message. */
 }
 
+static void set_on_lost(struct rescuer *rescuer, enum on_lost on_lost)
+{
+    for (unsigned i = 0; i < rescuer->view.shards.count; i++)
+        rescuer->triage.treatments[i].rescue.on_lost = on_lost;
+}
+
+static void list_deleted(struct rescuer *rescuer, const struct runs *runs)
+{
+    struct lost_keys *all = &rescuer->deleted;
+    const size_t first = all->count;
+    watch_ask_for_lost(runs, all);
+    const struct lost_keys added = {.count = all->count - first, .at = all->count > first ? &all->at[first] : NULL};
+    if (!rescuer->admin->call->flags.json)
+        lost_keys_print(stdout, &added, "deleting", rescuer->view.shards.map);
+    fflush(stdout);
+}
+
+/* No host stores the successor of a pending configuration without a quorum, so only its plan can continue it. */
+static struct run repetition_of(const struct run *run)
+{
+    return (struct run){.shard = run->shard,
+                        .plan = run->progress.target.index > run->shard->pending.index ? run->plan : NULL,
+                        .rescue = run->rescue,
+                        .before = run->before,
+                        .is_decided = true};
+}
+
+/* Workers list only the lost registers that they keep. So these are found first, and deleted by a second run. */
+static void carry_out_runs(struct rescuer *rescuer, struct runs *runs, double register_count)
+{
+    const bool deletes = rescuer->triage.on_lost == ON_LOST_DELETE;
+    set_on_lost(rescuer, deletes ? ON_LOST_KEEP : rescuer->triage.on_lost);
+    watch_carry_out(runs, register_count);
+    set_on_lost(rescuer, rescuer->triage.on_lost);
+    struct runs again = *runs;
+    again.count = 0;
+    again.at = deletes && !runs->was_interrupted ? calloc(runs->count + 1, sizeof *again.at) : NULL;
+    for (const struct run *run = runs->at; again.at && run < runs->at + runs->count; run++)
+        if (run_is_stuck(run))
+            again.at[again.count++] = repetition_of(run);
+    if (again.count > 0) {
+        list_deleted(rescuer, runs);
+        watch_carry_out(&again, 0);
+    }
+    for (struct run *run = runs->at, *next = again.at; again.count > 0 && next < again.at + again.count; run++)
+        if (run->shard == next->shard)
+            *run = *next++;
+    runs->was_interrupted = again.was_interrupted;
+    runs_fini(&again);
+    warn_if_forced(rescuer, runs);
+}
+
 /* Returns whether the plans are outdated. */
 static bool finish_pending(struct rescuer *rescuer)
 {
@@ -265,8 +319,7 @@ static bool finish_pending(struct rescuer *rescuer)
         if (shard->has_pending)
             register_count += shard_share(shard, rescuer->view.hosts, rescuer->view.host_count, FIGURE_REGISTER_COUNT);
     }
-    watch_carry_out(&rescuer->finishes, register_count);
-    warn_if_forced(rescuer, &rescuer->finishes);
+    carry_out_runs(rescuer, &rescuer->finishes, register_count);
     for (const struct run *run = rescuer->finishes.at; run < rescuer->finishes.at + rescuer->finishes.count; run++) {
         const struct shard *shard = run->shard;
         struct treatment *treatment = &rescuer->triage.treatments[shard - rescuer->view.shards.at];
@@ -296,8 +349,7 @@ static void make_changes(struct rescuer *rescuer)
     if (!call->flags.quiet && !call->flags.json && !rescuer->map.draft)
         proposal_print(shards, proposal, stderr);
     proposal_hand_over_history(rescuer->admin, shards, proposal);
-    watch_carry_out(&rescuer->changes, proposal->register_count);
-    warn_if_forced(rescuer, &rescuer->changes);
+    carry_out_runs(rescuer, &rescuer->changes, proposal->register_count);
 }
 
 /* With a map, each pool gets one line in place of several for each shard. */
@@ -330,6 +382,7 @@ static enum exit_code report(struct rescuer *rescuer)
     const struct call *call = rescuer->admin->call;
     struct runs *results = &rescuer->finishes;
     bool has_changed = rescuer->triage.recreated_count > 0;
+    results->deleted = rescuer->triage.on_lost == ON_LOST_DELETE ? &rescuer->deleted : NULL;
     results->recreated = rescuer->triage.recreated;
     results->recreated_count = rescuer->triage.recreated_count;
     for (struct run *result = results->at; result < results->at + results->count; result++) {
@@ -348,6 +401,9 @@ static enum exit_code report(struct rescuer *rescuer)
     const enum exit_code code = watch_report(&rescuer->view.shards, results, proposal);
     if (code)
         return code;
+    if (results->deleted && !results->was_interrupted && !call->flags.json)
+        printf("lost registers deleted: %s%zu\n", results->deleted->has_more ? "more than " : "",
+               results->deleted->count);
     if (rescuer->triage.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
     if (results->was_interrupted)
@@ -459,6 +515,7 @@ static enum exit_code run_rescue(struct call *call)
         code = look(&rescuer);
     if (!code)
         code = carry_out(&rescuer);
+    lost_keys_fini(&rescuer.deleted);
     runs_fini(&rescuer.changes);
     runs_fini(&rescuer.finishes);
     proposal_fini(&rescuer.proposal);

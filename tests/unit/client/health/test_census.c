@@ -70,8 +70,8 @@ static void lost_values_are_named_once_and_escaped(void **state)
     assert_string_equal(printed(FORM_TEXT), "data: 3 values are lost; 1 register lacks fragments\n"
                                             "  lost: \"a\\x0a}\"\n  lost: \"b\"\n  lost: \"/w==\" (base64)\n");
     assert_non_null(strstr(printed(FORM_VERBOSE), "(base64)\n  damaged: \"c\"\n"));
-    assert_non_null(
-        strstr(printed(FORM_JSON), "\"lost\":3,\"lost_is_exact\":true,\"registers\":[" KEY("a\\n}", "lost")));
+    assert_non_null(strstr(printed(FORM_JSON), "\"lost\":3,\"lost_is_exact\":true,\"registers\":[{\"shard\":0,"
+                                               "\"pool\":\"\",\"key\":\"a\\n}\",\"state\":\"lost\"}"));
     reported_set(&cluster, 2, "\"0\":{\"lost\":8}", "", "");
     assert_non_null(strstr(printed(FORM_TEXT), "data: at least 8 values are lost"));
     assert_non_null(strstr(printed(FORM_TEXT), "and 5 more lost"));
