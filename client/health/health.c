@@ -88,6 +88,8 @@ static struct config_health judge_members(const struct evidence *evidence, const
         voters_add(&health.up, i);
         if (config->shard != MAP_SHARD && health_is_full(config->code, i, host)) /* Full hosts store the map, too. */
             voters_add(&health.full, i);
+        if (host_is_restored(host, config))
+            voters_add(&health.restored, i);
         note_lack(&health, i, lack_in_shard(host, config->shard));
         for (unsigned j = 0; j < i; j++)
             if (serving[j] &&
@@ -137,7 +139,8 @@ static bool count_config(struct shard_health *health, struct code code, struct c
     health->read_spare_count = least(health->read_spare_count, fragment_spare_count < 0 ? 0 : fragment_spare_count);
     health->write_spare_count = least(health->write_spare_count, count_spare(code, roomy, doubtful));
     health->is_split |= members.cut_off.bits && code_spare_count(code, voters_minus(members.up, members.cut_off)) < 0;
-    return voters_count(voters_minus(roomy, voters_union(members.cut_off, members.lacking))) == code.n;
+    return voters_count(voters_minus(roomy, voters_union(members.cut_off, members.lacking))) == code.n &&
+           !members.restored.bits;
 }
 
 static enum change_state reported_change(const struct host_asked *host, const struct config *pending)

@@ -30,11 +30,12 @@ enum { CHANGE_STATE_COUNT = CHANGE_PAUSED + 1 };
 /** The members of one configuration, by what they contribute. */
 struct config_health {
     struct voters up;
-    struct voters full;    /* up, but with too little free space */
-    struct voters cut_off; /* up, and set aside so that all others reach each other */
-    struct voters lacking; /* up, and may lack a fragment of a value that is not known to be lost */
-    struct voters silent;  /* of these, those that do not answer for some registers */
-    struct voters losing;  /* up, and report lost values */
+    struct voters full;     /* up, but with too little free space */
+    struct voters cut_off;  /* up, and set aside so that all others reach each other */
+    struct voters lacking;  /* up, and may lack a fragment of a value that is not known to be lost */
+    struct voters silent;   /* of these, those that do not answer for some registers */
+    struct voters losing;   /* up, and report lost values */
+    struct voters restored; /* up, with a restored copy that no change has renewed yet */
 };
 
 /** Spare counts are the further failures that are tolerated in the worst case; -1: there is no quorum now. */

@@ -52,6 +52,7 @@ void findings_print_shard(FILE *to, const struct shard *shard, const struct shar
         fputs("; some values are lost", to);
     print_full(to, shard, health);
     print_lacking(to, shard, health);
+    print_named(to, "restored, and not yet rescued", shard, health->current.restored, health->pending.restored);
     if (health->current.cut_off.bits || health->pending.cut_off.bits)
         fputs("; some members cannot reach each other", to);
     if (shard->error)

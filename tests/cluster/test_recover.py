@@ -396,6 +396,7 @@ class Rows(DisasterTest):
         self.cluster.stop()
         self.accept("s1", "s2", "s3")
         self.cluster.start_hosts()
+        self.await_status("(?s)restored, and not yet rescued: s1 s2 s3.*: degraded\n$")
         self.follow()
         tag = json.loads(must(self.cluster.areg("stat", "k1", "--json")).stdout)["tag"]
         self.assertGreater(int(tag.split(".")[0]), 2**32)
