@@ -76,6 +76,8 @@ class Rescues(MapTest):
     def test_names_are_enough_and_the_map_then_wants_what_the_rescue_made(self) -> None:
         self.found(7)
         self.destroy("s2", "s4")
+        self.assertRegex(self.admin(0, "plan", "rescue", "s2", "s4"), r"(?s)slots move.*only with --force: 0;")
+        self.assertEqual(len(self.hosts()), 7)
         self.admin(0, "rescue", "s2", "s4")
         self.assert_values()
         self.assert_as_wanted(["s1", "s3", "s5", "s6", "s7"])

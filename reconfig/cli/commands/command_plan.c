@@ -125,8 +125,12 @@ static enum exit_code run_plan(struct call *call)
 {
     struct edit_flags flags;
     enum exit_code code;
+    if (call->argc > 0 && strcmp(call->argv[0], command_rescue.name) == 0)
+        return rescue_plan_run(call);
     if (!edit_flags_parse(call, EDIT_HOST | EDIT_POOL, &flags, &code))
         return code;
+    if (strcmp(call->words[0], command_rescue.name) == 0)
+        return call_fail_usage(call, "put the flags after the word rescue");
     const char *const *rest = call->words + 1;
     const unsigned rest_count = call->word_count - 1;
     if (strcmp(call->words[0], command_pool.name) == 0)
@@ -138,10 +142,10 @@ static enum exit_code run_plan(struct call *call)
 
 const struct command command_plan = {
     .name = "plan",
-    .synopsis = "plan [FLAG...] host ... | pool ... | undo | CHANGE...",
+    .synopsis = "plan [FLAG...] host ... | pool ... | rescue ... | undo | CHANGE...",
     .summary = "show what a change would do, without changing anything",
     .text =
-        "Before a host or pool command, with its flags: show the slots and bytes that would move, the fullest host\n"
+        "Before host, pool or rescue, with its flags: show the slots and bytes that would move, the fullest host\n"
         "afterwards, and the time. A change that fills a host above 90 % is refused, unless it replaces a lost one.\n\n"
         "Before a CHANGE: show what apply would do, and check that all hosts it needs are up and have enough free\n"
         "space. The plan gets an id: \"apply PLAN-ID\" carries it out, unless the configuration has changed since.\n\n"

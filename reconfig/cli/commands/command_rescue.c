@@ -7,6 +7,7 @@
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/next_step.h"
+#include "reconfig/cli/outlook.h"
 #include "reconfig/cli/rescue_map.h"
 #include "reconfig/cli/triage.h"
 #include "reconfig/cli/verdict.h"
@@ -434,18 +435,22 @@ static enum exit_code write_map(struct rescuer *rescuer)
     return code;
 }
 
-static enum exit_code carry_out(struct rescuer *rescuer)
+static enum exit_code prepare(struct rescuer *rescuer)
 {
-    const unsigned shard_count = rescuer->view.shards.count;
-    rescuer->triage.treatments = calloc(shard_count, sizeof *rescuer->triage.treatments);
+    rescuer->triage.treatments = calloc(rescuer->view.shards.count, sizeof *rescuer->triage.treatments);
     enum exit_code code =
         rescuer->triage.treatments ? triage_run(&rescuer->triage) : admin_fail(rescuer->admin, AREG_ENOMEM);
     if (!code)
         code = rescue_map_draft(&rescuer->map);
     if (!code)
         code = check_code(rescuer);
-    if (!code)
-        code = plan(rescuer, "nothing was changed");
+    return code ? code : plan(rescuer, "nothing was changed");
+}
+
+static enum exit_code carry_out(struct rescuer *rescuer)
+{
+    const unsigned shard_count = rescuer->view.shards.count;
+    enum exit_code code = prepare(rescuer);
     if (!code)
         code = runs_init(&rescuer->finishes, rescuer->admin, shard_count);
     if (!code)
@@ -469,6 +474,56 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     return code ? code : report(rescuer);
 }
 
+/* ---------------------------------------------------------------- plan rescue */
+
+static enum exit_code show_plan(struct rescuer *rescuer)
+{
+    struct admin *admin = rescuer->admin;
+    const struct triage *triage = &rescuer->triage;
+    const bool has_force = triage->may_force;
+    rescuer->triage.may_force |= rescuer->change.host_count > 0; /* The plan is shown all the same. */
+    struct outlook outlook = {.before = rescuer->view.shards.map};
+    struct problems ignored = {0}; /* These are the obstacles of an ordinary change. */
+    enum exit_code code = prepare(rescuer);
+    outlook.after = rescuer->map.draft;
+    if (!code && outlook.after)
+        code = admin_fail(admin, outlook_make(&outlook, admin->inquiry, &rescuer->view, rescuer->map.successors,
+                                              rescuer->change.host_count, &ignored));
+    if (code)
+        return code;
+    const unsigned lost_count = triage->hopeless_count + triage->recreated_count;
+    unsigned count = 0;
+    unsigned forced_count = 0;
+    for (unsigned i = 0; i < rescuer->view.shards.count; i++) {
+        count += triage->treatments[i].is_chosen;
+        forced_count += triage->treatments[i].is_chosen && triage->treatments[i].uses_force;
+    }
+    if (admin->call->flags.json) {
+        fputs("{\"v\":1,", stdout);
+        if (outlook.after)
+            outlook_print_json(&outlook, stdout);
+        else if (rescuer->proposal.plan_count > 0)
+            proposal_print_json(&rescuer->proposal, stdout);
+        printf("%s\"rescued_shards\":%u,\"forced_shards\":%u,\"lost_shards\":%u}\n",
+               outlook.after || rescuer->proposal.plan_count > 0 ? "," : "", count, forced_count, lost_count);
+    } else {
+        if (outlook.after)
+            outlook_print(&outlook, stdout);
+        else if (rescuer->proposal.plan_count > 0)
+            proposal_print(&rescuer->view.shards, &rescuer->proposal, stdout);
+        printf("shards to rescue: %u; of these, only with --force: %u; shards without a survivor: %u\n", count,
+               forced_count, lost_count);
+    }
+    fflush(stdout);
+    const bool needs_force = forced_count + triage->recreated_count > 0 ||
+                             (rescuer->change.has_code && code_tolerance(rescuer->change.code) == 0);
+    if (needs_force && !has_force) {
+        call_warn(admin->call, "this rescue needs --force; see: areg-reconfig rescue --help");
+        return EXIT_CODE_REFUSED;
+    }
+    return triage->hopeless_count > 0 ? EXIT_CODE_UNAVAILABLE : EXIT_CODE_OK;
+}
+
 /* ---------------------------------------------------------------- the command */
 
 static enum exit_code read_words(struct rescuer *rescuer, const char *code, const char *on_lost)
@@ -486,7 +541,7 @@ static enum exit_code read_words(struct rescuer *rescuer, const char *code, cons
     return EXIT_CODE_OK;
 }
 
-static enum exit_code run_rescue(struct call *call)
+static enum exit_code run_with(struct call *call, enum exit_code (*act)(struct rescuer *rescuer))
 {
     struct rescuer rescuer = {.admin = call->own};
     const char *code_text = NULL;
@@ -514,7 +569,7 @@ static enum exit_code run_rescue(struct call *call)
     if (!code)
         code = look(&rescuer);
     if (!code)
-        code = carry_out(&rescuer);
+        code = act(&rescuer);
     lost_keys_fini(&rescuer.deleted);
     runs_fini(&rescuer.changes);
     runs_fini(&rescuer.finishes);
@@ -523,6 +578,19 @@ static enum exit_code run_rescue(struct call *call)
     rescue_map_fini(&rescuer.map);
     view_drop(&rescuer.view);
     return code;
+}
+
+static enum exit_code run_rescue(struct call *call)
+{
+    return run_with(call, carry_out);
+}
+
+enum exit_code rescue_plan_run(struct call *call)
+{
+    call->command = &command_rescue;
+    call->argv++;
+    call->argc--;
+    return run_with(call, show_plan);
 }
 
 const struct command command_rescue = {

@@ -32,5 +32,7 @@ enum exit_code host_words_run(struct admin *admin, const char *const *words, uns
 enum exit_code pool_words_run(struct admin *admin, const char *const *words, unsigned count, struct edit_flags *flags);
 /** The same for apply, undo and host move. */
 enum exit_code apply_run(struct admin *admin, struct edit_flags *flags);
+/** plan rescue, which parses the flags of rescue itself. */
+enum exit_code rescue_plan_run(struct call *call);
 
 #endif
