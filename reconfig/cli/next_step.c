@@ -2,6 +2,7 @@
 
 #include "client/health/balance.h"
 #include "client/health/health.h"
+#include "core/map_pools.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -353,6 +354,36 @@ static void print_move_command(FILE *to, const struct cluster_view *view)
             fprintf(to, " %s@%s", host->id.text, host->new_address ? host->new_address : "ADDRESS");
 }
 
+/* A shard that is at risk although nothing has failed; NULL: there is none. */
+static const struct shard *find_intolerant(const struct cluster_view *view)
+{
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->is_selected && shard->shard != MAP_SHARD && shard->has_current &&
+            code_tolerance(shard->current.code) == 0)
+            return shard;
+    return NULL;
+}
+
+static void print_recode_command(FILE *to, const struct cluster_view *view, const struct shard *shard)
+{
+    enum { TOLERANT_COUNT_MIN = 3 };
+    const struct map *map = shards_founded_map(&view->shards);
+    const unsigned n = shard->current.code.n > TOLERANT_COUNT_MIN ? shard->current.code.n : TOLERANT_COUNT_MIN;
+    const struct code like = code_like(shard->current.code, n);
+    char code[CODE_TEXT_BYTES];
+    code_print(code_tolerance(like) > 0 ? like : code_plain(n, 1), code);
+    if (!map) {
+        fprintf(to, "areg-reconfig apply --pool %s recode %s", shard->pool->name, code);
+        for (unsigned i = shard->current.code.n; i < n; i++)
+            fputs(" add NEW@ADDRESS", to);
+    } else if (map_pool_host_count(map, map_pool_of_shard(map, MAP_SHARD)) < n) {
+        fputs("areg-reconfig host add NEW@ADDRESS", to);
+    } else {
+        fprintf(to, "areg-reconfig pool set %s --code %s%s", shard->pool->name, code,
+                map_pool_host_count(map, map_pool_of_shard(map, shard->shard)) < n ? " --on all" : "");
+    }
+}
+
 /* ---------------------------------------------------------------- text */
 
 static unsigned count_with(const struct remedy *remedy, enum successor successor)
@@ -507,6 +538,12 @@ void next_step_print(FILE *to, const struct next_step *next)
         print_move(to, next->view);
         return;
     }
+    const struct shard *intolerant = next->remedy.step == REMEDY_NONE ? find_intolerant(next->view) : NULL;
+    if (intolerant) {
+        fprintf(to, "next: the code of pool %s tolerates no failure; run: ", intolerant->pool->name);
+        print_recode_command(to, next->view, intolerant);
+        fputc('\n', to);
+    }
     if (next->remedy.step == REMEDY_NONE)
         return;
     fputs("next: ", to);
@@ -571,6 +608,13 @@ void next_step_print_json(FILE *to, const struct next_step *next)
     fputs("\"next\":", to);
     if (next->moves_hosts) {
         print_move_json(to, next->view);
+        return;
+    }
+    const struct shard *intolerant = next->remedy.step == REMEDY_NONE ? find_intolerant(next->view) : NULL;
+    if (intolerant) {
+        fputs("{\"step\":\"recode\",\"hosts\":[],\"empty_first\":[],\"command\":\"", to);
+        print_recode_command(to, next->view, intolerant);
+        fputs("\"}", to);
         return;
     }
     if (next->remedy.step == REMEDY_NONE) {

@@ -119,8 +119,8 @@ class Rescues(MapTest):
         self.destroy("s1", "s2", "s3")
         self.admin(9, "rescue", "s1", "s2", "s3", "--code", "repl:2")
         self.admin(0, "rescue", "s1", "s2", "s3", "--code", "repl:2", "--force")
-        self.admin(0, "host", "add", *self.cluster.add_hosts("s6"))
-        self.admin(0, "pool", "set", "default", "--code", "repl:3")
+        self.admin(0, *self.advised(self.await_status("tolerates no failure; run: areg-reconfig host add")))
+        self.admin(0, *self.advised(self.await_status("pool set default --code repl:3")))
         self.assert_as_wanted(["s4", "s5", "s6"])
 
     @slow

@@ -70,6 +70,11 @@ class Rescues(DisasterTest):
         del self.values["k1"]
         self.assert_recovered()
 
+    def test_status_leads_away_from_a_code_that_tolerates_no_failure(self) -> None:
+        self.start(2, "repl:2", key_count=1)
+        self.admin(0, *self.advised(self.await_status("tolerates no failure")))
+        self.assert_recovered()
+
     def test_another_change_of_a_restored_shard_names_the_rescue_that_it_still_needs(self) -> None:
         self.start(3, "repl:3", decided=True)
         self.cluster.stop()
