@@ -879,6 +879,7 @@ struct areg_backup_report {
     size_t prefix_bytes;
     uint8_t prefix[AREG_KEY_BYTES_MAX]; /* of the export */
     char pool[40];                      /* the name of its only pool; "": it is an export of all pools */
+    char named_pools[2176];             /* import: the file's pools that are reached by name, separated by spaces */
 };
 
 /** Problems do not stop a call. Later releases may add kinds. */

@@ -54,6 +54,7 @@ class Report(NamedTuple):
     plain_count: int
     prefix: bytes
     pool: str
+    named_pools: list[str]
     problems: list[Problem]
 
 
@@ -72,9 +73,9 @@ class _Copy(Work[Report]):
         options.fd = file if isinstance(file, int) else -1
 
     def _report_of(self, report: c.CBackupReport) -> Report:
-        numbers = (getattr(report, name) for name in Report._fields[:-3])
+        numbers = (getattr(report, name) for name in Report._fields[:-4])
         prefix = bytes(report.prefix)[: report.prefix_bytes]
-        return Report._make([*numbers, prefix, c.text(report.pool), self._problems])
+        return Report._make([*numbers, prefix, c.text(report.pool), c.text(report.named_pools).split(), self._problems])
 
     def tell(self) -> None:
         while self._reports:

@@ -181,6 +181,7 @@ class CBackupReport(ctypes.Structure):
         ("prefix_bytes", c_size_t),
         ("prefix", ctypes.c_uint8 * 1024),
         ("pool", c_char * 40),
+        ("named_pools", c_char * 2176),
     ]
 
 

@@ -154,6 +154,7 @@ class Backup(PoolTest):
         records = [bytes([i]) * 100_000 for i in range(3)]
         clients["b"].log("log").extend(records)
         must(source.areg("export", "-o", full))
+        self.assertIn(b"the cluster file, and a b\n", must(source.areg("import", "--check", full)).stdout)
         clients["a"].delete("k")
         clients["b"].put("new", b"new")
         report = json.loads(must(source.areg("export", "--since", full, "-o", more, "--json")).stdout)

@@ -384,10 +384,14 @@ static enum exit_code run_import(struct call *call)
         is_check ? areg_import_check(path, &options, &report) : areg_import(client, path, &options, &report);
     char line[SUMMARY_BYTES];
     display_end(&display, &report, error);
-    if (has_reached_end(&report, error) && is_check && !is_json)
-        printf("%s: %s\n", error ? "damaged; intact are" : "intact", print_summary(&report, line));
-    else if (has_reached_end(&report, error) && !is_check)
+    if (has_reached_end(&report, error) && is_check && !is_json) {
+        printf("%s: %s", error ? "damaged; intact are" : "intact", print_summary(&report, line));
+        if (!report.pool[0])
+            printf("; pools: those of the cluster file%s%s", report.named_pools[0] ? ", and " : "", report.named_pools);
+        putchar('\n');
+    } else if (has_reached_end(&report, error) && !is_check) {
         call_say(call, "imported %s", print_summary(&report, line));
+    }
     return leave(call, client, error, error ? fail_import(call, &report, error, is_check) : EXIT_CODE_OK);
 }
 

@@ -6,6 +6,7 @@
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/append.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -237,6 +238,8 @@ static bool run(struct importer *importer, const char *path, int fd)
     report->prefix_bytes = reader->prefix.bytes;
     memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
     snprintf(report->pool, sizeof report->pool, "%s", reader->header.pool);
+    for (unsigned i = 0; i < reader->pool_count; i++)
+        text_append(report->named_pools, sizeof report->named_pools, "%s%s", i > 0 ? " " : "", reader->pools[i].name);
     if (backup->client && (reader->has_more || report->damage_count == 0))
         import_all(importer);
     for (; !backup->client && reader->has_more; reader_advance(reader))
