@@ -3,6 +3,9 @@
 #include "client/health/balance.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
+#include "core/rescue.h"
+
+#include <string.h>
 
 #include <stdlib.h>
 #include <string.h>
@@ -354,6 +357,18 @@ static void print_move_command(FILE *to, const struct cluster_view *view)
             fprintf(to, " %s@%s", host->id.text, host->new_address ? host->new_address : "ADDRESS");
 }
 
+/* A rescue writes the map last. Until then, the map wants the shards on the lost hosts. */
+static bool has_unwritten_rescue(const struct next_step *next)
+{
+    const struct shards *shards = &next->view->shards;
+    const struct map *map = next->remedy.step == REMEDY_NONE ? shards_founded_map(shards) : NULL;
+    for (const struct shard *shard = shards->at; map && shard < shards->at + shards->count; shard++)
+        if (shard->has_current && strncmp(shard->current.reason, RESCUE_REASON, strlen(RESCUE_REASON)) == 0 &&
+            shard->current.time_ns > map->time_ns && !map_is_content_with(map, &shard->current))
+            return true;
+    return false;
+}
+
 /* A shard that is at risk although nothing has failed; NULL: there is none. */
 static const struct shard *find_intolerant(const struct cluster_view *view)
 {
@@ -539,7 +554,9 @@ void next_step_print(FILE *to, const struct next_step *next)
         return;
     }
     const struct shard *intolerant = next->remedy.step == REMEDY_NONE ? find_intolerant(next->view) : NULL;
-    if (intolerant) {
+    if (has_unwritten_rescue(next)) {
+        fputs("next: the map does not show the last rescue yet; unless that still runs, repeat its command\n", to);
+    } else if (intolerant) {
         fprintf(to, "next: the code of pool %s tolerates no failure; run: ", intolerant->pool->name);
         print_recode_command(to, next->view, intolerant);
         fputc('\n', to);
@@ -611,6 +628,10 @@ void next_step_print_json(FILE *to, const struct next_step *next)
         return;
     }
     const struct shard *intolerant = next->remedy.step == REMEDY_NONE ? find_intolerant(next->view) : NULL;
+    if (has_unwritten_rescue(next)) {
+        fputs("{\"step\":\"rescue\",\"hosts\":[]}", to);
+        return;
+    }
     if (intolerant) {
         fputs("{\"step\":\"recode\",\"hosts\":[],\"empty_first\":[],\"command\":\"", to);
         print_recode_command(to, next->view, intolerant);

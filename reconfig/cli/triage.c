@@ -5,6 +5,7 @@
 #include "core/text/suggest.h"
 #include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/cli/proposal.h"
 
 #include <stdarg.h>
@@ -19,8 +20,7 @@ static enum exit_code refuse(const struct triage *triage, const struct shard *sh
     va_start(arguments, format);
     vsnprintf(why, sizeof why, format, arguments);
     va_end(arguments);
-    return call_fail(triage->admin->call, code, "pool %s, shard %u: %s; nothing was changed", shard->pool->name,
-                     shard->shard, why);
+    return call_fail(triage->admin->call, code, "%s: %s; nothing was changed", shard_name(shard).text, why);
 }
 
 /* ---------------------------------------------------------------- names */

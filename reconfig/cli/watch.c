@@ -194,8 +194,8 @@ void watch_say_failure(const struct admin *admin, const struct run *run)
 {
     const struct run_verdict verdict = verdict_of(run);
     const bool has_both = verdict.reason[0] && run->detail[0];
-    call_warn(admin->call, "pool %s, shard %" PRIu32 ": %s%s%s; %s", run->shard->pool->name, run->shard->shard,
-              verdict.reason, has_both ? ": " : "", run->detail, verdict.consequence);
+    call_warn(admin->call, "%s: %s%s%s; %s", shard_name(run->shard).text, verdict.reason, has_both ? ": " : "",
+              run->detail, verdict.consequence);
 }
 
 /* An unknown outcome takes precedence; otherwise the first error does. */

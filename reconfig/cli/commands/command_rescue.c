@@ -8,14 +8,15 @@
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/outlook.h"
+#include "reconfig/cli/print.h"
 #include "reconfig/cli/rescue_map.h"
+#include "reconfig/cli/signals.h"
 #include "reconfig/cli/triage.h"
 #include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
 #include "reconfig/plan/rescue_plan.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -165,8 +166,8 @@ static enum exit_code plan(struct rescuer *rescuer, const char *consequence)
         char why[CHANGE_WHY_BYTES];
         const enum change_verdict verdict = plan_shard(rescuer, shard, &proposal->plans[proposal->plan_count], why);
         if (verdict == CHANGE_REFUSED)
-            return call_fail(rescuer->admin->call, EXIT_CODE_REFUSED, "pool %s, shard %u: %s; %s%s", shard->pool->name,
-                             shard->shard, why, consequence,
+            return call_fail(rescuer->admin->call, EXIT_CODE_REFUSED, "%s: %s; %s%s", shard_name(shard).text, why,
+                             consequence,
                              rescuer->admin->inquiry->cluster->pool_count > 1 && !rescuer->admin->inquiry->pool
                                  ? "; with --pool, each pool can have its own words"
                                  : "");
@@ -371,6 +372,10 @@ static void print_pools(const struct rescuer *rescuer)
         if (count == 0)
             continue;
         fputs(finalized_count == count ? "finalized: " : "pending: ", stdout);
+        if (pool->pool.shard_first == MAP_SHARD) {
+            puts("the map");
+            continue;
+        }
         map_print_pool(stdout, map, pool);
         printf("; %u of %u shard%s rescued\n", finalized_count, count, count == 1 ? "" : "s");
     }
@@ -402,9 +407,9 @@ static enum exit_code report(struct rescuer *rescuer)
     const enum exit_code code = watch_report(&rescuer->view.shards, results, proposal);
     if (code)
         return code;
-    if (results->deleted && !results->was_interrupted && !call->flags.json)
-        printf("lost registers deleted: %s%zu\n", results->deleted->has_more ? "more than " : "",
-               results->deleted->count);
+    if (rescuer->deleted.count > 0 && !results->was_interrupted && !call->flags.json)
+        printf("lost registers deleted: %s%zu\n", rescuer->deleted.has_more ? "more than " : "",
+               rescuer->deleted.count);
     if (rescuer->triage.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
     if (results->was_interrupted)
@@ -429,7 +434,7 @@ static enum exit_code write_map(struct rescuer *rescuer)
         struct shard *shard = shards_find(&rescuer->view.shards, rescuer->triage.recreated[i]);
         shard->has_current = shard->has_pending = false; /* The report must not count its former members. */
         if (shard_guess(shard, rescuer->map.draft) && !rescuer->admin->call->flags.json)
-            printf("created anew: pool %s, shard %" PRIu32 ", %s\n", shard->pool->name, shard->shard,
+            printf("created anew: %s, %s\n", shard_name(shard).text,
                    shard->shard == MAP_SHARD ? "from the newest copy" : "empty");
     }
     return code;
@@ -460,6 +465,7 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     rescuer->changes.bytes_per_s = rescuer->pace.bytes_per_s;
     rescuer->finishes.map_serial = rescuer->changes.map_serial = rescuer->map.serial;
     warn(rescuer);
+    signals_exit_with("areg-reconfig: rescue: interrupted; to complete the rescue, repeat the command\n");
     if (finish_pending(rescuer)) {
         code = rescuer->finishes.was_interrupted ? EXIT_CODE_OK : ask_hosts(rescuer);
         if (!code)
