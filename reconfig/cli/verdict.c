@@ -96,6 +96,8 @@ struct run_verdict verdict_of(const struct run *run)
     if (run_is_stuck(run))
         return (struct run_verdict){"pending", run->detail[0] ? "" : "some registers cannot be moved",
                                     "the change stays pending", EXIT_CODE_STOPPED};
+    if (run->error == AREG_ECANCELED)
+        verdict.code = EXIT_CODE_UNKNOWN_OUTCOME;
     if (verdict.code == EXIT_CODE_UNKNOWN_OUTCOME || verdict.code == EXIT_CODE_CONFLICT)
         verdict.consequence = "the rescue is not finished (no data is lost): repeat the command, or see areg-reconfig "
                               "status";

@@ -3,6 +3,7 @@
 import json
 import re
 import shutil
+import signal
 import unittest
 from typing import Any
 
@@ -109,7 +110,9 @@ class Rescues(MapTest):
         self.await_held_up("too few of its members serve")
         interrupted = self.cluster.reconfig_begin("rescue", "s1", "s2=s2", "--rate", "1 kB/s")
         self.await_held_up("a rescue is pending")
-        interrupted.kill()
+        interrupted.send_signal(signal.SIGINT)
+        result = harness.finish(interrupted, 30)
+        self.assertEqual((result.returncode, result.stderr.count(b"repeat the command")), (6, 1), result.stderr)
         self.admin(0, "rescue", "s1", "s2=s2", "--rate", "none")
         self.assert_as_wanted(["s3", "s4", "s5", "s6", "s7"])
 

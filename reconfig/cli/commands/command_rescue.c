@@ -405,6 +405,8 @@ static enum exit_code report(struct rescuer *rescuer)
         print_pools(rescuer);
     const struct proposal *proposal = rescuer->proposal.plan_count > 0 ? &rescuer->proposal : NULL;
     const enum exit_code code = watch_report(&rescuer->view.shards, results, proposal);
+    if (results->was_interrupted || rescuer->changes.was_interrupted)
+        call_warn(call, "interrupted; to complete the rescue, repeat the command");
     if (code)
         return code;
     if (rescuer->deleted.count > 0 && !results->was_interrupted && !call->flags.json)
@@ -412,9 +414,7 @@ static enum exit_code report(struct rescuer *rescuer)
                rescuer->deleted.count);
     if (rescuer->triage.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
-    if (results->was_interrupted)
-        call_warn(call, "interrupted; to complete the rescue, repeat the command");
-    else if (!has_changed && !call->flags.json)
+    if (!results->was_interrupted && !has_changed && !call->flags.json)
         puts("nothing is left to rescue");
     return results->was_interrupted ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;
 }
