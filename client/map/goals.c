@@ -153,6 +153,7 @@ static void begin_recreating(struct map_job *job)
 {
     job->options.is_forced = true;
     job->draft->serial = u64_max(job->options.serial, job->draft->serial) + FORCED_SERIAL_LEAP;
+    job->serial_seen = job->draft->serial;
     job_begin(job, STAGE_JOIN, job->draft, go_on_recreating);
 }
 

@@ -209,13 +209,6 @@ enum exit_code rescue_map_write(struct rescue_map *rescue, const struct triage *
                                             .may_write = true,
                                             .is_forced = triage->may_force};
     enum areg_error error = map_run(client, &options, &job);
-    if (error == AREG_OK && options.goal == MAP_RECREATE && rescue->serial > rescue->view->shards.map->serial) {
-        /* An interrupted rescue has raised the hosts' number, so the new shards have one above the raised map's. */
-        const struct map_job_options raise = {
-            .goal = MAP_READ, .serial = rescue->serial, .may_write = true, .is_forced = true};
-        map_job_destroy(job, NULL, 0);
-        error = map_run(client, &raise, &job);
-    }
     if (error == AREG_OK) {
         map_job_destroy(job, NULL, 0);
         error = map_update(client, MAP_WRITE, edit_again, rescue, &job);

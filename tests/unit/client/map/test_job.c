@@ -398,12 +398,8 @@ static bool is_spared_until_death(unsigned host_index, const struct request *req
     return host_index < 5 && until_death(host_index, request);
 }
 
-static enum areg_error recreate(struct map *copy, const char *hosts)
+static uint64_t largest_serial(void)
 {
-    struct map *draft = map_copy(copy);
-    map_remove_pool(draft, draft->pool_count - 1);
-    add_pool(draft, MAP_POOL_NAME, MAP_SHARD, hosts);
-    /* As the command does, show the largest number of any host. */
     uint64_t serial = 0;
     for (unsigned i = 0; i < 5; i++) {
         struct test_reply answer;
@@ -411,6 +407,15 @@ static enum areg_error recreate(struct map *copy, const char *hosts)
         serial = answer.reply.hello.map_serial > serial ? answer.reply.hello.map_serial : serial;
         test_reply_fini(&answer);
     }
+    return serial;
+}
+
+static enum areg_error recreate(struct map *copy, const char *hosts)
+{
+    struct map *draft = map_copy(copy);
+    map_remove_pool(draft, draft->pool_count - 1);
+    add_pool(draft, MAP_POOL_NAME, MAP_SHARD, hosts);
+    const uint64_t serial = largest_serial(); /* as the command does */
     const enum areg_error error = run((struct map_job_options){
         .goal = MAP_RECREATE, .shards = (uint32_t[]){MAP_SHARD}, .shard_count = 1, .edited = draft, .serial = serial});
     map_unref(draft);
@@ -441,6 +446,29 @@ static void a_map_without_members_is_made_anew_from_a_copy_also_after_an_interru
 {
     (void)state;
     for_each_death(map_can_be_edited_again);
+}
+
+static bool has_joined;
+
+static bool is_not_greeted_after_joining(unsigned host_index, const struct request *request)
+{
+    has_joined |= request->kind == MESSAGE_JOIN;
+    return spares_the_lost(host_index, request) && !(has_joined && request->kind == MESSAGE_HELLO);
+}
+
+static void a_map_that_is_made_anew_is_ahead_of_members_that_miss_the_greeting(void **state)
+{
+    (void)state;
+    assert_int_equal(found("567"), AREG_OK);
+    struct map *copy = map_ref(result->map);
+    for (unsigned i = 0; i < 2; i++) {
+        next_admin();
+        has_joined = false;
+        world.on_request = is_not_greeted_after_joining;
+        assert_int_equal(recreate(copy, i == 0 ? "012" : "234"), AREG_OK);
+        assert_true(result->map->serial >= largest_serial());
+    }
+    map_unref(copy);
 }
 
 static void only_a_rescue_changes_a_restored_shard(void **state)
@@ -649,6 +677,7 @@ int main(void)
         TEST(only_force_gives_up_maps_that_a_host_has_seen),
         TEST(a_register_that_has_gone_back_takes_the_latest_copy),
         TEST(a_map_without_members_is_made_anew_from_a_copy_also_after_an_interruption),
+        TEST(a_map_that_is_made_anew_is_ahead_of_members_that_miss_the_greeting),
         TEST(only_a_rescue_changes_a_restored_shard),
         TEST(an_edit_of_an_old_map_is_a_conflict),
         TEST(an_unknown_outcome_is_settled_also_after_later_edits),
