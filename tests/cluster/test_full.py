@@ -130,7 +130,12 @@ class Full(unittest.TestCase):
         client = self.start("-c", str(settings))
         log, queue = client.log("log"), client.queue("queue")
         queue.push(bytes(50_000))
-        log.extend([bytes(200_000)] * 30)
+
+        def fill() -> bool:  # A host that starts late misses the first writes.
+            log.extend([bytes(200_000)] * 30)
+            return all(store["used_bytes"] > 2 << 20 for store in self.stores())
+
+        harness.wait_until(fill, 20, "all hosts have values")
         with client.lock("lock", lease=60) as lock:
             settings.write_text("storage.quota = 1 MiB;")
             for host in self.hosts:
