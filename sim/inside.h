@@ -321,7 +321,8 @@ struct sim_host {
     uint64_t incarnation; /* identifies the disk; written at the first start */
     bool is_lost;         /* the disk is lost and not yet replaced */
     bool has_left;        /* it has left the map, and was not added again */
-    bool is_off;          /* an admin has switched it off after it left */
+    bool has_ever_left;
+    bool is_off; /* an admin has switched it off after it left */
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns; /* time of the scheduled wake-up; UINT64_MAX: none */

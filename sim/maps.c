@@ -124,7 +124,7 @@ static void follow_hosts(struct sim *sim, const struct map *before, const struct
         if (map_host_index(map, id) >= 0) {
             sim->hosts[i].has_left = false;
         } else if (was_founded && map_host_index(before, id) >= 0) {
-            sim->hosts[i].has_left = true;
+            sim->hosts[i].has_left = sim->hosts[i].has_ever_left = true;
             sim->report->maps.hosts_removed++;
             if (random_below(&sim->random, 8) == 0)
                 sim->maps.has_removed_host_run = true;

@@ -1,6 +1,7 @@
 /*
  * One run: the phase with faults, the liveness phase, and the final checks.
  */
+#include "server/replica/keep.h"
 #include "sim/inside.h"
 
 #include "sim/admin.h"
@@ -150,14 +151,26 @@ static bool is_retired(const struct sim *sim, uint32_t number)
     return sequence->is_dropped || number != sequence_base(sequence);
 }
 
+/* A host that was outside the map may have missed a pool's deletion. It then keeps the data, as after a restore. */
+static bool may_keep(struct sim *sim, uint32_t host_index, uint32_t number)
+{
+    bool is_kept;
+    if (!sim->hosts[host_index].has_ever_left || !sim->configs[number]->sequence->is_dropped)
+        return false;
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
+    CHECK(keep_has(txn, shadow_of(sim, host_index, number)->slot, &is_kept) == AREG_OK);
+    store_abort(txn);
+    return is_kept;
+}
+
 /* A running host that still stores registers of a retired configuration, or PROCESS_NONE. */
-static uint32_t find_keeper(const struct sim *sim, uint32_t *number)
+static uint32_t find_keeper(struct sim *sim, uint32_t *number)
 {
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const struct sim_host *host = &sim->hosts[i];
         for (uint32_t j = 0; j < host->config_count && host_is_up(sim, i); j++) {
             *number = host->configs[j];
-            if (is_retired(sim, *number) && !shadow_of(sim, i, *number)->is_empty)
+            if (is_retired(sim, *number) && !shadow_of(sim, i, *number)->is_empty && !may_keep(sim, i, *number))
                 return i;
         }
     }
