@@ -610,7 +610,7 @@ void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_inde
 
 void client_tick(struct client *client, uint64_t now_ns)
 {
-    confirm_tick(&client->confirmations, now_ns);
+    confirm_tick(client, now_ns);
     peer_forget_refusals(client, now_ns);
     tick_lookup(client, now_ns);
     while (client->timers.count > 0 && client->timers.at[0].due_ns <= now_ns) {
@@ -626,7 +626,7 @@ void client_tick(struct client *client, uint64_t now_ns)
 
 uint64_t client_wake_ns(const struct client *client)
 {
-    const uint64_t wake_ns = u64_min(peer_wake_ns(client), confirm_wake_ns(&client->confirmations));
+    const uint64_t wake_ns = u64_min(peer_wake_ns(client), confirm_wake_ns(client));
     const uint64_t lookup_ns = has_lookup_ended(client) ? client->search.lookup->entered_ns : client->search.due_ns;
     return u64_min(u64_min(wake_ns, lookup_ns), timer_heap_due_ns(&client->timers));
 }

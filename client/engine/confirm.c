@@ -45,18 +45,20 @@ void confirm_flush(struct confirmations *confirmations)
     confirmations->ready = confirmations->ride_end = confirmations->end;
 }
 
-void confirm_tick(struct confirmations *confirmations, uint64_t now_ns)
+void confirm_tick(struct client *client, uint64_t now_ns)
 {
-    if (confirm_wake_ns(confirmations) <= now_ns)
-        confirm_flush(confirmations);
+    if (confirm_wake_ns(client) <= now_ns)
+        confirm_flush(&client->confirmations);
 }
 
-uint64_t confirm_wake_ns(const struct confirmations *confirmations)
+uint64_t confirm_wake_ns(const struct client *client)
 {
+    const struct confirmations *confirmations = &client->confirmations;
     if (confirmations->ready == confirmations->end)
         return UINT64_MAX;
-    const uint64_t queued_ns = item_at(confirmations, confirmations->ready)->queued_ns;
-    return u64_min(u64_max(queued_ns, confirmations->ride_ns) + CONFIRM_DELAY_NS, queued_ns + CONFIRM_DELAY_NS_MAX);
+    const uint64_t late_ns = item_at(confirmations, confirmations->ready)->queued_ns + CONFIRM_DELAY_NS_MAX;
+    const uint64_t idle_ns = u64_max(item_at(confirmations, confirmations->end - 1)->queued_ns, confirmations->ride_ns);
+    return client->inflight_count > 0 ? late_ns : u64_min(idle_ns + CONFIRM_DELAY_NS, late_ns);
 }
 
 static void drop_first(struct confirmations *confirmations)

@@ -362,10 +362,10 @@ struct confirmation {
     uint64_t queued_ns;
 };
 
-/* Confirmations are sent alone when there has been no ride for the time of a few consecutive operations. */
+/* Confirmations are sent alone when the client has had no operation for this long. */
 #define CONFIRM_DELAY_NS UINT64_C(5000000)
 /* And when the oldest has waited this long, because the rides have gone to other hosts. */
-#define CONFIRM_DELAY_NS_MAX UINT64_C(50000000)
+#define CONFIRM_DELAY_NS_MAX UINT64_C(200000000)
 
 struct confirmations {
     struct confirmation *items; /* a ring of CONFIRM_PENDING_MAX */
@@ -457,8 +457,8 @@ void confirm_later(struct client *client, struct view *view, struct slice key, s
 void confirm_ride(struct client *client, const struct view *view, uint64_t now_ns);
 /** Send all queued confirmations now. */
 void confirm_flush(struct confirmations *confirmations);
-void confirm_tick(struct confirmations *confirmations, uint64_t now_ns);
-uint64_t confirm_wake_ns(const struct confirmations *confirmations);
+void confirm_tick(struct client *client, uint64_t now_ns);
+uint64_t confirm_wake_ns(const struct client *client);
 bool confirm_next_send(struct client *client, struct client_send *send);
 void confirm_fini(struct client *client);
 

@@ -8,9 +8,9 @@
 
 /*
  * How long confirmations wait to share a commit with puts. They have no reply, and a commit of their own would delay
- * puts and cost as much. This is far below the grace time, which delays their effect anyway.
+ * puts and cost as much. This is well below the grace time, which delays their effect anyway.
  */
-#define PATIENCE_NS UINT64_C(20000000)
+#define PATIENCE_NS UINT64_C(100000000)
 
 /* After a transaction that found no room, sweeping is not tried again before this. */
 #define FULL_PAUSE_NS UINT64_C(1000000000)

@@ -72,22 +72,25 @@ static unsigned take(uint64_t first_z, unsigned member_count)
 static void they_wait_for_their_time_or_for_a_ride(void **state)
 {
     (void)state;
-    assert_int_equal(confirm_wake_ns(&client->confirmations), UINT64_MAX);
+    assert_int_equal(confirm_wake_ns(client), UINT64_MAX);
     add(1, START_NS);
     add(2, START_NS + 1000);
     assert_int_equal(take(1, 3), 0);
-    assert_int_equal(confirm_wake_ns(&client->confirmations), START_NS + CONFIRM_DELAY_NS);
+    assert_int_equal(confirm_wake_ns(client), START_NS + 1000 + CONFIRM_DELAY_NS);
+    client->inflight_count++;
+    assert_int_equal(confirm_wake_ns(client), START_NS + CONFIRM_DELAY_NS_MAX);
+    client->inflight_count--;
     assert_int_equal(client_wake_ns(client), START_NS); /* the greeting */
-    confirm_tick(&client->confirmations, START_NS + CONFIRM_DELAY_NS - 1);
+    confirm_tick(client, START_NS + 1000 + CONFIRM_DELAY_NS - 1);
     assert_int_equal(take(1, 3), 0);
-    confirm_tick(&client->confirmations, START_NS + CONFIRM_DELAY_NS);
+    confirm_tick(client, START_NS + 1000 + CONFIRM_DELAY_NS);
     assert_int_equal(take(1, 3), 6);
-    assert_int_equal(confirm_wake_ns(&client->confirmations), UINT64_MAX);
+    assert_int_equal(confirm_wake_ns(client), UINT64_MAX);
     add(3, START_NS);
     confirm_ride(client, &view, START_NS);
     add(4, START_NS + 5);
     assert_int_equal(take(3, 3), 3);
-    assert_int_equal(confirm_wake_ns(&client->confirmations), START_NS + 5 + CONFIRM_DELAY_NS);
+    assert_int_equal(confirm_wake_ns(client), START_NS + 5 + CONFIRM_DELAY_NS);
     client_flush(client, START_NS + 6);
     assert_int_equal(take(4, 3), 3);
 }
@@ -100,12 +103,12 @@ static void a_ride_takes_only_those_for_its_own_hosts_and_the_others_wait_for_a_
     add(2, START_NS);
     uint64_t now_ns = START_NS;
     for (unsigned count = 2; now_ns < START_NS + CONFIRM_DELAY_NS_MAX; now_ns += CONFIRM_DELAY_NS / 2, count = 0) {
-        confirm_tick(&client->confirmations, now_ns);
+        confirm_tick(client, now_ns);
         confirm_ride(client, &other, now_ns);
         assert_int_equal(take(1, 1), count);
     }
-    assert_int_equal(confirm_wake_ns(&client->confirmations), now_ns);
-    confirm_tick(&client->confirmations, now_ns);
+    assert_int_equal(confirm_wake_ns(client), now_ns);
+    confirm_tick(client, now_ns);
     assert_int_equal(take(1, 2), 4);
     assert_int_equal(client->confirmations.first, client->confirmations.end);
 }
