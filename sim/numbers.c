@@ -1,6 +1,6 @@
 /*
  * The checks of the fence (docs/research/simulator.md, "What is checked"). Together they are the steps of its proof:
- * the other members store a host's numbers in time, a starting host waits for enough of them, and what they know fences
+ * enough members store a host's numbers in time, a starting host waits for enough of them, and what they know fences
  * a copy.
  */
 #include "server/replica/numbers.h"
@@ -217,14 +217,18 @@ void numbers_watch_telling(struct sim *sim, uint32_t host_index, bool has_commit
     if (state->probe_count == 0 || telling_ns(sim) == 0 || sim->now_ns < state->probe_ns + telling_ns(sim))
         return;
     const struct sim_config *config = sim->configs[state->probe_config];
+    struct voters lacking = {0};
     for (unsigned i = 0; i < config->config.member_count && has_served(sim, host_index, state); i++) {
         const uint32_t other = config->hosts[i];
         if (other != host_index && has_served(sim, other, state) &&
             stored_of(sim, other, host_index).latest.count < state->probe_count)
-            broken(sim, "fence", "host %s has not stored commit %llu of %s after %llu ms without faults",
-                   host_name(sim, other), (unsigned long long)state->probe_count, host_name(sim, host_index),
-                   (unsigned long long)((sim->now_ns - state->probe_ns) / MS));
+            voters_add(&lacking, i);
     }
+    if (lacking.bits && (voters_count(lacking) + 1 == config->config.member_count ||
+                         code_is_quorum(config->config.code, QUORUM_READ, lacking)))
+        broken(sim, "fence", "a quorum has not stored commit %llu of %s after %llu ms without faults",
+               (unsigned long long)state->probe_count, host_name(sim, host_index),
+               (unsigned long long)((sim->now_ns - state->probe_ns) / MS));
     state->probe_count = 0;
 }
 

@@ -11,6 +11,9 @@
 /* A member that has not answered for this long is named in the log. */
 enum { UNHEARD_S = 5 };
 
+/* Contacts that are greeted out of turn after a status, so that the next one shows a link that has failed. */
+enum { STATUS_CONTACT_COUNT = 16 };
+
 /* How long heartbeat_driver_flush() waits. */
 #define FLUSH_NS UINT64_C(200000000)
 
@@ -115,7 +118,7 @@ bool heartbeat_driver_print_heard(struct heartbeat_driver *driver, char *to, siz
             used_bytes += (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s\"%s@%s\":%" PRIu64,
                                            used_bytes > 0 ? "," : "", contact->heard_id.text, contact->address,
                                            heartbeat_silence_ns(contact, now_ns) / 1000000);
-    heartbeat_add_round(heartbeat, now_ns);
+    heartbeat_add_round(heartbeat, now_ns, STATUS_CONTACT_COUNT);
     heartbeat_unlock(driver);
     return used_bytes < room_bytes;
 }

@@ -415,6 +415,7 @@ static enum areg_error create_heartbeat(struct host *host, struct store_txn *txn
     };
     struct seed seed;
     enum areg_error error = draw_id(&options.fence.run);
+    options.wall_ns = clock_wall_ns();
     if (error == AREG_OK)
         error = heartbeat_create(&host->heartbeat, &options, txn, clock_now_ns());
     if (error != AREG_OK)

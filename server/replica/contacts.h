@@ -15,6 +15,7 @@ struct fence_contact {
     bool is_urgent;        /* its vote waits: greet it when its number is stored */
     bool has_urgent_run;   /* the same, once its reply has shown that number: see is_unproved() */
     bool is_silent;        /* it has sent no reply since the last greeting */
+    bool stores_numbers;   /* by its last reply: it has a fence, and serves */
     uint64_t first_op;     /* of the first greeting as a member; 0: none yet. Earlier ones had no numbers */
     uint64_t awaited_op;   /* of the last greeting; 0: that has its reply */
     uint64_t told_count;   /* this host's, in that greeting */

@@ -278,9 +278,50 @@ bool fence_follow(struct fence *fence, const struct config_snapshot *configs)
     return true;
 }
 
-bool fence_must_tell(const struct fence *fence, const struct contact *contact)
+static bool lacks_number(const struct fence *fence, const struct contact *contact)
 {
     return !contact->fence.has_answered || contact->fence.stored_count < fence->past.last.count;
+}
+
+static bool can_witness(const struct contact *contact)
+{
+    return contact->is_up && contact->fence.stores_numbers && !contact->fence.is_silent;
+}
+
+/* The witnesses are enough if the code does not tolerate their loss together with that of this host. */
+static void choose_in_group(struct fence *fence, const struct contact_group *group)
+{
+    struct voters others = voters_all(group->code.n);
+    struct voters candidates = {0};
+    bool has_witness = false;
+    for (unsigned i = 0; i < group->code.n; i++) {
+        if (group->contacts[i] == CONTACT_SELF)
+            voters_remove(&others, i);
+        if (group->contacts[i] >= CONTACT_COUNT_MAX || !can_witness(&fence->contacts->at[group->contacts[i]]))
+            continue;
+        const struct contact *contact = &fence->contacts->at[group->contacts[i]];
+        if (contact->is_due || !lacks_number(fence, contact)) {
+            voters_remove(&others, i);
+            has_witness = true;
+        } else {
+            voters_add(&candidates, i);
+        }
+    }
+    for (unsigned i = 0; i < group->code.n && (!has_witness || code_is_quorum(group->code, QUORUM_READ, others)); i++) {
+        if (!voters_has(candidates, i))
+            continue;
+        fence->contacts->at[group->contacts[i]].is_due = true;
+        voters_remove(&others, i);
+        has_witness = true;
+    }
+}
+
+void fence_choose_witnesses(struct fence *fence)
+{
+    FOR_EACH_CONTACT (contact, fence->contacts)
+        contact->is_due |= contact->fence.is_member && !can_witness(contact) && lacks_number(fence, contact);
+    for (unsigned i = 0; i < fence->group_count; i++)
+        choose_in_group(fence, &fence->groups[i].members);
 }
 
 bool fence_awaits(const struct contact *contact)
@@ -452,6 +493,7 @@ void fence_hear(struct fence *fence, uint64_t now_ns, struct contact *contact, c
         take_report(fence, now_ns, reply->hello.numbers, contact, reply->fence == FENCE_WENT_BACK ? 0 : reply->op,
                     &head);
     contact->fence.is_silent = false;
+    contact->fence.stores_numbers = reply->hello.numbers.bytes > 0 && reply->fence == FENCE_NONE;
     if (contact->fence.awaited_op == reply->op)
         contact->fence.awaited_op = 0;
     if (contact->fence.told_count < fence->vote_count && !PLANTED(PLANT_NUMBERS_AT_START))

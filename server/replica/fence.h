@@ -63,8 +63,8 @@ void fence_print_why(const struct fence *fence, char why[FENCE_WHY_BYTES]);
 
 /* ---------------------------------------------------------------- other hosts */
 
-/** Whether this member has yet to answer, or to store the number of the host's last commit. */
-bool fence_must_tell(const struct fence *fence, const struct contact *contact);
+/** Make more members due for a greeting, until enough of each configuration will have the host's last number. */
+void fence_choose_witnesses(struct fence *fence);
 /** Whether this contact may still lack the number that the host has told last. */
 bool fence_awaits(const struct contact *contact);
 /** Whether the number of the last commit has not left the host yet. */

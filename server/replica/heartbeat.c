@@ -146,10 +146,10 @@ void heartbeat_hurry(struct heartbeat *heartbeat)
         contact->is_due = contact->address[0] != 0;
 }
 
-static void greet_in_turn(struct heartbeat *heartbeat)
+static void greet_in_turn(struct heartbeat *heartbeat, unsigned turn_count)
 {
     struct contacts *contacts = &heartbeat->contacts;
-    for (unsigned i = 0, count = 0; i < contacts->count && count < ROUND_CONTACT_COUNT; i++) {
+    for (unsigned i = 0, count = 0; i < contacts->count && count < turn_count; i++) {
         heartbeat->next_contact = (heartbeat->next_contact + 1) % contacts->count;
         struct contact *contact = &contacts->at[heartbeat->next_contact];
         contact->is_due = contact->address[0] != 0;
@@ -173,17 +173,18 @@ static void greet_own_group(struct heartbeat *heartbeat)
     }
 }
 
-void heartbeat_add_round(struct heartbeat *heartbeat, uint64_t now_ns)
+void heartbeat_add_round(struct heartbeat *heartbeat, uint64_t now_ns, unsigned turn_count)
 {
     unsigned silent_count = 0;
     FOR_EACH_CONTACT (contact, &heartbeat->contacts) {
-        const bool lacks_number = contact->fence.is_member && fence_must_tell(heartbeat->fence, contact);
-        contact->is_due |= contact->unheard_ns != 0 || (lacks_number && !PLANTED(PLANT_GREET_ONLY_IN_TURN));
+        contact->is_due |= contact->unheard_ns != 0 || (contact->address[0] && !contact->is_up);
         silent_count += contact->unheard_ns != 0 && contact->unheard_ns + HEARTBEAT_NS <= now_ns;
     }
-    greet_in_turn(heartbeat);
+    greet_in_turn(heartbeat, turn_count);
     if (heartbeat->allow)
         greet_own_group(heartbeat);
+    if (heartbeat->fence && !PLANTED(PLANT_GREET_ONLY_IN_TURN))
+        fence_choose_witnesses(heartbeat->fence);
     /* If many are silent, this host may be cut off. It then has to notice the return of every contact. */
     if (silent_count >= ROUND_CONTACT_COUNT ||
         (heartbeat->allow && !allow_sync_is_fresh(heartbeat->allow->compared_ns, now_ns)))
@@ -216,11 +217,11 @@ void heartbeat_tick(struct heartbeat *heartbeat, uint64_t now_ns)
     for (unsigned i = 0; i < RETURN_BUCKET_COUNT && heartbeat->round_ns && now_ns > heartbeat->round_ns + SILENCE_NS;
          i++)
         heartbeat->returns.counts[i]++;
-    heartbeat->round_ns = now_ns + HEARTBEAT_NS;
+    heartbeat->round_ns = now_ns + HEARTBEAT_NS - (now_ns + heartbeat->phase_ns) % HEARTBEAT_NS;
     heartbeat->first_hint += BEAT_HINT_COUNT_MAX;
     if (allow)
         allow->round_ns = now_ns;
-    heartbeat_add_round(heartbeat, now_ns);
+    heartbeat_add_round(heartbeat, now_ns, ROUND_CONTACT_COUNT);
 }
 
 /* A host changes its store only after the fence has judged it. */
@@ -405,6 +406,7 @@ enum areg_error heartbeat_create(struct heartbeat **heartbeat, const struct hear
         return AREG_ENOMEM;
     made->cluster = options->cluster;
     made->started_ns = now_ns;
+    made->phase_ns = options->wall_ns % HEARTBEAT_NS + HEARTBEAT_NS - now_ns % HEARTBEAT_NS;
     made->contacts.self = options->fence.self.host;
     made->contacts.final.slot_bytes = sizeof(struct contact_group);
     made->behind.slot_bytes = 1;

@@ -1,7 +1,7 @@
 /*
  * The heartbeat is the one exchange between hosts that carries no values. Twice a second, a host sends a beat to the
- * next contacts in turn, and to those that lack its commit number or owe a reply; also at once when something waits for
- * it. So an idle host's traffic does not grow with the cluster. A beat is one packet with
+ * next contacts in turn, to the witnesses of its commit number, and to those that owe a reply; also at once when
+ * something waits for it. So a host's traffic does not grow with the cluster. A beat is one packet with
  *
  *   HELLO  the commit numbers of the fence (fence.h); on a new connection it also asks for the cluster map
  *   ALLOW  on a sealed connection: the digest of the allow-list (allow_sync.h)
@@ -28,7 +28,7 @@
 
 #define HEARTBEAT_NS UINT64_C(500000000)
 /* Contacts whose turn comes in one round. */
-enum { ROUND_CONTACT_COUNT = 16 };
+enum { ROUND_CONTACT_COUNT = 4 };
 
 struct heartbeat_options {
     struct fence_options fence;
@@ -36,6 +36,7 @@ struct heartbeat_options {
     struct config_snapshot *configs; /* referenced */
     struct allow_list *stored;       /* referenced: the allow-list on the disk */
     struct allow_list *list;         /* referenced: that, merged with the file. NULL: the host has no key */
+    uint64_t wall_ns; /* Rounds begin at its half seconds. If clocks agree, a host then wakes once for many beats. */
 };
 
 /** The driver may read the fields. */
@@ -47,6 +48,7 @@ struct heartbeat {
     const struct cluster *cluster;
     struct config_snapshot *configs;
     uint64_t started_ns;
+    uint64_t phase_ns;       /* of the wall clock at the start */
     uint64_t round_ns;       /* of the next round */
     unsigned next_contact;   /* in turn */
     uint32_t next_group;     /* in turn, for the allow-list */
@@ -77,8 +79,8 @@ void heartbeat_set_configs(struct heartbeat *heartbeat, struct config_snapshot *
 void heartbeat_note_connection(struct contact *contact, const struct proof *proof);
 /** Send a beat to all contacts now. */
 void heartbeat_hurry(struct heartbeat *heartbeat);
-/** Send the beats of one more round now. */
-void heartbeat_add_round(struct heartbeat *heartbeat, uint64_t now_ns);
+/** Send the beats of one more round now, in which so many contacts have their turn. */
+void heartbeat_add_round(struct heartbeat *heartbeat, uint64_t now_ns, unsigned turn_count);
 /** For how long the contact has been silent, if it was ever heard. Waiting for its turn does not count. */
 uint64_t heartbeat_silence_ns(const struct contact *contact, uint64_t now_ns);
 /** Contacts may change. */

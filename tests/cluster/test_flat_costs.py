@@ -13,7 +13,7 @@ from harness import Cluster, wait_until
 from test_backup import areg
 
 IDLE_S = 10
-KEY_COUNT, OP_COUNT, ROUND_COUNT = 200, 2000, 7
+KEY_COUNT, OP_COUNT, ROUND_COUNT = 200, 2000, 12
 
 
 def enter_own_network() -> bool:
@@ -59,36 +59,31 @@ class FlatCosts(unittest.TestCase):
         self.assertLessEqual(rates[64] / 64, 1.2 * rates[32] / 32)
 
     def test_an_operation_takes_little_more_cpu_with_24_hosts_than_with_5(self) -> None:
-        """
-        On one machine, 24 processes also evict each other from the CPU's caches. Five clusters of 5 hosts that are
-        used in turn do the same, so they show which part of the cost is the machine's.
-        """
         choices = harness.seeded_random()
         value = bytes(4096)
 
-        def cost_us(clusters: list[Cluster]) -> float:
-            pids = [host["pid"] for cluster in clusters for host in cluster.hosts().values()]
+        def cost_us(cluster: Cluster) -> float:
+            pids = [host["pid"] for host in cluster.hosts().values()]
             before = sum(map(cpu_ns, pids)) + time.process_time_ns()
             for i in range(OP_COUNT):
-                client, key = clients[choices.choice(clusters)], str(choices.randrange(KEY_COUNT))
+                key = str(choices.randrange(KEY_COUNT))
                 if i % 2:
-                    client.put(key, value)
+                    clients[cluster].put(key, value)
                 else:
-                    client.get(key)
+                    clients[cluster].get(key)
             return (sum(map(cpu_ns, pids)) + time.process_time_ns() - before) / OP_COUNT / 1000
 
         with contextlib.ExitStack() as stack:
-            *small, large = [stack.enter_context(grown(count, 64)) for count in (5, 5, 5, 5, 5, 24)]
-            clients = {cluster: stack.enter_context(areg.Client(cluster.seeds)) for cluster in [*small, large]}
+            clusters = [stack.enter_context(grown(count, 64)) for count in (5, 24)]
+            clients = {cluster: stack.enter_context(areg.Client(cluster.seeds)) for cluster in clusters}
             for cluster, client in clients.items():
                 await_health(cluster)
                 for key in range(KEY_COUNT):
                     client.put(str(key), value)
-            rounds = [(cost_us(small[:1]), cost_us(small), cost_us([large])) for _ in range(ROUND_COUNT)]
-        for i, name in enumerate(("5 hosts", "5 times 5 hosts", "24 hosts")):
-            print(f"{name}: {statistics.median(costs[i] for costs in rounds):.0f} us of CPU for one operation; "
-                  f"24 hosts: {statistics.median(costs[2] / costs[i] for costs in rounds):.2f} times that")  # fmt: skip
-        self.assertLessEqual(statistics.median(many / five_few for _, five_few, many in rounds), 1.3)
+            rounds = [[cost_us(cluster) for cluster in clusters] for _ in range(ROUND_COUNT)]
+        few, many = map(statistics.mean, zip(*rounds))
+        print(f"CPU for one operation: {few:.0f} us with 5 hosts, {many:.0f} us with 24: {many / few:.2f} times that")
+        self.assertLessEqual(many / few, 1.3)
 
 
 if __name__ == "__main__":

@@ -184,7 +184,7 @@ static void a_host_is_removed_after_a_decision_that_nobody_knows(struct play *pl
 /* Each host shares shards with more hosts than it greets in turn within a second. */
 static void many_hosts_commit(struct play *play)
 {
-    const struct pool pool = {.name = "a", .code = code_plain(24, 12), .shard_count = 8};
+    const struct pool pool = {.name = "a", .code = code_plain(24, 2), .shard_count = 8};
     run(play, (struct sim_edit){.kind = EDIT_CREATE_POOL, .pool = pool});
     sim_pass(play->sim, 2 * SECOND);
     use_pool(play, CLIENT_PUT);
