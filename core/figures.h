@@ -71,7 +71,7 @@
 #define FIGURE_READ_US "service.read_us"
 #define FIGURE_WRITE_US "service.write_us"
 
-/* How often a host renews FIGURE_HEARD_MS, at least. Release 0.0.1 does so only after a STATUS. */
+/* The most that FIGURE_HEARD_MS shows for a link that works. Release 0.0.1 renews it only after a STATUS. */
 enum { GREETING_INTERVAL_MS = 2000 };
 
 /* A host counts as stalled when FIGURE_BATCH_AGE_US is above this: twice the default timeout of clients. */

@@ -58,7 +58,7 @@ uint64_t confirm_wake_ns(const struct client *client)
         return UINT64_MAX;
     const uint64_t late_ns = item_at(confirmations, confirmations->ready)->queued_ns + CONFIRM_DELAY_NS_MAX;
     const uint64_t idle_ns = u64_max(item_at(confirmations, confirmations->end - 1)->queued_ns, confirmations->ride_ns);
-    return client->inflight_count > 0 ? late_ns : u64_min(idle_ns + CONFIRM_DELAY_NS, late_ns);
+    return client->timers.count > 0 ? late_ns : u64_min(idle_ns + CONFIRM_DELAY_NS, late_ns);
 }
 
 static void drop_first(struct confirmations *confirmations)

@@ -362,7 +362,7 @@ struct confirmation {
     uint64_t queued_ns;
 };
 
-/* Confirmations are sent alone when the client has had no operation for this long. */
+/* Confirmations are sent alone when no operation runs, and none has given a ride or an item for this long. */
 #define CONFIRM_DELAY_NS UINT64_C(5000000)
 /* And when the oldest has waited this long, because the rides have gone to other hosts. */
 #define CONFIRM_DELAY_NS_MAX UINT64_C(200000000)

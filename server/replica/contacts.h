@@ -15,10 +15,11 @@ struct fence_contact {
     bool is_urgent;        /* its vote waits: greet it when its number is stored */
     bool has_urgent_run;   /* the same, once its reply has shown that number: see is_unproved() */
     bool is_silent;        /* it has sent no reply since the last greeting */
-    bool stores_numbers;   /* by its last reply: it has a fence, and serves */
+    bool stores_numbers;   /* by its last reply: it serves, has `told_count`, and has stored `owed_count` */
     uint64_t first_op;     /* of the first greeting as a member; 0: none yet. Earlier ones had no numbers */
     uint64_t awaited_op;   /* of the last greeting; 0: that has its reply */
     uint64_t told_count;   /* this host's, in that greeting */
+    uint64_t owed_count;   /* the same, in the greeting before */
     bool is_doubtful;      /* its last reply lacked that count, and it has not asked since */
     uint64_t stored_count; /* this host's, on the contact's disk; UINT64_MAX: its release has no fence */
 };

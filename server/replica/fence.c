@@ -359,6 +359,7 @@ void fence_greet(struct fence *fence, struct contact *contact, struct request *h
     if (contact->fence.first_op == 0)
         contact->fence.first_op = hello->op;
     contact->fence.awaited_op = hello->op;
+    contact->fence.owed_count = contact->fence.told_count;
     contact->fence.told_count = fence->told.count;
     for (struct heard *heard = fence->hearsay.items; heard < fence->hearsay.items + fence->hearsay.count; heard++)
         if (heard->shown_op == 0 && host_id_equal(&heard->of.host, &contact->id))
@@ -493,7 +494,9 @@ void fence_hear(struct fence *fence, uint64_t now_ns, struct contact *contact, c
         take_report(fence, now_ns, reply->hello.numbers, contact, reply->fence == FENCE_WENT_BACK ? 0 : reply->op,
                     &head);
     contact->fence.is_silent = false;
-    contact->fence.stores_numbers = reply->hello.numbers.bytes > 0 && reply->fence == FENCE_NONE;
+    contact->fence.stores_numbers = reply->hello.numbers.bytes > 0 && reply->fence == FENCE_NONE &&
+                                    !contact->fence.is_doubtful &&
+                                    contact->fence.stored_count >= contact->fence.owed_count;
     if (contact->fence.awaited_op == reply->op)
         contact->fence.awaited_op = 0;
     if (contact->fence.told_count < fence->vote_count && !PLANTED(PLANT_NUMBERS_AT_START))

@@ -178,14 +178,15 @@ void heartbeat_add_round(struct heartbeat *heartbeat, uint64_t now_ns, unsigned 
     unsigned silent_count = 0;
     FOR_EACH_CONTACT (contact, &heartbeat->contacts) {
         contact->is_due |= contact->unheard_ns != 0 || (contact->address[0] && !contact->is_up);
-        silent_count += contact->unheard_ns != 0 && contact->unheard_ns + HEARTBEAT_NS <= now_ns;
+        silent_count += contact->unheard_ns != 0 && contact->unheard_ns + HEARTBEAT_NS / 2 <= now_ns &&
+                        now_ns < contact->unheard_ns + SILENCE_NS;
     }
     greet_in_turn(heartbeat, turn_count);
     if (heartbeat->allow)
         greet_own_group(heartbeat);
     if (heartbeat->fence && !PLANTED(PLANT_GREET_ONLY_IN_TURN))
         fence_choose_witnesses(heartbeat->fence);
-    /* If many are silent, this host may be cut off. It then has to notice the return of every contact. */
+    /* If many have fallen silent, this host may be cut off. It then has to notice the return of every contact. */
     if (silent_count >= ROUND_CONTACT_COUNT ||
         (heartbeat->allow && !allow_sync_is_fresh(heartbeat->allow->compared_ns, now_ns)))
         heartbeat_hurry(heartbeat);

@@ -77,9 +77,9 @@ static void they_wait_for_their_time_or_for_a_ride(void **state)
     add(2, START_NS + 1000);
     assert_int_equal(take(1, 3), 0);
     assert_int_equal(confirm_wake_ns(client), START_NS + 1000 + CONFIRM_DELAY_NS);
-    client->inflight_count++;
+    client->timers.count++; /* An operation runs. */
     assert_int_equal(confirm_wake_ns(client), START_NS + CONFIRM_DELAY_NS_MAX);
-    client->inflight_count--;
+    client->timers.count--;
     assert_int_equal(client_wake_ns(client), START_NS); /* the greeting */
     confirm_tick(client, START_NS + 1000 + CONFIRM_DELAY_NS - 1);
     assert_int_equal(take(1, 3), 0);

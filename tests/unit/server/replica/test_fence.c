@@ -474,6 +474,40 @@ static void a_vote_is_answered_when_another_member_has_stored_its_number(void **
 
 #define WITH_SITES(test) cmocka_unit_test_setup_teardown(test, open_sites, close_sites)
 
+/* Whom s1 would greet for its number alone: a bit for s2, and one for s3. */
+static unsigned witnesses(void)
+{
+    unsigned bits = 0;
+    FOR_EACH_CONTACT (contact, &s1->heartbeat->contacts)
+        contact->is_due = false;
+    fence_choose_witnesses(s1->fence);
+    FOR_EACH_CONTACT (contact, &s1->heartbeat->contacts)
+        bits |= (unsigned)contact->is_due << (strcmp(contact->id.text, "s3") == 0);
+    return bits;
+}
+
+static void one_witness_is_enough_unless_it_fails_to_store_the_number(void **state)
+{
+    (void)state;
+    commit(s1, MESSAGE_PUT_DATA);
+    for (unsigned i = 0; i < 2; i++) {
+        commit(s2, 0);
+        commit(s3, 0);
+        greet(s1, s3);
+        greet(s1, s2);
+    }
+    assert_int_equal(witnesses(), 0);
+    commit(s1, MESSAGE_PUT_DATA);
+    assert_int_equal(witnesses(), 1);
+    greet_as(s1, s2, ROLE_HOST);
+    assert_int_equal(witnesses(), 1);
+    greet_as(s1, s2, ROLE_HOST);
+    assert_int_equal(witnesses(), 3);
+    commit(s2, 0);
+    greet_as(s1, s2, ROLE_HOST);
+    assert_int_equal(witnesses(), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -494,6 +528,7 @@ int main(void)
         WITH_SITES(an_accepted_directory_is_fenced_by_no_number_from_before),
         WITH_SITES(an_accepted_copy_at_another_address_does_not_fence_its_original),
         WITH_SITES(hosts_that_store_numbers_come_to_rest),
+        WITH_SITES(one_witness_is_enough_unless_it_fails_to_store_the_number),
         WITH_SITES(a_vote_is_answered_when_another_member_has_stored_its_number),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
