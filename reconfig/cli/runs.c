@@ -177,7 +177,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
 static bool await_proof(struct runs *runs)
 {
     bool is_joining = false;
-    struct run *held[RUNS_AT_ONCE];
+    struct run *held[SMALL_RUNS_AT_ONCE];
     unsigned held_count = 0;
     uint64_t until_ns = inquiry_answer_ns(runs->admin->inquiry);
     for (unsigned i = 0; i < runs->count; i++) {
@@ -370,6 +370,17 @@ static void interrupt(struct runs *runs, unsigned begun_count)
     }
 }
 
+static unsigned count_at_once(const struct runs *runs)
+{
+    uint64_t ended_count = 0;
+    uint64_t bytes = 0;
+    for (const struct run *run = runs->at; run < runs->at + runs->count; run++) {
+        ended_count += run->state == RUN_ENDED && run->error == AREG_OK;
+        bytes += run->progress.bytes;
+    }
+    return ended_count >= RUNS_AT_ONCE && bytes < ended_count * SMALL_RUN_BYTES_MAX ? SMALL_RUNS_AT_ONCE : RUNS_AT_ONCE;
+}
+
 void runs_run(struct runs *runs)
 {
     unsigned begun_count = 0;
@@ -384,7 +395,8 @@ void runs_run(struct runs *runs)
         }
         if (is_paused && active_count == 0 && begun_count < runs->count)
             interrupt(runs, begun_count);
-        while (active_count < RUNS_AT_ONCE && begun_count < runs->count && !runs->was_interrupted && !is_paused) {
+        const unsigned active_max = count_at_once(runs);
+        while (active_count < active_max && begun_count < runs->count && !runs->was_interrupted && !is_paused) {
             struct run *run = &runs->at[begun_count++];
             begin_run(runs, run);
             active_count += run->state == RUN_UNDER_WAY;

@@ -80,6 +80,9 @@ bool runs_find_cause(const struct runs *runs, struct run *run);
 enum {
     /* Kept small, because the transfers of different shards mostly use the same hosts. */
     RUNS_AT_ONCE = 16,
+    /* If shards turn out to be small, the time goes into commits, which more runs can share. */
+    SMALL_RUNS_AT_ONCE = 64,
+    SMALL_RUN_BYTES_MAX = 256 << 10,
     WATCH_MS = 100,
 };
 

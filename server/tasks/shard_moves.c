@@ -24,6 +24,8 @@ enum { RETRY_DOUBLINGS_MAX = 6 };
 
 /* A host begins to receive no further shard at one of these limits. Clients pay twice in a shard that is pending. */
 enum { RECEIVED_COUNT_MAX = 16, RECEIVED_BYTES_MAX = 1 << 30 };
+/* Below this the count does not matter: the time goes into commits, which more shards can share. */
+enum { RECEIVED_BYTES_SMALL = 4 << 20 };
 
 enum { RUN_COUNT_MAX = 2 * MOVES_RUN_COUNT_MAX };
 
@@ -358,8 +360,9 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
             wait_for_host(moves, work->wanted[i]);
             return host->standing != STANDING_UNASKED;
         }
-        has_room &= !voters_has(work->receivers, i) || (host->received_count < RECEIVED_COUNT_MAX &&
-                                                        host->received_count * moves->slot_bytes < RECEIVED_BYTES_MAX);
+        const uint64_t bytes_max =
+            host->received_count < RECEIVED_COUNT_MAX ? RECEIVED_BYTES_MAX : RECEIVED_BYTES_SMALL;
+        has_room &= !voters_has(work->receivers, i) || host->received_count * moves->slot_bytes < bytes_max;
     }
     if (has_room)
         begin(moves, client, now_ns, work, RECONFIGURE_CHANGE);
