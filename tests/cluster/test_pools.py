@@ -135,6 +135,9 @@ class Keys(PoolTest):
         self.assert_refused(rotated.areg("get", "app/k", "--pool", "b"), 7, "get in the pool b")
         self.assert_refused(rotated.areg("get", "app/k", "--pool", "c"), 2, "there is no pool c")
         self.assert_refused(prefixed.areg("export", "app/", "-o", cluster.dir / "app.areg"), 0, "pool a is left out")
+        must(cluster.areg("export", "app/", "-o", cluster.dir / "all.areg"))
+        later = prefixed.areg("export", "app/", "--since", cluster.dir / "all.areg", "-o", cluster.dir / "b", "--json")
+        self.assertEqual(json.loads(must(later).stdout.splitlines()[-1])["deleted"], 0)
 
         exported = cluster.dir / "exported.conf"
         exported.write_bytes(must(cluster.reconfig("allow", "list", "--export")).stdout)
@@ -144,6 +147,34 @@ class Keys(PoolTest):
 
 
 class Backup(PoolTest):
+    def test_a_chain_of_exports_does_not_bring_back_the_values_of_a_deleted_pool(self) -> None:
+        source, target = self.start("pool-source", "v", "w"), self.start("pool-target", "v", "w")
+        full, gone, quiet, again = (source.dir / name for name in ("full", "gone", "quiet", "again"))
+        old = self.client(source, "v")
+        for i in range(5):
+            old.put(f"k{i}", b"old")
+        old.log("log").extend([bytes([i]) * 100_000 for i in range(3)])
+        self.client(source, "w").put("k", b"stays")
+        must(source.areg("export", "-o", full))
+        must(source.reconfig("pool", "delete", "v", "--yes"))
+        for words, count in (["-o", quiet, "--pool", "w"], 0), (["-o", gone], 6):
+            report = json.loads(must(source.areg("export", "--since", full, "--json", *words)).stdout)
+            self.assertEqual(report["deleted"], count)
+        must(source.reconfig(*creation("v")))
+        self.client(source, "v").put("new", b"new")
+        must(source.areg("export", "--since", gone, "-o", again))
+        for file in full, gone, again:
+            must(target.areg("import", file))
+        self.assertEqual([list(self.client(target, pool)) for pool in "vw"], [[b"new"], [b"k"]])
+
+        must(target.areg("import", full, "--pool", "w"))
+        must(target.areg("import", full, "--pool", "default"))
+        must(target.reconfig("pool", "delete", "v", "--yes"))
+        must(target.areg("import", gone))
+        must(target.reconfig(*creation("v")))
+        must(target.areg("import", again))
+        self.assertEqual(list(self.client(target, "v")), [b"new"])
+
     def test_an_export_has_all_pools_and_an_import_names_those_that_are_missing(self) -> None:
         source, target = self.start("pool-source", "b", "a"), self.start("pool-target")
         full, more = source.dir / "full.areg", source.dir / "more.areg"

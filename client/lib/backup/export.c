@@ -7,6 +7,7 @@
 #include "client/lib/backup/export.h"
 
 #include "client/lib/backup/journal.h"
+#include "client/map/job.h"
 #include "codec/checksum.h"
 #include "core/key.h"
 #include "core/os/clock.h"
@@ -210,7 +211,32 @@ static bool write_registers(struct exporter *exporter)
     return !exporter->backup->error;
 }
 
+/* Without these records, an import of the chain would bring back the values of a deleted pool. */
+static bool write_deletions(struct exporter *exporter)
+{
+    const struct export_record *record = &exporter->earlier.record;
+    while (exporter->earlier.has_record && backup_tick(exporter->backup)) {
+        if ((record->flags & EXPORT_IN_LOG) && is_log_name(unit_key(record))) {
+            export_deleted_log(exporter);
+            continue;
+        }
+        key_copy_set(&exporter->last_key, record->key);
+        const struct earlier earlier = export_take_earlier(exporter);
+        const struct access absent = {.error = AREG_ENOTFOUND, .is_decided = earlier.flags & EXPORT_DECIDED};
+        export_outcome(exporter, key_copy_slice(&exporter->last_key), &absent, &earlier, 0);
+    }
+    return !exporter->backup->error;
+}
+
 /* ---------------------------------------------------------------- pools */
+
+/* The `shard_first` of a pool that only the earlier export has. */
+#define SHARD_OF_DELETED_POOL UINT32_MAX
+
+static bool is_deleted(const struct pool *pool)
+{
+    return pool->shard_first == SHARD_OF_DELETED_POOL;
+}
 
 static bool use_named_pool(struct backup *backup, const char *name)
 {
@@ -242,6 +268,23 @@ static int compare_names(const void *a, const void *b)
     return strcmp(((const struct pool *)a)->name, ((const struct pool *)b)->name);
 }
 
+/* Only a founded map shows a deletion: map 0 also stands in for a map that was out of reach. */
+static void add_deleted_pools(struct exporter *exporter, const struct map *map)
+{
+    const struct reader *earlier = &exporter->earlier;
+    for (unsigned i = 0; i < earlier->pool_count && exporter->pool_count <= EXPORT_POOL_COUNT_MAX; i++) {
+        const struct export_pool *old = &earlier->pools[i];
+        if (!map_is_founded(map) || old->is_deleted || backup_find_pool(exporter->backup, old->name))
+            continue;
+        struct pool *pool = &exporter->pools[exporter->pool_count++];
+        *pool = (struct pool){.code = old->code,
+                              .shard_first = SHARD_OF_DELETED_POOL,
+                              .shard_count = old->shard_count,
+                              .is_decided = old->is_decided};
+        memcpy(pool->name, old->name, sizeof pool->name);
+    }
+}
+
 static bool choose_pools(struct exporter *exporter, const struct areg_export_options *options)
 {
     struct backup *backup = exporter->backup;
@@ -260,6 +303,8 @@ static bool choose_pools(struct exporter *exporter, const struct areg_export_opt
             may_read(exporter, &pool->pool))
             exporter->pools[exporter->pool_count++] = pool->pool;
     }
+    if (map)
+        add_deleted_pools(exporter, map);
     qsort(exporter->pools, exporter->pool_count, sizeof exporter->pools[0], compare_names);
     return !backup->error;
 }
@@ -275,11 +320,13 @@ static bool fits_earlier(struct exporter *exporter)
 static bool describe_pools(struct exporter *exporter)
 {
     for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
+        const struct export_pool *earlier = reader_pool(&exporter->earlier, pool->name);
         struct export_record record = {.kind = EXPORT_POOL,
                                        .pool = {.code = pool->code,
                                                 .shard_count = pool->shard_count,
                                                 .is_decided = pool->is_decided,
-                                                .is_incremental = reader_pool(&exporter->earlier, pool->name) != NULL}};
+                                                .is_incremental = earlier && !earlier->is_deleted,
+                                                .is_deleted = is_deleted(pool)}};
         memcpy(record.pool.name, pool->name, sizeof pool->name);
         if (!shard_is_genesis(pool->shard_first) && !writer_put(&exporter->writer, &record, NULL, 0))
             return false;
@@ -294,8 +341,11 @@ static bool begin_pool(struct exporter *exporter, unsigned index)
     exporter->last_key.bytes = exporter->open_name.bytes = exporter->long_name.bytes = 0;
     log_finder_fini(&exporter->finder);
     if (!reader_enter(&exporter->earlier, backup_new_pool(backup)) ||
-        !reader_enter(&exporter->salvage, backup_new_pool(backup)) ||
-        !backup_list(backup, (struct listing_options){.prefix = exporter->prefix}, &exporter->listing))
+        !reader_enter(&exporter->salvage, backup_new_pool(backup)))
+        return false;
+    if (is_deleted(&backup->pool))
+        return true;
+    if (!backup_list(backup, (struct listing_options){.prefix = exporter->prefix}, &exporter->listing))
         return false;
     exporter->has_listed = backup_next_key(backup, exporter->listing, &exporter->listed);
     return !backup->error;
@@ -341,8 +391,12 @@ static bool write_header(struct exporter *exporter)
 static bool has_other_pools(const struct exporter *exporter, const struct reader *former)
 {
     unsigned shared_count = 0;
-    for (unsigned i = 0; i < exporter->pool_count; i++)
-        shared_count += reader_pool(former, exporter->pools[i].name) != NULL;
+    for (unsigned i = 0; i < former->pool_count; i++)
+        shared_count += former->pools[i].is_deleted; /* It has no values that could be lost. */
+    for (unsigned i = 0; i < exporter->pool_count; i++) {
+        const struct export_pool *pool = reader_pool(former, exporter->pools[i].name);
+        shared_count += pool && !pool->is_deleted && !is_deleted(&exporter->pools[i]);
+    }
     return shared_count < former->pool_count || strcmp(former->header.pool, exporter->pools[0].name) != 0;
 }
 
@@ -383,7 +437,8 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
         return false;
     bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
-        is_ok = begin_pool(exporter, i) && write_registers(exporter);
+        is_ok = begin_pool(exporter, i) &&
+                (is_deleted(&backup->pool) ? write_deletions(exporter) : write_registers(exporter));
     if (!is_ok || !finish(exporter))
         return false;
     return backup->report.unreadable_count == 0 ||

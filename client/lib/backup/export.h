@@ -19,7 +19,7 @@ struct exporter {
     struct log_finder finder;
 
     unsigned pool_count;
-    struct pool pools[POOL_COUNT_MAX + 1]; /* to export, in the file's order, as in struct backup */
+    struct pool pools[EXPORT_POOL_COUNT_MAX + 1]; /* to export, in the file's order, as in struct backup */
 
     struct listing *listing;
     bool has_listed;
@@ -44,5 +44,7 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
 bool export_record(struct exporter *exporter, struct export_record record);
 /** Write a log: its inner registers, then its head. */
 bool export_log(struct exporter *exporter, const struct read *read);
+/** Write the deletion of the log that `earlier` is at, without reading the cluster. */
+bool export_deleted_log(struct exporter *exporter);
 
 #endif

@@ -279,3 +279,21 @@ bool export_log(struct exporter *exporter, const struct read *read)
     }
     return !log.backup->error && export_outcome(exporter, log.name, &log.head, &log.earlier, EXPORT_IN_LOG);
 }
+
+bool export_deleted_log(struct exporter *exporter)
+{
+    const struct export_record *first = &exporter->earlier.record;
+    key_copy_set(&exporter->last_key, unit_key(first));
+    __attribute__((cleanup(log_export_fini))) struct log_export log = {
+        .exporter = exporter,
+        .backup = exporter->backup,
+        .name = key_copy_slice(&exporter->last_key),
+        .head = {.error = AREG_ENOTFOUND, .is_decided = first->flags & EXPORT_DECIDED}};
+    log.earlier = take_earlier_log(&log);
+    for (size_t i = 0; i < log.table.count; i++) {
+        log.table.rows[i].in_cluster = INNER_DELETED;
+        if (!write_row(&log, &log.table.rows[i], PASS_CATCH_UP))
+            return false;
+    }
+    return !log.backup->error && export_outcome(exporter, log.name, &log.head, &log.earlier, EXPORT_IN_LOG);
+}

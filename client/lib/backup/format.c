@@ -94,7 +94,8 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_text(writer, code_print(record->pool.code, code));
         field_put_number(writer, record->pool.shard_count);
         field_put_number(writer, (record->pool.is_decided ? EXPORT_DECIDED : 0) |
-                                     (record->pool.is_incremental ? EXPORT_INCREMENTAL : 0));
+                                     (record->pool.is_incremental ? EXPORT_INCREMENTAL : 0) |
+                                     (record->pool.is_deleted ? EXPORT_POOL_DELETED : 0));
     } else if (record->kind != EXPORT_END) {
         field_put_bin(writer, record->key);
         field_put_tag(writer, record->tag);
@@ -144,6 +145,7 @@ static void get_pool(struct field_reader *reader, struct export_pool *pool)
     const uint64_t flags = field_get_number(reader, UINT32_MAX, malformed);
     pool->is_decided = flags & EXPORT_DECIDED;
     pool->is_incremental = flags & EXPORT_INCREMENTAL;
+    pool->is_deleted = flags & EXPORT_POOL_DELETED;
 }
 
 /* The version comes first, because a later one may define other fields. */

@@ -17,6 +17,7 @@ enum {
     /* A record that this release writes, without the bytes of its value. */
     EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + POOL_NAME_BYTES_MAX + 64,
     EXPORT_RECORD_BYTES_MAX = AREG_VALUE_BYTES_MAX + (64 << 10),
+    EXPORT_POOL_COUNT_MAX = 2 * POOL_COUNT_MAX, /* those of the cluster, and the deleted ones */
 };
 
 /** The part of a frame before its record. */
@@ -29,7 +30,7 @@ struct export_head {
 
 enum export_kind { EXPORT_HEADER, EXPORT_PUT, EXPORT_DEL, EXPORT_SAME, EXPORT_LOST, EXPORT_POOL, EXPORT_END };
 
-enum { EXPORT_DECIDED = 1, EXPORT_IN_LOG = 2, EXPORT_INCREMENTAL = 4 };
+enum { EXPORT_DECIDED = 1, EXPORT_IN_LOG = 2, EXPORT_INCREMENTAL = 4, EXPORT_POOL_DELETED = 8 };
 
 struct export_header {
     uint64_t version;
@@ -51,6 +52,7 @@ struct export_pool {
     uint16_t shard_count;
     bool is_decided;
     bool is_incremental; /* the earlier export has this pool, too */
+    bool is_deleted;     /* since the earlier export; all its records are deletions */
 };
 
 struct export_record {

@@ -22,8 +22,8 @@ struct importer {
     bool keeps_existing;
     bool is_forced;
     unsigned pool_count;
-    struct import_pool pools[POOL_COUNT_MAX + 2]; /* with a spare one for import_find_pool() */
-    struct import_pool *pool;                     /* the one in use */
+    struct import_pool pools[EXPORT_POOL_COUNT_MAX + 2]; /* with a spare one for import_find_pool() */
+    struct import_pool *pool;                            /* the one in use */
     struct reader reader;
     struct writes writes;
     struct log_finder finder;

@@ -32,6 +32,13 @@ static const struct pool *find_target(struct backup *backup, const struct export
     return NULL;
 }
 
+/* The cluster need not have a pool of which the file has only the deletion. */
+static bool is_needless(struct backup *backup, const struct export_pool *source)
+{
+    const struct pool *target = source && source->is_deleted ? backup_find_pool(backup, source->name) : NULL;
+    return source && source->is_deleted && (!target || shard_is_genesis(target->shard_first));
+}
+
 static bool choose_all(struct importer *importer)
 {
     const struct reader *reader = &importer->reader;
@@ -39,6 +46,8 @@ static bool choose_all(struct importer *importer)
     if (!reader_is_of_one_new_pool(reader))
         choose(importer, &genesis_pools, &(struct pool){0});
     for (unsigned i = 0; i < reader->pool_count && !importer->backup->error; i++) {
+        if (is_needless(importer->backup, &reader->pools[i]))
+            continue;
         const struct pool *target = find_target(importer->backup, &reader->pools[i]);
         if (target)
             choose(importer, &reader->pools[i], target);
@@ -94,7 +103,8 @@ struct import_pool *import_find_pool(struct importer *importer, const struct exp
     for (unsigned i = 0; i < importer->pool_count; i++)
         if (strcmp(importer->pools[i].source.name, source->name) == 0)
             return &importer->pools[i];
-    if (importer->backup->client->pool[0])
+    if (importer->backup->client->pool[0] ||
+        is_needless(importer->backup, reader_pool(&importer->reader, source->name)))
         return NULL;
     /* The record that describes the pool is damaged. Its registers are imported without a journal. */
     const struct pool *target = find_target(importer->backup, source);

@@ -161,7 +161,7 @@ static bool read_record(struct reader *reader)
 static void take_record(struct reader *reader)
 {
     while (reader->record.kind == EXPORT_POOL) {
-        if (reader->pool_count < POOL_COUNT_MAX)
+        if (reader->pool_count < EXPORT_POOL_COUNT_MAX)
             reader->pools[reader->pool_count++] = reader->record.pool;
         if (!read_record(reader))
             return;

@@ -34,7 +34,7 @@ struct reader {
     struct key_copy last_key; /* of the last intact record */
 
     unsigned pool_count;
-    struct export_pool pools[POOL_COUNT_MAX];
+    struct export_pool pools[EXPORT_POOL_COUNT_MAX];
     char pool[POOL_NAME_BYTES_MAX + 1]; /* of reader_enter() */
 
     bool has_more;               /* false: the file has ended, or the call has failed */
