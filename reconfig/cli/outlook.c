@@ -65,7 +65,11 @@ static enum areg_error count_cost(struct outlook *outlook, struct inquiry *inqui
         const struct map_pool *seen = map_pool_of_shard(view->shards.map, pool->pool.shard_first);
         const struct pool_size size = seen ? sizes[seen - view->shards.map->pools] : (struct pool_size){0};
         char bytes[UNITS_TEXT_BYTES];
-        if (pool->state == POOL_DELETING && size.is_known)
+        /* A sample can miss every value, so it never shows that a pool is empty. */
+        if (pool->state == POOL_DELETING && size.is_known && size.register_count < 1)
+            note(outlook, "pool %s may have values; a sample of its keys was too small for an estimate",
+                 pool->pool.name);
+        else if (pool->state == POOL_DELETING && size.is_known)
             note(outlook, "pool %s has about %s in %.0f register%s", pool->pool.name,
                  units_print_bytes((uint64_t)size.value_bytes, bytes), size.register_count,
                  size.register_count == 1 ? "" : "s");

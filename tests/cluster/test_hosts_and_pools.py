@@ -119,7 +119,7 @@ class Commands(MapTest):
         self.assertEqual(output, "finalized: pool default: rs:6,2 on 6 hosts; 8 of 8 shards changed\n")
         self.assertRegex(self.admin(0, "history"), r"removes s1; adds s7 at .*: a new machine\n")
 
-        self.assertIn("pool few has about 0 B in 0 registers", self.admin(0, "plan", "pool", "delete", "few"))
+        self.assertIn("pool few may have values", self.admin(0, "plan", "pool", "delete", "few"))
         self.admin(REFUSED, "pool", "delete", "few")
         self.assertIn("deleted: pool few", self.admin(0, "pool", "delete", "few", "--yes"))
         self.assertIn("cannot be undone", self.admin(REFUSED, "undo"))
