@@ -1,6 +1,7 @@
 #include "server/tasks/shard_moves.h"
 
 #include "core/check.h"
+#include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/plant.h"
 
@@ -225,13 +226,30 @@ static void take_greeting(struct shard_moves *moves, unsigned position, uint64_t
     host->due_ns = now_ns + (host->standing == STANDING_UP && host->has_map ? GREET_UP_NS : GREET_DOWN_NS);
 }
 
+enum { ADVICE_BYTES = HOST_ID_BYTES_MAX + 48 };
+
+/* The command that does without a host. "host remove" is refused if it leaves a pool too few hosts. */
+static const char *advise_on_loss(const struct map *map, unsigned position, char text[ADVICE_BYTES])
+{
+    bool is_needed = false;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        is_needed |= map_pool_is_chosen(pool, NULL) && map_pool_may_use(map, pool, position) &&
+                     map_pool_host_count(map, pool) <= pool->pool.code.n;
+    snprintf(text, ADVICE_BYTES,
+             is_needed ? "areg-reconfig apply replace %s NEW@ADDRESS" : "areg-reconfig host remove %s",
+             map->hosts[position].id.text);
+    return text;
+}
+
 static void wait_for_host(struct shard_moves *moves, unsigned position)
 {
     const char *id = moves->map->hosts[position].id.text;
     const char *address = moves->map->hosts[position].address;
     const enum host_standing standing = moves->hosts[position].standing;
+    char advice[ADVICE_BYTES];
     if (standing == STANDING_SILENT)
-        HOLD_UP(moves, "%s does not serve at %s: start it, or run: areg-reconfig host remove %s", id, address, id);
+        HOLD_UP(moves, "%s does not serve at %s: start it, or run: %s", id, address,
+                advise_on_loss(moves->map, position, advice));
     else if (standing == STANDING_OLDER)
         HOLD_UP(moves, "%s runs a release before 0.2.0: upgrade it", id);
     else if (standing == STANDING_EMPTY)
@@ -246,13 +264,14 @@ static bool may_free_name(struct shard_moves *moves)
 {
     for (unsigned i = 0; i < moves->map->host_count && !PLANTED(PLANT_POOL_NAME_EARLY); i++) {
         const char *id = moves->map->hosts[i].id.text;
+        char advice[ADVICE_BYTES];
         if (moves->hosts[i].has_map)
             continue;
         if (moves->hosts[i].standing != STANDING_UNASKED)
-            HOLD_UP(moves,
-                    "the name of a deleted pool stays taken until %s has stored the deletion: start that host, or run: "
-                    "areg-reconfig host remove %s",
-                    id, id);
+            HOLD_UP(
+                moves,
+                "the name of a deleted pool stays taken until %s has stored the deletion: start that host, or run: %s",
+                id, advise_on_loss(moves->map, i, advice));
         return false;
     }
     return ((const struct shard_work *)shard_table_find(&moves->shards, MAP_SHARD))->state != SHARD_UNKNOWN;

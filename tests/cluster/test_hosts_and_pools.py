@@ -181,6 +181,16 @@ class Commands(MapTest):
 
 
 class Troubles(MapTest):
+    def test_the_advice_for_a_deletion_that_a_needed_host_holds_up_works(self) -> None:
+        self.start()
+        self.admin(0, *CREATE, "rs:5,3", "--shards", 2)
+        self.cluster.kill("s3")
+        self.admin(0, "pool", "delete", "p", "--yes", "--no-wait")
+        advice = "areg-reconfig apply replace s3 NEW@ADDRESS"
+        harness.wait_until(lambda: advice in self.admin(0, "progress"), 60, "the advice is shown")
+        self.admin(0, "apply", "replace", "s3", *self.cluster.add_hosts("s6"))
+        harness.wait_until(lambda: "p" not in self.pools(), 60, "the name is free")
+
     @slow_only
     def test_a_dead_host_is_named_until_it_is_removed(self) -> None:
         self.start()

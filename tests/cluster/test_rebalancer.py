@@ -53,7 +53,7 @@ class Waiting(MapTest):
         self.cluster.kill(down)
         self.admin(0, "pool", "delete", "videos", "--yes", "--no-wait")
         self.cluster.reconfig("resume", "--timeout", "500ms")
-        self.await_held_up(f"areg-reconfig host remove {down}")
+        self.await_held_up(f"areg-reconfig apply replace {down} NEW@ADDRESS")
         self.assertIn(b"being deleted", self.cluster.reconfig(*create).stderr)
         begin = len(self.cluster.log(active))
         self.cluster.start_hosts(down)
