@@ -104,6 +104,12 @@ static void compare_pools(struct list *list, const struct map *before, const str
         add(list, "limits pool %s to %u hosts", name, map_pool_host_count(map, new));
 }
 
+/* A repeated "pool create" replaces the reservation of the interrupted one. */
+static bool is_created_again(const struct map_pool *old, const struct map *new)
+{
+    return old->state == POOL_CREATING && map_pool_named(new, old->pool.name);
+}
+
 unsigned map_print_changes(FILE *to, const struct map *old, const struct map *new, const char *separator)
 {
     char rate[UNITS_TEXT_BYTES];
@@ -119,7 +125,7 @@ unsigned map_print_changes(FILE *to, const struct map *old, const struct map *ne
         if (pool->pool.shard_first != MAP_SHARD)
             compare_pools(&list, old, new, pool);
     for (const struct map_pool *pool = old->pools; pool < old->pools + old->pool_count; pool++)
-        if (!map_pool_of_shard(new, pool->pool.shard_first))
+        if (!map_pool_of_shard(new, pool->pool.shard_first) && !is_created_again(pool, new))
             add(&list, "pool %s is gone", pool->pool.name);
     if (old->is_paused != new->is_paused)
         add(&list, new->is_paused ? "pauses" : "resumes");

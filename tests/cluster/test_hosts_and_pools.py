@@ -283,6 +283,7 @@ class Troubles(MapTest):
         load = f"bench --mix w --keys {count} --ops {count} --value {value_bytes} --dist in-turn --clients 1 --depth 32"
         harness.run([harness.program("areg-lab"), *load.split()], self.cluster.seeds, seconds_max=120)
         self.assertNotEqual(self.cluster.areg("put", "more", "-", stdin=bytes(256 << 10)).returncode, 0)
+        self.assertIn("up, full", self.admin(0, "host", "list"))
         words = [stack.enter_context(Newcomer(self.cluster, host, "-c", str(settings))).word for host in ("s6", "s7")]
         self.admin(0, "host", "add", *words)
         harness.wait_until(lambda: self.cluster.areg("put", "more", "x").returncode == 0, 30, "there is room again")

@@ -192,7 +192,7 @@ class Backup(PoolTest):
         self.assertEqual((report["values"], report["deleted"]), (1, 1))
 
         refusal = target.areg("import", full)
-        self.assert_refused(refusal, 2, "nothing was written")
+        self.assert_refused(refusal, 2, "lacks the pools a, b; nothing was written")
         self.assertEqual(must(target.areg("ls")).stdout, b"")
         for line in refusal.stderr.decode().splitlines()[:2]:
             must(target.reconfig(*line.split("run: areg-reconfig ")[1].split()))

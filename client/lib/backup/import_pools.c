@@ -3,8 +3,12 @@
  */
 #include "client/lib/backup/import.h"
 
+#include "core/text/append.h"
+
 #include <stdio.h>
 #include <string.h>
+
+enum { NAMED_COUNT_MAX = 3 }; /* missing pools in the summary, which must also have room for its advice */
 
 static const struct export_pool genesis_pools;
 
@@ -42,7 +46,8 @@ static bool is_needless(struct backup *backup, const struct export_pool *source)
 static bool choose_all(struct importer *importer)
 {
     const struct reader *reader = &importer->reader;
-    const char *missing = NULL;
+    unsigned missing_count = 0;
+    char missing[(NAMED_COUNT_MAX + 1) * (POOL_NAME_BYTES_MAX + 2)] = "";
     if (!reader_is_of_one_new_pool(reader))
         choose(importer, &genesis_pools, &(struct pool){0});
     for (unsigned i = 0; i < reader->pool_count && !importer->backup->error; i++) {
@@ -51,13 +56,16 @@ static bool choose_all(struct importer *importer)
         const struct pool *target = find_target(importer->backup, &reader->pools[i]);
         if (target)
             choose(importer, &reader->pools[i], target);
-        else
-            missing = reader->pools[i].name;
+        else if (++missing_count <= NAMED_COUNT_MAX)
+            text_append(missing, sizeof missing, "%s%s", missing[0] ? ", " : "", reader->pools[i].name);
     }
-    return !missing || backup_fail(importer->backup, AREG_EINVAL,
-                                   "the cluster lacks the pool %s; nothing was written. Create it with \"areg-reconfig "
-                                   "pool create\", or import one pool at a time with --pool",
-                                   missing);
+    if (missing_count > NAMED_COUNT_MAX)
+        text_append(missing, sizeof missing, " and %u more", missing_count - NAMED_COUNT_MAX);
+    return missing_count == 0 ||
+           backup_fail(importer->backup, AREG_EINVAL,
+                       "the cluster lacks the pool%s %s; nothing was written. Create %s with \"areg-reconfig "
+                       "pool create\", or import one pool at a time with --pool",
+                       missing_count > 1 ? "s" : "", missing, missing_count > 1 ? "them" : "it");
 }
 
 /* The handle's pool gets the file's pool of the same name, or else the file's only pool. */

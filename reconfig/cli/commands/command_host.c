@@ -1,5 +1,6 @@
 /* areg-reconfig host: adds, removes, changes and lists the hosts of the map. "host move" is a form of apply. */
 #include "client/health/balance.h"
+#include "client/health/findings.h"
 #include "core/cli/table.h"
 #include "core/map_pools.h"
 #include "core/text/suggest.h"
@@ -92,7 +93,7 @@ struct host_row {
     char slots[16];
     char used[UNITS_TEXT_BYTES];
     char capacity[UNITS_TEXT_BYTES];
-    char state[16];
+    char state[24];
 };
 
 static unsigned count_slots(const struct map *map, unsigned host)
@@ -125,8 +126,8 @@ static void print_hosts(const struct map *map, const struct cluster_view *view)
         snprintf(row->rack, sizeof row->rack, "%s", host->rack[0] ? host->rack : "-");
         snprintf(row->weight, sizeof row->weight, "%" PRIu32, host->weight);
         snprintf(row->slots, sizeof row->slots, "%u", count_slots(map, i));
-        snprintf(row->state, sizeof row->state, "%s%s", asked && host_is_there(asked) ? "up" : "down",
-                 host->is_leaving ? ", leaving" : "");
+        snprintf(row->state, sizeof row->state, "%s%s%s", asked && host_is_there(asked) ? "up" : "down",
+                 asked && findings_of_host(view, asked).is_full ? ", full" : "", host->is_leaving ? ", leaving" : "");
         if (asked && host_capacity_bytes(asked) > 0) {
             units_print_bytes(asked->facts.used_bytes, row->used);
             units_print_bytes(host_capacity_bytes(asked), row->capacity);
