@@ -69,7 +69,7 @@ void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan);
 void run_skip(struct run *run);
 
 /**
- * Carry out all runs, RUNS_AT_ONCE at a time, and update their shards. A run without progress within the timeout ends
+ * Carry out all runs, several at a time, and update their shards. A run without progress within the timeout ends
  * with AREG_EUNAVAIL. No run begins while one is paused.
  */
 void runs_run(struct runs *runs);
