@@ -169,6 +169,7 @@ struct ask {
     struct voters refused;    /* PUT_DATA: members that were asked once and refused, so they have not stored it */
     struct voters corrupt;    /* members whose record of the register is corrupt */
     struct voters outdated;   /* members that were last asked before one of those was found */
+    struct voters emptied;    /* members that have shown no configuration since the last change of any list */
     bool is_excusing;         /* the replies are no quorum, but enough (excuse.h) */
     uint64_t excused_ns;      /* since when they are a quorum together with `corrupt`; 0: not yet */
     struct voters shown;      /* members that have shown a successor in a reply that was OK */

@@ -87,11 +87,9 @@ bool excuse_meets_all_writes(const struct ask *ask)
 
 struct voters excuse_hopes(const struct ask *ask)
 {
-    struct voters hopes = voters_minus(ask_missing(ask), excused_of(ask));
-    for (unsigned i = 0; i < ask->config->member_count; i++) {
-        const enum reply_status status = ask->members[i].status;
-        if (status == REPLY_UNKNOWN_CONFIG || (ask->is_impatient && (voters_has(ask->absent, i) || status != REPLY_OK)))
+    struct voters hopes = voters_minus(ask_missing(ask), voters_union(excused_of(ask), ask->emptied));
+    for (unsigned i = 0; i < ask->config->member_count && ask->is_impatient; i++)
+        if (voters_has(ask->absent, i) || ask->members[i].status != REPLY_OK)
             voters_remove(&hopes, i);
-    }
     return hopes;
 }

@@ -86,8 +86,10 @@ void list_count_data(struct ask *ask, unsigned member_index, const struct data_r
     uint64_t sum = add_to_sum(1, data->trimmed);
     for (unsigned i = 0; i < data->entry_count; i++)
         sum = add_to_sum(sum, data->entries[i].tag);
-    if (sum != member->list_sum)
+    if (sum != member->list_sum) {
         ask->same_round_count = 0;
+        ask->emptied = (struct voters){0}; /* They may have registered since, and stored what is new in this list. */
+    }
     member->list_sum = sum;
     member->trimmed = tag_max(member->trimmed, data->trimmed);
     member->confirmed = tag_max(member->confirmed, data->confirmed);

@@ -361,6 +361,22 @@ static void a_move_fails_as_full_as_soon_as_no_quorum_can_have_it(void **state)
     script_close();
 }
 
+static void a_move_fails_as_full_also_after_a_reconnect(void **state)
+{
+    (void)state;
+    script_open("rs:5,3");
+    script_begin_move(3, voters_of(0), true);
+    script_take();
+    ask_resend(ask, 3, UINT64_MAX);
+    ask_resend(ask, 4, UINT64_MAX);
+    script_take();
+    script_refuse(3, REPLY_FULL);
+    script_refuse(4, REPLY_FULL);
+    assert_int_equal(ask->state, ASK_FAILED);
+    assert_int_equal(ask->error, AREG_EFULL);
+    script_close();
+}
+
 static void one_that_can_not_adopt_is_sent_its_fragment(void **state)
 {
     (void)state;
@@ -485,6 +501,7 @@ int main(void)
         cmocka_unit_test(a_worker_does_not_wait_to_know_whether_a_tag_is_complete),
         cmocka_unit_test(adopters_are_asked_to_adopt_and_the_others_are_sent_fragments),
         cmocka_unit_test(a_move_fails_as_full_as_soon_as_no_quorum_can_have_it),
+        cmocka_unit_test(a_move_fails_as_full_also_after_a_reconnect),
         cmocka_unit_test(one_that_can_not_adopt_is_sent_its_fragment),
         cmocka_unit_test(with_nothing_to_send_a_refused_adoption_fails_the_move),
         cmocka_unit_test(adoption_is_asked_for_again_until_there_is_an_answer),

@@ -275,6 +275,27 @@ static void too_few_intact_fragments_are_told_when_all_members_have_answered(voi
     script_close();
 }
 
+static void a_member_without_the_configuration_must_say_so_after_the_last_change_of_a_list(void **state)
+{
+    (void)state;
+    script_open("rs:5,3");
+    for (unsigned is_early = 0; is_early <= 1; is_early++) {
+        script_reset();
+        script_hold_all(3);
+        script.made[0].held[0].flags = script.made[1].held[0].flags = ENTRY_DAMAGED;
+        script_begin_get(true);
+        script_take();
+        if (is_early)
+            script_refuse(4, REPLY_UNKNOWN_CONFIG); /* It then registers, stores the value, and goes down. */
+        script_answer_up_to(4);
+        if (!is_early)
+            script_refuse(4, REPLY_UNKNOWN_CONFIG);
+        script_settle((struct voters){1 << 4}, 5000 * MS);
+        assert_int_equal(ask->state, is_early ? ASK_WAITING : ASK_FAILED);
+    }
+    script_close();
+}
+
 static void what_was_damaged_on_its_way_can_be_had_in_another_round(void **state)
 {
     (void)state;
@@ -372,6 +393,7 @@ int main(void)
         cmocka_unit_test(damage_where_the_value_has_ended_gets_into_no_other_fragment),
         cmocka_unit_test(two_values_under_one_tag_are_never_mixed),
         cmocka_unit_test(too_few_intact_fragments_are_told_when_all_members_have_answered),
+        cmocka_unit_test(a_member_without_the_configuration_must_say_so_after_the_last_change_of_a_list),
         cmocka_unit_test(what_was_damaged_on_its_way_can_be_had_in_another_round),
         cmocka_unit_test(nothing_is_called_lost_while_a_member_is_only_busy),
         cmocka_unit_test(a_damaged_fragment_of_an_abandoned_write_is_no_corruption),

@@ -143,7 +143,7 @@ static bool refuse_on_two(unsigned host_index, const struct request *request)
     return false;
 }
 
-static void full_hosts_are_the_error_at_the_deadline_only_if_no_value_was_sent(void **state)
+static void full_hosts_fail_a_repeated_claim_at_once_and_a_sent_value_only_at_the_deadline(void **state)
 {
     (void)state;
     for (unsigned is_sent = 0; is_sent <= 1; is_sent++) {
@@ -152,7 +152,7 @@ static void full_hosts_are_the_error_at_the_deadline_only_if_no_value_was_sent(v
         world.on_request = refuse_on_two;
         const uint64_t begin_ns = world.now_ns;
         assert_int_equal(put(SMALL), is_sent ? AREG_EMAYBE : AREG_EFULL);
-        assert_true(world.now_ns >= begin_ns + 5000 * MS);
+        assert_int_equal(world.now_ns >= begin_ns + 5000 * MS, is_sent);
         assert_non_null(strstr(world.done.detail, "is full"));
         assert_int_equal(world_newest(0, 2, "k") != NULL, is_sent);
         world_close();
@@ -166,7 +166,7 @@ int main(void)
         cmocka_unit_test(a_larger_value_is_not_sent_before_a_quorum_has_shown_room),
         cmocka_unit_test(a_change_that_lacks_room_takes_smaller_values_and_then_ends),
         cmocka_unit_test(a_write_that_some_hosts_have_stored_ends_on_hosts_that_filled_up_meanwhile),
-        cmocka_unit_test(full_hosts_are_the_error_at_the_deadline_only_if_no_value_was_sent),
+        cmocka_unit_test(full_hosts_fail_a_repeated_claim_at_once_and_a_sent_value_only_at_the_deadline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
