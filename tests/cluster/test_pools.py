@@ -135,9 +135,6 @@ class Keys(PoolTest):
         self.assert_refused(rotated.areg("get", "app/k", "--pool", "b"), 7, "get in the pool b")
         self.assert_refused(rotated.areg("get", "app/k", "--pool", "c"), 2, "there is no pool c")
         self.assert_refused(prefixed.areg("export", "app/", "-o", cluster.dir / "app.areg"), 0, "pool a is left out")
-        must(cluster.areg("export", "app/", "-o", cluster.dir / "all.areg"))
-        later = prefixed.areg("export", "app/", "--since", cluster.dir / "all.areg", "-o", cluster.dir / "b", "--json")
-        self.assertEqual(json.loads(must(later).stdout.splitlines()[-1])["deleted"], 0)
 
         exported = cluster.dir / "exported.conf"
         exported.write_bytes(must(cluster.reconfig("allow", "list", "--export")).stdout)
@@ -174,6 +171,35 @@ class Backup(PoolTest):
         must(target.reconfig(*creation("v")))
         must(target.areg("import", again))
         self.assertEqual(list(self.client(target, "v")), [b"new"])
+
+    def test_a_chain_of_exports_cannot_leave_out_a_pool_and_so_miss_its_deletion(self) -> None:
+        source, target = self.start("pool-source", "a", "b", secure=True), self.start("pool-target")
+        full, middle, last = (source.dir / name for name in ("full", "middle", "last"))
+        harness.keygen(source.dir, "limited")
+        key = harness.public_key(source.dir, "limited")
+        must(source.reconfig("allow", "add", "limited", key, "--role", "read", "--prefix", "app/"))
+        limited = source.with_key("limited")
+        must(source.areg("put", "app/k", "old", "--pool", "a"))
+        must(source.areg("export", "app/", "-o", full))
+
+        # The key of `limited` may read no pool by name, and `target` has no map of pools.
+        for who, advice in (limited, "use a key that may read the pool"), (target, "check that the hosts are up"):
+            with self.subTest(advice):
+                refusal = who.areg("export", "app/", "--since", full, "-o", middle)
+                self.assert_refused(refusal, 2, f"{advice}, or make a full export")
+                self.assertFalse(middle.exists())
+        must(limited.areg("export", "app/", "-o", middle))
+        self.assert_refused(limited.areg("export", "app/", "--since", middle, "-o", last), 0, "pool a is left out")
+
+        must(source.areg("export", "app/", "--since", full, "-o", middle, "--pool", "b"))
+        must(source.reconfig("pool", "delete", "a", "--yes"))
+        self.assert_refused(source.areg("export", "app/", "--since", middle, "-o", last), 2, "give the same pool")
+        must(source.areg("export", "app/", "--since", full, "-o", last))
+        for pool in "ab":
+            must(target.reconfig(*creation(pool)))
+        for file in full, last:
+            must(target.areg("import", file))
+        self.assertEqual(list(self.client(target, "a")), [])
 
     def test_an_export_has_all_pools_and_an_import_names_those_that_are_missing(self) -> None:
         source, target = self.start("pool-source", "b", "a"), self.start("pool-target")

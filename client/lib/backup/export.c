@@ -309,12 +309,42 @@ static bool choose_pools(struct exporter *exporter, const struct areg_export_opt
     return !backup->error;
 }
 
+static bool is_chosen(const struct exporter *exporter, const char *name)
+{
+    for (unsigned i = 0; i < exporter->pool_count; i++)
+        if (strcmp(exporter->pools[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static bool fail_left_out(struct exporter *exporter, const char *name)
+{
+    struct backup *backup = exporter->backup;
+    const struct pool *pool = backup_find_pool(backup, name);
+    const char *advice = "no map of pools was found: check that the hosts are up, or make a full export";
+    if (pool)
+        advice = shard_is_genesis(pool->shard_first) ? "here it is in the cluster file, so make a full export"
+                                                     : "use a key that may read the pool, or make a full export";
+    return backup_fail(backup, AREG_EINVAL,
+                       "%s has the pool %s, and an export without it would miss the pool's deletions; %s",
+                       exporter->earlier.name, name, advice);
+}
+
+/*
+ * Deletions are found only by comparison with the earlier export. So a chain must never drop a pool and then go on
+ * with it: an export of all pools keeps each earlier pool, and an export of one pool is followed only by that pool.
+ */
 static bool fits_earlier(struct exporter *exporter)
 {
     const struct reader *earlier = &exporter->earlier;
-    return !reader_is_of_one_new_pool(earlier) || strcmp(earlier->header.pool, exporter->pools[0].name) == 0 ||
-           backup_fail(exporter->backup, AREG_EINVAL, "%s is an export of the pool %s; give the same pool",
-                       earlier->name, earlier->header.pool);
+    if (reader_is_of_one_new_pool(earlier) && strcmp(earlier->header.pool, exporter->pools[0].name) != 0)
+        return backup_fail(exporter->backup, AREG_EINVAL, "%s is an export of the pool %s; give the same pool",
+                           earlier->name, earlier->header.pool);
+    const bool is_of_all_pools = !exporter->pools[0].name[0];
+    for (unsigned i = 0; is_of_all_pools && i < earlier->pool_count; i++)
+        if (!earlier->pools[i].is_deleted && !is_chosen(exporter, earlier->pools[i].name))
+            return fail_left_out(exporter, earlier->pools[i].name);
+    return true;
 }
 
 static bool describe_pools(struct exporter *exporter)
