@@ -261,6 +261,45 @@ static bool has_new_leaver(const struct edit *edit)
     return false;
 }
 
+/* Returns whether the host lacks fragments for which it has no room. */
+static bool warn_of_overflow(const struct edit *edit, const struct cluster_view *view, const struct host_id *id)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
+    const int position = map ? map_host_index(map, id) : -1;
+    if (!host || position < 0 || !findings_of_host(view, host).is_full)
+        return false;
+    const struct lack lack = findings_lack(view, host);
+    if (!lack.is_behind && lack.missing_count == 0)
+        return false;
+    struct host_set leaving = {0};
+    host_set_add(&leaving, (unsigned)position);
+    const bool can_leave = map_can_spare(map, &leaving, view);
+    call_warn(edit->admin->call,
+              "%s is too small for its share: it is full and lacks fragments, so fewer hosts may fail (no data is "
+              "lost); give it more space (storage.quota, disk), or run: areg-reconfig %s %s%s",
+              id->text, can_leave ? "host remove" : "apply replace", id->text, can_leave ? "" : " NEW@ADDRESS");
+    return true;
+}
+
+/* A transfer needs only a quorum of the new members, so it also ends if one of them has run out of room. */
+static enum exit_code check_newcomers_fit(const struct edit *edit)
+{
+    struct inquiry *inquiry = edit->admin->inquiry;
+    struct cluster_view view = {0};
+    bool has_overflow = false;
+    inquiry_renew(inquiry);
+    if (view_take(inquiry, VIEW_MEMBERS, &view) == AREG_OK) {
+        hosts_take_facts(view.hosts, view.host_count);
+        for (unsigned i = 0; i < edit->newcomer_count; i++)
+            has_overflow |= warn_of_overflow(edit, &view, &edit->newcomers[i].id);
+    }
+    const enum exit_code code =
+        has_overflow && edit->fails_on_overflow ? health_exit_code(findings_worst_health(&view)) : EXIT_CODE_OK;
+    view_drop(&view);
+    return code;
+}
+
 static enum exit_code await_hosts(struct edit *edit, struct map *map)
 {
     const struct call *call = edit->admin->call;
@@ -282,6 +321,8 @@ static enum exit_code await_hosts(struct edit *edit, struct map *map)
         code = follow_report(&follow);
     if (!code && !follow_is_done(&follow))
         call_say(call, "hosts complete the change; to watch it, run: areg-reconfig progress");
+    else if (!code && edit->newcomer_count > 0)
+        code = check_newcomers_fit(edit);
     follow_fini(&follow);
     return code;
 }

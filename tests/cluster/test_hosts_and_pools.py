@@ -14,7 +14,7 @@ import proxy
 from test_admin import Newcomer
 from test_growth import slow_only
 
-USAGE, NOT_FOUND, UNAVAILABLE, CONFLICT, UNFINISHED, DENIED, REFUSED = 2, 3, 4, 5, 6, 7, 9
+USAGE, NOT_FOUND, UNAVAILABLE, CONFLICT, UNFINISHED, DENIED, REFUSED, AT_RISK = 2, 3, 4, 5, 6, 7, 9, 11
 CREATE = ("pool", "create", "p", "--plain", "--code")
 
 
@@ -181,6 +181,15 @@ class Commands(MapTest):
 
 
 class Troubles(MapTest):
+    def test_a_forced_host_add_names_a_host_that_is_too_small_for_its_share(self) -> None:
+        self.start()
+        self.fill(200, "96KiB")
+        s6 = self.enterContext(Newcomer(self.cluster, "s6", "--quota", "2 MiB"))
+        output = self.admin(AT_RISK, "host", "add", s6.word, "--weight", 1_000_000, "--force")
+        self.assertRegex(output, "s6 is too small .* lacks fragments.* run: areg-reconfig host remove s6\n")
+        self.admin(0, "host", "remove", "s6")
+        self.admin(0, "status")
+
     def test_the_advice_for_a_deletion_that_a_needed_host_holds_up_works(self) -> None:
         self.start()
         self.admin(0, *CREATE, "rs:5,3", "--shards", 2)
