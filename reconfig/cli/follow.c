@@ -108,7 +108,10 @@ static void ask_workers(struct follow *follow)
     direct_fini(&direct);
 }
 
-/* Workers forget a finished transfer, so a finished shard counts with at least its share of the estimate. */
+/*
+ * Workers forget a finished transfer, so a finished shard counts with at least its share of the estimate. Under a rate
+ * limit, only the reported work counts: with that share, empty shards would show a speed above the limit.
+ */
 static void update_run(const struct follow *follow, struct run *run)
 {
     const struct shard *shard = run->shard;
@@ -121,7 +124,7 @@ static void update_run(const struct follow *follow, struct run *run)
     run->is_decided = true; /* The map has it. */
     if (state == RUN_UNDER_WAY && !config_id_equal(progress->target.id, shard->pending.id))
         *progress = (struct reconfigure_progress){.step = RECONFIGURE_TRANSFERRING, .target = shard->pending};
-    if (state == RUN_ENDED) {
+    if (state == RUN_ENDED && follow->latest->bytes_per_s == 0) {
         progress->register_count =
             u64_max(progress->register_count, (uint64_t)(follow->register_count / follow->runs.count));
         progress->bytes = u64_max(progress->bytes, (uint64_t)(follow->sent_bytes / follow->runs.count));
@@ -134,6 +137,7 @@ static void update(struct follow *follow)
         shard->is_selected = shard->is_selected && !is_settled(follow->latest, shard);
     for (unsigned i = 0; i < follow->runs.count; i++)
         update_run(follow, &follow->runs.at[i]);
+    follow->runs.bytes_per_s = follow->latest->bytes_per_s;
     ask_workers(follow);
 }
 

@@ -1,6 +1,7 @@
 #include "reconfig/cli/map_progress.h"
 
 #include "client/lib/map_jobs.h"
+#include "core/minmax.h"
 #include "core/text/units.h"
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/founding.h"
@@ -112,6 +113,41 @@ enum exit_code map_set_pace(struct admin *admin, struct pace pace)
     return error ? admin_fail_write(admin, &outcome) : EXIT_CODE_OK;
 }
 
+/* The mean of the host's current shards; 0: unknown. Its figure also counts the registers that have moved. */
+static double registers_per_shard(const struct follow *follow, const struct host_asked *host)
+{
+    uint64_t register_count;
+    unsigned shard_count = 0;
+    if (!host_number(host, FIGURE_REGISTER_COUNT, &register_count))
+        return 0;
+    for (const struct shard *shard = NULL; (shard = shards_next_of(follow->shards, shard, host));)
+        shard_count += shard->shard != MAP_SHARD && config_member_index(&shard->current, &host->id) >= 0;
+    for (const struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++)
+        if (run->state == RUN_UNDER_WAY && config_member_index(&run->progress.target, &host->id) >= 0)
+            register_count -= u64_min(register_count, run->progress.register_count);
+    return shard_count > 0 ? (double)register_count / shard_count : 0;
+}
+
+/* The registers of the shards that have to change; 0: unknown. */
+static double estimate_registers(const struct follow *follow)
+{
+    struct inquiry *inquiry = follow->admin->inquiry;
+    struct host_asked *hosts;
+    unsigned host_count;
+    unsigned known_count = 0;
+    double sum = 0;
+    if (follow->runs.count == 0 ||
+        shards_ask_hosts(inquiry, follow->shards, inquiry_answer_ns(inquiry), &hosts, &host_count) != AREG_OK)
+        return 0;
+    for (unsigned i = 0; i < host_count; i++) {
+        const double mean = registers_per_shard(follow, &hosts[i]);
+        sum += mean;
+        known_count += mean > 0;
+    }
+    hosts_free(hosts, host_count);
+    return known_count > 0 ? sum / known_count * follow->runs.count : 0;
+}
+
 enum exit_code map_resume(struct admin *admin, struct shards *shards, struct pace pace)
 {
     enum exit_code code = map_set_pace(admin, pace);
@@ -121,6 +157,7 @@ enum exit_code map_resume(struct admin *admin, struct shards *shards, struct pac
     code = follow_init(&follow);
     if (!code) {
         const bool is_idle = follow_is_done(&follow);
+        follow.register_count = estimate_registers(&follow);
         follow_wait(&follow);
         fputs(admin->call->flags.json ? "{\"v\":1," : is_idle ? "nothing is pending\n" : "", stdout);
         code = follow_report(&follow);

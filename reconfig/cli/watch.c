@@ -17,6 +17,8 @@
 #include <string.h>
 
 #define LINE_NS UINT64_C(1000000000)
+/* At first, empty shards end at once, and workers report their earlier work. Neither shows the speed. */
+#define WARM_UP_NS UINT64_C(1000000000)
 enum { BAR_COLUMNS = 24 };
 
 /* ---------------------------------------------------------------- progress */
@@ -58,23 +60,41 @@ static const char *step_text(enum reconfigure_step step)
     return texts[step];
 }
 
-/* "1234 of about 5000 registers, 1.2 GiB, 30 MiB/s, 2 m left". */
-static void describe(const struct watch *watch, const struct sum *sum, double share, char *to, size_t room_bytes)
+static struct work_done work_done_of(const struct sum *sum, uint64_t now_ns)
 {
-    const double seconds = (double)(clock_now_ns() - watch->begun_ns) / 1e9;
-    char bytes[UNITS_TEXT_BYTES];
-    char rate[UNITS_TEXT_BYTES];
-    char left[UNITS_TEXT_BYTES];
+    return (struct work_done){now_ns, sum->ended_count, sum->register_count, sum->bytes};
+}
+
+/* The base follows the work until the warm-up is over. Another rate limit begins a new one. */
+static void move_base(struct watch *watch, const struct runs *runs, struct work_done done)
+{
+    if (runs->bytes_per_s != watch->bytes_per_s)
+        watch->begun_ns = done.time_ns;
+    watch->bytes_per_s = runs->bytes_per_s;
+    if (watch->base.time_ns < watch->begun_ns + WARM_UP_NS || done.bytes < watch->base.bytes)
+        watch->base = done;
+}
+
+/* "1234 of about 5000 registers, 1.2 GiB, 30 MiB/s, 2 m left". */
+static void describe(const struct watch *watch, const struct runs *runs, const struct sum *sum, char *to,
+                     size_t room_bytes)
+{
+    const struct work_done done = work_done_of(sum, watch->told_ns);
+    const double seconds = (double)(done.time_ns - watch->base.time_ns) / 1e9;
+    const bool has_speed = seconds >= 1;
+    const uint64_t left_s = time_left_s(watch->base, done, (struct work_total){runs->count, watch->register_count});
+    char text[UNITS_TEXT_BYTES];
     snprintf(to, room_bytes, "%" PRIu64, sum->register_count);
     if (watch->register_count >= 1 && watch->register_count + 1 > (double)sum->register_count)
         text_append(to, room_bytes, " of about %.0f", watch->register_count);
-    text_append(to, room_bytes, " registers, %s, %s/s", units_print_bytes(sum->bytes, bytes),
-                units_print_bytes((uint64_t)((double)sum->bytes / (seconds + 0.001)), rate));
+    text_append(to, room_bytes, " registers, %s", units_print_bytes(sum->bytes, text));
+    if (has_speed)
+        text_append(to, room_bytes, ", %s/s",
+                    units_print_bytes((uint64_t)((double)(done.bytes - watch->base.bytes) / seconds), text));
     if (sum->stuck_count > 0)
         text_append(to, room_bytes, "; %" PRIu64 " cannot be moved: see areg-reconfig progress", sum->stuck_count);
-    else if (share > 0.01 && share < 1 && seconds > 1)
-        text_append(to, room_bytes, ", about %s left",
-                    units_print_duration((uint64_t)(seconds * (1 - share) / share + 1) * UINT64_C(1000000000), left));
+    else if (has_speed && left_s > 0)
+        text_append(to, room_bytes, ", about %s left", units_print_duration(left_s * UINT64_C(1000000000), text));
 }
 
 static void hide_bar(struct watch *watch)
@@ -88,6 +108,7 @@ static void tell_progress(struct watch *watch, const struct runs *runs)
 {
     const uint64_t now_ns = clock_now_ns();
     const struct sum sum = sum_up(runs);
+    move_base(watch, runs, work_done_of(&sum, now_ns));
     if (watch->admin->call->flags.quiet || !sum.slowest || (!watch->has_bar && now_ns < watch->told_ns + LINE_NS))
         return;
     watch->told_ns = now_ns;
@@ -97,7 +118,7 @@ static void tell_progress(struct watch *watch, const struct runs *runs)
     const double most = moved > ended ? moved : ended;
     const double share = most < 0.99 ? most : 0.99;
     char text[256];
-    describe(watch, &sum, share, text, sizeof text);
+    describe(watch, runs, &sum, text, sizeof text);
     char shards[64] = "";
     if (runs->count > 1)
         snprintf(shards, sizeof shards, "%u of %u shards, ", sum.ended_count, runs->count);

@@ -5,6 +5,7 @@
 #include "reconfig/cli/program.h"
 #include "reconfig/cli/proposal.h"
 #include "reconfig/cli/runs.h"
+#include "reconfig/cli/time_left.h"
 
 /**
  * Carry out all runs, cache the new configurations, and return the worst exit code. Decisions and finalizations go to
@@ -25,10 +26,12 @@ struct watch {
     struct admin *admin;
     double register_count;
     int signal_fd;
-    bool has_bar;      /* show a progress bar instead of lines */
-    bool is_bar_shown; /* the bar is on the screen now */
-    uint64_t begun_ns;
-    uint64_t told_ns; /* when progress was last printed */
+    bool has_bar;          /* show a progress bar instead of lines */
+    bool is_bar_shown;     /* the bar is on the screen now */
+    uint64_t bytes_per_s;  /* the rate limit */
+    uint64_t begun_ns;     /* of the command, or of that limit */
+    struct work_done base; /* speed is measured from here */
+    uint64_t told_ns;      /* when progress was last printed */
 };
 
 /** Signals are held back until watch_close(). */
