@@ -1,10 +1,24 @@
 #include "client/health/findings.h"
 
 #include "core/minmax.h"
+#include "core/rescue.h"
+
+#include <string.h>
+
+bool findings_has_unwritten_rescue(const struct cluster_view *view)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    for (const struct shard *shard = view->shards.at; map && shard < view->shards.at + view->shards.count; shard++)
+        if (shard->is_selected && shard->has_current &&
+            strncmp(shard->current.reason, RESCUE_REASON, strlen(RESCUE_REASON)) == 0 &&
+            shard->current.time_ns > map->time_ns && !map_is_content_with(map, &shard->current))
+            return true;
+    return false;
+}
 
 enum health findings_worst_health(const struct cluster_view *view)
 {
-    enum health worst = HEALTH_GOOD;
+    enum health worst = findings_has_unwritten_rescue(view) ? HEALTH_DEGRADED : HEALTH_GOOD;
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         const enum health health = shard_health(shard, view->hosts, view->host_count, NULL, 0).health;
         worst = shard->is_selected && health > worst ? health : worst;

@@ -6,7 +6,9 @@
 #include "client/health/lack.h"
 #include "client/health/view.h"
 
-/** The worst health of the selected shards. */
+/** A rescue writes the map last. Until then, the map wants some selected shard on the lost hosts. */
+bool findings_has_unwritten_rescue(const struct cluster_view *view);
+/** The worst health of the selected shards. An unwritten rescue holds up the rebalancer, so it counts as degraded. */
 enum health findings_worst_health(const struct cluster_view *view);
 
 /** What the selected shards have found out about one host. */

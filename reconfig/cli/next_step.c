@@ -1,11 +1,9 @@
 #include "reconfig/cli/next_step.h"
 
 #include "client/health/balance.h"
+#include "client/health/findings.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
-#include "core/rescue.h"
-
-#include <string.h>
 
 #include <stdlib.h>
 #include <string.h>
@@ -357,16 +355,9 @@ static void print_move_command(FILE *to, const struct cluster_view *view)
             fprintf(to, " %s@%s", host->id.text, host->new_address ? host->new_address : "ADDRESS");
 }
 
-/* A rescue writes the map last. Until then, the map wants the shards on the lost hosts. */
 static bool has_unwritten_rescue(const struct next_step *next)
 {
-    const struct shards *shards = &next->view->shards;
-    const struct map *map = next->remedy.step == REMEDY_NONE ? shards_founded_map(shards) : NULL;
-    for (const struct shard *shard = shards->at; map && shard < shards->at + shards->count; shard++)
-        if (shard->has_current && strncmp(shard->current.reason, RESCUE_REASON, strlen(RESCUE_REASON)) == 0 &&
-            shard->current.time_ns > map->time_ns && !map_is_content_with(map, &shard->current))
-            return true;
-    return false;
+    return next->remedy.step == REMEDY_NONE && findings_has_unwritten_rescue(next->view);
 }
 
 /* A shard that is at risk although nothing has failed; NULL: there is none. */

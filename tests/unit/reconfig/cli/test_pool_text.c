@@ -2,7 +2,9 @@
 #include "reconfig/cli/pool_text.h"
 
 #include "client/health/balance.h"
+#include "client/health/findings.h"
 #include "client/health/summary.h"
+#include "core/rescue.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -171,6 +173,24 @@ static void only_hosts_that_would_get_the_slots_count_as_room(void **state)
     assert_true(shortfall_of(view) > 0);
 }
 
+static void a_rescue_that_the_map_does_not_show_is_not_healthy(void **state)
+{
+    struct cluster_view *view = *state;
+    struct map *map = view->shards.map;
+    struct config *rescued = &view->shards.at[0].current;
+    map->pools[0].shards[0].members[0] = 200;
+    assert_null(strstr(text_of(view), "rescue"));
+    assert_int_equal(findings_worst_health(view), HEALTH_GOOD); /* The shard only waits for the rebalancer. */
+
+    memcpy(rescued->reason, RESCUE_REASON, sizeof RESCUE_REASON);
+    rescued->time_ns = map->time_ns + 1;
+    assert_non_null(strstr(text_of(view), "\nnext: the map does not show the last rescue yet"));
+    assert_int_equal(findings_worst_health(view), HEALTH_DEGRADED);
+
+    map->time_ns = rescued->time_ns + 1;
+    assert_int_equal(findings_worst_health(view), HEALTH_GOOD);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -179,6 +199,7 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_host_whose_data_would_not_fit_on_the_others_is_named, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_hosts_that_would_get_the_slots_count_as_room, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_rescue_that_the_map_does_not_show_is_not_healthy, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
