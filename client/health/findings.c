@@ -5,14 +5,23 @@
 
 #include <string.h>
 
+static bool is_of_rescue(const struct config *config)
+{
+    return strncmp(config->reason, RESCUE_REASON, strlen(RESCUE_REASON)) == 0;
+}
+
 bool findings_has_unwritten_rescue(const struct cluster_view *view)
 {
     const struct map *map = shards_founded_map(&view->shards);
-    for (const struct shard *shard = view->shards.at; map && shard < view->shards.at + view->shards.count; shard++)
-        if (shard->is_selected && shard->has_current &&
-            strncmp(shard->current.reason, RESCUE_REASON, strlen(RESCUE_REASON)) == 0 &&
-            shard->current.time_ns > map->time_ns && !map_is_content_with(map, &shard->current))
+    for (const struct shard *shard = view->shards.at; map && shard < view->shards.at + view->shards.count; shard++) {
+        if (!shard->is_selected || !shard->has_current)
+            continue;
+        if (shard->has_pending && is_of_rescue(&shard->pending))
             return true;
+        if (is_of_rescue(&shard->current) && shard->current.time_ns > map->time_ns &&
+            !map_is_content_with(map, &shard->current))
+            return true;
+    }
     return false;
 }
 

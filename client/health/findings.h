@@ -6,7 +6,7 @@
 #include "client/health/lack.h"
 #include "client/health/view.h"
 
-/** A rescue writes the map last. Until then, the map wants some selected shard on the lost hosts. */
+/** Whether a rescue of a selected shard has begun, but has not written the map. That is its last step. */
 bool findings_has_unwritten_rescue(const struct cluster_view *view);
 /** The worst health of the selected shards. An unwritten rescue holds up the rebalancer, so it counts as degraded. */
 enum health findings_worst_health(const struct cluster_view *view);

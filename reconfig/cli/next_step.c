@@ -355,9 +355,11 @@ static void print_move_command(FILE *to, const struct cluster_view *view)
             fprintf(to, " %s@%s", host->id.text, host->new_address ? host->new_address : "ADDRESS");
 }
 
+/* Waiting is no remedy then, because the rebalancer does not complete a rescue. */
 static bool has_unwritten_rescue(const struct next_step *next)
 {
-    return next->remedy.step == REMEDY_NONE && findings_has_unwritten_rescue(next->view);
+    return (next->remedy.step == REMEDY_NONE || next->remedy.step == REMEDY_WAIT_FOR_TRANSFER) &&
+           findings_has_unwritten_rescue(next->view);
 }
 
 /* A shard that is at risk although nothing has failed; NULL: there is none. */
@@ -547,7 +549,9 @@ void next_step_print(FILE *to, const struct next_step *next)
     const struct shard *intolerant = next->remedy.step == REMEDY_NONE ? find_intolerant(next->view) : NULL;
     if (has_unwritten_rescue(next)) {
         fputs("next: the map does not show the last rescue yet; unless that still runs, repeat its command\n", to);
-    } else if (intolerant) {
+        return;
+    }
+    if (intolerant) {
         fprintf(to, "next: the code of pool %s tolerates no failure; run: ", intolerant->pool->name);
         print_recode_command(to, next->view, intolerant);
         fputc('\n', to);

@@ -98,6 +98,20 @@ class Rescues(MapTest):
         self.assert_as_wanted(["s3", "s4", "s6"])
 
     @slow
+    def test_status_advises_to_repeat_an_interrupted_rescue(self) -> None:
+        self.found(6)
+        self.put({f"large{i}": value_of(f"large{i}", LARGE) for i in range(60)})
+        self.admin(0, "repair")
+        self.destroy("s4")
+        interrupted = self.cluster.reconfig_begin("rescue", "s4", "--rate", "1 kB/s")
+        self.await_status("repeat its command")
+        interrupted.send_signal(signal.SIGINT)
+        self.assertEqual(harness.finish(interrupted, 30).returncode, 6)
+        self.assertNotIn("next: wait", self.await_status("repeat its command"))
+        self.admin(0, "rescue", "s4", "--rate", "none")
+        self.assert_as_wanted(["s1", "s2", "s3", "s5", "s6"])
+
+    @slow
     def test_a_removal_without_a_quorum_is_left_to_the_rescue(self) -> None:
         self.found(7)
         self.put({f"large{i}": value_of(f"large{i}", LARGE) for i in range(60)})
