@@ -490,6 +490,11 @@ void editors_settle(struct sim *sim)
     /* A pause with an unknown outcome, or a proposal with an old address, may have taken effect since. */
     if (sim->now_ns >= look_ns)
         clear_the_way(sim);
+    /* Any read may still complete an abandoned edit, until a later one is written. */
+    if (sim->maps.latest->serial > 0) {
+        require(sim, (struct sim_edit){.kind = EDIT_PAUSE});
+        require(sim, (struct sim_edit){.kind = EDIT_RESUME});
+    }
     editors_await_hosts(sim);
     for (uint32_t i = 0; i < sim->options.client_count && !sim->is_broken; i++)
         if (!knows_a_host(sim, i))
