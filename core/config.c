@@ -5,12 +5,14 @@
 
 #include <string.h>
 
-/* Both formats have the same fields. Releases without claims reject the second, and so cannot write there. */
-enum { CONFIG_FORMAT = 1, CONFIG_FORMAT_DECIDED = 2 };
+/* All formats have the same fields, and the third begins with a byte for the kind of pool. A release rejects the
+ * formats whose rules it does not know, and so cannot write there. */
+enum { CONFIG_FORMAT = 1, CONFIG_FORMAT_DECIDED = 2, CONFIG_FORMAT_WITH_KIND = 3 };
+enum { KIND_TRANSACTIONAL = 1 };
 
 enum {
     MEMBER_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 32 + 8,
-    CONFIG_FIXED_BYTES_MAX = 1 + 16 + 4 + 4 + 16 + 4 + 2 + 8 + 2 + HOST_ID_BYTES_MAX + 2 + REASON_BYTES_MAX,
+    CONFIG_FIXED_BYTES_MAX = 2 + 16 + 4 + 4 + 16 + 4 + 2 + 8 + 2 + HOST_ID_BYTES_MAX + 2 + REASON_BYTES_MAX,
 };
 _Static_assert(CONFIG_FIXED_BYTES_MAX + MEMBER_COUNT_MAX * MEMBER_ENCODED_BYTES_MAX <= CONFIG_ENCODED_BYTES_MAX,
                "every possible configuration must fit");
@@ -137,10 +139,15 @@ static bool members_are_possible(const struct config *config)
 size_t config_encode(struct config *config, uint8_t *to, size_t room_bytes)
 {
     CHECK(code_is_possible(config->code) && config->member_count == config->code.n);
-    CHECK(config->delta <= DELTA_MAX);
+    CHECK(config->delta <= DELTA_MAX && (config->is_decided || !config->is_transactional));
     CHECK_SLOW(members_are_possible(config));
     struct bytes_writer writer = bytes_writer_on(to, room_bytes);
-    bytes_put_u8(&writer, config->is_decided ? CONFIG_FORMAT_DECIDED : CONFIG_FORMAT);
+    if (config->is_transactional) {
+        bytes_put_u8(&writer, CONFIG_FORMAT_WITH_KIND);
+        bytes_put_u8(&writer, KIND_TRANSACTIONAL);
+    } else {
+        bytes_put_u8(&writer, config->is_decided ? CONFIG_FORMAT_DECIDED : CONFIG_FORMAT);
+    }
     bytes_put_raw(&writer, config->cluster.bytes, sizeof config->cluster.bytes);
     bytes_put_u32(&writer, config->shard);
     bytes_put_u32(&writer, config->index);
@@ -164,7 +171,8 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
     memset(config, 0, sizeof *config);
     struct bytes_reader reader = bytes_reader_on(encoded.at, encoded.bytes);
     const uint8_t format = bytes_get_u8(&reader);
-    config->is_decided = format == CONFIG_FORMAT_DECIDED;
+    config->is_transactional = format == CONFIG_FORMAT_WITH_KIND && bytes_get_u8(&reader) == KIND_TRANSACTIONAL;
+    config->is_decided = format == CONFIG_FORMAT_DECIDED || config->is_transactional;
     if (format != CONFIG_FORMAT && !config->is_decided)
         return AREG_EINVAL;
     bytes_get_raw(&reader, config->cluster.bytes, sizeof config->cluster.bytes);

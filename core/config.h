@@ -34,8 +34,9 @@ struct config {
     struct config_id parent; /* the configuration before; of c0: zeroes */
     struct code code;
     uint16_t delta;
-    bool is_decided;      /* writes claim their register first; all successors are decided, too */
-    uint8_t member_count; /* = code.n */
+    bool is_decided;       /* writes claim their register first; all successors are decided, too */
+    bool is_transactional; /* decided, with attributes, and changes drop its tombstones; all successors are, too */
+    uint8_t member_count;  /* = code.n */
     struct member members[MEMBER_COUNT_MAX];
     uint64_t time_ns; /* since 1970; of c0: 0 */
     char author[HOST_ID_BYTES_MAX + 1];

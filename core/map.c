@@ -7,7 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { MAP_FORMAT = 1 };
+/* Only a map with a transactional pool has the second format, so that a release without such pools can say so. */
+enum { MAP_FORMAT = 1, MAP_FORMAT_TRANSACTIONAL = 2 };
 
 enum {
     HEAD_BYTES_MAX = 1 + 16 + 8 + 8 + 2 + HOST_ID_BYTES_MAX + 2 + REASON_BYTES_MAX + 4 + 8 + 1 + 2 + 2,
@@ -21,7 +22,7 @@ _Static_assert(HEAD_BYTES_MAX + HOST_COUNT_MAX * HOST_BYTES_MAX + (POOL_COUNT_MA
                "every possible map must fit");
 _Static_assert((int)SHARD_COUNT_MAX <= MAP_SHARD && (int)MAP_SHARD_COUNT_MAX <= POOL_SHARD_SPAN, "numbers must differ");
 
-enum pool_flag { FLAG_DECIDED = 1 << 0, FLAG_ON_ALL = 1 << 1, FLAG_HAS_SHARDS = 1 << 2 };
+enum pool_flag { FLAG_DECIDED = 1 << 0, FLAG_ON_ALL = 1 << 1, FLAG_HAS_SHARDS = 1 << 2, FLAG_TRANSACTIONAL = 1 << 3 };
 
 /* ---------------------------------------------------------------- life */
 
@@ -219,7 +220,7 @@ static void put_pool(struct bytes_writer *writer, const struct map_pool *entry)
     bytes_put_u16(writer, pool->shard_count);
     bytes_put_u8(writer, (uint8_t)entry->state);
     bytes_put_u8(writer, (pool->is_decided ? FLAG_DECIDED : 0) | (entry->is_on_all ? FLAG_ON_ALL : 0) |
-                             (entry->shards ? FLAG_HAS_SHARDS : 0));
+                             (entry->shards ? FLAG_HAS_SHARDS : 0) | (pool->is_transactional ? FLAG_TRANSACTIONAL : 0));
     for (unsigned i = 0; i < HOST_COUNT_MAX / 64 && !entry->is_on_all; i++)
         bytes_put_u64(writer, entry->on.words[i]);
     for (unsigned i = 0; entry->shards && i < pool->shard_count; i++) {
@@ -228,9 +229,17 @@ static void put_pool(struct bytes_writer *writer, const struct map_pool *entry)
     }
 }
 
+static uint8_t format_of(const struct map *map)
+{
+    for (unsigned i = 0; i < map->pool_count; i++)
+        if (map->pools[i].pool.is_transactional)
+            return MAP_FORMAT_TRANSACTIONAL;
+    return MAP_FORMAT;
+}
+
 static void put_map(struct bytes_writer *writer, const struct map *map)
 {
-    bytes_put_u8(writer, MAP_FORMAT);
+    bytes_put_u8(writer, format_of(map));
     bytes_put_raw(writer, map->cluster.bytes, sizeof map->cluster.bytes);
     bytes_put_u64(writer, map->serial);
     bytes_put_u64(writer, map->time_ns);
@@ -283,7 +292,8 @@ static enum areg_error get_pool(struct bytes_reader *reader, struct map_pool *en
     pool->shard_count = bytes_get_u16(reader);
     entry->state = bytes_get_u8(reader);
     const uint8_t flags = bytes_get_u8(reader);
-    pool->is_decided = flags & FLAG_DECIDED;
+    pool->is_decided = flags & (FLAG_DECIDED | FLAG_TRANSACTIONAL);
+    pool->is_transactional = flags & FLAG_TRANSACTIONAL;
     entry->is_on_all = flags & FLAG_ON_ALL;
     for (unsigned i = 0; i < HOST_COUNT_MAX / 64 && !entry->is_on_all; i++)
         entry->on.words[i] = bytes_get_u64(reader);
@@ -304,8 +314,8 @@ static enum areg_error get_pool(struct bytes_reader *reader, struct map_pool *en
 static enum areg_error get_map(struct bytes_reader *reader, struct map *map)
 {
     const uint8_t format = bytes_get_u8(reader);
-    if (format != MAP_FORMAT)
-        return format > MAP_FORMAT ? AREG_EVERSION : AREG_EINVAL;
+    if (format != MAP_FORMAT && format != MAP_FORMAT_TRANSACTIONAL)
+        return format > MAP_FORMAT_TRANSACTIONAL ? AREG_EVERSION : AREG_EINVAL;
     bytes_get_raw(reader, map->cluster.bytes, sizeof map->cluster.bytes);
     map->serial = bytes_get_u64(reader);
     map->time_ns = bytes_get_u64(reader);
@@ -402,6 +412,7 @@ bool map_wanted_config(const struct map *map, uint32_t shard, struct config *con
                               .code = pool->code,
                               .delta = pool->delta,
                               .is_decided = pool->is_decided,
+                              .is_transactional = pool->is_transactional,
                               .member_count = pool->code.n,
                               .time_ns = map->time_ns};
     for (unsigned i = 0; i < pool->code.n; i++) {
@@ -429,7 +440,8 @@ bool map_is_content_with(const struct map *map, const struct config *config)
         return true;
     const struct pool *pool = &map_pool_of_shard(map, config->shard)->pool;
     bool is_same = config->index >= wanted->index_min && code_equal(config->code, pool->code) &&
-                   config->delta == pool->delta && config->is_decided == pool->is_decided;
+                   config->delta == pool->delta && config->is_decided == pool->is_decided &&
+                   config->is_transactional == pool->is_transactional;
     for (unsigned i = 0; i < config->member_count && is_same; i++)
         is_same = is_member(&config->members[i], &map->hosts[wanted->members[i]]);
     return is_same;

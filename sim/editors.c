@@ -98,7 +98,8 @@ static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map
     case EDIT_SET_DELTA:
         return map_edit_set_delta(edit, wish->pool.name, wish->pool.delta);
     case EDIT_SET_DECIDED:
-        return map_edit_set_decided(edit, wish->pool.name);
+        return sim->options.is_transactional ? map_edit_set_transactional(edit, wish->pool.name)
+                                             : map_edit_set_decided(edit, wish->pool.name);
     case EDIT_RESCUE:
         return map_disaster_apply(sim, wish->rescue, edit);
     case EDIT_PAUSE:
@@ -317,6 +318,7 @@ static struct pool draw_pool(struct sim *sim, enum edit_kind kind)
     pool.shard_count = (uint16_t)draw_between(sim, 1, 3);
     pool.is_decided =
         sim->options.pool != SIM_POOL_PLAIN && code_can_decide(pool.code) && random_below(&sim->random, 2);
+    pool.is_transactional = pool.is_decided && sim->options.is_transactional;
     if (is_genesis)
         memcpy(pool.name, sim->cluster.pools[random_below(&sim->random, sim->cluster.pool_count)].name,
                sizeof pool.name);

@@ -493,6 +493,7 @@ struct wish {
     unsigned delta;
     unsigned count;
     uint32_t hosts[SIM_HOST_MAX];
+    bool is_transactional;
 };
 
 struct change_request {

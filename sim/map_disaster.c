@@ -222,7 +222,8 @@ static bool plan(const struct sim *sim, const struct command *command, uint32_t 
     if (command->rescue->named.host_count == 0 || map_is_content_with(command->draft, config))
         return false;
     CHECK(map_wanted_config(command->draft, config->shard, &wanted));
-    *wish = (struct wish){wanted.is_decided, wanted.code, wanted.delta, wanted.member_count, {0}};
+    *wish =
+        (struct wish){wanted.is_decided, wanted.code, wanted.delta, wanted.member_count, {0}, wanted.is_transactional};
     for (unsigned i = 0; i < wanted.member_count; i++)
         wish->hosts[i] = host_of_id(sim, &wanted.members[i].id);
     return true;

@@ -124,6 +124,7 @@ struct wish reconfigurer_wish_of(const struct sim *sim, uint32_t number)
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = from->hosts[i];
     wish.is_decided = from->config.is_decided;
+    wish.is_transactional = from->config.is_transactional;
     return wish;
 }
 
@@ -132,6 +133,8 @@ static struct wish draw_wish(struct sim *sim, uint32_t number)
     struct wish wish = reconfigurer_wish_of(sim, number);
     if (!wish.is_decided && sim->options.pool == SIM_POOL_SWITCHED)
         wish.is_decided = sim->nemesis.is_over || random_below(&sim->random, 2);
+    if (wish.is_decided && !wish.is_transactional && sim->options.is_transactional)
+        wish.is_transactional = sim->nemesis.is_over || random_below(&sim->random, 3);
     do
         draw_change(sim, &wish);
     while (random_below(&sim->random, 4) == 0);
@@ -153,12 +156,16 @@ static void spell_out(const struct sim *sim, const struct wish *wish, uint32_t c
     char code[CODE_TEXT_BYTES];
     wanted->code = wish->code;
     wanted->is_decided = wish->is_decided;
+    wanted->is_transactional = wish->is_transactional;
     wanted->delta = (uint16_t)wish->delta;
     wanted->member_count = (uint8_t)wish->count;
     wanted->time_ns = sim->now_ns;
     reconfigurer_author(sim, client_index, sim->clients[client_index].life, wanted->author);
     int used = snprintf(wanted->reason, sizeof wanted->reason, "change %u: %s%s on", sim->changes.count - 1,
-                        code_print(wish->code, code), wish->is_decided ? " decided" : "");
+                        code_print(wish->code, code),
+                        wish->is_transactional ? " transactional"
+                        : wish->is_decided     ? " decided"
+                                               : "");
     for (unsigned i = 0; i < wish->count; i++) {
         const struct sim_host *host = &sim->hosts[wish->hosts[i]];
         wanted->members[i].id = host->id;

@@ -107,6 +107,7 @@ enum sim_map_use {
 struct sim_options {
     uint64_t seed;
     enum sim_pool pool;
+    bool is_transactional; /* pools that are not plain are transactional, or become so by a further switch */
     enum sim_roles roles;
     enum sim_repairs repairs;
     enum sim_restores restores;

@@ -350,6 +350,7 @@ static void draw_pool_after(struct sim *sim, unsigned position)
     snprintf(pool->prefix, sizeof pool->prefix, "g%u/", position);
     pool->code = draw_code(sim);
     pool->is_decided = options->pool != SIM_POOL_PLAIN && random_below(&sim->random, 4) > 0;
+    pool->is_transactional = pool->is_decided && options->is_transactional;
     if (pool->code.n > options->host_count)
         pool->code = options->code;
     if (pool->is_decided && !code_can_decide(pool->code))
@@ -384,6 +385,7 @@ static void found_cluster(struct sim *sim)
     pool->code = sim->options.code;
     pool->delta = (uint16_t)sim->options.delta;
     pool->is_decided = sim->options.pool == SIM_POOL_DECIDED;
+    pool->is_transactional = pool->is_decided && sim->options.is_transactional;
     pool->shard_count = (uint16_t)sim->options.shard_count;
     for (unsigned i = 0; i < sim->options.host_count; i++) {
         struct cluster_host *host = &cluster->hosts[i];

@@ -274,6 +274,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
     operation->needs_decided = op->needs_decided;
+    operation->needs_transactional = op->needs_transactional;
     reset_outcome(operation, op);
     operation->outcome.begin_ns = now_ns;
     return operation;

@@ -111,6 +111,7 @@ struct client_op {
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
     bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
+    bool needs_transactional;     /* likewise, unless it is transactional */
     uint64_t deadline_ns;         /* UINT64_MAX: none */
     bool is_in_shard;             /* GET, STAT, PUT, DEL: the register is in `shard`, whatever its key */
     uint32_t shard;               /* also for LIST and RECONFIGURE */

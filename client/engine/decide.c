@@ -464,6 +464,11 @@ static void keep_put(struct operation *operation)
     operation->carried.unconfirmed = voters_all(operation->view->config.member_count);
 }
 
+static bool needs_other_kind(const struct operation *operation)
+{
+    return operation->needs_transactional && !operation->decision.view->config.is_transactional;
+}
+
 static void end_step(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
@@ -482,7 +487,9 @@ static void end_step(struct client *client, struct operation *operation, uint64_
             keep_found(operation);
     }
     operation_close_ask(client, operation);
-    if (is_overtaken)
+    if (needs_other_kind(operation))
+        phase_refuse_pool(client, operation);
+    else if (is_overtaken)
         pause_before(client, operation, decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_LOOK : DECISION_CLAIM,
                      now_ns);
     else if (!operation->carried.view && decision->parent && !decision->is_inherited)
@@ -598,7 +605,8 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     decision->wants_value = operation->kind == CLIENT_GET;
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */
     const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;
-    decision->will_write = is_denied || (operation_is_write(operation) && !has_old_base(client, operation));
+    decision->will_write = is_denied || (operation_is_write(operation) && !has_old_base(client, operation) &&
+                                         !needs_other_kind(operation));
     if (is_denied || (decision->will_write && !parent && !operation_is_measuring(operation)))
         claim(client, operation, now_ns);
     else

@@ -262,6 +262,7 @@ struct operation {
     uint32_t shard;
     uint64_t deadline_ns;
     bool needs_decided;
+    bool needs_transactional;
     bool has_shard; /* otherwise its key has yet to choose it */
 
     /* The question that is under way. */
@@ -689,6 +690,8 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
  */
 void phase_begin(struct client *client, struct operation *operation, uint64_t now_ns);
 void phase_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
+/** End an operation that needs another kind of pool than the one that it has found in the last configuration. */
+void phase_refuse_pool(struct client *client, struct operation *operation);
 void phase_jump(struct client *client, struct operation *operation, struct view *view, uint64_t now_ns);
 
 enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op) MUST_USE;

@@ -420,10 +420,18 @@ static const char *decided_prefix(const struct cluster *cluster)
     return NULL;
 }
 
-static void refuse_plain_pool(struct client *client, struct operation *operation)
+void phase_refuse_pool(struct client *client, struct operation *operation)
 {
     const struct pool *first = cluster_pool_of_shard(client->cluster, operation->shard);
     const char *name = first ? first->name : client->pool.name;
+    if (operation->needs_transactional) {
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "pool %s is not transactional, so its keys cannot expire; to change that, run: areg-reconfig pool set "
+                 "%s --transactional",
+                 name, name);
+        operation_end(client, operation, AREG_EINVAL);
+        return;
+    }
     const char *prefix = client_pool(client) ? NULL : decided_prefix(client->cluster);
     char advice[SHOWN_PREFIX_BYTES_MAX + 48] = "to change that";
     if (prefix)
@@ -445,8 +453,8 @@ static void finish_phase(struct client *client, struct operation *operation, uin
         operation_give_up(client, operation, error);
         return;
     }
-    if (operation->needs_decided && phase == first_phase(operation)) {
-        refuse_plain_pool(client, operation);
+    if ((operation->needs_decided || operation->needs_transactional) && phase == first_phase(operation)) {
+        phase_refuse_pool(client, operation);
         return;
     }
     switch (phase) {

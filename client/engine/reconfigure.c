@@ -258,9 +258,12 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     const struct config *wanted = &reconfiguration->wanted;
-    if (wanted->is_decided ? !code_can_decide(wanted->code) : reconfiguration->current->config.is_decided) {
-        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-                 "a decided pool stays decided, and needs a repl or rs code");
+    const struct config *current = &reconfiguration->current->config;
+    if ((wanted->is_decided ? !code_can_decide(wanted->code) : current->is_decided) ||
+        (current->is_transactional && !wanted->is_transactional)) {
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "%s, and needs a repl or rs code",
+                 current->is_transactional || wanted->is_transactional ? "a transactional pool stays transactional"
+                                                                       : "a decided pool stays decided");
         reconfigure_end(client, operation, AREG_EINVAL);
         return;
     }

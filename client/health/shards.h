@@ -79,7 +79,7 @@ double shard_share(const struct shard *shard, const struct host_asked *hosts, un
 bool shards_have_host(const struct shards *shards, const struct host_id *id);
 /** Whether a host is a member of the current configuration of a selected shard. */
 bool shards_select_host(const struct shards *shards, const struct host_id *id);
-/** Whether two configurations of different shards have the same index, members, code, delta and `is_decided`. */
+/** Whether two configurations of different shards have the same index, members, code, delta and kind. */
 bool configs_are_alike(const struct config *a, const struct config *b);
 
 #endif

@@ -68,12 +68,15 @@ static enum areg_error take_pool(const struct map_job *job, struct taking *takin
     struct config latest = swept_config(job, pool->shard_first);
     for (uint32_t i = 1; i < pool->shard_count; i++) {
         const struct config config = swept_config(job, pool->shard_first + i);
-        if (config.is_decided != latest.is_decided ? config.is_decided : config.time_ns > latest.time_ns)
+        const int later_kind =
+            config.is_decided + config.is_transactional - latest.is_decided - latest.is_transactional;
+        if (later_kind != 0 ? later_kind > 0 : config.time_ns > latest.time_ns)
             latest = config;
     }
     pool->code = latest.code;
     pool->delta = latest.delta;
     pool->is_decided = latest.is_decided;
+    pool->is_transactional = latest.is_transactional;
     entry->shards = calloc(pool->shard_count, sizeof *entry->shards);
     for (uint32_t i = 0; entry->shards && i < pool->shard_count; i++) {
         const struct config config = swept_config(job, pool->shard_first + i);

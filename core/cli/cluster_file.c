@@ -27,7 +27,10 @@ static void print_pool(FILE *to, const struct cluster *cluster, const struct poo
     fprintf(to, "    { name = \"%s\"; prefix = ", pool->name);
     conf_print_text(to, pool->prefix);
     fprintf(to, "; code = \"%s\"; delta = %u; shards = %u;\n      %son = [", code_print(pool->code, code), pool->delta,
-            pool->shard_count, pool->is_decided ? "decided = true; " : "");
+            pool->shard_count,
+            pool->is_transactional ? "transactional = true; "
+            : pool->is_decided     ? "decided = true; "
+                                   : "");
     for (unsigned i = 0; i < pool->code.n; i++)
         fprintf(to, "%s \"%s\"", i ? "," : "", cluster->hosts[pool->member_hosts[i]].id.text);
     fputs(" ]; }", to);

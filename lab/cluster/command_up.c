@@ -29,7 +29,8 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->delta = up->delta == UINT64_MAX ? DELTA_DEFAULT : (unsigned)up->delta;
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
     options->rack_count = (unsigned)up->rack_count;
-    options->is_decided = up->is_decided;
+    options->is_decided = up->is_decided || up->is_transactional;
+    options->is_transactional = up->is_transactional;
     options->has_pools = up->has_pools;
     options->is_secure = up->is_secure;
     options->has_metrics = up->has_metrics;
@@ -40,8 +41,9 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
         if (code_parse(up->code, &options->code) != AREG_OK)
             return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
                             MEMBER_COUNT_MAX, up->code);
-        if (up->is_decided && !code_can_decide(options->code))
-            return why_fail(why, AREG_EINVAL, "--decided needs a repl or rs code, not %s", up->code);
+        if (options->is_decided && !code_can_decide(options->code))
+            return why_fail(why, AREG_EINVAL, "--%s needs a repl or rs code, not %s",
+                            pool_kind_name(true, up->is_transactional), up->code);
         options->host_count = host_count == UINT64_MAX ? options->code.n : (unsigned)host_count;
         return AREG_OK;
     }
@@ -105,6 +107,11 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
             "there is a cluster of %u hosts, %s, in %.300s already: start it without flags, or give another --dir",
             local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
     }
+    if (!error && up->is_transactional && !cluster->is_transactional)
+        error = why_fail(why, AREG_EINVAL,
+                         "the cluster in %.300s was created without --transactional: start it without that flag, then "
+                         "run: areg-reconfig pool set " PLAIN_POOL_NAME " --transactional",
+                         dir);
     if (!error && up->is_decided && !cluster->is_decided)
         error = why_fail(why, AREG_EINVAL,
                          "the cluster in %.300s was created without --decided: start it without that flag, then run: "
@@ -138,9 +145,10 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
     char why[LOCAL_WHY_BYTES] = "";
     if (up->sync && strcmp(up->sync, "batch") != 0 && strcmp(up->sync, "none") != 0)
         return program_fail_usage("--sync must be batch or none, not \"%s\"", up->sync);
-    if (up->is_decided && up->has_pools)
+    if ((up->is_decided || up->is_transactional) && up->has_pools)
         return program_fail_usage(
-            "give --decided or --pools: the first makes all keys decided, the second those under " DECIDED_POOL_PREFIX);
+            "give --%s or --pools: the first makes all keys decided, the second those under " DECIDED_POOL_PREFIX,
+            pool_kind_name(true, up->is_transactional));
     const bool is_new = !local_cluster_exists(dir);
     const enum areg_error error =
         is_new ? create_and_start(cluster, up, dir, signal_fd, why) : open_and_start(cluster, up, dir, signal_fd, why);
@@ -150,7 +158,9 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         char code[CODE_TEXT_BYTES];
         fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s%s, in %s\n", is_new ? "new" : "same",
                 cluster->host_count, cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code),
-                cluster->is_decided ? ", decided" : "",
+                cluster->is_transactional ? ", transactional"
+                : cluster->is_decided     ? ", decided"
+                                          : "",
                 cluster->has_pools ? ", decided under " DECIDED_POOL_PREFIX : "", cluster->is_secure ? ", secure" : "",
                 cluster->dir);
         if (cluster->has_metrics)
@@ -201,6 +211,7 @@ static void print_document(const struct local_cluster *cluster, const char *seed
     printf(",\"code\":\"%s\",\"decided\":%s,\"pools\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
            code_print(cluster->code, code), cluster->is_decided ? "true" : "false",
            cluster->has_pools ? "true" : "false", cluster->is_secure ? "true" : "false", cluster->sync, seeds);
+    printf(",\"transactional\":%s", cluster->is_transactional ? "true" : "false");
     if (cluster->is_secure) {
         json_print_next(stdout, "settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
         json_print_next(stdout, "secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));

@@ -11,6 +11,7 @@ struct up_flags {
     uint64_t host_count;
     const char *code;
     bool is_decided;
+    bool is_transactional;
     bool has_pools;
     bool is_secure;
     bool has_metrics;
@@ -32,7 +33,15 @@ struct up_flags {
 #define UP_FLAGS(up)                                                                                                    \
     {"hosts", 'n', FLAG_COUNT, &(up)->host_count, "N", "hosts to start (default: 5)", 1, HOST_COUNT_MAX},               \
         {"code", 0, FLAG_TEXT, &(up)->code, "CODE", CODE_FORMS " (default: rs:N,N-2)", 0, 0},                           \
-        {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "a decided pool, for compare-and-set", 0, 0},              \
+        {"transactional",                                                                                               \
+         0,                                                                                                             \
+         FLAG_SWITCH,                                                                                                   \
+         &(up)->is_transactional,                                                                                       \
+         NULL,                                                                                                          \
+         "a pool with compare-and-set and expiry",                                                                      \
+         0,                                                                                                             \
+         0},                                                                                                            \
+        {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "the same without expiry, for older clients", 0, 0},       \
         {"pools", 0, FLAG_SWITCH, &(up)->has_pools, NULL, "a plain pool, and a decided one for meta/", 0, 0},           \
         {"secure", 0, FLAG_SWITCH, &(up)->is_secure, NULL, "make keys, and admit only listed ones", 0, 0},              \
         {"metrics", 0, FLAG_SWITCH, &(up)->has_metrics, NULL, "serve metrics, at the ports in DIR/targets.json", 0, 0}, \

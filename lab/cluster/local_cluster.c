@@ -167,6 +167,7 @@ static void describe(const struct local_cluster *cluster, const struct local_opt
                                          .code = cluster->code,
                                          .delta = (uint16_t)options->delta,
                                          .is_decided = cluster->is_decided,
+                                         .is_transactional = cluster->is_transactional,
                                          .shard_count = (uint16_t)options->shard_count});
     if (!cluster->has_pools)
         return;
@@ -205,8 +206,9 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     fprintf(to, "{\"v\":1,\"boot\":\"%s\",\"code\":\"%s\",\"sync\":\"%s\",\"aregd\":", boot_id,
             code_print(cluster->code, code), cluster->sync);
     json_print_string(to, cluster->aregd, strlen(cluster->aregd));
-    fprintf(to, "%s%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
-            cluster->has_pools ? ",\"pools\":true" : "", cluster->is_secure ? ",\"secure\":true" : "");
+    fprintf(to, "%s%s%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
+            cluster->is_transactional ? ",\"transactional\":true" : "", cluster->has_pools ? ",\"pools\":true" : "",
+            cluster->is_secure ? ",\"secure\":true" : "");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
         fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64,
@@ -281,6 +283,8 @@ static bool read_cluster_line(struct local_cluster *cluster, struct json_reader 
             return false;
         if (json_name_is(&field, "decided"))
             cluster->is_decided = field.kind == JSON_TRUE;
+        if (json_name_is(&field, "transactional"))
+            cluster->is_transactional = field.kind == JSON_TRUE;
         if (json_name_is(&field, "pools"))
             cluster->has_pools = field.kind == JSON_TRUE;
         if (json_name_is(&field, "secure"))
@@ -467,6 +471,7 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
     *cluster = (struct local_cluster){.lock_fd = -1,
                                       .code = options->code,
                                       .is_decided = options->is_decided,
+                                      .is_transactional = options->is_transactional,
                                       .has_pools = options->has_pools,
                                       .is_secure = options->is_secure,
                                       .has_metrics = options->has_metrics,

@@ -47,8 +47,9 @@ struct local_cluster {
     char aregd[PATH_MAX];
     char sync[8]; /* "batch" or "none" */
     struct code code;
-    bool is_decided; /* in genesis.conf */
-    bool has_pools;  /* a decided pool beside the plain one */
+    bool is_decided;       /* in genesis.conf */
+    bool is_transactional; /* likewise */
+    bool has_pools;        /* a decided pool beside the plain one */
     bool is_secure;
     bool has_metrics;
     unsigned host_count;
@@ -62,6 +63,7 @@ struct local_options {
     unsigned host_count; /* the first code.n of them are members */
     struct code code;
     bool is_decided;
+    bool is_transactional;
     bool has_pools;
     bool is_secure;
     bool has_metrics;

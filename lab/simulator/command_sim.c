@@ -43,6 +43,7 @@ struct sim_flags {
     uint64_t run_ns;
     uint64_t jobs; /* 0: as many as there are cores */
     bool is_decided;
+    bool is_transactional;
     bool has_calls;
     bool has_roles;
     bool has_restores;
@@ -135,6 +136,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
         return false;
     }
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
+    options->is_transactional = flags->is_transactional;
     const bool is_narrowed = flags->is_decided || flags->code || flags->plant || flags->has_disaster;
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
@@ -169,6 +171,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             fprintf(to, " --%s %" PRIu64, counts[i].name, counts[i].value);
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
+    if (flags->is_transactional)
+        fputs(" --transactional", to);
     fprintf(to, "%s%s%s%s%s%s\n",
             flags->has_calls    ? " --calls"
             : flags->is_decided ? " --decided"
@@ -437,15 +441,15 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->pool_count || flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count ||
            flags->depth || flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
-           flags->is_decided || flags->has_restores || flags->has_roles || flags->has_repairs || flags->has_disaster ||
-           flags->has_map;
+           flags->is_decided || flags->is_transactional || flags->has_restores || flags->has_roles ||
+           flags->has_repairs || flags->has_disaster || flags->has_map;
 }
 
 static int settle_and_run(struct sim_flags *flags)
 {
     struct sim_options options;
     enum plant plant;
-    flags->is_decided |= flags->has_calls;
+    flags->is_decided |= flags->has_calls || flags->is_transactional;
     if (flags->has_calls && flags->has_disaster)
         return program_fail_usage("give --calls or --disaster, not both");
     if (!parse_options(flags, &options) || !parse_plant(flags->plant, &plant))
@@ -495,6 +499,8 @@ static enum exit_code run_sim(struct call *call)
         {"code", 0, FLAG_TEXT, &flags.code, "CODE", CODE_FORMS, 0, 0},
         {"decided", 0, FLAG_SWITCH, &flags.is_decided, NULL, "use a decided pool, from the start or after a switch", 0,
          0},
+        {"transactional", 0, FLAG_SWITCH, &flags.is_transactional, NULL,
+         "use a transactional pool, from the start or after a switch", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},
         {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL, "add the class restore to the faults", 0, 0},

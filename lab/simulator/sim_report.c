@@ -1,5 +1,6 @@
 #include "lab/simulator/sim_report.h"
 
+#include "core/cluster.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 
@@ -28,7 +29,8 @@ static void sim_report_setting(const struct sim_options *drawn, FILE *to)
     if (drawn->reconfigurer_count)
         fprintf(to, "; %u reconfigurers, %u spare hosts", drawn->reconfigurer_count, drawn->spare_count);
     if (drawn->pool != SIM_POOL_PLAIN)
-        fprintf(to, "; %s", drawn->pool == SIM_POOL_DECIDED ? "decided" : "switches to decided");
+        fprintf(to, "; %s%s", drawn->pool == SIM_POOL_DECIDED ? "" : "switches to ",
+                pool_kind_name(true, drawn->is_transactional));
     if (drawn->roles == SIM_ROLES_ON)
         fprintf(to, "; roles");
     if (drawn->repairs == SIM_REPAIRS_ON)

@@ -518,6 +518,7 @@ enum change_verdict change_apply(const struct change *change, const struct confi
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
     wanted->is_decided = base->is_decided || change->is_decided;
+    wanted->is_transactional = base->is_transactional;
     if (wanted->is_decided && !code_can_decide(wanted->code))
         return refuse_undecidable(wanted->code, why);
     close_ranks(&places);

@@ -289,6 +289,7 @@ bool map_edit_create_pool(struct map_edit *edit, const struct pool *pool)
     struct map_pool created = {.pool = {.code = pool->code,
                                         .delta = pool->delta,
                                         .is_decided = pool->is_decided,
+                                        .is_transactional = pool->is_transactional,
                                         .shard_count = pool->shard_count,
                                         .shard_first = edit->map->next_pool_number++ * POOL_SHARD_SPAN},
                                .state = POOL_CREATING};
@@ -338,6 +339,14 @@ bool map_edit_set_decided(struct map_edit *edit, const char *name)
     return pool != NULL;
 }
 
+bool map_edit_set_transactional(struct map_edit *edit, const char *name)
+{
+    struct map_pool *pool = find_pool(edit, name);
+    if (pool)
+        pool->pool.is_decided = pool->pool.is_transactional = true;
+    return pool != NULL;
+}
+
 bool map_edit_set_hosts(struct map_edit *edit, const char *name, const struct host_id *ids, unsigned id_count)
 {
     struct map_pool *pool = find_pool(edit, name);
@@ -378,6 +387,7 @@ bool map_edit_want(struct map_edit *edit, const struct config *config)
     pool->pool.code = config->code;
     pool->pool.delta = config->delta;
     pool->pool.is_decided |= config->is_decided;
+    pool->pool.is_transactional |= config->is_transactional;
     edit_of(edit, pool)->member_count = config->member_count;
     return true;
 }

@@ -69,7 +69,7 @@ bool map_edit_move_host(struct map_edit *edit, const struct host_id *id, const c
 
 /**
  * Reserve the next pool number for a new pool on all hosts, in the state POOL_CREATING. It replaces a pool of this name
- * that is still in that state. Of `pool`, only name, code, delta, `is_decided` and `shard_count` count.
+ * that is still in that state. Of `pool`, only name, code, delta, kind and `shard_count` count.
  */
 bool map_edit_create_pool(struct map_edit *edit, const struct pool *pool) MUST_USE;
 /** Set POOL_DELETING. The rebalancer takes the pool out of the map. */
@@ -78,6 +78,7 @@ bool map_edit_delete_pool(struct map_edit *edit, const char *name) MUST_USE;
 bool map_edit_set_code(struct map_edit *edit, const char *name, struct code code) MUST_USE;
 bool map_edit_set_delta(struct map_edit *edit, const char *name, uint16_t delta) MUST_USE;
 bool map_edit_set_decided(struct map_edit *edit, const char *name) MUST_USE;
+bool map_edit_set_transactional(struct map_edit *edit, const char *name) MUST_USE;
 /** The hosts that the pool spreads over. @id_count  0: all, also later ones. */
 bool map_edit_set_hosts(struct map_edit *edit, const char *name, const struct host_id *ids, unsigned id_count) MUST_USE;
 /**

@@ -10,7 +10,8 @@
 
 static const char *const ROOT_NAMES[] = {"cluster", "hosts", "pools", NULL};
 static const char *const HOST_NAMES[] = {"id", "addr", "rack", NULL};
-static const char *const POOL_NAMES[] = {"name", "prefix", "code", "delta", "shards", "on", "decided", NULL};
+static const char *const POOL_NAMES[] = {"name", "prefix",  "code",          "delta", "shards",
+                                         "on",   "decided", "transactional", NULL};
 
 /** The list `name` of the file, with 1..count_max elements. */
 static enum areg_error find_list(const config_t *conf, const char *name, unsigned count_max, config_setting_t **list,
@@ -117,8 +118,10 @@ static enum areg_error load_pool(const config_setting_t *group, struct cluster *
         conf_get_text(group, (struct conf_text){"code", NULL, sizeof code - 1}, code, why) != AREG_OK ||
         conf_get_number(group, (struct conf_number){"delta", DELTA_DEFAULT, 0, DELTA_MAX}, &delta, why) != AREG_OK ||
         conf_get_number(group, (struct conf_number){"shards", 1, 1, SHARD_COUNT_MAX}, &shards, why) != AREG_OK ||
-        conf_get_switch(group, "decided", &pool->is_decided, why) != AREG_OK)
+        conf_get_switch(group, "decided", &pool->is_decided, why) != AREG_OK ||
+        conf_get_switch(group, "transactional", &pool->is_transactional, why) != AREG_OK)
         return AREG_EINVAL;
+    pool->is_decided |= pool->is_transactional;
     if (code_parse(code, &pool->code) != AREG_OK)
         return conf_blame(group, why, "a code is " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
                           code);
