@@ -100,7 +100,8 @@ void admin_name_author(char author[HOST_ID_BYTES_MAX + 1])
     char host[256] = "";
     if (gethostname(host, sizeof host - 1) != 0)
         host[0] = 0;
-    snprintf(author, HOST_ID_BYTES_MAX + 1, "%s%s%s", name ? name : "?", host[0] ? "@" : "", host);
+    if (snprintf(author, HOST_ID_BYTES_MAX + 1, "%s%s%s", name ? name : "?", host[0] ? "@" : "", host) < 0)
+        author[0] = 0;
 }
 
 bool admin_own_key(const struct admin *admin, struct public_key *key)
