@@ -59,6 +59,8 @@ enum message_kind {
     /* Only to hosts whose HELLO shows `knows_maps`. Both ignore `shard` and `config`. */
     MESSAGE_READ_MAP = 26,  /* the host's copy of the map, in the reply's payload, if it is later than `map_serial` */
     MESSAGE_WRITE_MAP = 27, /* store the map in the payload; OK: the host's copy is this map or a later one */
+    /* Only to hosts whose HELLO shows `knows_watch`. It ignores `config`. */
+    MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/watch_page.h) */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
     MESSAGE_MARK = 251,     /* record that a fragment is damaged, or that this no longer matters */
     MESSAGE_MEND = 252,     /* store a fragment that was rebuilt from the other members */
@@ -232,6 +234,16 @@ struct write_map {
     uint8_t digest[DIGEST_BYTES]; /* of the payload */
 };
 
+enum { WATCH_CURSOR_BYTES_MAX = 32 + AREG_KEY_BYTES_MAX, WATCH_HOLD_MS = 5000 };
+
+/** A host that has nothing to report holds the request for up to WATCH_HOLD_MS, unless the cursor is empty. */
+struct watch_request {
+    uint32_t shard_count; /* the watched shards begin at `shard`, and belong to one pool */
+    struct slice prefix;
+    bool is_exact;       /* only the key that equals the prefix */
+    struct slice cursor; /* of this host's last reply, and opaque; empty: begin */
+};
+
 struct request {
     enum message_kind kind;
     uint64_t op;
@@ -271,6 +283,7 @@ struct request {
         struct read_history read_history;
         struct roll_call roll_call;
         struct write_map write_map;
+        struct watch_request watch;
     };
     struct slice payload;
 };
@@ -312,6 +325,7 @@ struct hello_reply {
     bool knows_maps;      /* false from releases before 0.2.0; then the next two do not travel */
     uint64_t map_serial;  /* the largest serial number that the host has stored */
     uint64_t copy_serial; /* of its copy of the map; 0: it has none */
+    bool knows_watch;     /* travels only with `knows_maps` */
     /* The payload is the cluster map (core/cluster.h), if it was wanted. */
 };
 
@@ -368,6 +382,14 @@ struct allow_reply {
     bool is_fresh; /* the host has just compared its list with a majority; otherwise it ignores changes */
 };
 
+/** The payload has the hints (core/watch_page.h). */
+struct watch_reply {
+    struct slice cursor; /* for the next request */
+    bool is_restarted;   /* the request's cursor was empty, unknown or overrun: the host lists everything again */
+    bool has_more;       /* the host has not reported everything yet */
+    bool is_crowded;     /* the host holds too many requests: ask again in a second */
+};
+
 struct reply {
     enum message_kind kind; /* of the request */
     uint64_t op;
@@ -385,6 +407,7 @@ struct reply {
         struct transfer_progress transfer;
         struct settle_reply settle;
         struct allow_reply allow;
+        struct watch_reply watch;
         bool is_restored;    /* READ_CONFIG: the host's data of this configuration comes from an accepted copy */
         uint64_t map_serial; /* REPLY_OLD_MAP */
         enum denial denial;  /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
@@ -475,6 +498,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_LIST_LOST:     return ROW("list-lost", ADMINS, TASKS, JUDGED, "0.2.0", 0);
     case MESSAGE_READ_MAP:      return ROW("read-map", READERS, NETWORK, ALWAYS, "0.2.0", TRAIT_EARLY);
     case MESSAGE_WRITE_MAP:     return ROW("write-map", ADMINS, WRITER, NO_VOTE, "0.2.0", 0);
+    case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
     case MESSAGE_MARK:          return ROW("mark", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_MEND:          return ROW("mend", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_SCRUBBED:      return ROW("scrubbed", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_NO_REPLY);

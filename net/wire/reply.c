@@ -1,6 +1,7 @@
 #include "net/wire/reply.h"
 
 #include "core/check.h"
+#include "core/watch_page.h"
 #include "net/wire/body.h"
 #include "net/wire/entry.h"
 #include "net/wire/seal.h"
@@ -202,6 +203,11 @@ static const struct reply_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_LIST_LOST] = {SEALED_PAYLOAD(KEY_PAGE_BYTES_MAX), .body = BODY(
         FIELD(keys.has_more, "`has more` is not a boolean"))},
     [MESSAGE_READ_MAP] = {SEALED_PAYLOAD(MAP_ENCODED_BYTES_MAX)},
+    [MESSAGE_WATCH] = {SEALED_PAYLOAD(WATCH_PAGE_BYTES_MAX), .body = BODY(
+        BODY_FIELD(struct reply, watch.cursor, WATCH_CURSOR_BYTES_MAX, "the cursor is malformed or too long"),
+        FIELD(watch.is_restarted, "`is restarted` is not a boolean"),
+        FIELD(watch.has_more, "`has more` is not a boolean"),
+        FIELD(watch.is_crowded, "`is crowded` is not a boolean"))},
 };
 // clang-format on
 
@@ -258,8 +264,8 @@ static const char *reply_problem(const struct reply *reply)
 }
 
 /*
- * These replies may end with the state of the fence, and a HELLO then with commit numbers and two serial numbers of
- * maps. Older releases skip them.
+ * These replies may end with the state of the fence, and a HELLO then with commit numbers, two serial numbers of
+ * maps, and `knows_watch`. Older releases skip them.
  */
 static bool may_show_fence(const struct reply *reply)
 {
@@ -277,7 +283,7 @@ static unsigned fence_field_count(const struct reply *reply)
     if (reply->status != REPLY_OK)
         return reply->fence != FENCE_NONE;
     if (reply->hello.knows_maps)
-        return 4;
+        return 4 + reply->hello.knows_watch;
     return reply->hello.numbers.bytes > 0 ? 2 : reply->fence != FENCE_NONE || reply->hello.is_outvoted;
 }
 
@@ -299,6 +305,7 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
     reply->hello.knows_maps = true;
     reply->hello.map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
     reply->hello.copy_serial = field_get_number(reader, UINT64_MAX, "the copy's serial number is not a number");
+    reply->hello.knows_watch = field_has_more(reader) && field_get_bool(reader, "`knows watch` is not a boolean");
 }
 
 /* A status after UNSUPPORTED travels as INVALID, followed by the status, and for OLD_MAP by the serial number. */
@@ -379,6 +386,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_number(writer, reply->hello.map_serial);
         field_put_number(writer, reply->hello.copy_serial);
     }
+    if (fence_count > 4)
+        field_put_bool(writer, true);
 }
 
 void reply_get(struct field_reader *reader, struct reply *reply, struct payload_seal *payload_seal)

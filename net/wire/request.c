@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/key.h"
+#include "core/map.h"
 #include "core/rescue.h"
 #include "net/wire/body.h"
 #include "net/wire/entry.h"
@@ -91,6 +92,19 @@ static const char *settle_problem(const struct request *request)
                                                                : "the size in a settle exceeds the largest value";
 }
 
+static const char *watch_problem(const struct request *request)
+{
+    const struct watch_request *watch = &request->watch;
+    if (watch->prefix.bytes > AREG_KEY_BYTES_MAX || watch->cursor.bytes > WATCH_CURSOR_BYTES_MAX)
+        return "the prefix or the cursor is too long";
+    if (watch->is_exact && watch->prefix.bytes == 0)
+        return "the watched key is empty";
+    return watch->shard_count >= 1 && watch->shard_count <= POOL_SHARD_SPAN - request->shard % POOL_SHARD_SPAN &&
+                   shard_pool_number(request->shard) <= POOL_NUMBER_MAX
+               ? NULL
+               : "the watched shards are out of range";
+}
+
 /* ---------------------------------------------------------------- the kinds */
 
 /* Whether a kind of request carries a descriptor. */
@@ -165,6 +179,11 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
     [MESSAGE_READ_MAP] = {.body = BODY(FIELD(map_serial, "the map's serial number is not a number"))},
     [MESSAGE_WRITE_MAP] = {.payload_bytes_max = MAP_ENCODED_BYTES_MAX, .body = BODY(
         FIELD(write_map.digest, "the map's digest is malformed"))},
+    [MESSAGE_WATCH] = {.problem = watch_problem, .body = BODY(
+        FIELD(watch.shard_count, "the count of shards is not a 32-bit number"),
+        FIELD_UP_TO(watch.prefix, AREG_KEY_BYTES_MAX, "the prefix is malformed or too long"),
+        FIELD(watch.is_exact, "`is exact` is not a boolean"),
+        FIELD_UP_TO(watch.cursor, WATCH_CURSOR_BYTES_MAX, "the cursor is malformed or too long"))},
 };
 // clang-format on
 
