@@ -396,6 +396,63 @@ typedef void areg_host_fn(const struct areg_host_status *host, void *arg);
 AREG_API enum areg_error areg_ping(struct areg_client *client, const struct areg_op_options *options,
                                    areg_host_fn *each, void *arg) AREG_MUST_USE;
 
+/* ---------------------------------------------------------------- watching */
+
+/** Later releases may add kinds. */
+enum areg_event_kind {
+    AREG_EVENT_PUT = 1,         /* the key has this value */
+    AREG_EVENT_DELETE = 2,      /* the key had a value, and now has none */
+    AREG_EVENT_CURRENT = 3,     /* the watch has caught up: after the first values, and after each outage */
+    AREG_EVENT_UNAVAILABLE = 4, /* the watch may be behind; with a key: only this key cannot be read. It goes on */
+};
+
+struct areg_event {
+    enum areg_event_kind kind;
+    enum areg_error error; /* UNAVAILABLE: why; else AREG_OK */
+    const void *key;       /* NULL if the event concerns the whole watch */
+    size_t key_bytes;
+    const void *data; /* PUT: the value; else NULL */
+    size_t data_bytes;
+    struct areg_tag tag; /* PUT, DELETE: as from areg_get() */
+    const char *detail;  /* of the error; never NULL */
+};
+
+/** Options of a watch; NULL or zeroed for the defaults. */
+struct areg_watch_options {
+    size_t struct_bytes;          /* its size, since later releases add fields; 0 = its size in 0.2.0 */
+    const struct areg_tag *after; /* one key: the tag of a value that the caller has, and needs no event for; or NULL */
+    uint32_t timeout_ms;          /* for each read */
+    bool is_prefix;               /* watch all keys that begin with `key`, which may then be empty */
+    uint8_t reserved[3];          /* must be 0 */
+};
+
+/** One event; lent to the callback until it returns. Return false to stop. It may make blocking calls on the handle. */
+typedef bool areg_event_fn(const struct areg_event *event, void *arg);
+
+/**
+ * Follow a key or a prefix, in any pool: call `each` with the present values, then with AREG_EVENT_CURRENT, and then
+ * with changes. The watch goes on through outages, restarts and reconfigurations.
+ *
+ * Order    Each PUT and DELETE is the result of an atomic read. The events of one key follow the order of its writes.
+ *          They may skip writes, but never the last one. Different keys have no common order.
+ * Returns  AREG_OK if `each` has returned false; AREG_ECANCELED after areg_interrupt(); AREG_EVERSION if too many hosts
+ *          are of a release without watches; AREG_EINVAL (also if the pool is deleted), AREG_EACCES, AREG_ENOMEM.
+ * Cost     One get for each event. An idle watch sends one request to each host in 5 s.
+ */
+AREG_API enum areg_error areg_watch(struct areg_client *client, const void *key, size_t key_bytes,
+                                    const struct areg_watch_options *options, areg_event_fn *each,
+                                    void *arg) AREG_MUST_USE;
+
+/**
+ * Wait until the register has another tag than `*tag`, also through an outage; then it is like areg_get().
+ *
+ * @tag      In: from an earlier read or write, or {0,0}. Out, on AREG_OK and AREG_ENOTFOUND: the new tag.
+ * Returns  AREG_EBUSY if the tag is still the same after `wait_ms`, which may be AREG_FOREVER.
+ */
+AREG_API enum areg_error areg_wait_change(struct areg_client *client, const void *key, size_t key_bytes,
+                                          struct areg_tag *tag, uint32_t wait_ms, const struct areg_op_options *options,
+                                          struct areg_value **value) AREG_MUST_USE;
+
 /* ---------------------------------------------------------------- coordination */
 
 /*
@@ -700,7 +757,7 @@ AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *l
  *          or log take turns. The timeout of a call that waits so starts again while others on its shard succeed. Two
  *          puts or deletes of one key take effect in the order in which they began.
  * NULL     A NULL handle gives AREG_EINVAL, so that a binding can refuse a closed one without a race.
- * Pauses   A call pauses when it has a full batch of keys or records, or a value to update: see areg_call_resume().
+ * Pauses   A call pauses with a full batch of keys or records, events, or a value to update: see areg_call_resume().
  */
 
 /** With the fields of the request that each kind uses, and after "->" those of its result. */
@@ -736,13 +793,17 @@ enum areg_call_kind {
     AREG_CALL_LOG_PREV = 27,      /* position, id, tag, count_max -> records, id */
     AREG_CALL_LOG_TAIL = 28,      /* -> position, trimmed, id */
     AREG_CALL_LOG_TRIM = 29,      /* position */
+    AREG_CALL_WATCH = 30,         /* AREG_CALL_PREFIX, base (as `after`), count_max -> events */
+    AREG_CALL_WAIT_CHANGE = 31,   /* base, wait_ms -> data, tag */
 };
 
-#define AREG_CALL_REPORT 1u /* areg_call_next() returns the call whenever it has paused or ended */
-#define AREG_CALL_BORROW 2u /* `data` and `records` are not copied, and must stay valid until the call has ended */
-#define AREG_CALL_LIMIT 4u  /* AREG_EBUSY if `inflight_max` calls are running */
+#define AREG_CALL_REPORT 1u     /* areg_call_next() returns the call whenever it has paused or ended */
+#define AREG_CALL_BORROW 2u     /* `data` and `records` are not copied, and must stay valid until the call has ended */
+#define AREG_CALL_LIMIT 4u      /* AREG_EBUSY if `inflight_max` calls are running */
+#define AREG_CALL_PREFIX 8u     /* a watch covers all keys that begin with `key` */
+#define AREG_CALL_FAIL_FAST 16u /* an outage ends `wait_ms`: AREG_EUNAVAIL as soon as a read has timed out */
 
-#define AREG_CALL_BATCH_MAX 1024u /* keys or records; a batch of records also ends after 1 MiB */
+#define AREG_CALL_BATCH_MAX 1024u /* keys, records or events; the last two also end a batch after 1 MiB */
 
 /** Copied, with all that it points to. */
 struct areg_call_request {
@@ -805,10 +866,11 @@ struct areg_call {
     uint64_t trimmed;
     uint64_t waiting_count;
     uint64_t taken_count;
-    size_t count; /* of keys, records or jobs */
+    size_t count; /* of keys, records, jobs or events */
     const struct areg_key *keys;
     const struct areg_record *records;
     const struct areg_job_status *jobs;
+    const struct areg_event *events;
 };
 
 /**
