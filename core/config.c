@@ -2,17 +2,18 @@
 
 #include "core/check.h"
 #include "core/digest.h"
+#include "core/tag.h"
 
 #include <string.h>
 
-/* All formats have the same fields, and the third begins with a byte for the kind of pool. A release rejects the
+/* All formats have the same fields, and the third begins with the kind of pool and the floor. A release rejects the
  * formats whose rules it does not know, and so cannot write there. */
 enum { CONFIG_FORMAT = 1, CONFIG_FORMAT_DECIDED = 2, CONFIG_FORMAT_WITH_KIND = 3 };
 enum { KIND_TRANSACTIONAL = 1 };
 
 enum {
     MEMBER_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 32 + 8,
-    CONFIG_FIXED_BYTES_MAX = 2 + 16 + 4 + 4 + 16 + 4 + 2 + 8 + 2 + HOST_ID_BYTES_MAX + 2 + REASON_BYTES_MAX,
+    CONFIG_FIXED_BYTES_MAX = 2 + 8 + 16 + 4 + 4 + 16 + 4 + 2 + 8 + 2 + HOST_ID_BYTES_MAX + 2 + REASON_BYTES_MAX,
 };
 _Static_assert(CONFIG_FIXED_BYTES_MAX + MEMBER_COUNT_MAX * MEMBER_ENCODED_BYTES_MAX <= CONFIG_ENCODED_BYTES_MAX,
                "every possible configuration must fit");
@@ -145,6 +146,7 @@ size_t config_encode(struct config *config, uint8_t *to, size_t room_bytes)
     if (config->is_transactional) {
         bytes_put_u8(&writer, CONFIG_FORMAT_WITH_KIND);
         bytes_put_u8(&writer, KIND_TRANSACTIONAL);
+        bytes_put_u64(&writer, config->floor_z);
     } else {
         bytes_put_u8(&writer, config->is_decided ? CONFIG_FORMAT_DECIDED : CONFIG_FORMAT);
     }
@@ -173,7 +175,8 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
     const uint8_t format = bytes_get_u8(&reader);
     config->is_transactional = format == CONFIG_FORMAT_WITH_KIND && bytes_get_u8(&reader) == KIND_TRANSACTIONAL;
     config->is_decided = format == CONFIG_FORMAT_DECIDED || config->is_transactional;
-    if (format != CONFIG_FORMAT && !config->is_decided)
+    config->floor_z = config->is_transactional ? bytes_get_u64(&reader) : 0;
+    if ((format != CONFIG_FORMAT && !config->is_decided) || config->floor_z >= TAG_Z_MAX)
         return AREG_EINVAL;
     bytes_get_raw(&reader, config->cluster.bytes, sizeof config->cluster.bytes);
     config->shard = bytes_get_u32(&reader);

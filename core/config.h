@@ -38,6 +38,7 @@ struct config {
     bool is_transactional; /* decided, with attributes, and changes drop its tombstones; all successors are, too */
     uint8_t member_count;  /* = code.n */
     struct member members[MEMBER_COUNT_MAX];
+    uint64_t floor_z; /* core/floor.h; 0 unless it is transactional */
     uint64_t time_ns; /* since 1970; of c0: 0 */
     char author[HOST_ID_BYTES_MAX + 1];
     char reason[REASON_BYTES_MAX + 1];

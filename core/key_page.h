@@ -13,6 +13,7 @@ struct listed_key {
     struct slice key; /* borrowed from the page */
     struct tag tag;
     bool is_tombstone;
+    bool is_confirmed;     /* exactly this tombstone; only for the workers of a transactional successor */
     struct tag stored_tag; /* decided registers: the entry's tag, while `tag` is its version; else zero */
     bool has_size;         /* only if the request asks for sizes, and never from hosts before release 0.2.0 */
     uint32_t value_bytes;

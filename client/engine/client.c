@@ -209,6 +209,7 @@ static void submit_write(struct client *client, struct operation *operation, con
     }
     operation->write.is_conditional = op->is_conditional;
     operation->write.expected_tag = op->expected_tag;
+    operation->write.is_zero_exact = op->is_zero_exact;
     operation->write.tag_floor = op->tag_floor;
     operation->write.newest = TAG_ZERO;
     operation->write.full = (struct voters){0};

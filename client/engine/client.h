@@ -109,6 +109,7 @@ struct client_op {
     struct slice genesis_value;   /* PUT: counted; if not empty, it replaces `value` in a pool of the cluster file */
     bool is_conditional;          /* PUT, DEL */
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
+    bool is_zero_exact;           /* an `expected_tag` of zero matches no other floor tag (core/floor.h) */
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
     bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
     bool needs_transactional;     /* likewise, unless it is transactional */

@@ -221,6 +221,7 @@ struct decision {
     struct tag newest;        /* the largest tag of an entry that was seen */
     struct tag dead_min;      /* after a granted claim: the tag that follows the one it has found */
     struct tag version_floor; /* of a rescue: a value with a smaller version gets a new one */
+    struct tag base_floor;    /* the floor of the last configuration in which the base has matched an absent key */
     struct attempts attempts;
     bool is_granted;   /* the last step was a claim that a quorum has granted */
     bool is_inherited; /* `carried` is the predecessor's value, or shows that it has none */
@@ -298,6 +299,7 @@ struct operation {
             struct slice genesis_value; /* counted; until the shard is known */
             struct client_cut cut;      /* the value's digest, and its fragments if the caller encoded it */
             bool is_conditional;
+            bool is_zero_exact;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
             struct tag tag_floor;    /* the caller's; the new tag will be larger, */
             struct tag newest;       /* and larger than the largest tag seen so far */
