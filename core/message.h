@@ -242,6 +242,7 @@ struct watch_request {
     struct slice prefix;
     bool is_exact;       /* only the key that equals the prefix */
     struct slice cursor; /* of this host's last reply, and opaque; empty: begin */
+    bool is_prompt;      /* do not hold it */
 };
 
 struct request {

@@ -5,6 +5,7 @@
 #include "sim/inside.h"
 
 #include "server/replica/note.h"
+#include "sim/watch_hosts.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -491,7 +492,7 @@ void host_wake(struct sim *sim, uint32_t host_index)
         return;
     connection_grant(sim, host_index);
     begin_batch(sim, host_index);
-    uint64_t local_ns = room_wake_ns(host->room);
+    uint64_t local_ns = u64_min(watch_hosts_answer(sim, host_index), room_wake_ns(host->room));
     if (!host->txn && sweep_ns(sim, host_index) < local_ns)
         local_ns = sweep_ns(sim, host_index);
     if (local_ns == UINT64_MAX)
@@ -530,7 +531,9 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
         if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request))
             continue;
         const struct reply busy = reply_for(&request, REPLY_BUSY);
-        if (message_is_read_only(request.kind))
+        if (request.kind == MESSAGE_WATCH)
+            watch_hosts_take(sim, from, &request);
+        else if (message_is_read_only(request.kind))
             answer_read(sim, &request, from);
         else if (host->waiting_count + write_count < sim->queue_max)
             writes[write_count++] = request;
@@ -565,6 +568,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     CHECK(store_commit(txn) == AREG_OK);
     publish_configs(host);
     host->life++;
+    watch_hosts_start(sim, host_index);
     host->wake_ns = UINT64_MAX;
     trace(sim, TRACE_HOST_UP, host_index, host->life, 0, 0);
     watch_disk(sim, host_index);
@@ -590,6 +594,8 @@ static void end_process(struct sim *sim, struct sim_host *host)
     sim->report->rebuilt_count += status.counters.fragment_count;
     tasks_destroy(host->tasks);
     host->tasks = NULL;
+    watchers_destroy(host->watchers, NULL);
+    host->watchers = NULL;
     replica_destroy(host->replica);
     host->replica = NULL;
     config_snapshot_unref(host->snapshot);

@@ -315,6 +315,7 @@ struct sim_host {
     struct store *store;
     struct replica *replica; /* NULL: the process is down */
     struct config_snapshot *snapshot;
+    struct watchers *watchers;
     bool has_links;    /* false: the process supports only version 1 of the protocol */
     struct room *room; /* receive memory, shared by its links */
     uint32_t life;

@@ -281,6 +281,7 @@ struct plant_info {
     bool needs_calls;           /* it shows only in a run with calls */
     bool needs_disaster;        /* it shows only in a run with a disaster */
     bool needs_map;             /* it shows only in a run with many hosts and a map */
+    bool needs_watchers;        /* it shows only to a watcher */
 };
 
 const struct plant_info *plant_info(enum plant plant);

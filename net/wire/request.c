@@ -183,7 +183,8 @@ static const struct request_kind kinds[MESSAGE_KIND_MAX + 1] = {
         FIELD(watch.shard_count, "the count of shards is not a 32-bit number"),
         FIELD_UP_TO(watch.prefix, AREG_KEY_BYTES_MAX, "the prefix is malformed or too long"),
         FIELD(watch.is_exact, "`is exact` is not a boolean"),
-        FIELD_UP_TO(watch.cursor, WATCH_CURSOR_BYTES_MAX, "the cursor is malformed or too long"))},
+        FIELD_UP_TO(watch.cursor, WATCH_CURSOR_BYTES_MAX, "the cursor is malformed or too long"),
+        FIELD(watch.is_prompt, "`is prompt` is not a boolean"))},
 };
 // clang-format on
 

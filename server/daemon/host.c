@@ -414,7 +414,8 @@ static enum areg_error create_heartbeat(struct host *host, struct store_txn *txn
         .list = host->first_list,
     };
     struct seed seed;
-    enum areg_error error = draw_id(&options.fence.run);
+    enum areg_error error = draw_id(&host->run);
+    options.fence.run = host->run;
     options.wall_ns = clock_wall_ns();
     if (error == AREG_OK)
         error = heartbeat_create(&host->heartbeat, &options, txn, clock_now_ns());
@@ -631,4 +632,20 @@ void host_fail(const struct host *host, const char *doing, enum areg_error error
         doing, store_error_sentence(error));
     log_flush(host->log);
     _exit(1);
+}
+
+struct hello_reply host_hello(const struct host *host)
+{
+    return (struct hello_reply){.host = host->id,
+                                .incarnation = host->incarnation,
+                                .version_min = PROTOCOL_VERSION,
+                                .version_max = PROTOCOL_VERSION};
+}
+
+struct slice host_encode_cluster(const struct host *host)
+{
+    struct buffer *room = host->cluster->host_count > 0 ? buffer_create(CLUSTER_ENCODED_BYTES_MAX) : NULL;
+    if (!room)
+        return (struct slice){0};
+    return slice_of(room, 0, cluster_encode(host->cluster, buffer_at(room), CLUSTER_ENCODED_BYTES_MAX));
 }

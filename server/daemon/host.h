@@ -24,6 +24,7 @@ enum { HOST_WHY_BYTES = 512 };
 struct host {
     struct host_id id;
     uint64_t incarnation;
+    uint64_t run; /* random, drawn at each start */
     uint64_t started_ns;
     pthread_mutex_t settings_lock;
     struct settings settings;    /* under that lock: see host_settings() */
@@ -113,6 +114,11 @@ static inline bool host_is_fenced(const struct host *host)
     const enum fence_state state = host_fence_state(host);
     return state == FENCE_WENT_BACK || state == FENCE_DAMAGED;
 }
+
+/** The body of a HELLO that does not come from the replica. */
+struct hello_reply host_hello(const struct host *host);
+/** The cluster map, counted; empty for a damaged host that had it only in its store, and without memory. */
+struct slice host_encode_cluster(const struct host *host);
 
 /** Log that the host is fenced, with the cause and the remedies. */
 void host_tell_fenced(const struct host *host, const char *why);

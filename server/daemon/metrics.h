@@ -14,6 +14,7 @@
 #include "server/daemon/allow_driver.h"
 #include "server/daemon/refusals.h"
 #include "server/daemon/work.h"
+#include "server/replica/watchers.h"
 #include "server/tasks/tasks.h"
 
 /** What the network thread has counted. */
@@ -37,6 +38,7 @@ struct metrics {
     struct work_figures queue;
     struct writer_figures writer;
     struct service_figures service;
+    struct watch_figures watch;
     struct net_counters net;
     struct task_status repair;
     struct allow_status allow;
@@ -212,6 +214,12 @@ static const struct metric METRICS[] = {
     COUNTER("service.malformed", "", service.malformed_count, "malformed packets"),
     COUNTER("service.other_versions", "", service.version_count, "packets of other versions of the protocol"),
     COUNTER("service.unsupported", "", service.unsupported_count, "requests of a later release's kind; since 0.2.0"),
+    GAUGE("watch.held", "", watch.held_count, "requests of watchers that wait for a change; since 0.2.0"),
+    COUNTER("watch.requests", "", watch.request_count, "requests of watchers; since 0.2.0"),
+    COUNTER("watch.overruns", "", watch.overrun_count,
+        "listings for watchers that were further behind than the host remembers; since 0.2.0"),
+    COUNTER("watch.crowded", "", watch.crowded_count,
+        "requests that could not wait, because 16,384 others did; these watchers poll; since 0.2.0"),
     COUNTER("net.packets_in", "", net.packets_received, "packets received"),
     COUNTER("net.packets_out", "", net.packets_sent, "packets sent"),
     COUNTER("net.packets_unsent", "", net.packets_unsent, "packets dropped: the other end was gone or too slow"),

@@ -5,6 +5,7 @@
 #include "net/server/tcp_server.h"
 #include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/peers.h"
+#include "server/daemon/watch_driver.h"
 #include "server/replica/guard.h"
 
 #include <stdatomic.h>
@@ -31,6 +32,7 @@ struct service {
     struct heartbeat_driver *heartbeat;
     struct refusals *refusals;
     struct peers *peers;
+    struct watch_driver watches;
     struct config_snapshot *hinted; /* the configurations that peers were told of */
     struct work_queue *jobs;        /* for the writer */
     struct work_queue *requests;    /* for tasks */
@@ -131,12 +133,13 @@ static void send_replies(struct service *service)
 {
     take_done(service);
     hint_clients(service);
+    watch_driver_answer(&service->watches, service->now_ns);
     peers_send(service->peers, service->now_ns);
 }
 
 /**
  * On the writer's thread, after a commit. If the network thread sleeps, it has no snapshot open, and the writer sends
- * the replies in its place. It is still woken if it has to stop, or to poll for peers that wait for room.
+ * the replies in its place. It is still woken if it has to stop, or to go on for peers that wait.
  */
 static void send_written(void *arg)
 {
@@ -145,7 +148,7 @@ static void send_written(void *arg)
     if (!atomic_load(&service->is_stopping) && tcp_server_borrow(service->server)) {
         service->now_ns = clock_now_ns();
         send_replies(service);
-        must_wake = peers_are_waiting(service->peers);
+        must_wake = peers_are_waiting(service->peers) || watch_driver_wait_ms(&service->watches, -1) == 0;
         tcp_server_give_back(service->server);
     }
     if (must_wake)
@@ -168,6 +171,7 @@ static void take_sample(struct service *service, struct store_txn *txn, bool sho
     char heard[STATUS_BYTES_MAX / 16 * 7];
     struct metrics *sample = &whole->metrics;
     *sample = (struct metrics){.service = service->figures,
+                               .watch = watch_driver_figures(&service->watches),
                                .net = *tcp_server_counters(service->server),
                                .address = tcp_server_address(service->server),
                                .fence_why = txn ? fence_why : host->damage};
@@ -354,15 +358,13 @@ static void take_scrub(struct service *service, const struct sender *from, const
     add_reply(service, from->peer, &reply);
 }
 
-/* ---------------------------------------------------------------- the fence */
-
-static struct hello_reply hello_of(const struct host *host)
+static void take_watch(struct service *service, const struct sender *from, const struct request *request)
 {
-    return (struct hello_reply){.host = host->id,
-                                .incarnation = host->incarnation,
-                                .version_min = PROTOCOL_VERSION,
-                                .version_max = PROTOCOL_VERSION};
+    if (!watch_driver_take(&service->watches, from->peer, request))
+        answer_busy(service, from->peer, request);
 }
+
+/* ---------------------------------------------------------------- the fence */
 
 static void answer_fenced(struct service *service, struct peer *from, const struct request *request)
 {
@@ -388,23 +390,14 @@ static void answer_hello(struct service *service, const struct sender *from, con
     slice_unref(&reply.payload);
 }
 
-/** Counted; empty for a joined host, which had it in its store, and without memory. */
-static struct slice encode_known_cluster(const struct cluster *cluster)
-{
-    struct buffer *room = cluster->host_count > 0 ? buffer_create(CLUSTER_ENCODED_BYTES_MAX) : NULL;
-    if (!room)
-        return (struct slice){0};
-    return slice_of(room, 0, cluster_encode(cluster, buffer_at(room), CLUSTER_ENCODED_BYTES_MAX));
-}
-
 /** With the cluster map, admins see the damage even if all hosts have it. */
 static void answer_damaged(struct service *service, struct peer *from, const struct request *request)
 {
     struct reply reply = {.kind = request->kind, .op = request->op, .phase = request->phase, .fence = FENCE_DAMAGED};
     if (request->kind == MESSAGE_HELLO) {
-        reply.hello = hello_of(service->host);
+        reply.hello = host_hello(service->host);
         if (request->hello.wants_cluster)
-            reply.payload = encode_known_cluster(service->host->cluster);
+            reply.payload = host_encode_cluster(service->host);
         add_reply(service, from, &reply);
         slice_unref(&reply.payload);
     } else if (request->kind != MESSAGE_STATUS) {
@@ -422,6 +415,7 @@ static void (*const HANDLERS[MESSAGE_KIND_MAX + 1])(struct service *, const stru
     [MESSAGE_HELLO] = answer_hello,
     [MESSAGE_ALLOW] = answer_allow,
     [MESSAGE_SCRUB] = take_scrub,
+    [MESSAGE_WATCH] = take_watch,
 };
 
 static void answer_unsupported(struct service *service, struct peer *from, const struct request *request)
@@ -473,7 +467,7 @@ static void note_malformed(struct service *service, const char *why)
 /** Tell a peer of another version which ones we speak. */
 static void answer_version(struct service *service, struct peer *from)
 {
-    const struct reply reply = {.kind = MESSAGE_HELLO, .status = REPLY_VERSION, .hello = hello_of(service->host)};
+    const struct reply reply = {.kind = MESSAGE_HELLO, .status = REPLY_VERSION, .hello = host_hello(service->host)};
     service->figures.version_count++;
     add_reply(service, from, &reply);
 }
@@ -602,7 +596,8 @@ static void finish(struct service *service)
 
 static void wait_for_packets(struct service *service)
 {
-    tcp_server_wait(service->server, peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1);
+    const int wait_ms = peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1;
+    tcp_server_wait(service->server, watch_driver_wait_ms(&service->watches, wait_ms));
     const uint64_t pause_ns = peers_pause_ns(service->peers, clock_now_ns());
     if (pause_ns > 0)
         nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
@@ -632,6 +627,7 @@ static void free_parts(struct service *service, uint32_t linger_ms)
         take_done(service);
     tcp_server_close(service->server, linger_ms);
     refusals_destroy(service->refusals);
+    watch_driver_fini(&service->watches);
     peers_destroy(service->peers);
     config_snapshot_unref(service->hinted);
     work_queue_destroy(service->jobs);
@@ -687,6 +683,9 @@ static enum areg_error start(struct service *service, const char *address, char 
     service->done = done_queue_create();
     service->peers = peers_create(service->server, settings.memory_bytes, service->host->incarnation ^ clock_now_ns());
     if (!service->done || !service->peers || start_clients(service) != AREG_OK)
+        return AREG_ENOMEM;
+    service->watches = (struct watch_driver){service->host, service->peers, .heartbeat = service->heartbeat};
+    if (!watch_driver_init(&service->watches))
         return AREG_ENOMEM;
     const struct writer_options options = {
         .host = service->host,

@@ -302,10 +302,11 @@ static void hand_back(struct writer *writer, struct job *jobs)
         }
     }
     struct delivery *deliveries = outbox_take(writer->outbox);
-    if (!done)
-        return;
-    done_queue_put(writer->with.done, done, deliveries);
-    writer->with.notify(writer->with.arg);
+    const struct replica *replica = writer->with.host->replica;
+    if (done)
+        done_queue_put(writer->with.done, done, deliveries);
+    if (done || (replica && replica_has_hints(replica)))
+        writer->with.notify(writer->with.arg);
 }
 
 /** Returns whether there is a new snapshot. Without memory for it, the writer tries again soon. */

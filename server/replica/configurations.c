@@ -123,6 +123,7 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
     if (error != AREG_OK)
         return error;
     replica->changes_configs = true;
+    hint_feed_add_change(&replica->hints, joined.shard, slot, HINT_CONFIG);
     const unsigned member_index = (unsigned)config_member_index(&joined, &replica->host);
     return memberships_join(memberships, &joined, slot, member_index) ? AREG_OK : AREG_ENOMEM;
 }
@@ -174,6 +175,8 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     if (!effect.is_news)
         return AREG_OK;
     replica->changes_configs = true;
+    const struct membership *own = memberships_find(memberships, final.shard, final.id);
+    hint_feed_add_change(&replica->hints, final.shard, own ? own->slot : 0, HINT_CONFIG);
     error = configurations_touch(replica, final.shard);
     if (error == AREG_OK)
         error = keep_on_finalize(memberships, txn, &final, earlier);
@@ -214,6 +217,7 @@ static enum areg_error note_registered(struct replica *replica, const struct sea
         return error;
     incarnations[seat->member_index] = replica->incarnation;
     replica->changes_configs = true;
+    hint_feed_add_change(&replica->hints, found->shard, seat->slot, HINT_CONFIG);
     error = store_incarnations_put(seat->txn, seat->slot, incarnations);
     if (error == AREG_OK)
         memberships_speak(&replica->memberships, found);
@@ -229,6 +233,8 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
     enum areg_error error = AREG_OK;
     switch (request->kind) {
     case MESSAGE_WRITE_CONFIG:
+        if (reply->next.status == LINK_NONE)
+            hint_feed_add_change(&replica->hints, request->shard, seat->slot, HINT_SUCCESSOR);
         error = config_answer_write(seat, request, reply, &effect);
         break;
     case MESSAGE_PREPARE:

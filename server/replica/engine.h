@@ -1,11 +1,12 @@
 /*
  * Internals of the replica, shared only by its own files: replica.c answers requests, configurations.c joins and
  * retires configurations, map_copy.c stores the map, pages.c lists keys, upkeep.c deletes old data in the background,
- * and mend.c records damage and its repair.
+ * mend.c records damage and its repair, and watchers.c takes its hints.
  */
 #ifndef SERVER_REPLICA_ENGINE_H
 #define SERVER_REPLICA_ENGINE_H
 
+#include "server/replica/hints.h"
 #include "server/replica/memberships.h"
 #include "server/replica/replica.h"
 #include "server/replica/sweep.h"
@@ -67,6 +68,7 @@ struct replica {
     struct memberships memberships;
     struct counters *counters; /* the only part that a reading thread changes */
     struct suspects suspects;
+    struct hint_feed hints;
 
     /* Used only by the writer thread. */
     struct sweep_queue sweep;

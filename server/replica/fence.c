@@ -162,7 +162,7 @@ bool fence_admits(const struct fence *fence, const struct request *request)
     if (fence_admits_all(fence) || admission == ADMIT_ALWAYS)
         return true;
     if (fence->state == FENCE_WENT_BACK)
-        return false;
+        return request->kind == MESSAGE_WATCH && PLANTED(PLANT_WATCH_TRUSTS_FENCED);
     if (admission == ADMIT_STARTING || PLANTED(PLANT_SERVES_UNJUDGED))
         return true;
     /*

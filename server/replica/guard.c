@@ -8,7 +8,7 @@
 
 static bool concerns_registers(const struct request *request)
 {
-    return request->kind == MESSAGE_LIST_KEYS || request_has_key(request);
+    return request->kind == MESSAGE_LIST_KEYS || request->kind == MESSAGE_WATCH || request_has_key(request);
 }
 
 static bool covers_key(const struct grant_limits *limits, struct slice key)
@@ -31,6 +31,15 @@ static bool covers_pool(const struct grant_limits *limits, const struct map *map
     return map && !pool && map_has_dropped(map, shard);
 }
 
+/* The pools of the cluster file lie side by side, so the shards of a WATCH may reach into another one. */
+static bool covers_watch(const struct grant_limits *limits, const struct map *map, const struct request *request)
+{
+    for (uint32_t i = 0; i < request->watch.shard_count; i++)
+        if (!covers_pool(limits, map, request->shard + i))
+            return false;
+    return covers_key(limits, request->watch.prefix);
+}
+
 /* Every key may read the map, and only admins and hosts may write it. */
 static enum role role_in(const struct grant *grant, uint32_t shard)
 {
@@ -46,6 +55,8 @@ enum denial guard_judge(const struct grant *grant, const struct map *map, const 
     if (grant->prefix_count == 0 || request->shard == MAP_SHARD || !concerns_registers(request))
         return DENIAL_NONE;
     const struct grant_limits limits = grant_limits(grant);
+    if (request->kind == MESSAGE_WATCH)
+        return covers_watch(&limits, map, request) ? DENIAL_NONE : DENIAL_PREFIX;
     const struct slice key = request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key;
     return covers_pool(&limits, map, request->shard) && covers_key(&limits, key) ? DENIAL_NONE : DENIAL_PREFIX;
 }

@@ -64,6 +64,12 @@ static enum areg_error replace(const struct seat *seat, const struct request *no
     return store_register_put(seat->txn, seat->slot, note->key, held);
 }
 
+static void hint(struct replica *replica, const struct seat *seat, const struct request *note)
+{
+    if (!PLANTED(PLANT_WATCH_SKIPS_REPAIRS))
+        hint_feed_add_entry(&replica->hints, note->shard, seat->slot, note->key, &note->mend.entry);
+}
+
 /* Like a put-data that arrives late. In a decided configuration it ignores promises, so its tag must be complete. */
 static enum areg_error add(struct replica *replica, const struct membership *membership, const struct seat *seat,
                            uint64_t now_ns, const struct request *note)
@@ -76,6 +82,8 @@ static enum areg_error add(struct replica *replica, const struct membership *mem
     if (error != AREG_OK || effect.is_refused)
         return error;
     upkeep_count_trims(replica, &effect);
+    if (!effect.is_stale)
+        hint(replica, seat, note);
     const struct tag confirmed = tag_max(effect.superseded, mend->is_complete ? mend->entry.tag : TAG_ZERO);
     if (!tag_is_zero(confirmed))
         upkeep_plan_sweep(replica, membership, note->key, confirmed, now_ns);
@@ -100,5 +108,9 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
         return AREG_OK;
     struct stored_entry *stored = find_entry(&held, note->mend.entry.tag);
     seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, note->key);
-    return stored ? replace(&seat, note, &held, stored) : add(replica, membership, &seat, now_ns, note);
+    if (!stored)
+        return add(replica, membership, &seat, now_ns, note);
+    if (stored->entry.flags & ENTRY_DAMAGED) /* A watcher may have found the value lost. */
+        hint(replica, &seat, note);
+    return replace(&seat, note, &held, stored);
 }

@@ -84,6 +84,7 @@ void replica_destroy(struct replica *replica)
         return;
     sweep_fini(&replica->sweep);
     suspects_fini(&replica->suspects);
+    hint_feed_fini(&replica->hints);
     slice_unref(&replica->cluster_map);
     memberships_fini(&replica->memberships);
     config_snapshot_unref(replica->snapshot);
@@ -146,6 +147,7 @@ static enum areg_error answer_hello(const struct replica *replica, const struct 
                                         .version_min = PROTOCOL_VERSION,
                                         .version_max = PROTOCOL_VERSION,
                                         .knows_maps = true,
+                                        .knows_watch = true,
                                         .map_serial = atomic_load(&replica->map.serial),
                                         .copy_serial = atomic_load(&replica->map.stored)->serial};
     if (request->hello.wants_cluster)
@@ -290,6 +292,8 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     replica->counters->uncommitted.puts++;
     replica->counters->uncommitted.put_bytes += request->payload.bytes;
     replica->counters->uncommitted.puts_stale += effect.is_stale;
+    if (!effect.is_stale)
+        hint_feed_add_entry(&replica->hints, membership->shard, membership->slot, request->key, entry);
     note_effect(replica, membership, request->key, &effect, now_ns);
     return AREG_OK;
 }
@@ -346,6 +350,8 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
         counters->full++;
         reply->status = REPLY_FULL;
     }
+    if (reply->adopt.is_adopted)
+        hint_feed_add_entry(&replica->hints, membership->shard, membership->slot, request->key, &request->adopt.entry);
     note_effect(replica, membership, request->key, &effect.put, now_ns);
     return AREG_OK;
 }
@@ -409,6 +415,7 @@ void replica_settle(struct replica *replica, bool is_committed)
     memberships_settle(&replica->memberships, is_committed);
     map_copy_settle(replica, is_committed);
     suspects_publish(&replica->suspects);
+    hint_feed_settle(&replica->hints, is_committed); /* after the memberships that they name */
     if (is_committed) {
         count_committed(replica->counters);
         count_memberships(replica);
@@ -450,6 +457,11 @@ bool replica_has_news_for_worker(const struct replica *replica)
 struct suspects *replica_suspects(struct replica *replica)
 {
     return &replica->suspects;
+}
+
+bool replica_has_hints(const struct replica *replica)
+{
+    return hint_feed_has_news(&replica->hints);
 }
 
 /* ---------------------------------------------------------------- counters */

@@ -115,6 +115,8 @@ bool replica_damage_note(const struct request *request, const struct reply *repl
 /** What the mender should look at. Lent for the life of the replica. After a commit, wake the mender if there is any.
  */
 struct suspects *replica_suspects(struct replica *replica);
+/** Any thread: whether commits wait for watchers_collect(). */
+bool replica_has_hints(const struct replica *replica);
 
 /** The name under which the store keeps the payload of MESSAGE_SCRUBBED. */
 #define REPLICA_SCRUB_NAME "scrub"
