@@ -377,6 +377,41 @@ typedef bool areg_key_fn(const void *key, size_t key_bytes, struct areg_tag tag,
 AREG_API enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t prefix_bytes,
                                    const struct areg_op_options *options, areg_key_fn *each, void *arg) AREG_MUST_USE;
 
+/** One key of a scan. */
+struct areg_entry {
+    const void *key;
+    size_t key_bytes;
+    struct areg_tag tag;
+    const void *data; /* empty unless the scan wants values */
+    size_t data_bytes;
+    /* The value is unreadable: AREG_ECORRUPT (lost), AREG_EACCES (such as for an unknown value key), AREG_EVERSION. */
+    enum areg_error error;
+    const char *detail; /* of the error; never NULL */
+};
+
+/** One entry; lent to the callback until it returns. Return false to stop. */
+typedef bool areg_entry_fn(const struct areg_entry *entry, void *arg);
+
+/** Options of a scan; NULL or zeroed for the defaults. */
+struct areg_scan_options {
+    size_t struct_bytes; /* its size, since later releases add fields; 0 = its first size */
+    const void *start;   /* leave out the keys before this one; borrowed */
+    size_t start_bytes;
+    uint32_t limit;      /* of entries; 0 = none */
+    uint32_t timeout_ms; /* for each page of keys, and each value */
+    bool wants_values;
+    bool wants_unreadable; /* `each` also gets entries with an `error`; otherwise that error ends the scan */
+    uint8_t reserved[6];   /* must be 0 */
+};
+
+/**
+ * Like areg_list(), with a first key, a limit and values. Each value is an atomic read, and a key that has lost its
+ * value to a delete by then is left out. The scan reads up to 64 values, or about 16 MiB, ahead of `each`.
+ */
+AREG_API enum areg_error areg_scan(struct areg_client *client, const void *prefix, size_t prefix_bytes,
+                                   const struct areg_scan_options *options, areg_entry_fn *each,
+                                   void *arg) AREG_MUST_USE;
+
 /** How one host answered a ping. */
 struct areg_host_status {
     const char *id;      /* "s1" */
@@ -795,6 +830,8 @@ enum areg_call_kind {
     AREG_CALL_LOG_TRIM = 29,      /* position */
     AREG_CALL_WATCH = 30,         /* AREG_CALL_PREFIX, base (as `after`), count_max -> events */
     AREG_CALL_WAIT_CHANGE = 31,   /* base, wait_ms -> data, tag */
+    AREG_CALL_SCAN = 40,          /* key: the prefix; data: the start; count_max: the limit -> entries */
+    AREG_CALL_SCAN_KEYS = 41,     /* the same without values */
 };
 
 #define AREG_CALL_REPORT 1u     /* areg_call_next() returns the call whenever it has paused or ended */
@@ -871,6 +908,7 @@ struct areg_call {
     const struct areg_record *records;
     const struct areg_job_status *jobs;
     const struct areg_event *events;
+    const struct areg_entry *entries;
 };
 
 /**

@@ -88,4 +88,16 @@ void key_merge_begin(struct machine *machine);
 void key_merge_submitted(struct machine *machine);
 void key_merge_fini(struct machine *machine);
 
+/* ---------------------------------------------------------------- scan.c */
+
+void scan_begin(struct machine *machine);
+/** The key after which a listing begins, so that it includes `start`. It points into `start` or `room`. */
+struct slice scan_key_before(struct slice start, uint8_t room[KEY_SORT_RAW_BYTES_MAX]);
+/** Offer the next key, which is borrowed until the listing goes on. False: the batch is full without it. */
+bool scan_add(struct machine *machine, const struct listed_key *listed);
+/** Read and show the batch. `then` goes on with the listing; NULL: the listing has ended. */
+void scan_deliver(struct machine *machine, machine_then_fn *then);
+void scan_submitted(struct machine *machine);
+void scan_fini(struct machine *machine);
+
 #endif

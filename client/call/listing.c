@@ -148,6 +148,15 @@ static void make_batch(struct machine *machine)
     machine_end(machine, AREG_OK, "");
 }
 
+static void make_scan_batch(struct machine *machine)
+{
+    struct key_merge *merge = machine->merge;
+    heap_build(merge);
+    while (merge->heap_count > 0 && scan_add(machine, &merge->heap[0]->head) && pop_key(merge))
+        continue;
+    scan_deliver(machine, merge->heap_count > 0 ? after_batch : NULL);
+}
+
 const struct listed_key *machine_listed_keys(const struct machine *machine)
 {
     return machine->merge ? machine->merge->listed : NULL;
@@ -215,6 +224,8 @@ static void fetch_pages(struct machine *machine)
         machine_submit(machine, op, after_page);
     } else if (merge->asked_count > 0) {
         machine->step.kind = MACHINE_AWAIT;
+    } else if (machine->scan) {
+        make_scan_batch(machine);
     } else {
         make_batch(machine);
     }
@@ -246,10 +257,12 @@ static bool add_streams(struct machine *machine, const struct cluster *cluster)
     const struct list_options *options = &machine->list_options;
     const uint32_t shard_count = cluster ? cluster->shard_count : options->shard_count;
     struct key_merge *merge = machine->merge;
-    struct slice after = slice_copy(machine->data);
+    uint8_t room[KEY_SORT_RAW_BYTES_MAX];
+    const struct slice before = machine->scan ? scan_key_before(machine->data, room) : machine->data;
+    struct slice after = slice_copy(before);
     merge->streams = calloc(shard_count, sizeof *merge->streams);
     merge->heap = calloc(shard_count, sizeof(struct key_stream *));
-    if (!merge->streams || !merge->heap || after.bytes != machine->data.bytes) {
+    if (!merge->streams || !merge->heap || after.bytes != before.bytes) {
         slice_unref(&after);
         return false;
     }

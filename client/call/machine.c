@@ -38,7 +38,7 @@ static void set_step(struct machine *machine, enum machine_step_kind kind, uint6
 void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
-    op.needs_decided = machine->request.kind > AREG_CALL_LIST;
+    op.needs_decided = machine->request.kind > AREG_CALL_LIST && !machine->scan;
     machine->step.op = op;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
 }
@@ -165,7 +165,9 @@ void machine_submitted(struct machine *machine)
 {
     CHECK(machine->step.kind == MACHINE_SUBMIT);
     set_step(machine, MACHINE_AWAIT, UINT64_MAX, machine->then);
-    if (machine->merge)
+    if (machine->scan && machine->step.op.kind == CLIENT_GET)
+        scan_submitted(machine);
+    else if (machine->merge)
         key_merge_submitted(machine);
 }
 
@@ -261,10 +263,12 @@ static const char *fault_of(const struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
     const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
-    if (kind < AREG_CALL_GET || kind > AREG_CALL_LOG_TRIM)
+    if (kind < AREG_CALL_GET || (kind > AREG_CALL_LOG_TRIM && !call_is_listing(kind)))
         return "this kind of call needs a later release of the library";
-    if (kind == AREG_CALL_LIST && ((!has_key && request->key_bytes > 0) || request->data_bytes > AREG_KEY_BYTES_MAX))
+    if (call_is_listing(kind) && !has_key && request->key_bytes > 0)
         return "a prefix must have 0..1024 bytes";
+    if (call_is_listing(kind) && request->data_bytes > AREG_KEY_BYTES_MAX)
+        return "the key at which a listing starts must have 0..1024 bytes";
     if (kind != AREG_CALL_LIST && kind < AREG_CALL_LOG_APPEND && !has_key)
         return "a key must have 1..1024 bytes";
     if (request->base && kind != AREG_CALL_PUT && kind != AREG_CALL_DEL)
@@ -285,6 +289,8 @@ static void begin(struct machine *machine)
         access_begin(machine);
     else if (kind == AREG_CALL_LIST)
         key_merge_begin(machine);
+    else if (call_is_listing(kind))
+        scan_begin(machine);
     else if (kind == AREG_CALL_CREATE)
         create_begin(machine);
     else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP)
@@ -333,6 +339,7 @@ void machine_fini(struct machine *machine)
 {
     logs_fini(machine);
     key_merge_fini(machine);
+    scan_fini(machine);
     free(machine->jobs);
     slice_unref(&machine->next);
     slice_unref(&machine->value);

@@ -121,8 +121,15 @@ struct machine {
     struct areg_job_status *jobs;
     struct log_reader *log;
     struct key_merge *merge;
+    struct scan *scan;
     char detail[256];
 };
+
+/** Whether such a call lists keys. It then runs up to MACHINE_SLOT_COUNT operations at once. */
+static inline bool call_is_listing(enum areg_call_kind kind)
+{
+    return kind == AREG_CALL_LIST || kind == AREG_CALL_SCAN || kind == AREG_CALL_SCAN_KEYS;
+}
 
 /** AREG_EINVAL, AREG_ETOOBIG or AREG_ENOMEM, with `detail`; call machine_fini() in any case. `machine` must not move.
  */

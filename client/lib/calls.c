@@ -363,7 +363,7 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     ring_init(&call->reported, call);
     ring_init(&call->queued, call);
     ring_init(&call->turn_waiters, NULL);
-    call->slots = request.kind == AREG_CALL_LIST ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
+    call->slots = call_is_listing(request.kind) ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
     if (!call->slots || (copies && !copy_records(call, &request)))
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
     const enum areg_error error = machine_init(&call->machine, &request, &options, calls_time());

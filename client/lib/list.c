@@ -1,8 +1,11 @@
 #include "client/lib/list.h"
 
 #include "client/lib/calls.h"
+#include "core/key.h"
 
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 struct listing {
     struct blocking_call blocking;
@@ -73,4 +76,48 @@ enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t
            each(listed.key.at, listed.key.bytes, (struct areg_tag){listed.tag.z, listed.tag.w}, arg))
         continue;
     return error && error != AREG_ENOTFOUND ? error : handle_detail(client, AREG_OK, "");
+}
+
+/* ---------------------------------------------------------------- scans */
+
+static enum areg_error refuse_entry(struct areg_client *client, const struct areg_entry *entry)
+{
+    char key[KEY_TEXT_BYTES];
+    char detail[sizeof client->detail];
+    snprintf(detail, sizeof detail, "the scan has stopped at %s (wants_unreadable lets it go on): %s",
+             key_print(slice_borrow(entry->key, entry->key_bytes), key), entry->detail);
+    return handle_detail(client, entry->error, detail);
+}
+
+enum areg_error areg_scan(struct areg_client *client, const void *prefix, size_t prefix_bytes,
+                          const struct areg_scan_options *options, areg_entry_fn *each, void *arg)
+{
+    __attribute__((cleanup(blocking_fini))) struct blocking_call blocking = {0};
+    struct areg_scan_options chosen = {0};
+    static const uint8_t zeros[sizeof chosen.reserved];
+    if (!options_copy(&chosen, sizeof chosen, options) || memcmp(chosen.reserved, zeros, sizeof zeros) != 0)
+        return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
+    if (!each)
+        return handle_detail(client, AREG_EINVAL, "the callback is missing");
+    const struct areg_call_request request = {.kind = chosen.wants_values ? AREG_CALL_SCAN : AREG_CALL_SCAN_KEYS,
+                                              .key = prefix,
+                                              .key_bytes = prefix_bytes,
+                                              .data = chosen.start,
+                                              .data_bytes = chosen.start_bytes,
+                                              .count_max = chosen.limit,
+                                              .timeout_ms = chosen.timeout_ms};
+    enum areg_error error = blocking_run(&blocking, client, request, NULL);
+    for (; !error; error = blocking_resume(&blocking, AREG_LEAVE, (struct slice){0})) {
+        const struct areg_call *call = blocking.call;
+        const struct areg_entry *entry = call->entries;
+        for (; entry < call->entries + call->count; entry++) {
+            if (entry->error && !chosen.wants_unreadable)
+                return refuse_entry(client, entry);
+            if (!each(entry, arg))
+                break;
+        }
+        if (entry < call->entries + call->count || call->state == AREG_CALL_ENDED)
+            return handle_detail(client, AREG_OK, "");
+    }
+    return error;
 }

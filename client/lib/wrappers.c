@@ -36,7 +36,7 @@ enum areg_error blocking_run(struct blocking_call *blocking, struct areg_client 
 {
     request.flags = AREG_CALL_BORROW;
     enum areg_error error = handle_may_block(client);
-    if (!error && request.kind != AREG_CALL_LIST && client->ticket_count == client->ticket_max)
+    if (!error && !call_is_listing(request.kind) && client->ticket_count == client->ticket_max)
         error = handle_detail(client, AREG_EBUSY, "the handle has reached inflight_max; wait for an operation to end");
     if (!error)
         error = calls_begin(client, &request, listing, &blocking->call);

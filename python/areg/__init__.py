@@ -19,12 +19,12 @@ from ._errors import (
     MaybeApplied, NoEffect, NotFound, OtherVersion, OutOfMemory, Stale, TooBig, Unavailable,
 )  # fmt: skip
 from ._leases import JobStatus
-from ._library import Host, Key, Size, Tag, Value, library_version
+from ._library import Entry, Host, Key, Size, Tag, Value, library_version
 
 __all__ = [
     "AccessDenied", "AsyncClient", "AsyncJob", "AsyncLock", "AsyncLog", "AsyncQueue", "Busy", "Canceled", "Change",
-    "Client", "Corrupt", "DELETE", "Error", "Full", "Host", "Incomplete", "InvalidArgument", "Job", "JobCounts",
-    "JobStatus", "Key", "LEAVE", "LeaseError", "LocalFailure", "Lock", "Log", "MaybeApplied", "NoEffect", "NotFound",
-    "OtherVersion", "OutOfMemory", "Pending", "Problem", "Queue", "Record", "Report", "Size", "Stale", "Tag", "Tail",
-    "TooBig", "Unavailable", "Value", "check_export", "library_version",
+    "Client", "Corrupt", "DELETE", "Entry", "Error", "Full", "Host", "Incomplete", "InvalidArgument", "Job",
+    "JobCounts", "JobStatus", "Key", "LEAVE", "LeaseError", "LocalFailure", "Lock", "Log", "MaybeApplied", "NoEffect",
+    "NotFound", "OtherVersion", "OutOfMemory", "Pending", "Problem", "Queue", "Record", "Report", "Size", "Stale",
+    "Tag", "Tail", "TooBig", "Unavailable", "Value", "check_export", "library_version",
 ]  # fmt: skip

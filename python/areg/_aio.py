@@ -60,6 +60,19 @@ def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concate
     return like(make, iterate, "AsyncIterator[Record]")  # type: ignore
 
 
+def _scanning(
+    make: Callable[Concatenate[Any, P], registers.Scan],
+) -> Callable[Concatenate[Any, P], AsyncIterator[c.Entry]]:
+    async def iterate(self: AsyncClient, /, *args: Any, **kwargs: Any) -> AsyncIterator[c.Entry]:
+        call = make(self, *args, **kwargs)
+        while call.has_more():
+            await self._run(call)
+            for entry in call.batch():
+                yield entry
+
+    return like(make, iterate, "AsyncIterator[Entry]")  # type: ignore
+
+
 async def _exit(self: AsyncLock | AsyncJob, raised: type[BaseException] | None, *_: object) -> None:
     try:
         was_lost, error = self.lost.is_set(), None
@@ -205,6 +218,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     delete = _awaitable(registers.delete)
     stat = _awaitable(registers.stat)
     list_keys = _awaitable(registers.list_keys)
+    scan = _scanning(registers.scan)
     ping = _awaitable(backup.ping)
     export_to = _awaitable(backup.export_to)
     import_from = _awaitable(backup.import_from)

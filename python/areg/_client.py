@@ -50,6 +50,16 @@ def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concate
     return like(make, iterate, "Iterator[Record]")  # type: ignore
 
 
+def _scanning(make: Callable[Concatenate[Any, P], registers.Scan]) -> Callable[Concatenate[Any, P], Iterator[c.Entry]]:
+    def iterate(self: Client, /, *args: Any, **kwargs: Any) -> Iterator[c.Entry]:
+        call = make(self, *args, **kwargs)
+        while call.has_more():
+            self._run(call)
+            yield from call.batch()
+
+    return like(make, iterate, "Iterator[Entry]")  # type: ignore
+
+
 class Pending(Generic[T]):
     """An operation that was begun; result() waits for it."""
 
@@ -237,6 +247,7 @@ class Client(BaseClient[Lock, Queue, Log]):
     delete = _blocking(registers.delete)
     stat = _blocking(registers.stat)
     list_keys = _blocking(registers.list_keys)
+    scan = _scanning(registers.scan)
     ping = _blocking(backup.ping)
     export_to = _blocking(backup.export_to)
     import_from = _blocking(backup.import_from)

@@ -22,11 +22,14 @@ NOT_FOUND, BUSY = 1, 5
 RUNNING, PAUSED = 0, 1
 REPORT, BORROW, LIMIT = 1, 2, 4
 
-Kind = enum.IntEnum(
-    "Kind",
-    "GET PUT DEL STAT LIST CREATE UPDATE INCREMENT FENCED_GET FENCED_PUT ACQUIRE LOCK_RENEW LOCK_KEEP LOCK_RELEASE "
-    "PUSH TAKE JOB_RENEW JOB_KEEP FINISH JOB_RELEASE COUNT JOBS RETRY DROP APPEND NEXT PREV TAIL TRIM",
-)
+
+class Kind(enum.IntEnum):
+    GET, PUT, DEL, STAT, LIST, CREATE, UPDATE, INCREMENT, FENCED_GET, FENCED_PUT = range(1, 11)
+    ACQUIRE, LOCK_RENEW, LOCK_KEEP, LOCK_RELEASE = range(11, 15)
+    PUSH, TAKE, JOB_RENEW, JOB_KEEP, FINISH, JOB_RELEASE, COUNT, JOBS, RETRY, DROP = range(15, 25)
+    APPEND, NEXT, PREV, TAIL, TRIM = range(25, 30)
+    WATCH, WAIT_CHANGE = range(30, 32)
+    SCAN, SCAN_KEYS = range(40, 42)
 
 
 class Tag(NamedTuple):
@@ -68,6 +71,14 @@ class Key(NamedTuple):
     """One listed register."""
 
     key: bytes
+    tag: Tag
+
+
+class Entry(NamedTuple):
+    """One register of a scan."""
+
+    key: bytes
+    value: bytes
     tag: Tag
 
 
@@ -127,6 +138,10 @@ class CKey(ctypes.Structure):
     _fields_ = [("key", _BYTES), ("key_bytes", c_size_t), *_fields(c_uint64, "z writer")]
 
 
+class CEntry(ctypes.Structure):
+    _fields_ = [*CKey._fields_, ("data", _BYTES), ("size", c_size_t), ("error", c_int), ("detail", c_char_p)]
+
+
 class CJob(ctypes.Structure):
     _fields_ = [("id", c_uint64), *_fields(c_uint32, "state attempt left_ms"), ("data", _BYTES), ("size", c_size_t)]
 
@@ -168,6 +183,8 @@ class CCall(ctypes.Structure):
         ("keys", POINTER(CKey)),
         ("records", POINTER(CRecord)),
         ("jobs", POINTER(CJob)),
+        ("events", c_void_p),
+        ("entries", POINTER(CEntry)),
     ]
 
 

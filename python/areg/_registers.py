@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import ctypes
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from typing import Any, Optional, TypeVar, Union
 
 from . import _library as c
 from ._calls import DELETE, LEAVE, Call, Change, Lookup
+from ._errors import Error
 from ._library import Data, Kind, Tag
 
 T = TypeVar("T")
@@ -83,6 +84,46 @@ def list_keys(self: object, prefix: str | bytes = b"", *, timeout: float | None 
         return keys
 
     return _Listing(Kind.LIST, prefix, timeout, collect)
+
+
+class Scan(Call[None]):
+    """Each run reads one batch."""
+
+    on_unreadable: Callable[[bytes, Error], object] | None
+
+    def has_more(self) -> bool:
+        return not self.at or self.at.contents.state == c.PAUSED
+
+    def batch(self) -> Iterator[c.Entry]:
+        for each in self.at.contents.entries[: self.at.contents.count]:
+            key = each.key[: each.key_bytes]
+            if not each.error:
+                yield c.Entry(key, each.data[: each.size], Tag(each.z, each.writer))
+            elif self.on_unreadable:
+                self.on_unreadable(key, c.error_of(each.error, each.detail))
+            else:
+                place = f"the scan has stopped at {key!r} (on_unreadable lets it go on): "
+                raise c.error_of(each.error, place.encode() + each.detail)
+
+
+def scan(
+    self: object,
+    prefix: str | bytes = b"",
+    *,
+    start: str | bytes = b"",
+    limit: int | None = None,
+    on_unreadable: Callable[[bytes, Error], object] | None = None,
+    timeout: float | None = None,
+) -> Scan:
+    """
+    Iterate over (key, value, tag) of the keys that begin with a prefix, in order, from the key `start` on.
+
+    A value that is lost or cannot be decrypted raises its error, unless on_unreadable(key, error) is given.
+    """
+    count_max = 0 if limit is None else c.integer("limit", limit, 1, 2**32 - 1)
+    call = Scan(Kind.SCAN, prefix, timeout, nothing, count_max=count_max, **with_data(c.key_bytes(start)))
+    call.on_unreadable = on_unreadable
+    return call
 
 
 def create(self: object, key: str | bytes, data: Data, *, timeout: float | None = None) -> Call[Tag]:

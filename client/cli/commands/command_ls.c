@@ -13,6 +13,9 @@
 #include <unistd.h>
 
 struct printer {
+    const struct call *call;
+    bool wants_values;
+    enum areg_error unreadable; /* the first such error */
     bool is_json;
     bool is_terminal;
     bool is_first;
@@ -27,47 +30,84 @@ static bool belongs_to_log(const char *zero, const char *end)
            key_has_prefix(rest, slice_borrow("record.", strlen("record.")));
 }
 
-/* A script would take a key with a zero byte for two other keys, and perhaps delete those. */
-static void print_with_zero(struct printer *printer, const char *key, size_t key_bytes)
+static void print_bytes(const struct printer *printer, const void *at, size_t bytes, char end)
 {
+    if (printer->is_terminal || (printer->wants_values && !printer->has_zeros))
+        escape_print_bytes(stdout, at, bytes);
+    else
+        fwrite(at, 1, bytes, stdout);
+    putchar(end);
+}
+
+/* A script would take a key with a zero byte for two other keys, and perhaps delete those. */
+static void print_with_zero(struct printer *printer, const struct areg_entry *entry)
+{
+    const char *key = entry->key;
+    const size_t key_bytes = entry->key_bytes;
     const char *zero = memchr(key, 0, key_bytes);
     if (zero) {
         printer->omitted_count += !belongs_to_log(zero, key + key_bytes);
         return;
     }
-    if (printer->is_terminal)
-        escape_print_bytes(stdout, key, key_bytes);
-    else
-        fwrite(key, 1, key_bytes, stdout);
-    putchar(0);
+    if (memchr(entry->data, 0, entry->data_bytes)) {
+        printer->omitted_count++;
+        return;
+    }
+    print_bytes(printer, key, key_bytes, 0);
+    if (printer->wants_values)
+        print_bytes(printer, entry->data, entry->data_bytes, 0);
 }
 
-static bool print_key(const void *key, size_t key_bytes, struct areg_tag tag, void *arg)
+static void print_json(struct printer *printer, const struct areg_entry *entry)
+{
+    char tag_text[AREG_TAG_TEXT_BYTES];
+    fputs(printer->is_first ? "{" : ",{", stdout);
+    printer->is_first = false;
+    json_print_member(stdout, "key", entry->key, entry->key_bytes);
+    printf(",\"tag\":\"%s\"", areg_tag_print(entry->tag, tag_text));
+    if (entry->error) {
+        printf(",\"error\":\"%s\"", areg_error_name(entry->error));
+    } else if (printer->wants_values) {
+        putchar(',');
+        cli_print_escaped_member("value", entry->data, entry->data_bytes);
+    }
+    putchar('}');
+}
+
+static bool print_entry(const struct areg_entry *entry, void *arg)
 {
     struct printer *printer = arg;
-    if (printer->is_json) {
-        char tag_text[AREG_TAG_TEXT_BYTES];
-        fputs(printer->is_first ? "{" : ",{", stdout);
-        json_print_member(stdout, "key", key, key_bytes);
-        printf(",\"tag\":\"%s\"}", areg_tag_print(tag, tag_text));
-    } else if (printer->has_zeros) {
-        print_with_zero(printer, key, key_bytes);
-    } else if (printer->is_terminal) {
-        escape_print_bytes(stdout, key, key_bytes);
-        putchar('\n');
-    } else {
-        fwrite(key, 1, key_bytes, stdout);
-        putchar('\n');
+    if (entry->error) {
+        char key[KEY_TEXT_BYTES];
+        call_warn(printer->call, "%s: %s: %s", key_print(slice_borrow(entry->key, entry->key_bytes), key),
+                  areg_strerror(entry->error), entry->detail);
+        printer->unreadable = printer->unreadable ? printer->unreadable : entry->error;
     }
-    printer->is_first = false;
+    if (printer->is_json) {
+        print_json(printer, entry);
+    } else if (entry->error) {
+        return true;
+    } else if (printer->has_zeros) {
+        print_with_zero(printer, entry);
+    } else if (printer->wants_values) {
+        print_bytes(printer, entry->key, entry->key_bytes, '\t');
+        print_bytes(printer, entry->data, entry->data_bytes, '\n');
+    } else {
+        print_bytes(printer, entry->key, entry->key_bytes, '\n');
+    }
     return !ferror(stdout);
 }
 
 static enum exit_code run_ls(struct call *call)
 {
-    struct printer printer = {.is_terminal = isatty(STDOUT_FILENO), .is_first = true};
+    const char *start = "";
+    uint64_t count = 0;
+    struct printer printer = {.call = call, .is_terminal = isatty(STDOUT_FILENO), .is_first = true};
     const struct flag flags[] = {
         {"null", '0', FLAG_SWITCH, &printer.has_zeros, NULL, "end each key with a zero byte, not a newline", 0, 0},
+        {"values", 0, FLAG_SWITCH, &printer.wants_values, NULL, "also print the value of each key", 0, 0},
+        {"start", 0, FLAG_TEXT, &start, "KEY", "leave out the keys before KEY", 0, 0},
+        {"count", 'n', FLAG_COUNT, &count, "COUNT", "stop after COUNT keys (default: no limit)", 1, UINT32_MAX},
         {0}};
     enum exit_code code;
     struct areg_client *client;
@@ -85,14 +125,22 @@ static enum exit_code run_ls(struct call *call)
         json_print_member(stdout, "prefix", prefix, strlen(prefix));
         fputs(",\"keys\":[", stdout);
     }
-    const enum areg_error error = areg_list(client, prefix, strlen(prefix), NULL, print_key, &printer);
-    cli_end_json_list(call, error);
+    const struct areg_scan_options options = {.start = start,
+                                              .start_bytes = strlen(start),
+                                              .limit = (uint32_t)count,
+                                              .wants_values = printer.wants_values,
+                                              .wants_unreadable = true};
+    const enum areg_error error = areg_scan(client, prefix, strlen(prefix), &options, print_entry, &printer);
+    cli_end_json_list(call, error ? error : printer.unreadable);
     if (error)
         code = cli_fail(call, client, error);
+    else if (printer.unreadable)
+        code = call_fail_error(call, printer.unreadable, "some values are unreadable; all others were listed%s",
+                               cli_next_step(printer.unreadable));
     else if (printer.omitted_count > 0)
         code = call_fail(call, EXIT_CODE_ERROR,
-                         "keys that contain a zero byte were left out: %" PRIu64 "; --json lists them",
-                         printer.omitted_count);
+                         "keys%s that contain a zero byte were left out: %" PRIu64 "; --json lists them",
+                         printer.wants_values ? " or values" : "", printer.omitted_count);
     cli_close(call, client);
     return code;
 }
@@ -105,9 +153,13 @@ const struct command command_ls = {
             "The list is not a snapshot: keys being written or deleted right now may or may not be listed.\n\n"
             "On a terminal, backslashes and bytes that are not printable text appear as \\xNN. A pipe gets the exact\n"
             "bytes; the keys of a log's parts contain a zero byte. -0 leaves these keys out. It also leaves out\n"
-            "other keys with a zero byte, and then ends with exit code 1.",
+            "other keys with a zero byte, and then ends with exit code 1.\n\n"
+            "With --values, each line has the key, a tab and the value, both with \\xNN also in a pipe. -0 prints\n"
+            "their exact bytes, each with a zero byte at its end. An unreadable value is reported on stderr, and the\n"
+            "list goes on.",
     .examples = "  areg ls\n"
                 "  areg ls users/ -q | wc -l\n"
+                "  areg ls users/ --values --start users/m -n 100\n"
                 "  areg ls users/ -0 | xargs -0 -n 1 areg stat --\n",
     .word_count_max = 1,
     .run = run_ls,
