@@ -13,7 +13,7 @@ static void check_promises(const struct request *request)
     const bool has_key = (kind >= MESSAGE_GET_TAG && kind <= MESSAGE_CONFIRM) || kind == MESSAGE_ADOPT ||
                          kind == MESSAGE_CLAIM || (kind == MESSAGE_SETTLE && request->settle.goal != SETTLE_SUCCESSOR);
     CHECK(kind >= MESSAGE_HELLO && kind < MESSAGE_MARK);
-    if (kind > MESSAGE_WRITE_MAP) /* of a later release: no replica sees it */
+    if (kind > MESSAGE_WATCH) /* of a later release: no replica sees it */
         return;
     CHECK(has_key ? key_is_valid(request->key) : request->key.bytes == 0);
     const bool has_descriptor =
@@ -30,6 +30,9 @@ static void check_promises(const struct request *request)
         CHECK(request->put_data.entry.flags <= ENTRY_FLAGS_ALL);
     } else if (kind == MESSAGE_LIST_KEYS) {
         CHECK(request->list_keys.key_count_max > 0 && request->list_keys.key_count_max <= KEY_PAGE_COUNT_MAX);
+    } else if (kind == MESSAGE_WATCH) {
+        CHECK(request->watch.prefix.bytes <= AREG_KEY_BYTES_MAX && request->watch.shard_count > 0);
+        CHECK(request->shard + UINT64_C(1) * request->watch.shard_count <= UINT32_MAX);
     } else if (kind == MESSAGE_PREPARE) {
         CHECK(request->prepare.ballot.round > 0 || request->prepare.ballot.proposer > 0);
     } else if (kind == MESSAGE_ACCEPT) {

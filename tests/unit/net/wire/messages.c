@@ -1,6 +1,8 @@
 #include "tests/unit/net/wire/messages.h"
 
+#include "core/map.h"
 #include "core/tag.h"
+#include "core/watch_page.h"
 
 #include <inttypes.h>
 #include <setjmp.h>
@@ -161,6 +163,16 @@ static void random_settle(struct message_source *source, struct request *request
         request->key = random_slice(source, 1, AREG_KEY_BYTES_MAX);
 }
 
+static void random_watch(struct message_source *source, struct request *request)
+{
+    request->shard = (uint32_t)random_number(source, UINT16_MAX) / POOL_SHARD_SPAN * POOL_SHARD_SPAN;
+    request->watch.shard_count = 1 + (uint32_t)random_number(source, POOL_SHARD_SPAN - 1);
+    request->watch.is_exact = random_bool(source);
+    request->watch.prefix = random_slice(source, request->watch.is_exact, AREG_KEY_BYTES_MAX);
+    request->watch.cursor = random_slice(source, 0, WATCH_CURSOR_BYTES_MAX);
+    request->watch.is_prompt = random_bool(source);
+}
+
 static bool needs_descriptor(enum message_kind kind)
 {
     return kind == MESSAGE_WRITE_CONFIG || kind == MESSAGE_ACCEPT || kind == MESSAGE_JOIN || kind == MESSAGE_FINALIZE;
@@ -224,6 +236,9 @@ static void random_request_body(struct message_source *source, size_t payload_by
     case MESSAGE_REGISTER:
         request->registration.host = random_host_id(source);
         request->registration.incarnation = random_number(source, UINT64_MAX) | 1;
+        break;
+    case MESSAGE_WATCH:
+        random_watch(source, request);
         break;
     case MESSAGE_SETTLE:
         random_settle(source, request);
@@ -349,6 +364,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->hello.knows_maps = random_bool(source);
         reply->hello.map_serial = reply->hello.knows_maps ? random_number(source, UINT64_MAX) : 0;
         reply->hello.copy_serial = reply->hello.map_serial / 2;
+        reply->hello.knows_watch = reply->hello.map_serial % 2;
         reply->payload = random_payload(source, CLUSTER_ENCODED_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_GET_TAG:
@@ -389,6 +405,13 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         break;
     case MESSAGE_TRANSFER:
         reply->transfer = random_progress(source);
+        break;
+    case MESSAGE_WATCH:
+        reply->watch.cursor = random_slice(source, 0, WATCH_CURSOR_BYTES_MAX);
+        reply->watch.is_restarted = random_bool(source);
+        reply->watch.has_more = random_bool(source);
+        reply->watch.is_crowded = random_bool(source);
+        reply->payload = random_payload(source, WATCH_PAGE_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_SETTLE:
         random_settled(source, payload_bytes_max, reply);
@@ -541,6 +564,13 @@ static void assert_request_body_equal(const struct request *actual, const struct
         assert_int_equal(actual->roll_call.is_forced, expected->roll_call.is_forced);
         assert_int_equal(actual->roll_call.fenced, expected->roll_call.fenced);
         break;
+    case MESSAGE_WATCH:
+        assert_int_equal(actual->watch.shard_count, expected->watch.shard_count);
+        assert_slice_equal(actual->watch.prefix, expected->watch.prefix);
+        assert_int_equal(actual->watch.is_exact, expected->watch.is_exact);
+        assert_slice_equal(actual->watch.cursor, expected->watch.cursor);
+        assert_int_equal(actual->watch.is_prompt, expected->watch.is_prompt);
+        break;
     case MESSAGE_SCRUB:
         assert_int_equal(actual->scrub.reads_fragments, expected->scrub.reads_fragments);
         break;
@@ -586,6 +616,7 @@ static void assert_hello_equal(const struct hello_reply *actual, const struct he
     assert_int_equal(actual->version_min, expected->version_min);
     assert_int_equal(actual->version_max, expected->version_max);
     assert_int_equal(actual->knows_maps, expected->knows_maps);
+    assert_int_equal(actual->knows_watch, expected->knows_watch);
     assert_true(actual->map_serial == expected->map_serial && actual->copy_serial == expected->copy_serial);
 }
 
@@ -647,5 +678,10 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_int_equal(actual->settle.value_bytes, expected->settle.value_bytes);
     } else if (expected->kind == MESSAGE_ALLOW) {
         assert_int_equal(actual->allow.is_fresh, expected->allow.is_fresh);
+    } else if (expected->kind == MESSAGE_WATCH) {
+        assert_slice_equal(actual->watch.cursor, expected->watch.cursor);
+        assert_int_equal(actual->watch.is_restarted, expected->watch.is_restarted);
+        assert_int_equal(actual->watch.has_more, expected->watch.has_more);
+        assert_int_equal(actual->watch.is_crowded, expected->watch.is_crowded);
     }
 }

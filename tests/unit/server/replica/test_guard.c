@@ -28,6 +28,7 @@ static void every_role_may_send_exactly_its_kinds(void **state)
         [MESSAGE_SETTLE] = "orwah",       [MESSAGE_ALLOW] = "ah",          [MESSAGE_SCRUB] = "oah",
         [MESSAGE_READ_HISTORY] = "orwah", [MESSAGE_WRITE_HISTORY] = "oah", [MESSAGE_RESCUE] = "oah",
         [MESSAGE_LIST_LOST] = "oah",      [MESSAGE_READ_MAP] = "orwah",    [MESSAGE_WRITE_MAP] = "oah",
+        [MESSAGE_WATCH] = "orwah",
     };
     for (unsigned kind = 0; kind < 256; kind++) {
         for (enum role role = ROLE_OPEN; role <= ROLE_HOST; role++) {
@@ -59,6 +60,7 @@ static void keys_and_listings_must_begin_with_one_of_the_prefixes(void **state)
             {.kind = MESSAGE_SETTLE, .key = key, .settle.goal = SETTLE_TAG},
             {.kind = MESSAGE_SETTLE, .key = key, .settle.goal = SETTLE_VALUE},
             {.kind = MESSAGE_LIST_KEYS, .list_keys = {.prefix = key, .after = text("app/")}},
+            {.kind = MESSAGE_WATCH, .watch = {.shard_count = 1, .prefix = key}},
         };
         for (unsigned j = 0; j < sizeof requests / sizeof requests[0]; j++)
             assert_int_equal(guard_judge(&grant, NULL, &requests[j]), cases[i].denial);
@@ -110,11 +112,31 @@ static void a_key_reaches_only_its_pools_and_cannot_write_the_map(void **state)
     assert_int_equal(judge_put(&grant, &map, 2 * POOL_SHARD_SPAN, "app/k"), DENIAL_PREFIX);
     assert_int_equal(judge_put(&grant, &map, 0, "app/k"), DENIAL_PREFIX);
     assert_int_equal(guard_judge(&grant, &map, &read), DENIAL_NONE);
+    struct request watch = {MESSAGE_WATCH, .shard = POOL_SHARD_SPAN, .watch = {1, text("app/")}};
+    assert_int_equal(guard_judge(&grant, &map, &watch), DENIAL_NONE);
+    watch.shard = 2 * POOL_SHARD_SPAN;
+    assert_int_equal(guard_judge(&grant, &map, &watch), DENIAL_PREFIX);
     map.pools[2].state = POOL_DELETING; /* Other hosts may still have its data. */
     assert_int_equal(judge_put(&grant, &map, 2 * POOL_SHARD_SPAN, "app/k"), DENIAL_PREFIX);
     assert_true(guard_awaits_map(&grant, &map, &later));
     for (unsigned i = 0; i < grant.prefix_count; i++) /* as a host of 0.1.0 sees them */
         assert_int_equal((uint8_t)grant.prefixes[i][0], 255);
+}
+
+static void a_watch_cannot_reach_into_a_neighbouring_pool(void **state)
+{
+    (void)state;
+    static const struct map map = {
+        .next_pool_number = 1,
+        .pool_count = 2,
+        .pools = {{.pool = {.name = "a", .shard_count = 2}, .state = POOL_READY},
+                  {.pool = {.name = "b", .shard_first = 2, .shard_count = 1}, .state = POOL_READY}}};
+    struct grant grant = {.role = ROLE_READ};
+    assert_null(grant_set(&grant, &(struct grant_limits){.pool_count = 1, .pools = {"a"}}));
+    struct request watch = {MESSAGE_WATCH, .watch.shard_count = 2};
+    assert_int_equal(guard_judge(&grant, &map, &watch), DENIAL_NONE);
+    watch.watch.shard_count++;
+    assert_int_equal(guard_judge(&grant, &map, &watch), DENIAL_PREFIX);
 }
 
 int main(void)
@@ -124,6 +146,7 @@ int main(void)
         cmocka_unit_test(keys_and_listings_must_begin_with_one_of_the_prefixes),
         cmocka_unit_test(prefixes_do_not_limit_requests_without_a_key),
         cmocka_unit_test(a_key_reaches_only_its_pools_and_cannot_write_the_map),
+        cmocka_unit_test(a_watch_cannot_reach_into_a_neighbouring_pool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
