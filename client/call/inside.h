@@ -17,6 +17,7 @@ struct machine_outcome {
     unsigned slot;
     struct client_done *done; /* NULL: no operation has run */
     const struct cluster *cluster;
+    struct client *engine; /* of machine_consult() */
 };
 
 /* ---------------------------------------------------------------- machine.c */
@@ -37,6 +38,19 @@ enum areg_error machine_detail(struct machine *machine, enum areg_error error, c
 void machine_end(struct machine *machine, enum areg_error error, const char *detail);
 /** Make `value` (counted) the result's data. */
 void machine_show(struct machine *machine, struct slice value);
+
+/* ---------------------------------------------------------------- watch.c */
+
+/**
+ * In place of machine_poll(), after a look that has found `tag`: sleep until the key may have another tag, at most
+ * until `until_ns` or the end of the call's wait. It polls while the hosts give no hints. A call waits for one key
+ * only.
+ */
+void machine_await_change(struct machine *machine, struct slice key, struct tag tag, uint64_t until_ns,
+                          machine_then_fn *then);
+void watcher_begin(struct machine *machine);
+void watcher_submitted(struct machine *machine);
+void watcher_fini(struct machine *machine);
 
 /* ---------------------------------------------------------------- update.c */
 

@@ -29,6 +29,7 @@ static void set_step(struct machine *machine, enum machine_step_kind kind, uint6
 {
     machine->step.kind = kind;
     machine->step.until_ns = until_ns;
+    machine->step.takes_news = false;
     machine->then = then;
     machine->result.state = kind == MACHINE_DONE    ? AREG_CALL_ENDED
                             : kind == MACHINE_PAUSE ? AREG_CALL_PAUSED
@@ -38,7 +39,8 @@ static void set_step(struct machine *machine, enum machine_step_kind kind, uint6
 void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
-    op.needs_decided = machine->request.kind > AREG_CALL_LIST && !machine->scan;
+    op.needs_decided =
+        machine->request.kind > AREG_CALL_LIST && !machine->scan && machine->request.kind != AREG_CALL_WATCH;
     machine->step.op = op;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
 }
@@ -169,6 +171,8 @@ void machine_submitted(struct machine *machine)
         scan_submitted(machine);
     else if (machine->merge)
         key_merge_submitted(machine);
+    else if (machine->watcher)
+        watcher_submitted(machine);
 }
 
 void machine_take_done(struct machine *machine, struct machine_time time, unsigned slot, struct client_done *done)
@@ -185,6 +189,12 @@ void machine_take_cluster(struct machine *machine, struct machine_time time, con
 {
     CHECK(machine->step.kind == MACHINE_GET_CLUSTER);
     take(machine, time, &(struct machine_outcome){.detail = "", .cluster = cluster});
+}
+
+void machine_consult(struct machine *machine, struct machine_time time, struct client *engine)
+{
+    CHECK(machine->step.kind == MACHINE_CONSULT);
+    take(machine, time, &(struct machine_outcome){.detail = "", .engine = engine});
 }
 
 void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail)
@@ -258,11 +268,22 @@ static enum areg_error check_data(struct machine *machine)
     return AREG_OK;
 }
 
+static const char *fault_of_watch(const struct areg_call_request *request, bool has_key)
+{
+    if (!(request->flags & AREG_CALL_PREFIX))
+        return has_key ? NULL : "a key must have 1..1024 bytes";
+    if (request->base)
+        return "only a watch of one key can begin after a tag";
+    return has_key || request->key_bytes == 0 ? NULL : "a prefix must have 0..1024 bytes";
+}
+
 /* NULL: the request has no fault. Logs check their names and records themselves. */
 static const char *fault_of(const struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
     const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
+    if (kind == AREG_CALL_WATCH)
+        return fault_of_watch(request, has_key);
     if (kind < AREG_CALL_GET || (kind > AREG_CALL_LOG_TRIM && !call_is_listing(kind)))
         return "this kind of call needs a later release of the library";
     if (call_is_listing(kind) && !has_key && request->key_bytes > 0)
@@ -291,6 +312,8 @@ static void begin(struct machine *machine)
         key_merge_begin(machine);
     else if (call_is_listing(kind))
         scan_begin(machine);
+    else if (kind == AREG_CALL_WATCH)
+        watcher_begin(machine);
     else if (kind == AREG_CALL_CREATE)
         create_begin(machine);
     else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP)
@@ -309,6 +332,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
                                 .data = slice_borrow(request->data, request->data_bytes),
                                 .list_options = options->listing,
                                 .uses_pool = options->uses_pool,
+                                .may_watch = options->may_watch,
                                 .log_sizes = options->log,
                                 .time = time,
                                 .random = {options->random_seed},
@@ -340,6 +364,7 @@ void machine_fini(struct machine *machine)
     logs_fini(machine);
     key_merge_fini(machine);
     scan_fini(machine);
+    watcher_fini(machine);
     free(machine->jobs);
     slice_unref(&machine->next);
     slice_unref(&machine->value);

@@ -3,6 +3,8 @@
  *
  * The driver carries out `step`, and reports the outcome with the function that the step names, until the step is
  * MACHINE_DONE. A machine keeps its own deadlines, but the driver must end each step at its `until_ns`.
+ *
+ * A machine may have a watch of the engine. client_next_watch() then returns the machine, for machine_take_news().
  */
 #ifndef CLIENT_CALL_MACHINE_H
 #define CLIENT_CALL_MACHINE_H
@@ -27,6 +29,7 @@ enum machine_step_kind {
     MACHINE_AWAIT,       /* pass the outcomes of the submitted operations to machine_take_done() */
     MACHINE_SLEEP,       /* machine_resume() at `until_ns` */
     MACHINE_GET_CLUSTER, /* machine_take_cluster(); or machine_resume() with an error */
+    MACHINE_CONSULT,     /* machine_consult() at once */
     MACHINE_PAUSE,       /* the application looks at `result`; then machine_continue() */
     MACHINE_DONE,        /* `result` is final; the outcomes of operations that still run are of no use */
 };
@@ -34,11 +37,12 @@ enum machine_step_kind {
 struct machine_step {
     enum machine_step_kind kind;
     struct client_op op; /* SUBMIT; its slices are lent until the next step */
-    unsigned slot;       /* SUBMIT: to be passed with the outcome. It is 0 unless the call is a listing */
+    unsigned slot;       /* SUBMIT: to be passed with the outcome. It is 0 unless the call is a listing or a watch */
     uint64_t until_ns;   /* SUBMIT, SLEEP, GET_CLUSTER; for a PAUSE, the end of its turn */
     /* Calls of one handle that write the same key would only conflict, so the driver lets one of them have the turn. */
     bool needs_turn;
-    bool is_urgent; /* a lease depends on the step, so it goes before those of other calls */
+    bool takes_news; /* SLEEP: it ends with news of the watch */
+    bool is_urgent;  /* a lease depends on the step, so it goes before those of other calls */
 };
 
 /** Options of a listing that areg.h does not offer. */
@@ -59,6 +63,7 @@ struct machine_options {
     uint32_t timeout_ms; /* if the request has none */
     uint64_t random_seed;
     bool uses_pool; /* client_use_pool() has named one */
+    bool may_watch; /* the driver knows MACHINE_CONSULT; otherwise waiting calls poll */
     struct list_options listing;
     struct log_sizes log;
 };
@@ -74,6 +79,15 @@ struct machine_outcome;
 /** Takes the outcome of a step, and sets the next step. */
 typedef void machine_then_fn(struct machine *machine, const struct machine_outcome *outcome);
 
+struct awaited_change {
+    struct slice key; /* borrowed */
+    struct tag tag;
+    uint64_t until_ns;
+    uint64_t poll_ns; /* the end of the wait, unless the watch is reliable */
+    machine_then_fn *then;
+    bool is_new; /* the watch does not have `tag` yet */
+};
+
 struct machine {
     struct areg_call result;
     struct machine_step step;
@@ -84,7 +98,8 @@ struct machine {
      * its data only until it is submitted.
      */
     struct areg_call_request request;
-    struct slice data; /* of the request; the driver may put a counted copy here */
+    struct slice data;   /* of the request; the driver may put a counted copy here */
+    struct watch *watch; /* NULL: none; else the driver calls machine_close_watch() when it drops the call */
 
     /* The rest is private. */
     struct slice key;
@@ -118,6 +133,11 @@ struct machine {
     unsigned late_count;
     uint32_t extra_ms; /* added to a lease that is too short to outlast its own write */
 
+    /* watch.c */
+    bool may_watch;
+    struct watcher *watcher;
+    struct awaited_change change;
+
     struct areg_job_status *jobs;
     struct log_reader *log;
     struct key_merge *merge;
@@ -143,6 +163,12 @@ void machine_submitted(struct machine *machine);
 void machine_take_done(struct machine *machine, struct machine_time time, unsigned slot, struct client_done *done);
 /** `cluster` is borrowed. */
 void machine_take_cluster(struct machine *machine, struct machine_time time, const struct cluster *cluster);
+/** An event of the engine, like client_submit(). */
+void machine_consult(struct machine *machine, struct machine_time time, struct client *engine);
+/** Allowed at any step. Returns whether the step has changed. */
+bool machine_take_news(struct machine *machine, struct machine_time time);
+/** Allowed without a watch. Only machine_fini() and machine_cancel() may follow. */
+void machine_close_watch(struct machine *machine, struct client *engine);
 /** End a sleep, or a step that was not carried out. AREG_ESTALE: a conditional write had to wait for its turn. */
 void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail);
 /** `change` and `value` (counted) answer an AREG_CALL_UPDATE; other calls ignore them. */

@@ -10,10 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* An operation's id: the client's number, a generation, and the slot; the top bit stays clear. A generation is used
- * again after 2^35 operations, when no reply to its first use can be on its way any more. */
-enum { SLOT_BITS = 13, GENERATION_BITS = 35 };
-_Static_assert(INFLIGHT_MAX < 1 << SLOT_BITS,
+_Static_assert((int)INFLIGHT_MAX < SLOT_OF_WATCHES,
                "all slots, and one for the lookup of a pool, must fit an operation's id");
 _Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
 
@@ -66,6 +63,7 @@ void client_destroy(struct client *client)
 {
     if (!client)
         return;
+    watches_fini(client);
     for (uint32_t i = 0; i < client->slot_count; i++) {
         ask_destroy(&client->operations[i]->ask); /* First: the ask points into the operation's configuration. */
         release(client->operations[i]);
@@ -110,17 +108,6 @@ static struct operation *take_slot(struct client *client)
 static uint32_t slot_of(uint64_t id)
 {
     return (uint32_t)(id & ((UINT64_C(1) << SLOT_BITS) - 1));
-}
-
-/* The next id of this slot; never 0. */
-static uint64_t new_id(struct client *client, uint32_t slot)
-{
-    const uint64_t generation_mask = (UINT64_C(1) << GENERATION_BITS) - 1;
-    client->generation++;
-    if ((client->generation & generation_mask) == 0)
-        client->generation++;
-    return (uint64_t)client->number << (GENERATION_BITS + SLOT_BITS) |
-           (client->generation & generation_mask) << SLOT_BITS | slot;
 }
 
 /*
@@ -259,7 +246,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
         slice_unref(&key);
         return NULL;
     }
-    operation->id = new_id(client, slot_of(operation->id));
+    operation->id = operation_new_id(client, slot_of(operation->id));
     operation->state = OP_WAITING;
     operation->kind = op->kind;
     operation->key = key;
@@ -360,6 +347,8 @@ void client_adopt_map(struct client *client, uint64_t now_ns, struct map *map)
 void client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor)
 {
     struct view *view = sequence_adopt(client, descriptor);
+    if (view)
+        watches_take_config(client, &view->config, now_ns);
     for (uint32_t i = 0; view && i < client->slot_count; i++)
         dispatch_finalized(client, client->operations[i], view, now_ns);
     view_unref(view);
@@ -478,6 +467,13 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
         receive_news(client, now_ns, peer_index, reply);
         return;
     }
+    if (slot_of(reply->op) == SLOT_OF_WATCHES) {
+        if (reply->kind == MESSAGE_HELLO && reply->status == REPLY_OK)
+            peer_note_hello(&client->peers[peer_index], reply);
+        peer_note_heard(client, peer_index);
+        watches_take_reply(client, peer_index, reply, now_ns);
+        return;
+    }
     struct operation *operation = find(client, reply->op);
     if (!operation) {
         /* The operation has ended. Most often, this member was not needed for its quorum. */
@@ -552,11 +548,13 @@ void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index)
     peer->speaks_other_version = false;
     peer->hello_ns = now_ns;
     peer->is_greeted = false;
+    peer->watches = WATCHES_UNKNOWN;
     peer->is_doubted = peer->name.has_cluster = false;
     client->next_hinted = &client->hinted;
     peer_update_role(client);
     peer_note_heard(client, peer_index);
     resend(client, peer_index, UINT64_MAX);
+    watches_take_connection(client, peer_index, now_ns);
 }
 
 void client_peer_lost(struct client *client, uint64_t now_ns, unsigned peer_index, uint64_t before_ns)
@@ -599,6 +597,7 @@ void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_inde
     client->peers[peer_index].is_up = client->peers[peer_index].name.has_cluster = false;
     client->peers[peer_index].fence = FENCE_NONE;
     peer_update_role(client);
+    watches_take_connection(client, peer_index, now_ns);
     /* Its replies count as late from now on, so other members may be asked instead. */
     for (uint32_t i = 0; i < client->slot_count; i++) {
         struct operation *operation = client->operations[i];
@@ -615,6 +614,7 @@ void client_tick(struct client *client, uint64_t now_ns)
     confirm_tick(client, now_ns);
     peer_forget_refusals(client, now_ns);
     tick_lookup(client, now_ns);
+    watches_tick(client, now_ns);
     while (client->timers.count > 0 && client->timers.at[0].due_ns <= now_ns) {
         struct operation *operation = client->timers.at[0].subject;
         dispatch_tick(client, operation, now_ns);
@@ -630,7 +630,9 @@ uint64_t client_wake_ns(const struct client *client)
 {
     const uint64_t wake_ns = u64_min(peer_wake_ns(client), confirm_wake_ns(client));
     const uint64_t lookup_ns = has_lookup_ended(client) ? client->search.lookup->entered_ns : client->search.due_ns;
-    return u64_min(u64_min(wake_ns, lookup_ns), timer_heap_due_ns(&client->timers));
+    const uint64_t watch_ns =
+        u64_min(timer_heap_due_ns(&client->watches.checks), timer_heap_due_ns(&client->watches.sends));
+    return u64_min(u64_min(wake_ns, lookup_ns), u64_min(watch_ns, timer_heap_due_ns(&client->timers)));
 }
 
 bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
@@ -649,7 +651,9 @@ bool client_next_send(struct client *client, uint64_t now_ns, struct client_send
             client->ready.last = NULL;
         operation->is_ready = false;
     }
-    return false;
+    const bool has_request = watches_next_send(client, now_ns, send);
+    client->counters.messages_sent += has_request;
+    return has_request;
 }
 
 bool client_next_done(struct client *client, struct client_done *done)
@@ -670,7 +674,7 @@ bool client_next_done(struct client *client, struct client_done *done)
 
 bool client_has_done(const struct client *client)
 {
-    return client->done.first != NULL;
+    return client->done.first != NULL || client->watches.news.count > 0;
 }
 
 uint64_t client_generation(const struct client *client)

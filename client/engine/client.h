@@ -316,7 +316,7 @@ bool client_next_done(struct client *client, struct client_done *done);
  */
 enum areg_error client_join(const struct slice *pieces, unsigned piece_count, size_t value_bytes,
                             struct slice *value) MUST_USE;
-/** Whether client_next_done() would return true. */
+/** Whether client_next_done() or client_next_watch() (client/engine/watch.h) has anything. */
 bool client_has_done(const struct client *client);
 /** Report an outcome to the throttle if the operation was small. Returns as throttle_note_small() does. */
 bool client_note_latency(struct throttle *throttle, const struct client_done *done, uint64_t now_ns);

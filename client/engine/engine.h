@@ -4,6 +4,7 @@
  * A file calls only those below it:
  *
  *   client.c       the driver's interface: events in, effects out
+ *   watch.c        watches, which are no operations; watch_inside.h names their other files
  *   dispatch.c     routes each event of an operation to one of:
  *     phases.c       reads, writes and listings, across configurations
  *     reconfigure.c  a change of a shard's configuration, from proposal to finalization; reconfigure_end.c
@@ -76,6 +77,7 @@ struct client_peer {
     bool was_passed_over;      /* seeds: its cluster map was not taken at its first reply */
     bool is_doubted;           /* it may belong to another cluster: ask for its map, once on this connection */
     enum fence_state fence;    /* as its last reply on this connection has shown it */
+    enum { WATCHES_UNKNOWN, WATCHES_YES, WATCHES_NO } watches; /* as its HELLO on this connection has shown it */
     struct client_peer_name name;
     struct host_id proved; /* by the handshake of the last connection; empty: that was an open one */
     struct host_id moved;  /* the host that the setting `moved` places at this address; "": none */
@@ -383,6 +385,22 @@ struct confirmations {
 
 /* ---------------------------------------------------------------- the engine */
 
+/* An operation's id: the client's number, a generation, and the slot; the top bit stays clear. A generation is used
+ * again after 2^35 operations, when no reply to its first use can be on its way any more. */
+enum { SLOT_BITS = 13, GENERATION_BITS = 35, SLOT_OF_WATCHES = (1 << SLOT_BITS) - 1 };
+
+struct client_watches {
+    struct watch **slots; /* NULL: free */
+    size_t slot_room;
+    uint32_t slot_count;
+    uint32_t free_min; /* no earlier slot is free */
+    uint32_t count;
+    /* Of watches, each with room for all. */
+    struct timer_heap checks;
+    struct timer_heap sends;
+    struct timer_heap news;
+};
+
 enum { CHAIN_BUCKET_COUNT = 4096 };
 
 /*
@@ -443,6 +461,7 @@ struct client {
     struct operation *next_write; /* a write that may begin, because its predecessor has ended; NULL: none */
     struct timer_heap timers;     /* their subjects are operations; there is room for every slot */
     struct confirmations confirmations;
+    struct client_watches watches;
     struct client_counters counters;
     struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
 };
@@ -580,6 +599,8 @@ bool denials_explain(const struct client *client, const struct operation *operat
 void denials_describe(const struct client *client, struct operation *operation, enum areg_error error);
 
 /* operation.c */
+/** The next id of this slot; never 0. */
+uint64_t operation_new_id(struct client *client, uint32_t slot);
 static inline bool operation_is_write(const struct operation *operation)
 {
     return operation->kind == CLIENT_PUT || operation->kind == CLIENT_DEL;
@@ -721,6 +742,16 @@ bool reconfigure_meets_fence(const struct client *client, struct operation *oper
 enum areg_error errand_submit(struct client *client, struct operation *operation, const struct client_op *op) MUST_USE;
 void errand_begin(struct client *client, struct operation *operation, uint64_t now_ns);
 void errand_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
+
+/* watch.c */
+void watches_take_reply(struct client *client, unsigned peer_index, const struct reply *reply, uint64_t now_ns);
+/** The peer's connection has come up or gone down. */
+void watches_take_connection(struct client *client, unsigned peer_index, uint64_t now_ns);
+/** This configuration is finalized. */
+void watches_take_config(struct client *client, const struct config *config, uint64_t now_ns);
+void watches_tick(struct client *client, uint64_t now_ns);
+bool watches_next_send(struct client *client, uint64_t now_ns, struct client_send *send);
+void watches_fini(struct client *client);
 
 /* dispatch.c */
 /** Start the operation, if the cluster map is known and no earlier write to the same key is running. */

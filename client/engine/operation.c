@@ -14,6 +14,16 @@
 
 /* ---------------------------------------------------------------- states */
 
+uint64_t operation_new_id(struct client *client, uint32_t slot)
+{
+    const uint64_t generation_mask = (UINT64_C(1) << GENERATION_BITS) - 1;
+    client->generation++;
+    if ((client->generation & generation_mask) == 0)
+        client->generation++;
+    return (uint64_t)client->number << (GENERATION_BITS + SLOT_BITS) |
+           (client->generation & generation_mask) << SLOT_BITS | slot;
+}
+
 static void change_state(struct operation *operation, enum operation_state to)
 {
     static const uint16_t allowed[] = {

@@ -239,6 +239,7 @@ bool peer_next_greeting(struct client *client, struct client_send *send)
 void peer_note_hello(struct client_peer *peer, const struct reply *reply)
 {
     peer->name.host = reply->hello.host;
+    peer->watches = reply->hello.knows_watch ? WATCHES_YES : WATCHES_NO;
     if (reply->payload.bytes == 0)
         return;
     peer->name.has_cluster = true;

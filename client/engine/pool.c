@@ -84,7 +84,7 @@ enum areg_error client_use_pool(struct client *client, const char *name)
 {
     if (name && !name_is_valid(name, POOL_NAME_BYTES_MAX))
         return AREG_EINVAL;
-    if (client->inflight_count > 0)
+    if (client->inflight_count > 0 || client->watches.count > 0)
         return AREG_EBUSY;
     client->pool = (struct pool){0};
     snprintf(client->pool.name, sizeof client->pool.name, "%s", name ? name : "");

@@ -1,5 +1,6 @@
 #include "client/lib/calls.h"
 
+#include "client/engine/watch.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 
@@ -9,7 +10,9 @@
 enum { NS_PER_MS = 1000000 };
 /* areg_call_free() cannot reach the handle. So a call that pauses with a turn looks this often whether it was freed. */
 enum { FREED_LOOK_NS = 100 * NS_PER_MS };
-#define KNOWN_FLAGS (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT)
+/* The same for a watch, which would never end. */
+#define FREED_WATCH_LOOK_NS UINT64_C(5000000000)
+#define KNOWN_FLAGS (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT | AREG_CALL_PREFIX)
 
 struct machine_time calls_time(void)
 {
@@ -81,6 +84,11 @@ static void detach(struct handle_call *call)
         }
         slot->ticket_id = 0;
     }
+    if (call->machine.watch && !hub_is_inherited(client)) {
+        hub_lock(client);
+        machine_close_watch(&call->machine, client->engine);
+        hub_unlock(client);
+    }
     admission_leave(call);
     admission_leave_turn(call);
     timer_heap_remove(&client->calls->timers, &call->timer_place);
@@ -112,8 +120,10 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
     if (!done->error || done->error == AREG_ENOTFOUND || done->error == AREG_ESTALE)
         slot->lane->progress_ns = time.now_ns;
     admission_leave(call);
+    const bool has_paused = call->machine.step.kind == MACHINE_PAUSE; /* a watch that reads ahead */
     machine_take_done(&call->machine, time, (unsigned)(slot - call->slots), done);
-    calls_advance(call);
+    if (!has_paused)
+        calls_advance(call);
 }
 
 /* False: the call is queued. */
@@ -155,6 +165,12 @@ static bool carry_out(struct handle_call *call)
         admission_leave_turn(call);
     if (step->kind == MACHINE_SUBMIT)
         return submit(call);
+    if (step->kind == MACHINE_CONSULT) {
+        hub_lock(call->client);
+        machine_consult(&call->machine, calls_time(), call->client->engine);
+        hub_unlock(call->client);
+        return true;
+    }
     if (step->kind != MACHINE_GET_CLUSTER)
         return false;
     if (calls->cluster)
@@ -168,7 +184,9 @@ static void set_timer(struct handle_call *call)
 {
     struct timer_heap *timers = &call->client->calls->timers;
     struct timer timer = {.due_ns = call->machine.step.until_ns, .place = &call->timer_place, .subject = call};
-    if (call->machine.step.kind == MACHINE_PAUSE)
+    if (call->machine.watcher)
+        timer.due_ns = u64_min(timer.due_ns, clock_now_ns() + FREED_WATCH_LOOK_NS);
+    else if (call->machine.step.kind == MACHINE_PAUSE)
         timer.due_ns = u64_min(timer.due_ns, clock_now_ns() + FREED_LOOK_NS);
     if (call->machine.step.kind == MACHINE_AWAIT || timer.due_ns == UINT64_MAX)
         timer_heap_remove(timers, &call->timer_place);
@@ -183,7 +201,7 @@ void calls_advance(struct handle_call *call)
     set_running(call, call->machine.result.state == AREG_CALL_RUNNING);
     if (!call->is_running)
         report(call);
-    if (call->is_running || call->has_turn)
+    if (call->is_running || call->has_turn || (call->machine.watcher && call->machine.step.kind == MACHINE_PAUSE))
         set_timer(call);
     else
         detach(call);
@@ -208,14 +226,14 @@ static void take_timer(struct handle_call *call, struct machine_time time)
     struct machine *machine = &call->machine;
     admission_extend(call);
     const bool is_due = machine->step.until_ns <= time.now_ns;
-    if (machine->step.kind == MACHINE_PAUSE && (is_due || is_freed(call))) {
+    if ((machine->step.kind == MACHINE_PAUSE && (is_due || is_freed(call))) || (machine->watcher && is_freed(call))) {
         detach(call);
     } else if (!is_due) {
         set_timer(call);
     } else if (machine->step.kind == MACHINE_GET_CLUSTER) {
         end_wait_for_cluster(call);
     } else {
-        const bool is_sleep = machine->step.kind == MACHINE_SLEEP;
+        const bool is_sleep = machine->step.kind == MACHINE_SLEEP || machine->step.kind == MACHINE_CONSULT;
         admission_leave(call);
         machine_resume(machine, time, is_sleep ? AREG_OK : AREG_EUNAVAIL,
                        is_sleep ? "" : "earlier calls of this client lasted until the timeout");
@@ -241,6 +259,14 @@ static size_t run_due(struct areg_client *client, bool has_map_news)
     return count + admission_run(client);
 }
 
+/* With the hub's lock. A call that news has woken is ready. */
+static void take_news(struct areg_client *client)
+{
+    for (struct handle_call *call; (call = client_next_watch(client->engine));)
+        if (machine_take_news(&call->machine, calls_time()))
+            ring_insert(&client->calls->ready, &call->queued);
+}
+
 size_t calls_turn(struct areg_client *client)
 {
     struct calls *calls = client->calls;
@@ -253,6 +279,7 @@ size_t calls_turn(struct areg_client *client)
         calls->pool = pool && !shard_is_genesis(pool->shard_first) ? *pool : (struct pool){0};
         admission_take_cluster(calls);
     }
+    take_news(client);
     const bool has_map_news =
         !ring_is_empty(&calls->mapless) && (calls->cluster || client_seeds_denial(client->engine));
     if (!has_map_news && ring_is_empty(&calls->ready) && ring_is_empty(&calls->blocked) &&
@@ -357,13 +384,15 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     const struct machine_options options = {.timeout_ms = client->timeout_ms,
                                             .random_seed = random_next(&client->calls->random),
                                             .uses_pool = client->pool[0] != 0,
+                                            .may_watch = true,
                                             .listing = listing ? *listing : (struct list_options){0}};
     call->reference_count = 1;
     ring_init(&call->attached, call);
     ring_init(&call->reported, call);
     ring_init(&call->queued, call);
     ring_init(&call->turn_waiters, NULL);
-    call->slots = call_is_listing(request.kind) ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
+    const bool has_slots = call_is_listing(request.kind) || (request.flags & AREG_CALL_PREFIX);
+    call->slots = has_slots ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
     if (!call->slots || (copies && !copy_records(call, &request)))
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
     const enum areg_error error = machine_init(&call->machine, &request, &options, calls_time());

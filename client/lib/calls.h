@@ -69,8 +69,8 @@ struct call_slot {
 };
 
 /*
- * A call is *attached* to its handle while it runs, or has a turn. Any other call is only memory, which any thread may
- * free.
+ * A call is *attached* to its handle while it runs, or has a turn or a watch. Any other call is only memory, which any
+ * thread may free.
  */
 struct handle_call {
     struct machine machine;      /* first: it begins with the struct areg_call */
@@ -92,7 +92,7 @@ struct handle_call {
     struct ring turn_waiters;
 
     struct areg_record *records; /* a copy of the request's, with their tags and data */
-    struct call_slot *slots;     /* `slot`, or MACHINE_SLOT_COUNT for a listing */
+    struct call_slot *slots;     /* `slot`, or MACHINE_SLOT_COUNT for a listing and a watch of a prefix */
     struct call_slot slot;
 };
 
