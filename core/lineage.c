@@ -9,7 +9,23 @@ enum { ROOT, HORIZON, FIRST_VERSION };
 
 static size_t tag_count(struct slice lineage)
 {
-    return lineage.bytes / LINEAGE_TAG_BYTES;
+    return lineage_has_attributes(lineage) ? lineage.at[lineage.bytes - 1] : lineage.bytes / LINEAGE_TAG_BYTES;
+}
+
+static struct slice attributes_of(struct slice lineage)
+{
+    const size_t tags_bytes = tag_count(lineage) * LINEAGE_TAG_BYTES;
+    return slice_borrow(lineage.at + tags_bytes, lineage.bytes - 1 - tags_bytes);
+}
+
+static bool has_valid_end(struct slice lineage)
+{
+    struct attributes attributes;
+    if (!lineage_has_attributes(lineage))
+        return lineage.bytes % LINEAGE_TAG_BYTES == 0;
+    return tag_count(lineage) * LINEAGE_TAG_BYTES < lineage.bytes - 1 &&
+           attributes_decode(attributes_of(lineage), &attributes) &&
+           tag_compare(attributes.visible_tag, lineage_version(lineage, TAG_ZERO)) < 0;
 }
 
 /* Zero beyond the end. */
@@ -35,7 +51,7 @@ bool lineage_is_valid(struct slice lineage, struct tag tag)
 {
     if (lineage.bytes == 0)
         return true;
-    if (lineage.bytes % LINEAGE_TAG_BYTES || tag_count(lineage) <= FIRST_VERSION || lineage.bytes > LINEAGE_BYTES_MAX)
+    if (tag_count(lineage) <= FIRST_VERSION || tag_count(lineage) > LINEAGE_TAG_COUNT_MAX || !has_valid_end(lineage))
         return false;
     struct tag last = tag_at(lineage, HORIZON);
     for (size_t i = FIRST_VERSION; i < tag_count(lineage); i++) {
@@ -50,6 +66,19 @@ bool lineage_is_valid(struct slice lineage, struct tag tag)
 struct tag lineage_version(struct slice lineage, struct tag tag)
 {
     return lineage.bytes ? tag_at(lineage, tag_count(lineage) - 1) : tag;
+}
+
+struct attributes lineage_attributes(struct slice lineage)
+{
+    struct attributes attributes = {0};
+    CHECK(!lineage_has_attributes(lineage) || attributes_decode(attributes_of(lineage), &attributes));
+    return attributes;
+}
+
+struct tag lineage_visible_tag(struct slice lineage, struct tag tag)
+{
+    const struct tag visible_tag = lineage_attributes(lineage).visible_tag;
+    return tag_is_zero(visible_tag) ? lineage_version(lineage, tag) : visible_tag;
 }
 
 struct tag lineage_root(struct slice lineage)
@@ -119,4 +148,15 @@ void lineage_init_child(struct lineage *lineage, struct slice parent, struct tag
         if (!is_same_writer(tag_at(parent, i), version))
             append(lineage, tag_at(parent, i));
     append(lineage, version);
+}
+
+void lineage_add_attributes(struct lineage *lineage, const struct attributes *attributes)
+{
+    const size_t count = tag_count(lineage_slice(lineage));
+    CHECK(count > FIRST_VERSION && lineage->bytes == count * LINEAGE_TAG_BYTES);
+    const size_t bytes = attributes_encode(attributes, lineage->at + lineage->bytes);
+    if (bytes == 0)
+        return;
+    lineage->at[lineage->bytes + bytes] = (uint8_t)count;
+    lineage->bytes += (uint16_t)(bytes + 1);
 }

@@ -5,15 +5,23 @@
  *
  * It is encoded as a row of tags: the root, the horizon, then the latest version of each recent writer, ascending. The
  * last tag is the value's own version. Entries of plain configurations have an empty lineage.
+ *
+ * If the version has attributes, they follow, and then one byte with the number of tags. Attributes have an even
+ * length, so an odd length marks such a lineage.
  */
 #ifndef CORE_LINEAGE_H
 #define CORE_LINEAGE_H
 
+#include "core/attributes.h"
 #include "core/buffer.h"
 #include "core/limits.h"
 #include "core/tag.h"
 
-enum { LINEAGE_TAG_BYTES = 16, LINEAGE_BYTES_MAX = (2 + LINEAGE_WRITER_COUNT_MAX) * LINEAGE_TAG_BYTES };
+enum {
+    LINEAGE_TAG_BYTES = 16,
+    LINEAGE_TAG_COUNT_MAX = 2 + LINEAGE_WRITER_COUNT_MAX,
+    LINEAGE_BYTES_MAX = LINEAGE_TAG_COUNT_MAX * LINEAGE_TAG_BYTES + ATTRIBUTES_BYTES_MAX + 1,
+};
 
 /** A copy of an encoded lineage. */
 struct lineage {
@@ -23,8 +31,15 @@ struct lineage {
 
 /** Whether an entry with this tag can have this lineage. All other functions need a valid one. */
 bool lineage_is_valid(struct slice lineage, struct tag tag);
-/** The tag that applications see for an entry with this tag. */
+/** The tag under which the value of an entry with this tag was first put. */
 struct tag lineage_version(struct slice lineage, struct tag tag);
+/** The tag that applications see: the version, or that of the value before its renewals. */
+struct tag lineage_visible_tag(struct slice lineage, struct tag tag);
+struct attributes lineage_attributes(struct slice lineage);
+static inline bool lineage_has_attributes(struct slice lineage)
+{
+    return lineage.bytes % 2 == 1;
+}
 /** The tag of the last value from before the pool was decided; zero: there was none. */
 struct tag lineage_root(struct slice lineage);
 /** The largest version that was dropped for lack of room; zero: none. */
@@ -41,5 +56,7 @@ void lineage_init_root(struct lineage *lineage, struct tag root);
 void lineage_init_over_lost(struct lineage *lineage, struct tag version);
 /** The lineage of a new value. `parent` is that of the value it replaces, whose version is smaller; empty: none. */
 void lineage_init_child(struct lineage *lineage, struct slice parent, struct tag version);
+/** Give its attributes to a lineage that one of the functions above has just made. */
+void lineage_add_attributes(struct lineage *lineage, const struct attributes *attributes);
 
 #endif

@@ -62,9 +62,10 @@ enum message_kind {
     /* Only to hosts whose HELLO shows `knows_watch`. It ignores `config`. */
     MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/watch_page.h) */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
-    MESSAGE_MARK = 251,     /* record that a fragment is damaged, or that this no longer matters */
-    MESSAGE_MEND = 252,     /* store a fragment that was rebuilt from the other members */
-    MESSAGE_SCRUBBED = 253, /* the payload is the scrub's progress */
+    MESSAGE_TIMER_ENDED = 250, /* delete the timer whose id is in `key` */
+    MESSAGE_MARK = 251,        /* record that a fragment is damaged, or that this no longer matters */
+    MESSAGE_MEND = 252,        /* store a fragment that was rebuilt from the other members */
+    MESSAGE_SCRUBBED = 253,    /* the payload is the scrub's progress */
     MESSAGE_REGISTERED = 254,
     MESSAGE_TRANSFERRED = 255,
 };
@@ -85,6 +86,7 @@ struct entry {
     uint32_t fragment_checksum; /* CRC32C of this host's fragment */
     uint32_t flags;
     struct slice lineage; /* borrowed from a packet, or lent by the store; empty in plain configurations */
+    uint64_t ttl_left_ms; /* of the TTL in its attributes, as far as the sender knows: at least 1. 0: all of it */
 };
 
 struct get_tag {
@@ -376,6 +378,7 @@ struct settle_reply {
     enum settle_result result;
     struct tag tag;       /* OTHER, ABSENT */
     uint32_t value_bytes; /* OTHER */
+    uint64_t ttl_left_ms; /* OTHER; 0: the key has no TTL */
 };
 
 /** The payload is the list on the host's disk, unless that is the known one. Changes show in it a moment later. */
@@ -500,6 +503,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_READ_MAP:      return ROW("read-map", READERS, NETWORK, ALWAYS, "0.2.0", TRAIT_EARLY);
     case MESSAGE_WRITE_MAP:     return ROW("write-map", ADMINS, WRITER, NO_VOTE, "0.2.0", 0);
     case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
+    case MESSAGE_TIMER_ENDED:   return ROW("timer-ended", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_NO_REPLY);
     case MESSAGE_MARK:          return ROW("mark", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_MEND:          return ROW("mend", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_SCRUBBED:      return ROW("scrubbed", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_NO_REPLY);

@@ -143,6 +143,7 @@ enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, st
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         if (list_is_candidate_of(&ask->candidates[i], entry)) {
             *found = &ask->candidates[i];
+            (*found)->value.entry.ttl_left_ms = u64_min((*found)->value.entry.ttl_left_ms, entry->ttl_left_ms);
             return AREG_OK;
         }
     }

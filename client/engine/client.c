@@ -152,6 +152,9 @@ static enum areg_error validate(const struct client *client, const struct client
         return AREG_ETOOBIG;
     if ((op->kind != CLIENT_PUT && op->value.bytes > 0) || op->tag_floor.z >= TAG_Z_MAX / 2)
         return AREG_EINVAL;
+    if (op->ttl_ms > (op->kind == CLIENT_PUT ? TTL_MS_MAX : 0) ||
+        (op->is_renewal && !(op->is_conditional && op->ttl_ms)))
+        return AREG_EINVAL;
     return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
 }
 
@@ -163,6 +166,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->kind = op->kind;
     outcome->error = AREG_OK;
     outcome->tag = TAG_ZERO;
+    outcome->ttl_left_ms = 0;
     outcome->value_bytes = 0;
     outcome->piece_count = 0;
     outcome->rounds = 0;
@@ -194,6 +198,9 @@ static void submit_write(struct client *client, struct operation *operation, con
     } else {
         operation->write.cut.value_digest = checksum_value(op->value);
     }
+    operation->write.ttl_ms = op->ttl_ms;
+    operation->write.is_renewal = op->is_renewal;
+    operation->write.is_expiry = op->is_expiry;
     operation->write.is_conditional = op->is_conditional;
     operation->write.expected_tag = op->expected_tag;
     operation->write.is_zero_exact = op->is_zero_exact;
@@ -262,7 +269,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
     operation->needs_decided = op->needs_decided;
-    operation->needs_transactional = op->needs_transactional;
+    operation->needs_transactional = op->needs_transactional || op->ttl_ms > 0;
     reset_outcome(operation, op);
     operation->outcome.begin_ns = now_ns;
     return operation;

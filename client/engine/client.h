@@ -113,6 +113,9 @@ struct client_op {
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
     bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
     bool needs_transactional;     /* likewise, unless it is transactional */
+    uint64_t ttl_ms;              /* PUT: the key expires after this time, at most TTL_MS_MAX; 0: never */
+    bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
+    bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
     uint64_t deadline_ns;         /* UINT64_MAX: none */
     bool is_in_shard;             /* GET, STAT, PUT, DEL: the register is in `shard`, whatever its key */
     uint32_t shard;               /* also for LIST and RECONFIGURE */
@@ -271,6 +274,7 @@ struct client_done {
     enum client_op_kind kind;
     enum areg_error error;
     struct tag tag;       /* as in struct areg_result */
+    uint64_t ttl_left_ms; /* GET, STAT: at least 1 if the key has a TTL; else 0 */
     uint64_t begin_ns;    /* when it was submitted */
     uint32_t value_bytes; /* MOVE, LIST by a worker: of the fragments that have crossed the network */
     unsigned piece_count; /* GET, AREG_OK: the value; the driver takes over one reference of each piece */

@@ -14,6 +14,7 @@
 
 #include "client/dap/excuse.h"
 #include "core/check.h"
+#include "core/floor.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/plant.h"
@@ -50,6 +51,45 @@ static struct slice found_lineage(const struct operation *operation)
 static struct tag found_version(const struct operation *operation)
 {
     return lineage_version(found_lineage(operation), found_tag(operation));
+}
+
+/* The tag that applications see. */
+static struct tag found_visible_tag(const struct operation *operation)
+{
+    const struct tag visible_tag = lineage_attributes(found_lineage(operation)).visible_tag;
+    return tag_is_zero(visible_tag) ? found_version(operation) : visible_tag;
+}
+
+static bool has_found_value(const struct operation *operation)
+{
+    return operation->carried.view && !(operation->carried.value.entry.flags & ENTRY_TOMBSTONE);
+}
+
+/*
+ * Whether the entry of an expiry is above all that was found, and so belongs to an abandoned write. It could still take
+ * effect, until a larger tag is complete (docs/internals/expiry.md, "Timers").
+ */
+static bool is_below_timer(const struct operation *operation)
+{
+    return operation->kind == CLIENT_DEL && operation->write.is_expiry &&
+           tag_compare(tag_max(found_tag(operation), config_floor(&operation->decision.view->config)),
+                       operation->write.tag_floor) < 0;
+}
+
+/* Whether the found value is one that a renewal or an expiry may replace. */
+static bool meets_timed_base(const struct operation *operation)
+{
+    const struct tag base = operation->write.expected_tag;
+    if (!has_found_value(operation))
+        return is_below_timer(operation);
+    const bool is_on_version = operation->write.is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG);
+    return tag_equal(base, is_on_version ? found_version(operation) : found_visible_tag(operation));
+}
+
+/* The tag that applications see of a version of this write. */
+static struct tag own_visible_tag(const struct operation *operation, struct tag version)
+{
+    return operation->write.is_renewal ? operation->write.expected_tag : version;
 }
 
 /* What the handle's last operation on this key has found; zero: unknown. */
@@ -210,6 +250,13 @@ static void put(struct client *client, struct operation *operation, struct tag t
     struct coded_value value;
     enum areg_error error = carried_give(&operation->carried, decision->view, &value);
     value.entry.tag = tag;
+    if (PLANTED(PLANT_EXPIRY_RESTARTS_AT_MOVE) && operation->kind == CLIENT_MOVE)
+        value.entry.ttl_left_ms = 0;
+    if (PLANTED(PLANT_MOVE_DROPS_ATTRIBUTES) && operation->kind == CLIENT_MOVE &&
+        lineage_has_attributes(lineage_slice(&value.lineage))) {
+        value.lineage.bytes = value.lineage.at[value.lineage.bytes - 1] * LINEAGE_TAG_BYTES;
+        value.entry.ttl_left_ms = 0;
+    }
     if (error == AREG_OK && operation->kind == CLIENT_MOVE)
         error = ask_begin_move(&operation->ask, &options, &value, adopters(operation), now_ns);
     else if (error == AREG_OK)
@@ -240,7 +287,8 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         attempts->version = decision->ballot;
         attempts->parent = found_version(operation);
         /* With two versions under way, AREG_EMAYBE can name neither. */
-        operation->outcome.tag = operation->write.may_have_effect ? TAG_ZERO : attempts->version;
+        operation->outcome.tag =
+            operation->write.may_have_effect ? TAG_ZERO : own_visible_tag(operation, attempts->version);
     }
     if (tag_is_zero(attempts->first))
         attempts->first = attempts->version;
@@ -250,27 +298,39 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         lineage_init_over_lost(&value.lineage, attempts->version);
     else
         lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
+    lineage_add_attributes(&value.lineage, &(struct attributes){.visible_tag = own_visible_tag(operation, TAG_ZERO),
+                                                                .ttl_ms = operation->write.ttl_ms});
     carried_take(&operation->carried, decision->view, &value);
     put(client, operation, decision->ballot, (struct voters){0}, now_ns);
 }
 
 /* ---------------------------------------------------------------- choosing the next step */
 
+static uint64_t found_ttl_left_ms(const struct operation *operation)
+{
+    const uint64_t ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms;
+    const uint64_t left_ms = operation->carried.value.entry.ttl_left_ms;
+    return ttl_ms && left_ms ? u64_min(left_ms, ttl_ms) : ttl_ms;
+}
+
 static void finish(struct client *client, struct operation *operation, struct tag applied, uint64_t now_ns)
 {
     const struct carried *carried = &operation->carried;
     const uint64_t hash = key_hash(operation->key);
-    client->seen_tags[hash % SEEN_TAG_COUNT] = (struct seen_tag){hash, found_tag(operation), found_version(operation)};
+    client->seen_tags[hash % SEEN_TAG_COUNT] =
+        (struct seen_tag){hash, found_tag(operation), found_visible_tag(operation)};
     if (carried->view && carried->is_complete)
         confirm_later(client, carried->view, operation->key, found_tag(operation), carried->unconfirmed, now_ns);
-    operation->outcome.tag = tag_is_zero(applied) ? found_version(operation) : applied;
+    operation->outcome.tag = tag_is_zero(applied) ? found_visible_tag(operation) : own_visible_tag(operation, applied);
     if (operation_is_write(operation)) {
         operation_end(client, operation, tag_is_zero(applied) ? AREG_ESTALE : AREG_OK);
     } else if (operation->kind == CLIENT_MOVE) {
         operation->outcome.value_bytes = operation->move.bytes;
         operation_end(client, operation, carried->view || tag_is_zero(operation->lost_floor) ? AREG_OK : AREG_ECORRUPT);
     } else {
-        const bool has_value = carried->view && !(carried->value.entry.flags & ENTRY_TOMBSTONE);
+        operation->outcome.ttl_left_ms = found_ttl_left_ms(operation);
+        const bool has_value =
+            has_found_value(operation) && !(PLANTED(PLANT_EXPIRY_ON_READ) && operation->outcome.ttl_left_ms == 1);
         operation->outcome.value_bytes = has_value ? carried->value.entry.value_bytes : 0;
         operation_end(client, operation, has_value ? AREG_OK : AREG_ENOTFOUND);
     }
@@ -288,6 +348,14 @@ static void write_own(struct client *client, struct operation *operation, uint64
         claim(client, operation, now_ns);
 }
 
+/* The tag that applications see must rise, too, so only the TTL stays. */
+static void give_new_version(struct operation *operation)
+{
+    const struct attributes kept = {.ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms};
+    lineage_init_over_lost(&operation->carried.value.lineage, operation->decision.ballot);
+    lineage_add_attributes(&operation->carried.value.lineage, &kept);
+}
+
 /* The outcome depends on the found value, which a later claim could still miss. Complete it first. */
 static void complete_found(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -295,15 +363,16 @@ static void complete_found(struct client *client, struct operation *operation, u
     const struct carried *carried = &operation->carried;
     if (operation_is_of_reader(client, operation)) {
         view_set(&operation->view, view_ref(decision->view));
-        settle_read(client, operation, found_version(operation), now_ns);
+        operation->outcome.ttl_left_ms = found_ttl_left_ms(operation);
+        settle_read(client, operation, found_visible_tag(operation), now_ns);
         return;
     }
     /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
     const bool can_help = !decision->is_inherited && !carried->is_complete && !is_below_floor(operation) &&
-                          tag_compare(found_tag(operation), decision->promised) >= 0;
+                          !is_below_timer(operation) && tag_compare(found_tag(operation), decision->promised) >= 0;
     if (can_put_found(operation) && holds_claim(operation)) {
         if (is_below_floor(operation))
-            lineage_init_over_lost(&operation->carried.value.lineage, decision->ballot);
+            give_new_version(operation);
         put(client, operation, decision->ballot, (struct voters){0}, now_ns);
         return;
     }
@@ -349,7 +418,7 @@ static bool may_be_complete_before(const struct operation *operation)
     const struct decision *decision = &operation->decision;
     return decision->parent && !decision->is_inherited && decision->comparison == COMPARISON_NONE &&
            operation->kind != CLIENT_MOVE && !(operation_is_write(operation) && operation->write.may_have_effect) &&
-           !tag_equal(found_version(operation), found_tag(operation));
+           !tag_equal(found_version(operation), found_tag(operation)) && !is_below_timer(operation);
 }
 
 static void choose_step(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -362,10 +431,16 @@ static void choose_step(struct client *client, struct operation *operation, uint
     const bool has_open_put = is_write && operation->write.may_have_effect && tag_is_zero(applied);
     decision->will_write = is_write && tag_is_zero(applied) &&
                            (!operation->write.is_conditional || PLANTED(PLANT_BASE_IGNORED) ||
-                            tag_equal(found_version(operation), operation->write.expected_tag));
+                            (operation->write.is_renewal || operation->write.is_expiry
+                                 ? meets_timed_base(operation)
+                                 : tag_equal(found_visible_tag(operation), operation->write.expected_tag)));
     const bool is_hasty = is_write ? PLANTED(PLANT_CAS_HASTY) && !tag_is_zero(applied)
                                    : PLANTED(PLANT_CAS_NO_FINISH) && operation->kind != CLIENT_MOVE;
-    if (has_open_put && (is_forgotten(operation) || (!carried->view && !decision->will_write))) {
+    if (lineage_attributes(found_lineage(operation)).has_unknown) {
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "a later release has written this key with a feature that this one lacks; upgrade this program");
+        operation_give_up(client, operation, AREG_EVERSION);
+    } else if (has_open_put && (is_forgotten(operation) || (!carried->view && !decision->will_write))) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "other writers overtook this write, and the register does not show whether it took effect");
         operation_end(client, operation, AREG_EMAYBE);
@@ -415,7 +490,7 @@ static void keep_found(struct operation *operation)
     const bool must_move =
         operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
     carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move) && !is_below_floor(operation) &&
-                           !decision->must_send;
+                           !decision->must_send && !is_below_timer(operation);
     if (!operation->view->config.is_decided)
         lineage_init_root(&carried->value.lineage, found_tag(operation));
 }
@@ -558,7 +633,7 @@ static void init_decision(struct client *client, struct operation *operation)
 
 static bool has_old_base(const struct client *client, const struct operation *operation)
 {
-    return operation->write.is_conditional &&
+    return operation->write.is_conditional && !operation->write.is_expiry &&
            tag_compare(operation->write.expected_tag, last_seen(client, operation).version) < 0;
 }
 

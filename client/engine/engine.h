@@ -300,6 +300,9 @@ struct operation {
             struct slice value;         /* counted */
             struct slice genesis_value; /* counted; until the shard is known */
             struct client_cut cut;      /* the value's digest, and its fragments if the caller encoded it */
+            uint64_t ttl_ms;            /* these three as in struct client_op */
+            bool is_renewal;
+            bool is_expiry;
             bool is_conditional;
             bool is_zero_exact;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */

@@ -92,7 +92,7 @@ struct voters operation_absent(struct client *client, const struct operation *op
 static bool is_impatient(const struct operation *operation)
 {
     if (operation_is_write(operation))
-        return !operation->write.is_conditional && !operation->write.may_have_effect;
+        return (!operation->write.is_conditional || operation->write.is_expiry) && !operation->write.may_have_effect;
     return operation->kind == CLIENT_REBUILD ||
            (operation->kind == CLIENT_MOVE && (!operation->has_order || operation->view == operation->target));
 }

@@ -10,12 +10,14 @@ const char *entry_problem(const struct entry *entry)
         return "an entry has an unknown flag";
     if (entry->flags & ENTRY_TOMBSTONE && entry->value_bytes > 0)
         return "an entry is deleted and has a value";
+    if (entry->ttl_left_ms > (lineage_has_attributes(entry->lineage) ? TTL_MS_MAX : 0))
+        return "the time that an entry has left is out of range";
     return lineage_is_valid(entry->lineage, entry->tag) ? NULL : "an entry's lineage is invalid";
 }
 
 void entry_put(struct bytes_writer *writer, const struct entry *entry)
 {
-    field_put_array(writer, entry->lineage.bytes ? 6 : 5);
+    field_put_array(writer, entry->ttl_left_ms ? 7 : entry->lineage.bytes ? 6 : 5);
     field_put_tag(writer, entry->tag);
     field_put_number(writer, entry->value_digest);
     field_put_number(writer, entry->value_bytes);
@@ -23,6 +25,8 @@ void entry_put(struct bytes_writer *writer, const struct entry *entry)
     field_put_number(writer, entry->flags);
     if (entry->lineage.bytes)
         field_put_bin(writer, entry->lineage);
+    if (entry->ttl_left_ms)
+        field_put_number(writer, entry->ttl_left_ms);
 }
 
 void entry_get(struct field_reader *reader, struct entry *entry)
@@ -38,5 +42,8 @@ void entry_get(struct field_reader *reader, struct entry *entry)
     entry->lineage = (struct slice){0};
     if (field_has_more(reader))
         entry->lineage = field_get_bin_or_nil(reader, LINEAGE_BYTES_MAX, "an entry's lineage is malformed");
+    entry->ttl_left_ms = 0;
+    if (lineage_has_attributes(entry->lineage) && field_has_more(reader))
+        entry->ttl_left_ms = field_get_number(reader, UINT64_MAX, "the time that an entry has left is not a number");
     field_close_array(reader);
 }

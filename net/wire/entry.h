@@ -1,6 +1,6 @@
 /*
  * One entry of a register's list as fields: [tag, value digest, value bytes, fragment checksum, flags]. In a decided
- * configuration, its lineage follows.
+ * configuration, its lineage follows, and then the time that is left of its TTL, if that is known.
  */
 #ifndef NET_WIRE_ENTRY_H
 #define NET_WIRE_ENTRY_H

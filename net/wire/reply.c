@@ -343,6 +343,18 @@ static void get_flag(struct field_reader *reader, struct reply *reply)
         reply->is_restored = field_get_bool(reader, "`is restored` is not a boolean");
 }
 
+/* A settled value with a TTL ends with the time that is left. */
+static bool has_ttl(const struct reply *reply)
+{
+    return reply->status == REPLY_OK && reply->kind == MESSAGE_SETTLE && reply->settle.ttl_left_ms > 0;
+}
+
+static void get_ttl(struct field_reader *reader, struct reply *reply)
+{
+    if (reply->status == REPLY_OK && reply->kind == MESSAGE_SETTLE && field_has_more(reader))
+        reply->settle.ttl_left_ms = field_get_number(reader, TTL_MS_MAX, "the time that is left is out of range");
+}
+
 void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
     CHECK(reply_problem(reply) == NULL);
@@ -352,7 +364,7 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const unsigned late_count = late_status_field_count(reply);
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
-                                late_count + kind->has_payload_seal + has_flag(reply) + fence_count +
+                                late_count + kind->has_payload_seal + has_flag(reply) + has_ttl(reply) + fence_count +
                                 has_empty_vote_field(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
@@ -377,6 +389,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_number(writer, seal_of(reply->payload));
     if (has_flag(reply))
         field_put_bool(writer, true);
+    if (has_ttl(reply))
+        field_put_number(writer, reply->settle.ttl_left_ms);
     if (fence_count > 0)
         field_put_number(writer,
                          reply->fence == FENCE_NONE && reply->hello.is_outvoted ? OUTVOTED_NUMBER : reply->fence);
@@ -420,6 +434,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
     get_flag(reader, reply);
+    get_ttl(reader, reply);
     get_fence(reader, reply);
     get_empty_vote(reader, reply);
     field_close_array(reader);

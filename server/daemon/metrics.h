@@ -246,6 +246,11 @@ static const struct metric METRICS[] = {
         "after the first 16"),
     JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
         "`key_base64`, and `state`; empty for the roles `read` and `write`"),
+    GAUGE("expiry.timers", "", store.timer_count, "stored values with a TTL"),
+    GAUGE("expiry.late_s", "s", repair.expiry.late_s,
+        "for how long the oldest of them has been due; above a few seconds, expired keys are still readable"),
+    COUNTER("expiry.deleted", "", repair.expiry.deleted_count, "expired keys that this host has deleted"),
+    COUNTER("expiry.failed", "", repair.expiry.failed_count, "such deletes that have failed, and are repeated"),
     GAUGE("rebalancer.is_active", "", repair.rebalancer.is_active,
         "`true`: this host brings the shards to the hosts that the map wants; since 0.2.0"),
     GAUGE("rebalancer.serial", "", repair.rebalancer.serial, "number of the map that it follows"),

@@ -257,7 +257,7 @@ static bool is_reported(const struct metric *metric, const struct metrics *sampl
 {
     if (is_in(metric, "store.") || is_in(metric, "replica."))
         return sample->has_store;
-    if (is_in(metric, "scrub.") || is_in(metric, "repair.") || is_in(metric, "rebalancer."))
+    if (is_in(metric, "scrub.") || is_in(metric, "repair.") || is_in(metric, "rebalancer.") || is_in(metric, "expiry."))
         return !sample->is_fenced;
     return sample->has_key || !is_in(metric, "security.") || is_in(metric, FIGURE_SECURITY_STATE);
 }

@@ -342,7 +342,8 @@ static void run_batch(struct writer *writer, struct job *jobs)
     if (writer->with.runner &&
         (has_published || has_room_again || replica_has_news_for_worker(writer->with.host->replica)))
         task_runner_wake(writer->with.runner);
-    else if (writer->with.runner && suspects_are_waiting(replica_suspects(writer->with.host->replica)))
+    else if (writer->with.runner && (replica_has_beaten(writer->with.host->replica) ||
+                                     suspects_are_waiting(replica_suspects(writer->with.host->replica))))
         task_runner_nudge(writer->with.runner);
     note_fullness(writer, &attempt);
 }

@@ -162,6 +162,7 @@ static enum areg_error adopt_from(const struct seat *seat, const struct seat *pa
     if (seat->config->is_decided) {
         entry.tag = request->adopt.entry.tag;
         entry.lineage = request->adopt.entry.lineage;
+        entry.ttl_left_ms = request->adopt.entry.ttl_left_ms;
     }
     struct seat sharing = *seat;
     sharing.shared_place = store_share_of(from);

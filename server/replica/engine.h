@@ -49,6 +49,18 @@ struct map_copy {
     char forgotten[META_NAME_BYTES_MAX]; /* the search has come to this name */
 };
 
+/* See running_time.c. Other threads read only `beat_count`. */
+struct running_time {
+    uint64_t ns;
+    uint64_t clock_ns; /* the monotonic clock at the last advance; 0: there was none */
+    uint64_t beat_ns;  /* when the next beat is due */
+    bool has_timers;
+    bool will_have_timers; /* in the open transaction */
+    bool is_beating;       /* the same */
+    bool has_beaten;       /* the last transaction */
+    atomic_uint_least64_t beat_count;
+};
+
 enum { REPLICA_COUNTER_COUNT = sizeof(struct replica_counters) / sizeof(uint64_t) };
 
 /* Counters for status. Those of the open transaction are added when it commits. */
@@ -69,6 +81,7 @@ struct replica {
     struct counters *counters; /* the only part that a reading thread changes */
     struct suspects suspects;
     struct hint_feed hints;
+    struct running_time time;
 
     /* Used only by the writer thread. */
     struct sweep_queue sweep;
@@ -126,6 +139,15 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
 
 /** MESSAGE_LIST_KEYS. */
 enum areg_error pages_answer(const struct seat *seat, const struct list_keys *asked, struct reply *reply) MUST_USE;
+
+/* running_time.c */
+
+void running_time_load(struct running_time *time, struct store_txn *txn);
+/** Call it before anything is stored, so that new timers count from the present. */
+void running_time_advance(struct running_time *time, struct store_txn *txn, uint64_t now_ns);
+uint64_t running_time_wake_ns(const struct running_time *time);
+void running_time_tick(struct running_time *time, struct store_txn *txn, uint64_t now_ns);
+void running_time_settle(struct running_time *time, bool is_committed);
 
 /* upkeep.c */
 

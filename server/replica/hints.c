@@ -47,7 +47,7 @@ static void add(struct hint_feed *feed, struct hint hint, struct slice key)
 void hint_feed_add_entry(struct hint_feed *feed, uint32_t shard, uint32_t slot, struct slice key,
                          const struct entry *entry)
 {
-    const struct hint hint = {.tag = lineage_version(entry->lineage, entry->tag),
+    const struct hint hint = {.tag = lineage_visible_tag(entry->lineage, entry->tag),
                               .shard = shard,
                               .slot = slot,
                               .kind = entry->flags & ENTRY_TOMBSTONE ? HINT_TOMBSTONE : HINT_VALUE};

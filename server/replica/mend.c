@@ -104,7 +104,8 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
         return error;
     if (note->kind == MESSAGE_MARK)
         return mark(replica, &seat, note, &held);
-    if (!membership->answer->fragment_fits(&seat, &note->mend.entry, note->payload))
+    if (lineage_attributes(note->mend.entry.lineage).has_unknown ||
+        !membership->answer->fragment_fits(&seat, &note->mend.entry, note->payload))
         return AREG_OK;
     struct stored_entry *stored = find_entry(&held, note->mend.entry.tag);
     seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, note->key);

@@ -15,10 +15,11 @@ struct key_listing {
     bool has_more;
 };
 
-/* Without its fragment, the register is left to a get-data, which also reports the damage. */
+/* Without its fragment, the register is left to a get-data, which also reports the damage, and the time that
+ * is left of a TTL. */
 static void add_content(const struct seat *seat, const struct stored_entry *stored, struct listed_key *listed)
 {
-    if (stored->entry.value_bytes > LISTED_VALUE_BYTES_MAX ||
+    if (stored->entry.value_bytes > LISTED_VALUE_BYTES_MAX || lineage_has_attributes(stored->entry.lineage) ||
         store_fragment_get(seat->txn, stored, &listed->content) != AREG_OK)
         return;
     listed->has_content = listed->has_size = true;
@@ -42,7 +43,7 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
     if (found && found->entry_count > 0) {
         const struct stored_entry *stored = &found->entries[found->entry_count - 1];
         const struct entry *newest = &stored->entry;
-        listed.tag = lineage_version(newest->lineage, newest->tag);
+        listed.tag = lineage_visible_tag(newest->lineage, newest->tag);
         listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
         listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
         listed.has_size = asked->wants_sizes;

@@ -73,6 +73,7 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
         return error;
     }
     count_memberships(created);
+    running_time_load(&created->time, txn);
     created->worker_has_news = true; /* the worker resumes its stored jobs */
     *replica = created;
     return AREG_OK;
@@ -260,13 +261,28 @@ static enum areg_error replace_if_corrupt(const struct seat *seat, const struct 
     return error ? error : store_register_put(seat->txn, seat->slot, request->key, &held);
 }
 
+static bool lineage_fits(const struct config *config, struct slice lineage)
+{
+    return config->is_decided == (lineage.bytes > 0) && (config->is_transactional || !lineage_has_attributes(lineage));
+}
+
+/* The host could not do what such an attribute asks of it. */
+static bool refuse_if_unknown(struct slice lineage, struct reply *reply)
+{
+    if (lineage_attributes(lineage).has_unknown)
+        reply->status = REPLY_UNSUPPORTED;
+    return reply->status == REPLY_UNSUPPORTED;
+}
+
 static enum areg_error put_data(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                                 uint64_t now_ns, const struct request *request, struct reply *reply)
 {
     struct seat seat = seat_of(membership, txn);
     const struct entry *entry = &request->put_data.entry;
     const bool is_decided = membership->config.is_decided;
-    if (is_decided != (entry->lineage.bytes > 0) ||
+    if (refuse_if_unknown(entry->lineage, reply))
+        return AREG_OK;
+    if (!lineage_fits(&membership->config, entry->lineage) ||
         !membership->answer->fragment_fits(&seat, entry, request->payload)) {
         replica->counters->uncommitted.invalid++;
         reply->status = REPLY_INVALID;
@@ -328,7 +344,9 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
                              uint64_t now_ns, const struct request *request, struct reply *reply)
 {
     struct replica_counters *counters = &replica->counters->uncommitted;
-    if (membership->config.is_decided != (request->adopt.entry.lineage.bytes > 0)) {
+    if (refuse_if_unknown(request->adopt.entry.lineage, reply))
+        return AREG_OK;
+    if (!lineage_fits(&membership->config, request->adopt.entry.lineage)) {
         counters->invalid++;
         reply->status = REPLY_INVALID;
         return AREG_OK;
@@ -358,11 +376,11 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
 
 /* ---------------------------------------------------------------- writing */
 
-enum areg_error replica_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
-                              const struct request *request, struct reply *reply, bool *has_reply)
+static enum areg_error answer_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
+                                    const struct request *request, struct reply *reply)
 {
-    begin_reply(request, reply);
-    *has_reply = message_has_reply(request->kind);
+    if (request->kind == MESSAGE_TIMER_ENDED)
+        return store_timer_delete(txn, request->key);
     if (request->kind == MESSAGE_SCRUBBED)
         return store_meta_put(txn, REPLICA_SCRUB_NAME, request->payload);
     if (request->kind == MESSAGE_WRITE_MAP)
@@ -407,6 +425,17 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
     return error;
 }
 
+enum areg_error replica_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
+                              const struct request *request, struct reply *reply, bool *has_reply)
+{
+    begin_reply(request, reply);
+    *has_reply = message_has_reply(request->kind);
+    running_time_advance(&replica->time, txn, now_ns);
+    const enum areg_error error = answer_write(replica, txn, now_ns, request, reply);
+    replica->time.will_have_timers = store_has_timers(txn);
+    return error;
+}
+
 /* ---------------------------------------------------------------- settling */
 
 void replica_settle(struct replica *replica, bool is_committed)
@@ -416,6 +445,7 @@ void replica_settle(struct replica *replica, bool is_committed)
     map_copy_settle(replica, is_committed);
     suspects_publish(&replica->suspects);
     hint_feed_settle(&replica->hints, is_committed); /* after the memberships that they name */
+    running_time_settle(&replica->time, is_committed);
     if (is_committed) {
         count_committed(replica->counters);
         count_memberships(replica);

@@ -77,7 +77,7 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
 /** A transaction without such a message may be committed lazily (I7), also after replica_tick(). */
 static inline bool replica_needs_durability(const struct request *request)
 {
-    return request->kind != MESSAGE_CONFIRM;
+    return request->kind != MESSAGE_CONFIRM && request->kind != MESSAGE_TIMER_ENDED;
 }
 
 /**
@@ -106,6 +106,10 @@ enum areg_error replica_snapshot(struct replica *replica, struct store_txn *txn,
  * changed them, or the host has just started.
  */
 bool replica_has_news_for_worker(const struct replica *replica);
+/** Whether the last transaction has advanced the running time for the timers. Then wake the task that runs them. */
+bool replica_has_beaten(const struct replica *replica);
+/** The number of such transactions, for any thread. */
+uint64_t replica_beat_count(const struct replica *replica);
 
 /**
  * If a reply shows a damaged fragment or a corrupt record, make the note that the driver hands to the writer. Its key

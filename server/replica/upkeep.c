@@ -277,6 +277,7 @@ static enum areg_error remove_some(struct replica *replica, struct store_txn *tx
 enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
 {
     replica->tick_ns = now_ns;
+    running_time_tick(&replica->time, txn, now_ns);
     enum areg_error error = sweep_due(replica, txn, now_ns);
     if (error == AREG_OK && replica->deletion.remove_ns <= now_ns)
         error = remove_some(replica, txn, now_ns);
@@ -284,6 +285,7 @@ enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uin
         error = map_copy_forget_some(replica, txn);
     if (error == AREG_OK && has_to_delete(replica) && replica->deletion.due_ns <= now_ns)
         error = delete_some(replica, txn, now_ns);
+    replica->time.will_have_timers = store_has_timers(txn);
     if (error != AREG_OK || replica->recovery.is_done || replica->recovery.due_ns > now_ns)
         return error;
     return recover_some(replica, txn, now_ns);
@@ -291,7 +293,7 @@ enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uin
 
 uint64_t replica_wake_ns(const struct replica *replica)
 {
-    const uint64_t sweep_ns = sweep_wake_ns(&replica->sweep);
+    const uint64_t sweep_ns = u64_min(sweep_wake_ns(&replica->sweep), running_time_wake_ns(&replica->time));
     const uint64_t recovery_ns = replica->recovery.is_done ? UINT64_MAX : replica->recovery.due_ns;
     const uint64_t delete_ns = has_to_delete(replica) ? replica->deletion.due_ns : UINT64_MAX;
     const uint64_t records_ns = replica->map.has_to_forget ? replica->tick_ns : replica->deletion.remove_ns;

@@ -222,7 +222,7 @@ static bool list_key(struct slice key, const struct stored_register *found, void
     struct watch_hint hint = {WATCH_HINT_KEY, .key = key};
     if (found && found->entry_count > 0) {
         const struct entry *newest = &found->entries[found->entry_count - 1].entry;
-        hint.tag = lineage_version(newest->lineage, newest->tag);
+        hint.tag = lineage_visible_tag(newest->lineage, newest->tag);
         hint.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
         hint.is_confirmed = tag_compare(found->confirmed, newest->tag) >= 0;
     }

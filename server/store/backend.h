@@ -12,7 +12,7 @@
 
 enum table {
     TABLE_HOST,      /* state of the store, host-wide values, configurations (store.c) */
-    TABLE_REGISTERS, /* slot and sorted form of the key -> register record (register.c) */
+    TABLE_REGISTERS, /* slot and sorted form of the key -> register record (register.c); timers (timers.c) */
     TABLE_FRAGMENTS, /* fragment number -> its location, private to the backend; and counts of shares (share.h) */
     TABLE_COUNT,
 };
@@ -94,6 +94,7 @@ struct store {
     const struct backend *backend;
     _Atomic uint64_t quota_bytes;
     _Atomic uint64_t reserve_bytes;
+    _Atomic uint64_t time_ms; /* the running time */
     bool was_upgraded;
     bool has_other_fragments; /* see store_fragments_match() */
     _Atomic uint64_t checkpoint_count;
@@ -110,6 +111,9 @@ struct state {
     uint64_t fragment_bytes;  /* of all entries: a shared fragment counts for each */
     uint64_t shared_bytes;    /* of these, the part that is not stored; since format 2 */
     uint64_t tombstone_count; /* of all slots; since format 2 */
+    /* The record has these two only if the store has ever had a timer. */
+    uint64_t timer_count; /* a part of `register_count` */
+    uint64_t time_ms;
 };
 
 /** The tombstones that a walk over the registers has found. */
@@ -123,6 +127,7 @@ struct store_txn {
     struct store *store;
     enum store_mode mode;
     enum areg_error failed; /* the first error that left a change half-done: the transaction can only be aborted */
+    uint64_t time_ms;       /* the running time */
     bool state_changed;
     bool has_host_change; /* of a record of TABLE_HOST that is more than a count */
     bool is_lazy;         /* its commit need not be durable yet */

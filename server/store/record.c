@@ -26,7 +26,7 @@ enum areg_error record_unseal(struct slice record, struct slice *body)
 
 /*
  *   seal  shape  [key]  [entry count]  entry...  [trimmed]  [confirmed]  [promised]  inline fragment...
- *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [attributes]
+ *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [due time]
  *
  * A shape is one byte of the flags below, and says which fields follow. The key has a length of 16 bits. Digest,
  * checksum and the `w` of a tag are random, and have their full width. All other numbers are varints (LEB128).
@@ -48,7 +48,7 @@ enum entry_shape {
     HAS_VALUE = 1 << 4, /* otherwise the four fields are those of an empty value */
     HAS_PLACE = 1 << 5, /* otherwise the fragment is inline */
     HAS_LINEAGE = 1 << 6,
-    HAS_ATTRIBUTES = 1 << 7,
+    HAS_DUE = 1 << 7,
 };
 
 _Static_assert((ENTRY_FLAGS_ALL & ~ENTRY_FLAG_BITS) == 0, "an entry's flags fit its shape");
@@ -78,7 +78,8 @@ size_t register_head_bytes_max(struct slice key, const struct stored_register *o
 {
     size_t bytes = REGISTER_FIXED_BYTES_MAX + key_kept_bytes(key);
     for (uint32_t i = 0; i < of->entry_count; i++)
-        bytes += REGISTER_ENTRY_BYTES_MAX + of->entries[i].entry.lineage.bytes + of->entries[i].attributes.bytes;
+        bytes += REGISTER_ENTRY_BYTES_MAX + of->entries[i].entry.lineage.bytes +
+                 (of->entries[i].due_ms ? REGISTER_DUE_BYTES_MAX : 0);
     return bytes;
 }
 
@@ -107,12 +108,12 @@ static unsigned entry_shape(const struct stored_entry *of)
     const bool is_empty = entry->value_digest == EMPTY_VALUE_DIGEST && entry->fragment_checksum == 0 &&
                           entry->value_bytes == 0 && of->fragment_bytes == 0;
     return entry->flags | (is_empty ? 0 : HAS_VALUE) | (of->place == PLACE_INLINE ? 0 : HAS_PLACE) |
-           (entry->lineage.bytes > 0 ? HAS_LINEAGE : 0) | (of->attributes.bytes > 0 ? HAS_ATTRIBUTES : 0);
+           (entry->lineage.bytes > 0 ? HAS_LINEAGE : 0) | (of->due_ms > 0 ? HAS_DUE : 0);
 }
 
 static void entry_put(struct bytes_writer *writer, const struct stored_entry *from)
 {
-    CHECK(from->place != 0 && from->entry.flags <= ENTRY_FLAG_BITS && from->attributes.bytes <= ATTRIBUTES_BYTES_MAX);
+    CHECK(from->place != 0 && from->entry.flags <= ENTRY_FLAG_BITS);
     const unsigned shape = entry_shape(from);
     bytes_put_u8(writer, (uint8_t)shape);
     tag_put(writer, from->entry.tag);
@@ -126,8 +127,8 @@ static void entry_put(struct bytes_writer *writer, const struct stored_entry *fr
         varint_put(writer, from->place);
     if (shape & HAS_LINEAGE)
         string_put(writer, from->entry.lineage);
-    if (shape & HAS_ATTRIBUTES)
-        string_put(writer, from->attributes);
+    if (shape & HAS_DUE)
+        varint_put(writer, from->due_ms);
 }
 
 static unsigned register_shape(struct slice key, const struct stored_register *of)
@@ -220,7 +221,8 @@ static inline void entry_get(struct bytes_reader *reader, struct stored_entry *t
     to->fragment_bytes = has_value ? (uint32_t)varint_get(reader, UINT32_MAX) : 0;
     to->place = shape & HAS_PLACE ? varint_get(reader, PLACE_INLINE - 1) : PLACE_INLINE;
     to->entry.lineage = shape & HAS_LINEAGE ? slice_get(reader, varint_get(reader, LINEAGE_BYTES_MAX)) : none;
-    to->attributes = shape & HAS_ATTRIBUTES ? slice_get(reader, varint_get(reader, ATTRIBUTES_BYTES_MAX)) : none;
+    to->due_ms = shape & HAS_DUE ? varint_get(reader, UINT64_MAX) : 0;
+    to->entry.ttl_left_ms = 0;
     to->payload = none;
     to->shared_place = 0;
 }
@@ -267,8 +269,8 @@ static bool fixed_head_get(struct bytes_reader *reader, unsigned version, struct
         stored->entry.flags = (uint32_t)number_get(reader, 1);
         stored->fragment_bytes = (uint32_t)number_get(reader, 4);
         stored->place = number_get(reader, 8);
-        stored->entry.lineage = stored->attributes = stored->payload = (struct slice){0};
-        stored->shared_place = 0;
+        stored->entry.lineage = stored->payload = (struct slice){0};
+        stored->shared_place = stored->due_ms = stored->entry.ttl_left_ms = 0;
     }
     to->promised = version == FIXED_DECIDED ? fixed_tag_get(reader) : TAG_ZERO;
     for (uint32_t i = 0; i < to->entry_count && version == FIXED_DECIDED; i++)

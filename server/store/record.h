@@ -24,11 +24,12 @@ enum {
     /* Fragments up to this size are stored inline in the register's record, as long as that fits one page. */
     FRAGMENT_INLINE_BYTES_MAX = 2048,
 
-    /* Upper bounds for the head of a record, without its key, lineages and attributes. */
+    /* Upper bounds for the head of a record, without its key, lineages and due times. */
     REGISTER_FIXED_BYTES_MAX = 62,
     REGISTER_ENTRY_BYTES_MAX = 53,
+    REGISTER_DUE_BYTES_MAX = 10,
     REGISTER_HEAD_BYTES_MAX = REGISTER_FIXED_BYTES_MAX + AREG_KEY_BYTES_MAX +
-                              ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES_MAX + LINEAGE_BYTES_MAX + ATTRIBUTES_BYTES_MAX),
+                              ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES_MAX + LINEAGE_BYTES_MAX + REGISTER_DUE_BYTES_MAX),
     REGISTER_RECORD_BYTES_MAX =
         REGISTER_HEAD_BYTES_MAX > RECORD_PAGE_BYTES ? REGISTER_HEAD_BYTES_MAX : RECORD_PAGE_BYTES,
 };

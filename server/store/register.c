@@ -12,18 +12,18 @@
 #include "server/store/backend.h"
 #include "server/store/record.h"
 #include "server/store/share.h"
+#include "server/store/timers.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { SLOT_BYTES = 4 };
-
-_Static_assert(SLOT_BYTES + KEY_SORT_BYTES_MAX + 1 <= TABLE_KEY_BYTES_MAX, "a key and its successor fit the table");
+_Static_assert(SLOT_BYTES + STORE_TIMER_ID_BYTES_MAX + 1 <= TABLE_KEY_BYTES_MAX,
+               "a key and its successor fit the table");
 
 /* ---------------------------------------------------------------- keys */
 
 struct register_key {
-    uint8_t at[SLOT_BYTES + KEY_SORT_BYTES_MAX + 1]; /* 1: for register_key_advance() */
+    uint8_t at[SLOT_BYTES + STORE_TIMER_ID_BYTES_MAX + 1]; /* Walks meet timers, too. 1: for register_key_advance() */
     size_t bytes;
 };
 
@@ -101,25 +101,26 @@ static bool key_of_damaged(struct slice table_key, struct slice record, struct s
     return slice_equal(slice_borrow(form.at, form.bytes), expected);
 }
 
-static enum areg_error register_find(struct store_txn *txn, const struct register_key *table_key,
-                                     struct stored_register *found)
+enum areg_error register_at(struct store_txn *txn, struct slice table_key, struct slice *key,
+                            struct stored_register *found)
 {
     found->trimmed = TAG_ZERO;
     found->confirmed = TAG_ZERO;
     found->promised = TAG_ZERO;
     found->entry_count = 0;
     struct slice record;
-    struct slice key;
-    const enum areg_error error =
-        txn->store->backend->get(txn, TABLE_REGISTERS, register_key_slice(table_key), &record);
-    return error ? error : register_validate(register_key_slice(table_key), record, &key, found);
+    enum areg_error error = txn->store->backend->get(txn, TABLE_REGISTERS, table_key, &record);
+    if (error == AREG_OK)
+        error = register_validate(table_key, record, key, found);
+    timers_show_left(txn, found);
+    return error;
 }
 
 enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct slice key,
                                    struct stored_register *found)
 {
     const struct register_key table_key = register_key(slot, key);
-    return register_find(txn, &table_key, found);
+    return register_at(txn, register_key_slice(&table_key), &key, found);
 }
 
 /** The entry with this tag, or NULL. */
@@ -247,11 +248,12 @@ static void entry_renew(const struct register_change *change, struct stored_entr
     const struct stored_entry *const before = entry_in(&change->before, entry->entry.tag);
     CHECK(before && before->place == entry->place && before->fragment_bytes == entry->fragment_bytes);
     entry->entry.lineage = before->entry.lineage;
-    entry->attributes = before->attributes;
+    entry->due_ms = before->due_ms;
     entry->payload = before->payload;
 }
 
-static void change_plan(struct register_change *change, struct slice key, const struct stored_register *now)
+static void change_plan(struct register_change *change, const struct store_txn *txn, struct slice key,
+                        const struct stored_register *now)
 {
     struct stored_register *const after = &change->after;
     CHECK(now->entry_count <= ENTRY_COUNT_MAX);
@@ -264,6 +266,8 @@ static void change_plan(struct register_change *change, struct slice key, const 
         after->entries[i] = now->entries[i];
         if (after->entries[i].place != 0)
             entry_renew(change, &after->entries[i]);
+        else
+            after->entries[i].due_ms = timers_due_ms(txn, &after->entries[i].entry);
     }
     change->record_bytes = register_head_bytes_max(key, after);
     for (uint32_t i = 0; i < after->entry_count; i++)
@@ -326,7 +330,7 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
     const enum areg_error error = change_begin(&change, txn, &table_key);
     if (error)
         return error;
-    change_plan(&change, key, now);
+    change_plan(&change, txn, key, now);
     uint8_t page[RECORD_PAGE_BYTES];
     uint8_t *const record = change.record_bytes <= sizeof page ? page : malloc(change.record_bytes);
     if (!record)
@@ -353,6 +357,8 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
     state->fragment_bytes += fragment_bytes_of(&change.after) - fragment_bytes_of(&change.before);
     if (register_is_deleted(&change.after) != register_is_deleted(&change.before))
         txn->failed = tombstones_add(txn, slot, register_is_deleted(&change.after) ? 1 : -1);
+    if (txn->failed == AREG_OK)
+        txn->failed = timers_follow(txn, register_key_slice(&table_key), &change.before, &change.after);
     return txn->failed;
 }
 
@@ -501,7 +507,7 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
         return txn->failed;
     const struct register_key table_key = register_key(slot, key);
     struct stored_register before;
-    const enum areg_error found = register_find(txn, &table_key, &before);
+    const enum areg_error found = register_at(txn, register_key_slice(&table_key), &key, &before);
     if (found == AREG_ECORRUPT)
         return corrupt_record_delete(txn, &table_key);
     if (found)
@@ -511,6 +517,8 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
         txn->failed = share_drop(txn, &before.entries[i]);
     if (txn->failed == AREG_OK && register_is_deleted(&before))
         txn->failed = tombstones_add(txn, slot, -1);
+    if (txn->failed == AREG_OK)
+        txn->failed = timers_follow(txn, register_key_slice(&table_key), &before, NULL);
     if (txn->failed == AREG_OK)
         txn->failed = txn->store->backend->del(txn, TABLE_REGISTERS, register_key_slice(&table_key));
     if (txn->failed)

@@ -125,6 +125,9 @@ enum areg_error state_decode(struct slice body, struct state *state)
     state->fragment_bytes = bytes_get_u64(&reader);
     state->shared_bytes = state->format > 1 ? bytes_get_u64(&reader) : 0;
     state->tombstone_count = state->format > 1 ? bytes_get_u64(&reader) : 0;
+    const bool has_time = state->format > 1 && reader.left_bytes > 0;
+    state->timer_count = has_time ? bytes_get_u64(&reader) : 0;
+    state->time_ms = has_time ? bytes_get_u64(&reader) : 0;
     return bytes_reader_is_done(&reader) ? AREG_OK : AREG_ECORRUPT;
 }
 
@@ -137,7 +140,7 @@ static enum areg_error state_get(struct store_txn *txn, struct state *state)
 
 static enum areg_error state_put(struct store_txn *txn)
 {
-    uint8_t body[64];
+    uint8_t body[72];
     struct bytes_writer writer = bytes_writer_on(body, sizeof body);
     bytes_put_u32(&writer, txn->state.format);
     bytes_put_u64(&writer, txn->state.fragment_next);
@@ -147,6 +150,10 @@ static enum areg_error state_put(struct store_txn *txn)
     bytes_put_u64(&writer, txn->state.fragment_bytes);
     bytes_put_u64(&writer, txn->state.shared_bytes);
     bytes_put_u64(&writer, txn->state.tombstone_count);
+    if (txn->state.timer_count > 0 || txn->state.time_ms > 0) {
+        bytes_put_u64(&writer, txn->state.timer_count);
+        bytes_put_u64(&writer, u64_max(txn->state.time_ms, txn->time_ms));
+    }
     CHECK(!writer.failed);
     return host_put(txn, host_key(HOST_KEY_STATE, NULL, 0), slice_borrow(body, writer.used_bytes));
 }
@@ -165,6 +172,7 @@ enum areg_error store_state_settle(struct store *store, const struct tombstone_c
     enum areg_error error = store->backend->begin(store, STORE_WRITE, &txn);
     if (error)
         return error;
+    txn->time_ms = 0;
     error = state_get(txn, &txn->state);
     if (error == AREG_ENOTFOUND)
         txn->state = (struct state){.fragment_next = 1, .slot_next = 1};
@@ -253,7 +261,10 @@ enum areg_error store_index_verify(struct store *store)
 
 enum areg_error store_begin(struct store *store, enum store_mode mode, struct store_txn **txn)
 {
+    const uint64_t time_ms = atomic_load(&store->time_ms); /* before the snapshot: see store_time_ms() */
     enum areg_error error = store->backend->begin(store, mode, txn);
+    if (error == AREG_OK)
+        (*txn)->time_ms = time_ms;
     if (error || mode == STORE_READ)
         return error;
     error = state_get(*txn, &(*txn)->state);
@@ -383,7 +394,8 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
     if (error)
         return error;
     *stats = (struct store_stats){
-        .register_count = state.register_count,
+        .register_count = state.register_count - state.timer_count,
+        .timer_count = state.timer_count,
         .tombstone_count = state.tombstone_count,
         .entry_count = state.entry_count,
         .fragment_bytes = state.fragment_bytes - state.shared_bytes,

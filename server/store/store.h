@@ -190,8 +190,6 @@ enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, 
 
 /* ---------------------------------------------------------------- registers */
 
-enum { ATTRIBUTES_BYTES_MAX = 256 };
-
 /** One entry of a register, and where its fragment is. */
 struct stored_entry {
     struct entry entry;
@@ -199,7 +197,7 @@ struct stored_entry {
     uint64_t place;          /* private to the store; 0 for an entry that is not stored yet */
     uint64_t shared_place;   /* not stored yet: store_share_of() an entry with the same fragment; 0: store a copy */
     struct slice payload;    /* not stored yet: the fragment, borrowed; else private to the store */
-    struct slice attributes; /* up to ATTRIBUTES_BYTES_MAX, which the store does not interpret */
+    uint64_t due_ms;         /* the running time at which its TTL ends; 0: it has none. The store sets it */
 };
 
 struct stored_register {
@@ -211,7 +209,7 @@ struct stored_register {
 };
 
 /** The register without fragments. AREG_ENOTFOUND: `*found` is made empty. Only entries below entry_count are written.
- * Their lineages and attributes are lent like a meta value. */
+ * Their lineages are lent like a meta value. */
 enum areg_error store_register_get(struct store_txn *txn, uint32_t slot, struct slice key,
                                    struct stored_register *found) MUST_USE;
 
@@ -233,7 +231,7 @@ enum store_room store_room_for(struct store_txn *txn, const struct stored_regist
 
 /**
  * Replace the register. Entries from store_register_get() in this transaction keep their fragments, lineages and
- * attributes. Entries with place 0 are stored with their payload, and the fragments of removed entries are deleted.
+ * due times. Entries with place 0 are stored with their payload, and the fragments of removed entries are deleted.
  */
 enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct slice key,
                                    const struct stored_register *now) MUST_USE;
@@ -285,6 +283,43 @@ enum areg_error store_register_scan(struct store_txn *txn, uint32_t slot, struct
 enum areg_error store_register_list(struct store_txn *txn, uint32_t slot, struct slice prefix, struct slice after,
                                     store_scan_fn *each, void *arg, bool *has_gap) MUST_USE;
 
+/* ---------------------------------------------------------------- timers */
+
+/** The running time (docs/internals/expiry.md). Timers that this transaction does not show are due after it. */
+uint64_t store_time_ms(const struct store_txn *txn);
+/* The next four need a write transaction. While there are timers, each commit of a register stores the time. */
+void store_time_set(struct store_txn *txn, uint64_t time_ms);
+uint64_t store_time_stored_ms(const struct store_txn *txn);
+/** Make this transaction store the time, durably. */
+void store_time_keep(struct store_txn *txn);
+bool store_has_timers(const struct store_txn *txn);
+
+enum { STORE_TIMER_ID_BYTES_MAX = 8 + 4 + KEY_SORT_BYTES_MAX };
+
+/** An entry with a TTL has a timer until it is below `confirmed` or dropped, or until store_timer_delete(). */
+struct store_timer {
+    uint64_t due_ms;
+    uint32_t slot;
+    size_t id_bytes;
+    uint8_t id[STORE_TIMER_ID_BYTES_MAX];
+};
+static inline struct slice store_timer_id(const struct store_timer *timer)
+{
+    return slice_borrow(timer->id, timer->id_bytes);
+}
+/** The position before all timers that are due at this time or later. */
+struct store_timer store_timer_before(uint64_t due_ms);
+/** Replace a timer or a position by the next timer, in the order of due times. */
+enum areg_error store_timer_next(struct store_txn *txn, struct store_timer *timer) MUST_USE;
+/** The timer's register. `*key` is lent by the transaction or by the timer. A corrupt record leaves its timers behind.
+ */
+enum areg_error store_timer_register(struct store_txn *txn, const struct store_timer *timer, struct slice *key,
+                                     struct stored_register *found) MUST_USE;
+/** The newest entry that has a timer for this time; NULL: none. */
+const struct stored_entry *store_timer_entry(const struct stored_register *of, uint64_t due_ms);
+/** AREG_OK also if there is none. */
+enum areg_error store_timer_delete(struct store_txn *txn, struct slice id) MUST_USE;
+
 /* ---------------------------------------------------------------- figures */
 
 /** What bounds the free space. */
@@ -293,6 +328,7 @@ enum store_limit { STORE_LIMIT_DISK, STORE_LIMIT_QUOTA, STORE_LIMIT_FILE_SIZE };
 struct store_stats {
     uint64_t register_count;
     uint64_t tombstone_count; /* registers whose newest entry is a tombstone */
+    uint64_t timer_count;
     uint64_t entry_count;
     uint64_t fragment_bytes;    /* of all fragments; a shared one counts once */
     uint64_t shared_bytes;      /* that copies of the shared fragments would add */

@@ -97,11 +97,20 @@ struct rebalancer_status {
     char held_up[512];      /* the first reason, with the next step; "": nothing is held up */
 };
 
+/* ---------------------------------------------------------------- expiry */
+
+struct expiry_status {
+    uint64_t deleted_count;
+    uint64_t failed_count;
+    uint64_t late_s; /* for how long the oldest timer has been due */
+};
+
 /* ---------------------------------------------------------------- all tasks */
 
 struct task_status {
     struct scrub_state scrub;
     struct rebalancer_status rebalancer;
+    struct expiry_status expiry;
     /* The repair. */
     bool is_asked; /* the surveys of tasks_ask(), or their repairs, are under way */
     struct mender_counters counters;

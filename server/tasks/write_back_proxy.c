@@ -168,13 +168,13 @@ static void answer(struct settle_item *item, const struct client_done *done, str
     } else if (done->error == AREG_ENOTFOUND) {
         item->answer = (struct settle_reply){.result = SETTLED_ABSENT, .tag = done->tag};
     } else if (item->asked.goal == SETTLE_TAG) {
-        item->answer = (struct settle_reply){SETTLED_OTHER, done->tag, done->value_bytes};
+        item->answer = (struct settle_reply){SETTLED_OTHER, done->tag, done->value_bytes, done->ttl_left_ms};
     } else if (done->kind == CLIENT_STAT) {
         item->state = SETTLE_WAITING;
         item->needs_value = true;
         item->asked.value_bytes = done->value_bytes;
     } else if (value->owner || client_join(done->pieces, done->piece_count, done->value_bytes, value) == AREG_OK) {
-        item->answer = (struct settle_reply){SETTLED_OTHER, done->tag, done->value_bytes};
+        item->answer = (struct settle_reply){SETTLED_OTHER, done->tag, done->value_bytes, done->ttl_left_ms};
         item->value = slice_ref(*value);
     }
 }

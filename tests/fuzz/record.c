@@ -18,7 +18,7 @@ static bool entry_equal(const struct stored_entry *a, const struct stored_entry 
            a->entry.value_bytes == b->entry.value_bytes && a->entry.fragment_checksum == b->entry.fragment_checksum &&
            a->entry.flags == b->entry.flags && slice_equal(a->entry.lineage, b->entry.lineage) &&
            a->fragment_bytes == b->fragment_bytes && a->place == b->place && slice_equal(a->payload, b->payload) &&
-           slice_equal(a->attributes, b->attributes);
+           a->due_ms == b->due_ms;
 }
 
 static void recode(struct slice key, const struct stored_register *found, size_t inline_bytes)

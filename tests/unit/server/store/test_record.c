@@ -79,10 +79,8 @@ static struct tag tag_choose(struct random_source *random, const struct stored_r
 static struct slice record_make(struct random_source *random, struct slice key, struct stored_register *state,
                                 uint32_t entry_count, uint32_t fragment_bytes)
 {
-    static uint8_t attributes[ATTRIBUTES_BYTES_MAX];
     static struct lineage lineage;
     const uint64_t z = 10 + (random_next(random) >> (1 + random_below(random, 63)));
-    random_fill(random, attributes, sizeof attributes);
     lineage_init_root(&lineage, (struct tag){5, 6});
     *state = (struct stored_register){.entry_count = entry_count};
     for (uint32_t i = 0; i < entry_count; i++) {
@@ -95,7 +93,7 @@ static struct slice record_make(struct random_source *random, struct slice key, 
                       .lineage = is_decided ? lineage_slice(&lineage) : (struct slice){0}},
             .fragment_bytes = fragment_bytes,
             .place = i % 2 ? 1 + (random_next(random) >> (1 + random_below(random, 63))) : PLACE_INLINE,
-            .attributes = slice_borrow(attributes, is_fixed || i % 3 ? 0 : random_below(random, sizeof attributes + 1)),
+            .due_ms = is_fixed || i % 3 ? 0 : random_next(random) >> random_below(random, 64),
         };
     }
     state->trimmed = tag_choose(random, state);
@@ -118,7 +116,7 @@ static void expect_same(const struct stored_register *a, const struct stored_reg
         assert_int_equal(a->entries[i].fragment_bytes, b->entries[i].fragment_bytes);
         assert_int_equal(a->entries[i].place, b->entries[i].place);
         assert_true(slice_equal(a->entries[i].entry.lineage, b->entries[i].entry.lineage));
-        assert_true(slice_equal(a->entries[i].attributes, b->entries[i].attributes));
+        assert_int_equal(a->entries[i].due_ms, b->entries[i].due_ms);
     }
 }
 

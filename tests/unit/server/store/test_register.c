@@ -381,13 +381,15 @@ static void attributes_stay_with_their_entries(void **state)
 {
     struct bench *const bench = *state;
     const struct slice key = slice_borrow("k", 1);
-    struct slice bytes = fragment_make((struct tag){1, 1}, ATTRIBUTES_BYTES_MAX);
+    struct lineage lineage;
     struct stored_register now;
     struct store_txn *txn = bench_begin(bench, STORE_WRITE);
     for (uint32_t i = 0; i < ENTRY_COUNT_MAX; i++) {
         (void)!store_register_get(txn, 1, key, &now);
         struct stored_entry entry = entry_make((struct tag){i + 1, 1}, 100);
-        entry.attributes = slice_borrow(bytes.at, i * ATTRIBUTES_BYTES_MAX / (ENTRY_COUNT_MAX - 1));
+        lineage_init_root(&lineage, entry.entry.tag);
+        lineage_add_attributes(&lineage, &(struct attributes){.ttl_ms = i});
+        entry.entry.lineage = lineage_slice(&lineage);
         entry_insert(&now, &entry);
         assert_int_equal(store_register_put(txn, 1, key, &now), AREG_OK);
         slice_unref(&entry.payload);
@@ -397,12 +399,11 @@ static void attributes_stay_with_their_entries(void **state)
     txn = bench_begin(bench, STORE_READ);
     assert_int_equal(store_register_get(txn, 1, key, &now), AREG_OK);
     for (uint32_t i = 0; i < ENTRY_COUNT_MAX; i++) {
-        const struct slice expected = slice_borrow(bytes.at, i * ATTRIBUTES_BYTES_MAX / (ENTRY_COUNT_MAX - 1));
-        assert_true(slice_equal(now.entries[i].attributes, expected));
+        assert_int_equal(lineage_attributes(now.entries[i].entry.lineage).ttl_ms, i);
+        assert_int_equal(now.entries[i].due_ms, i ? i + 1 : 0);
         assert_int_equal(store_fragment_verify(txn, &now.entries[i]), AREG_OK);
     }
     store_abort(txn);
-    slice_unref(&bytes);
 }
 
 static bool stop_at_once(struct slice key, const struct stored_register *found, void *arg)

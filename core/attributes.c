@@ -1,0 +1,56 @@
+#include "core/attributes.h"
+
+#include "core/bytes.h"
+#include "core/check.h"
+
+/* The numbers are those on the wire and on disk. */
+enum { TYPE_VISIBLE_TAG = 1, TYPE_TTL = 2 };
+enum { VISIBLE_TAG_BYTES = 16, TTL_BYTES = 8 };
+
+static bool decode_one(unsigned type, struct slice bytes, struct attributes *attributes)
+{
+    struct bytes_reader reader = bytes_reader_on(bytes.at, bytes.bytes);
+    if (type == TYPE_VISIBLE_TAG) {
+        attributes->visible_tag.z = bytes_get_u64(&reader);
+        attributes->visible_tag.w = bytes_get_u64(&reader);
+        return bytes_reader_is_done(&reader) && !tag_is_zero(attributes->visible_tag);
+    }
+    if (type == TYPE_TTL) {
+        attributes->ttl_ms = bytes_get_u64(&reader);
+        return bytes_reader_is_done(&reader) && attributes->ttl_ms > 0 && attributes->ttl_ms <= TTL_MS_MAX;
+    }
+    attributes->has_unknown = true;
+    return true;
+}
+
+bool attributes_decode(struct slice encoded, struct attributes *attributes)
+{
+    struct bytes_reader reader = bytes_reader_on(encoded.at, encoded.bytes);
+    *attributes = (struct attributes){0};
+    for (unsigned last_type = 0; reader.left_bytes > 0;) {
+        const unsigned type = bytes_get_u8(&reader);
+        const struct slice bytes = bytes_get_slice(&reader, bytes_get_u8(&reader));
+        if (reader.failed || type <= last_type || !decode_one(type, bytes, attributes))
+            return false;
+        last_type = type;
+    }
+    return encoded.bytes <= ATTRIBUTES_BYTES_MAX;
+}
+
+size_t attributes_encode(const struct attributes *attributes, uint8_t encoded[ATTRIBUTES_BYTES_MAX])
+{
+    struct bytes_writer writer = bytes_writer_on(encoded, ATTRIBUTES_BYTES_MAX);
+    if (!tag_is_zero(attributes->visible_tag)) {
+        bytes_put_u8(&writer, TYPE_VISIBLE_TAG);
+        bytes_put_u8(&writer, VISIBLE_TAG_BYTES);
+        bytes_put_u64(&writer, attributes->visible_tag.z);
+        bytes_put_u64(&writer, attributes->visible_tag.w);
+    }
+    if (attributes->ttl_ms > 0) {
+        bytes_put_u8(&writer, TYPE_TTL);
+        bytes_put_u8(&writer, TTL_BYTES);
+        bytes_put_u64(&writer, attributes->ttl_ms);
+    }
+    CHECK(!writer.failed && !attributes->has_unknown);
+    return writer.used_bytes;
+}

@@ -1,0 +1,27 @@
+/*
+ * The attributes of a version in a transactional pool (docs/internals/expiry.md, "Attributes"). They are encoded as
+ * rows of (type, length, bytes), ascending by type, and travel at the end of the version's lineage.
+ */
+#ifndef CORE_ATTRIBUTES_H
+#define CORE_ATTRIBUTES_H
+
+#include "core/buffer.h"
+#include "core/tag.h"
+
+enum { ATTRIBUTES_BYTES_MAX = 256 };
+/** 100 years. */
+#define TTL_MS_MAX UINT64_C(3155760000000)
+
+/** All zero: none. */
+struct attributes {
+    struct tag visible_tag; /* applications see it in place of the version */
+    uint64_t ttl_ms;
+    bool has_unknown; /* a type of a later release, so the value may mean something else */
+};
+
+/** False: they are malformed. */
+bool attributes_decode(struct slice encoded, struct attributes *attributes);
+/** Returns the number of bytes, which is even. */
+size_t attributes_encode(const struct attributes *attributes, uint8_t encoded[ATTRIBUTES_BYTES_MAX]);
+
+#endif

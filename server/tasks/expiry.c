@@ -1,0 +1,275 @@
+/*
+ * The task that deletes keys whose TTL is over (docs/internals/expiry.md, "Timers").
+ *
+ * Four *walks* follow the index of due times. The first three see each timer once, at growing delays, and each takes
+ * the timers for which this host has that turn among the members. So usually one member deletes a key. The last walk
+ * begins anew after a pause, and takes whatever is left. No walk waits for a delete, so one that fails holds up no
+ * other.
+ */
+#include "core/plant.h"
+#include "server/tasks/task.h"
+
+#define MS UINT64_C(1000000)
+#define DELETE_TIMEOUT_NS (2000 * MS)
+
+enum { TURN_COUNT = 3, RETRY_WALK = TURN_COUNT, WALK_COUNT };
+enum {
+    DELETE_COUNT_MAX = 64,
+    RETRY_COUNT_MAX = 16,  /* of these, for the last walk */
+    VISIT_COUNT_MAX = 512, /* timers in one step */
+    TURN_DELAY_MS = 300,
+    RETRY_DELAY_MS = 1200, /* By then, a confirmation has ended the timer of a replaced entry. */
+    PAUSE_MS_MIN = 1000,
+    PAUSE_MS_MAX = 10000,
+    PAUSE_MS_PER_FAILURE = 10,
+    VISITS_PER_PAUSE_MS = 10,
+    REST_COUNT = 256,
+};
+
+struct deletion {
+    enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
+    bool is_retry;
+    uint64_t id; /* RUNNING: of the engine's operation */
+    uint32_t shard;
+    struct slice key; /* counted */
+    struct tag tag;
+    struct tag version;
+    struct store_timer timer;
+};
+
+/** One pass of the last walk. */
+struct pass {
+    uint64_t begin_ms;
+    bool has_ended; /* its deletes may still run */
+    uint64_t visit_count;
+    uint64_t failed_count;
+    uint64_t late_s; /* of the first timer that it has met */
+};
+
+struct expiry {
+    struct task task;
+    struct config_snapshot *configs;
+    uint64_t beat_count;
+    uint64_t time_ms;                     /* the running time at the last step */
+    struct store_timer walks[WALK_COUNT]; /* each goes on after this timer */
+    struct pass pass;
+    unsigned used_count;
+    unsigned retry_count;
+    struct deletion deletions[DELETE_COUNT_MAX];
+    uint64_t rests_ms[REST_COUNT]; /* by shard: after a timeout, its timers are skipped until then */
+    uint64_t wall_offset_s;        /* for a planted bug */
+    struct expiry_status status;
+};
+
+static void fini(struct task *task)
+{
+    struct expiry *expiry = (struct expiry *)task;
+    config_snapshot_unref(expiry->configs);
+    for (unsigned i = 0; i < DELETE_COUNT_MAX; i++)
+        slice_unref(&expiry->deletions[i].key);
+}
+
+static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
+{
+    (void)txn;
+    struct expiry *expiry = (struct expiry *)task;
+    config_snapshot_unref(expiry->configs);
+    expiry->configs = config_snapshot_ref(input->configs);
+    return AREG_OK;
+}
+
+static bool has_input(const struct task *task)
+{
+    return ((const struct expiry *)task)->beat_count != replica_beat_count(task->host->replica);
+}
+
+/* If the note is lost, the last walk meets the timer again. */
+static void end_timer(struct expiry *expiry, const struct store_timer *timer)
+{
+    if (!PLANTED(PLANT_TIMER_WAITS_FOR_REPLACE))
+        task_note(&expiry->task, &(struct request){.kind = MESSAGE_TIMER_ENDED, .key = store_timer_id(timer)});
+}
+
+/* ---------------------------------------------------------------- walking */
+
+static unsigned turn_of(const struct config_entry *joined, struct slice key)
+{
+    struct config config;
+    config_entry_decode(joined, &config);
+    return (unsigned)u64_min(((key_hash(key) >> 32) + joined->member_index) % config.member_count, TURN_COUNT - 1);
+}
+
+static void plan(struct expiry *expiry, const struct deletion *planned)
+{
+    struct deletion *deletion = expiry->deletions;
+    while (deletion->state != DELETION_FREE)
+        deletion++;
+    *deletion = *planned;
+    deletion->key = slice_copy(planned->key);
+    if (!deletion->key.owner)
+        return;
+    deletion->state = DELETION_WAITING;
+    expiry->used_count++;
+    expiry->retry_count += deletion->is_retry;
+}
+
+static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
+{
+    const struct store_timer *timer = &expiry->walks[walk];
+    const struct config_entry *joined = config_snapshot_find(expiry->configs, timer->slot);
+    const bool is_retry = walk == RETRY_WALK;
+    struct stored_register held;
+    struct slice key;
+    const enum areg_error error = store_timer_register(txn, timer, &key, &held);
+    const struct stored_entry *due = error ? NULL : store_timer_entry(&held, timer->due_ms);
+    /* The version of a corrupt record is unknown. The other members have timers of their own. */
+    if (!due && is_retry && (error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT))
+        end_timer(expiry, timer);
+    if (!due || !joined || joined->next == LINK_FINALIZED)
+        return;
+    if (is_retry && expiry->pass.late_s == 0)
+        expiry->status.late_s = expiry->pass.late_s = (expiry->time_ms - timer->due_ms) / 1000;
+    const bool is_replaced = due != &held.entries[held.entry_count - 1]; /* unless that write was abandoned */
+    if (expiry->time_ms < expiry->rests_ms[joined->shard % REST_COUNT] ||
+        (!is_retry && (is_replaced || turn_of(joined, key) != walk)))
+        return;
+    plan(expiry, &(struct deletion){.is_retry = is_retry,
+                                    .shard = joined->shard,
+                                    .key = key,
+                                    .tag = due->entry.tag,
+                                    .version = PLANTED(PLANT_EXPIRY_ON_TAG)
+                                                   ? lineage_visible_tag(due->entry.lineage, due->entry.tag)
+                                                   : lineage_version(due->entry.lineage, due->entry.tag),
+                                    .timer = *timer});
+}
+
+/* Visit the timers that are due before `end_ms`. False: some are left. */
+static bool walk_until(struct expiry *expiry, struct store_txn *txn, unsigned walk, uint64_t end_ms)
+{
+    struct store_timer *position = &expiry->walks[walk];
+    for (unsigned count = 0; count < VISIT_COUNT_MAX; count++) {
+        if (expiry->used_count == DELETE_COUNT_MAX || (walk == RETRY_WALK && expiry->retry_count == RETRY_COUNT_MAX))
+            return false;
+        struct store_timer next = *position;
+        const enum areg_error error = store_timer_next(txn, &next);
+        if (error || next.due_ms >= end_ms) {
+            /* New timers are due after the present. Going there spares the next step all deleted ones. */
+            if (position->due_ms < end_ms)
+                *position = store_timer_before(end_ms);
+            return true;
+        }
+        *position = next;
+        expiry->pass.visit_count += walk == RETRY_WALK;
+        visit(expiry, txn, walk);
+    }
+    task_wake_at(&expiry->task, 0);
+    return false;
+}
+
+static uint64_t ago_ms(const struct expiry *expiry, uint64_t delay_ms)
+{
+    return u64_max(expiry->time_ms, delay_ms) - delay_ms;
+}
+
+/* The pause grows with the work of a pass, so that timers that never end cost a bounded share of the time. */
+static void retry(struct expiry *expiry, struct store_txn *txn)
+{
+    struct pass *pass = &expiry->pass;
+    const uint64_t end_ms = u64_min(ago_ms(expiry, RETRY_DELAY_MS), expiry->walks[TURN_COUNT - 1].due_ms);
+    if (expiry->time_ms >= pass->begin_ms && !pass->has_ended)
+        pass->has_ended = walk_until(expiry, txn, RETRY_WALK, end_ms);
+    if (!pass->has_ended || expiry->retry_count > 0)
+        return;
+    const uint64_t more_ms = pass->visit_count / VISITS_PER_PAUSE_MS + pass->failed_count * PAUSE_MS_PER_FAILURE;
+    expiry->status.late_s = pass->late_s;
+    *pass = (struct pass){.begin_ms = expiry->time_ms + u64_min(PAUSE_MS_MIN + more_ms, PAUSE_MS_MAX)};
+    expiry->walks[RETRY_WALK] = store_timer_before(0);
+}
+
+static uint64_t follow_wall_clock(struct expiry *expiry, const struct task_turn *turn)
+{
+    const uint64_t offset_s = turn->wall_s - turn->now_ns / (1000 * MS);
+    expiry->wall_offset_s = expiry->wall_offset_s ? expiry->wall_offset_s : offset_s;
+    return offset_s > expiry->wall_offset_s ? (offset_s - expiry->wall_offset_s) * 1000 : 0;
+}
+
+static void read_timers(struct task *task, const struct task_turn *turn, struct store_txn *txn)
+{
+    struct expiry *expiry = (struct expiry *)task;
+    expiry->beat_count = replica_beat_count(task->host->replica);
+    expiry->time_ms = store_time_ms(txn) + (PLANTED(PLANT_EXPIRY_WALL_CLOCK) ? follow_wall_clock(expiry, turn) : 0);
+    struct store_stats stats;
+    if (store_stats_get(txn, &stats) == AREG_OK && stats.timer_count == 0) {
+        expiry->status.late_s = expiry->pass.late_s = 0;
+        return;
+    }
+    for (unsigned walk = 0; walk < TURN_COUNT; walk++)
+        walk_until(expiry, txn, walk, ago_ms(expiry, (uint64_t)walk * TURN_DELAY_MS));
+    retry(expiry, txn);
+    expiry->status.late_s = u64_max(expiry->status.late_s, ago_ms(expiry, expiry->walks[0].due_ms) / 1000);
+}
+
+/* ---------------------------------------------------------------- deleting */
+
+static void step(struct task *task, struct client *client, uint64_t now_ns)
+{
+    struct expiry *expiry = (struct expiry *)task;
+    for (unsigned i = 0; i < DELETE_COUNT_MAX && expiry->used_count > 0; i++) {
+        struct deletion *deletion = &expiry->deletions[i];
+        if (deletion->state != DELETION_WAITING)
+            continue;
+        const struct client_op op = {.kind = CLIENT_DEL,
+                                     .key = deletion->key,
+                                     .is_conditional = !PLANTED(PLANT_EXPIRY_WITHOUT_BASE),
+                                     .is_expiry = true,
+                                     .expected_tag = deletion->version,
+                                     .tag_floor = deletion->tag,
+                                     .is_in_shard = true,
+                                     .shard = deletion->shard,
+                                     .deadline_ns = now_ns + DELETE_TIMEOUT_NS,
+                                     .context = task};
+        if (client_submit(client, now_ns, &op, &deletion->id) == AREG_OK)
+            deletion->state = DELETION_RUNNING;
+        else
+            task_wake_at(task, now_ns + TASK_RETRY_NS);
+    }
+}
+
+static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
+{
+    (void)now_ns;
+    struct expiry *expiry = (struct expiry *)task;
+    struct deletion *deletion = expiry->deletions;
+    while (deletion->state != DELETION_RUNNING || deletion->id != done->id)
+        deletion++;
+    const bool has_failed = done->error != AREG_OK && done->error != AREG_ESTALE;
+    if (!has_failed)
+        end_timer(expiry, &deletion->timer);
+    if (done->error == AREG_EUNAVAIL || done->error == AREG_EMAYBE)
+        expiry->rests_ms[deletion->shard % REST_COUNT] = expiry->time_ms + PAUSE_MS_MIN;
+    expiry->status.deleted_count += done->error == AREG_OK;
+    expiry->status.failed_count += has_failed;
+    expiry->pass.failed_count += has_failed && deletion->is_retry;
+    expiry->used_count--;
+    expiry->retry_count -= deletion->is_retry;
+    deletion->state = DELETION_FREE;
+    slice_unref(&deletion->key);
+}
+
+static void show_status(const struct task *task, struct task_status *status)
+{
+    status->expiry = ((const struct expiry *)task)->status;
+}
+
+const struct task_type expiry_task = {
+    .name = "expiry",
+    .state_bytes = sizeof(struct expiry),
+    .needs_serving = true,
+    .fini = fini,
+    .load = load,
+    .has_input = has_input,
+    .read = read_timers,
+    .step = step,
+    .done = take_outcome,
+    .status = show_status,
+};
