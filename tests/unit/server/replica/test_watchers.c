@@ -220,6 +220,27 @@ static void a_cursor_leads_only_to_the_shards_and_the_prefix_of_its_request(void
     assert_true(watch.last.watch.is_restarted);
 }
 
+static void no_damage_to_a_cursor_shows_a_key_of_another_watch(void **state)
+{
+    (void)state;
+    struct random_source random = {(uint64_t)time(NULL)};
+    print_message("seed %" PRIu64 "\n", random.state);
+    renew_watchers(1, 4);
+    struct watch watch = watch_of("b", 1);
+    watch.request.watch.is_prompt = true;
+    ask(&watch);
+    static const char *const keys[] = {"aX", "b1", "b2", "b3", "cX"};
+    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+        put(&genesis[0], keys[i], 1);
+    put(&genesis[1], "bX", 1);
+    for (unsigned round = 0; round < 20000; round++) {
+        const uint64_t at = random_below(&random, watch.request.watch.cursor.bytes + 8);
+        watch.cursor[at] = (uint8_t)random_below(&random, round % 2 ? 8 : 256);
+        assert_null(strchr(ask(&watch), 'X'));
+        assert_int_equal(watch.last.status, REPLY_OK);
+    }
+}
+
 /* ---------------------------------------------------------------- the ring */
 
 static void only_committed_entries_that_match_end_a_hold(void **state)
@@ -372,6 +393,7 @@ int main(void)
         TEST(a_write_behind_the_position_of_a_listing_is_reported),
         TEST(an_overrun_cursor_or_one_of_another_start_lists_again),
         TEST(a_cursor_leads_only_to_the_shards_and_the_prefix_of_its_request),
+        TEST(no_damage_to_a_cursor_shows_a_key_of_another_watch),
         TEST(only_committed_entries_that_match_end_a_hold),
         TEST(repairs_and_moves_give_hints),
         TEST(a_watch_hears_of_each_step_of_a_change),
