@@ -26,6 +26,7 @@ enum step {
 struct reconfiguration {
     enum reconfigure_goal goal;
     enum step step;
+    uint64_t named_incarnations[MEMBER_COUNT_MAX]; /* in `wanted`, before the members were greeted */
     struct config wanted;
     struct config_id expected;
     uint32_t config_index;

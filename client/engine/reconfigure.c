@@ -17,6 +17,7 @@
 #include "client/engine/reconfiguration.h"
 
 #include "core/check.h"
+#include "core/compaction.h"
 #include "core/minmax.h"
 #include "core/plant.h"
 
@@ -73,6 +74,8 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
     made->goal = op->goal;
     if (op->goal == RECONFIGURE_CHANGE)
         made->wanted = *op->wanted;
+    for (unsigned i = 0; i < made->wanted.member_count; i++)
+        made->named_incarnations[i] = made->wanted.members[i].incarnation;
     made->is_rescue = op->rescue != NULL;
     if (op->rescue)
         made->rescue = *op->rescue;
@@ -276,6 +279,17 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
 static void join(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
+    /* Only an admin rebuilds a host. */
+    for (unsigned i = 0; i < reconfiguration->wanted.member_count && config_is_compaction(&reconfiguration->wanted);
+         i++) {
+        const uint64_t named = reconfiguration->named_incarnations[i];
+        if (named == 0 || named == reconfiguration->question.incarnations[i])
+            continue;
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+                 "%s has lost its data; see areg-reconfig status", reconfiguration->wanted.members[i].id.text);
+        reconfigure_end(client, operation, AREG_EINVAL);
+        return;
+    }
     view_set(&reconfiguration->target, make_target(client, operation, reconfiguration->question.incarnations));
     view_set(&reconfiguration->own, view_ref(reconfiguration->target));
     begin_with_target(client, operation, STEP_JOIN, now_ns);
@@ -577,12 +591,22 @@ static void after_look(struct client *client, struct operation *operation, uint6
         reconfigure_end_stale(client, operation);
 }
 
+/* A compaction leaves an admin's change alone: it may be paused, or be a rescue that needs its order. */
+static bool must_yield(const struct reconfiguration *reconfiguration, struct slice descriptor)
+{
+    struct config pending;
+    return config_is_compaction(&reconfiguration->wanted) && config_decode(descriptor, &pending) == AREG_OK &&
+           !config_is_compaction(&pending);
+}
+
 static void after_finding_pending(struct client *client, struct operation *operation, struct slice descriptor,
                                   uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     if (reconfiguration->goal == RECONFIGURE_LOOK) {
         look_beyond(client, operation, descriptor, now_ns);
+    } else if (must_yield(reconfiguration, descriptor)) {
+        reconfigure_end(client, operation, reconfigure_effect(reconfiguration));
     } else if (reconfiguration->goal == RECONFIGURE_CHANGE && PLANTED(PLANT_PROPOSE_ON_PENDING)) {
         view_set(&reconfiguration->current, sequence_successor(client, reconfiguration->current, descriptor));
         greet(client, operation, now_ns);
@@ -674,7 +698,8 @@ static bool look_again_if_retired(struct client *client, struct operation *opera
 static bool refuse_if_restored(struct client *client, struct operation *operation)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
-    if (reconfiguration->map_serial <= 1 || reconfiguration->is_rescue || operation->ask.state != ASK_DONE ||
+    const bool is_unattended = reconfiguration->map_serial > 1 || config_is_compaction(&reconfiguration->wanted);
+    if (!is_unattended || reconfiguration->is_rescue || operation->ask.state != ASK_DONE ||
         !reconfiguration->question.is_restored)
         return false;
     snprintf(operation->outcome.detail, sizeof operation->outcome.detail,

@@ -19,6 +19,7 @@ struct config_entry {
     struct config_id id;
     uint32_t shard;
     uint32_t index; /* in the shard's sequence */
+    bool is_transactional;
 
     /* Only for a configuration that the host has joined. */
     uint32_t slot;

@@ -1,0 +1,29 @@
+/* When tombstones are worth a change of configuration. Hosts act on these rules, and `status` advises by them. */
+#ifndef CORE_COMPACTION_H
+#define CORE_COMPACTION_H
+
+#include "core/config.h"
+
+#include <string.h>
+
+/* Of a change that a host has begun by itself. An admin's changes have an author with '@'. */
+#define COMPACTION_AUTHOR "compactor"
+#define COMPACTION_REASON "drop tombstones"
+
+enum {
+    TOMBSTONE_BYTES = 300,        /* about, on each member */
+    TOMBSTONE_COUNT_MANY = 10000, /* in one shard */
+};
+
+static inline bool config_is_compaction(const struct config *config)
+{
+    return config->is_transactional && strcmp(config->author, COMPACTION_AUTHOR) == 0;
+}
+
+/** Whether tombstones take a twentieth of the space that a host uses. */
+static inline bool tombstones_weigh(uint64_t tombstone_count, uint64_t used_bytes)
+{
+    return tombstone_count > used_bytes / 20 / TOMBSTONE_BYTES;
+}
+
+#endif

@@ -1,0 +1,328 @@
+/*
+ * The task that drops tombstones when they pile up, by changing a transactional shard to the same members
+ * (docs/use/pools.md, "Deleted keys"). Each member judges by its own store. A later member waits longer, so that
+ * usually one acts; two at once are safe, like two admins.
+ */
+#include "client/map/job.h"
+#include "core/compaction.h"
+#include "core/error.h"
+#include "server/tasks/task.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define SECOND_NS UINT64_C(1000000000)
+/* A look reads one record. A host without a transactional shard never looks. */
+#define LOOK_NS (2 * SECOND_NS)
+#define LOOK_SOON_NS (SECOND_NS / 5) /* while a host that is half full gets further tombstones */
+#define REST_NS (3600 * SECOND_NS)   /* between two compactions of a shard, unless the host is short of space */
+#define TURN_NS (2 * SECOND_NS)      /* for each earlier member */
+#define TAKEOVER_NS (10 * SECOND_NS) /* the same for a compaction that is pending */
+#define PATIENCE_NS (5 * SECOND_NS)
+#define RETRY_NS SECOND_NS
+
+enum {
+    RETRY_DOUBLINGS_MAX = 6,
+    RUN_COUNT_MAX = 8,
+    SHORT_PERCENT = 80,      /* from here on, a host is short of space */
+    SHORT_COUNT_MIN = 16,    /* tombstones of a shard that are then worth a change, */
+    SHORT_VALUES_FACTOR = 4, /* unless it has so many values for each */
+    STEP_REGISTER_COUNT = 2048,
+};
+
+struct watched {
+    const struct config_entry *entry; /* in the snapshot; NULL: the host is no member any more */
+    struct config_id id;
+    bool is_compacted; /* its configuration is the result of this task */
+    bool is_pending;   /* the host has joined a compaction that is not finalized */
+    uint8_t failure_count;
+    uint64_t seen_ns;  /* when the configuration was new */
+    uint64_t due_ns;   /* since when it needs a compaction; 0: it does not */
+    uint64_t again_ns; /* after a failure */
+    uint64_t run_id;   /* 0: none */
+    uint64_t tombstone_count;
+    uint64_t value_count; /* at least so many were there at the last count, */
+    uint64_t counted_ns;  /* which was then */
+};
+
+struct compactor {
+    struct task task;
+    struct config_snapshot *configs;
+    struct shard_table shards;
+    bool is_needed; /* some shard is transactional */
+    bool has_pending;
+    bool is_short;
+    unsigned run_count;
+    uint64_t tombstone_count; /* of the host, at the last look */
+    uint64_t wall_s;
+
+    /* The store does not count the values of a shard, so they are counted here, in steps. */
+    struct watched *counting; /* NULL: none */
+    struct watched *chosen;   /* for the next step(); NULL: none */
+    unsigned step_count;
+    size_t after_bytes;
+    uint8_t after[AREG_KEY_BYTES_MAX];
+};
+
+static void fini(struct task *task)
+{
+    struct compactor *self = (struct compactor *)task;
+    config_snapshot_unref(self->configs);
+    shard_table_fini(&self->shards);
+}
+
+static struct watched *watched_at(const struct compactor *self, uint32_t position)
+{
+    return self->shards.entries[position].slot;
+}
+
+static void follow_entry(struct compactor *self, struct watched *shard, const struct config_entry *entry)
+{
+    struct config config;
+    if (entry->is_final && config_id_equal(entry->id, shard->id)) {
+        shard->entry = entry;
+        return;
+    }
+    config_entry_decode(entry, &config);
+    if (!entry->is_final) {
+        shard->is_pending |= config_is_compaction(&config);
+        return;
+    }
+    *shard = (struct watched){.entry = entry,
+                              .id = entry->id,
+                              .is_compacted = config_is_compaction(&config),
+                              .is_pending = shard->is_pending,
+                              .run_id = shard->run_id};
+    self->counting = self->counting == shard ? NULL : self->counting;
+}
+
+static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
+{
+    struct compactor *self = (struct compactor *)task;
+    (void)txn;
+    self->shards.slot_bytes = sizeof(struct watched);
+    for (uint32_t i = 0; i < input->configs->joined_count; i++)
+        if (input->configs->joined[i].is_transactional &&
+            !shard_table_take(&self->shards, input->configs->joined[i].shard))
+            return AREG_ENOMEM;
+    config_snapshot_unref(self->configs);
+    self->configs = config_snapshot_ref(input->configs);
+    for (uint32_t i = 0; i < self->shards.count; i++) {
+        watched_at(self, i)->entry = NULL;
+        watched_at(self, i)->is_pending = false;
+    }
+    for (uint32_t i = 0; i < self->configs->joined_count; i++) {
+        const struct config_entry *entry = &self->configs->joined[i];
+        if (entry->is_transactional && entry->next != LINK_FINALIZED)
+            follow_entry(self, shard_table_find(&self->shards, entry->shard), entry);
+    }
+    self->is_needed = self->has_pending = false;
+    for (uint32_t i = 0; i < self->shards.count; i++) {
+        self->is_needed |= watched_at(self, i)->entry != NULL;
+        self->has_pending |= watched_at(self, i)->is_pending;
+    }
+    self->counting = self->counting && self->counting->entry ? self->counting : NULL;
+    self->chosen = NULL;
+    task->wake_ns = self->is_needed ? 0 : UINT64_MAX;
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- judging */
+
+/* With so many values, copying their records costs more than the tombstones do. */
+static uint64_t value_count_max(const struct compactor *self, const struct watched *shard)
+{
+    return shard->tombstone_count * (self->is_short ? SHORT_VALUES_FACTOR : 1);
+}
+
+static bool count_register(struct slice key, const struct stored_register *found, void *arg)
+{
+    struct compactor *self = arg;
+    const bool is_value =
+        found && found->entry_count > 0 && !(found->entries[found->entry_count - 1].entry.flags & ENTRY_TOMBSTONE);
+    self->counting->value_count += is_value;
+    self->after_bytes = key.bytes;
+    memcpy(self->after, key.at, key.bytes);
+    return ++self->step_count < STEP_REGISTER_COUNT;
+}
+
+/* The count goes on to twice the limit, so that a few more tombstones do not ask for another one. */
+static void count_values(struct compactor *self, struct store_txn *txn, uint64_t now_ns)
+{
+    struct watched *shard = self->counting;
+    uint8_t after[AREG_KEY_BYTES_MAX];
+    memcpy(after, self->after, self->after_bytes);
+    self->step_count = 0;
+    const enum areg_error error = store_register_scan(txn, shard->entry->slot, (struct slice){0},
+                                                      slice_borrow(after, self->after_bytes), count_register, self);
+    if (!error && self->step_count == STEP_REGISTER_COUNT && shard->value_count < 2 * value_count_max(self, shard))
+        return;
+    shard->counted_ns = now_ns;
+    self->counting = NULL;
+    if (shard->value_count < value_count_max(self, shard))
+        self->chosen = shard;
+}
+
+/* Whether a compaction is decided. Its proposer may have died. */
+static bool is_under_way(const struct watched *shard, struct store_txn *txn)
+{
+    struct link next;
+    struct config config;
+    return shard->is_pending && store_link_get(txn, shard->entry->slot, &next) == AREG_OK &&
+           next.status == LINK_PENDING && config_decode(next.descriptor, &config) == AREG_OK &&
+           config_is_compaction(&config);
+}
+
+/* Values become fewer only by deletes, which add tombstones, so an old count does no lasting harm. */
+static bool has_pile(const struct compactor *self, const struct watched *shard, uint64_t now_ns)
+{
+    const bool has_rested = !shard->is_compacted || now_ns >= shard->seen_ns + REST_NS;
+    if (self->is_short ? shard->tombstone_count < SHORT_COUNT_MIN
+                       : shard->tombstone_count < TOMBSTONE_COUNT_MANY || !has_rested)
+        return false;
+    return shard->value_count < value_count_max(self, shard) ||
+           now_ns >= shard->counted_ns + (self->is_short ? TAKEOVER_NS : REST_NS);
+}
+
+/* Take up the shard with the most tombstones among those for which it is this member's turn. */
+static void choose(struct compactor *self, struct store_txn *txn, uint64_t now_ns)
+{
+    struct watched *worst = NULL;
+    for (uint32_t i = 0; i < self->shards.count; i++) {
+        struct watched *shard = watched_at(self, i);
+        if (!shard->entry || shard->run_id != 0 ||
+            store_tombstones_get(txn, shard->entry->slot, &shard->tombstone_count) != AREG_OK)
+            continue;
+        shard->seen_ns = shard->seen_ns ? shard->seen_ns : now_ns;
+        const bool must_finish = is_under_way(shard, txn);
+        const unsigned rank = shard->entry->member_index;
+        if (!must_finish && !has_pile(self, shard, now_ns)) {
+            shard->due_ns = 0;
+            continue;
+        }
+        shard->due_ns = shard->due_ns ? shard->due_ns : now_ns;
+        if (now_ns < u64_max(shard->again_ns, shard->due_ns + rank * (must_finish ? TAKEOVER_NS : TURN_NS)))
+            continue;
+        if (must_finish)
+            self->chosen = shard;
+        else if (!worst || shard->tombstone_count > worst->tombstone_count)
+            worst = shard;
+    }
+    if (!worst || self->chosen)
+        return;
+    self->counting = worst;
+    self->after_bytes = worst->value_count = 0;
+}
+
+static void look(struct task *task, const struct task_turn *turn, struct store_txn *txn)
+{
+    struct compactor *self = (struct compactor *)task;
+    struct store_stats stats;
+    if (!self->is_needed)
+        return;
+    task_wake_at(task, turn->now_ns + LOOK_NS);
+    if (store_stats_get(txn, &stats) != AREG_OK)
+        return;
+    const bool is_filling = stats.used_bytes >= stats.free_bytes && stats.tombstone_count != self->tombstone_count;
+    self->tombstone_count = stats.tombstone_count;
+    self->wall_s = turn->wall_s;
+    self->is_short = stats.used_bytes >= (stats.used_bytes + stats.free_bytes) / 100 * SHORT_PERCENT &&
+                     tombstones_weigh(stats.tombstone_count, stats.used_bytes);
+    if (!self->counting && self->run_count < (stats.is_full ? 1 : RUN_COUNT_MAX) &&
+        (self->is_short || self->has_pending || stats.tombstone_count >= TOMBSTONE_COUNT_MANY))
+        choose(self, txn, turn->now_ns);
+    if (self->counting || self->chosen)
+        task_wake_at(task, turn->now_ns + SECOND_NS / 100);
+    else if (is_filling)
+        task_wake_at(task, turn->now_ns + LOOK_SOON_NS);
+    if (self->counting)
+        count_values(self, txn, turn->now_ns);
+}
+
+/* ---------------------------------------------------------------- acting */
+
+static void put_off(struct watched *shard, uint64_t now_ns)
+{
+    shard->again_ns = now_ns + (RETRY_NS << shard->failure_count);
+    shard->failure_count += shard->failure_count < RETRY_DOUBLINGS_MAX;
+}
+
+/* False: the map wants something else, and that change will drop the tombstones, too. */
+static bool describe(const struct compactor *self, const struct watched *shard, const struct map *map,
+                     struct config *wanted)
+{
+    config_entry_decode(shard->entry, wanted);
+    if (map->serial > 0 && !(map_is_founded(map) && !map->is_paused && map_is_content_with(map, wanted) &&
+                             map_wanted_config(map, shard->entry->shard, wanted)))
+        return false;
+    wanted->time_ns = self->wall_s * SECOND_NS;
+    snprintf(wanted->author, sizeof wanted->author, COMPACTION_AUTHOR);
+    snprintf(wanted->reason, sizeof wanted->reason, COMPACTION_REASON);
+    return true;
+}
+
+static void step(struct task *task, struct client *client, uint64_t now_ns)
+{
+    struct compactor *self = (struct compactor *)task;
+    struct watched *shard = self->chosen;
+    const struct map *map = client_map(client);
+    struct config wanted;
+    if (!shard)
+        return;
+    self->chosen = NULL;
+    if (!map || !describe(self, shard, map, &wanted)) {
+        put_off(shard, now_ns);
+        return;
+    }
+    const struct client_op op = {.kind = CLIENT_RECONFIGURE,
+                                 .goal = RECONFIGURE_CHANGE,
+                                 .shard = shard->entry->shard,
+                                 .wanted = &wanted,
+                                 .expected = shard->id,
+                                 .map_serial = map->serial,
+                                 .bytes_per_s = map->bytes_per_s,
+                                 .deadline_ns = now_ns + PATIENCE_NS,
+                                 .context = task};
+    client_adopt_config(client, now_ns, shard->entry->descriptor);
+    if (client_submit(client, now_ns, &op, &shard->run_id) == AREG_OK) {
+        self->run_count++;
+    } else {
+        shard->run_id = 0;
+        put_off(shard, now_ns);
+    }
+}
+
+static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
+{
+    struct compactor *self = (struct compactor *)task;
+    for (uint32_t i = 0; i < self->shards.count; i++) {
+        struct watched *shard = watched_at(self, i);
+        if (shard->run_id != done->id)
+            continue;
+        struct task_effect line = {.kind = done->error ? TASK_EFFECT_WARNING : TASK_EFFECT_INFO};
+        snprintf(line.text, sizeof line.text, "shard %" PRIu32 ": %s%s", self->shards.entries[i].shard,
+                 done->error ? "cannot drop its tombstones yet: " : "dropped its tombstones",
+                 !done->error      ? ""
+                 : done->detail[0] ? done->detail
+                                   : error_sentence(done->error));
+        if (done->error != AREG_ESTALE && shard->failure_count == 0)
+            task_emit(task, &line);
+        shard->run_id = 0;
+        self->run_count--;
+        if (done->error)
+            put_off(shard, now_ns);
+        else /* The host may not have stored the end of the change yet. */
+            shard->again_ns = now_ns + RETRY_NS / 2;
+    }
+}
+
+const struct task_type compactor_task = {
+    .name = "compactor",
+    .state_bytes = sizeof(struct compactor),
+    .needs_serving = true,
+    .fini = fini,
+    .load = load,
+    .read = look,
+    .step = step,
+    .done = take_outcome,
+};
