@@ -39,6 +39,8 @@ static enum areg_error join_genesis(struct replica *replica, struct store_txn *t
         return error;
     uint8_t descriptor[CONFIG_ENCODED_BYTES_MAX];
     const struct slice encoded = slice_borrow(descriptor, config_encode(&config, descriptor, sizeof descriptor));
+    if (config.is_transactional)
+        store_mark_transactional(txn);
     error = store_config_put(txn, config.id, encoded, &slot);
     return error ? error : config_final_put(txn, shard, encoded);
 }
@@ -119,6 +121,8 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
         reply->status = REPLY_BUSY;
         return AREG_OK;
     }
+    if (joined.is_transactional)
+        store_mark_transactional(txn);
     error = store_config_put(txn, joined.id, request->descriptor, &slot);
     if (error != AREG_OK)
         return error;

@@ -116,7 +116,7 @@ enum areg_error state_decode(struct slice body, struct state *state)
     state->format = bytes_get_u32(&reader);
     if (reader.failed)
         return AREG_ECORRUPT;
-    if (state->format < 1 || state->format > STORE_FORMAT)
+    if (state->format < 1 || state->format > STORE_FORMAT_TRANSACTIONAL)
         return AREG_EVERSION;
     state->fragment_next = bytes_get_u64(&reader);
     state->slot_next = bytes_get_u32(&reader);
@@ -164,6 +164,13 @@ static enum areg_error state_raise(struct store_txn *txn, const struct tombstone
     txn->state_changed = true;
     txn->failed = found ? tombstones_set(txn, found) : AREG_OK;
     return store_commit(txn);
+}
+
+void store_mark_transactional(struct store_txn *txn)
+{
+    CHECK(txn->mode == STORE_WRITE);
+    txn->state.format = STORE_FORMAT_TRANSACTIONAL;
+    txn->state_changed = true;
 }
 
 enum areg_error store_state_settle(struct store *store, const struct tombstone_counts *found)

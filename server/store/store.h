@@ -24,6 +24,8 @@ struct store_txn;
 
 /* A directory of an earlier format is raised to this one when it is opened. Earlier releases then refuse it. */
 enum { STORE_FORMAT = 2 };
+/* The same records, in a store that has had a transactional configuration. */
+enum { STORE_FORMAT_TRANSACTIONAL = 3 };
 
 /* ---------------------------------------------------------------- open, close */
 
@@ -138,6 +140,8 @@ enum areg_error store_config_find(struct store_txn *txn, struct config_id id, ui
 /** Record a descriptor (a canonical encoding with this id); one that is there already keeps its slot and state. */
 enum areg_error store_config_put(struct store_txn *txn, struct config_id id, struct slice descriptor,
                                  uint32_t *slot) MUST_USE;
+/** With this commit, releases without transactional pools refuse the directory. */
+void store_mark_transactional(struct store_txn *txn);
 /** Visit slots in ascending order: the first one that is >= `*slot`. The descriptor is lent like a meta value. */
 enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct slice *descriptor) MUST_USE;
 
