@@ -32,6 +32,9 @@
 
 /* Hosts before 0.1.0 may lack these. One without `history_max` or `scrub` does not know the messages for it. */
 #define FIGURE_CAN_DECIDE "can_decide"
+#define FIGURE_CAN_COMPACT "can_compact"
+#define FIGURE_TOMBSTONE_COUNT "store.tombstone_count"
+#define FIGURE_POOL_TOMBSTONES "store.pool_tombstones"
 #define FIGURE_HISTORY_MAX "history_max"
 #define FIGURE_FENCE "fence.state"
 #define FIGURE_FENCE_WHY "fence.why"

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-enum { ROW_COUNT = 12, EDIT_MOVING = EDIT_HOST | EDIT_POOL_SET };
+enum { ROW_COUNT = 13, EDIT_MOVING = EDIT_HOST | EDIT_POOL_SET | EDIT_POOL_COMPACT };
 
 struct rows {
     struct row {
@@ -30,8 +30,10 @@ static struct rows rows_of(struct edit_flags *to)
           1, MAP_SHARD_COUNT_MAX}},
         {EDIT_POOL_CREATE, {"plain", 0, FLAG_SWITCH, &to->is_plain, NULL, "a plain pool: the last write wins", 0, 0}},
         {EDIT_POOL_CREATE | EDIT_POOL_SET,
-         {"decided", 0, FLAG_SWITCH, &to->is_decided, NULL,
-          "a decided pool, for compare-and-set; this cannot be undone", 0, 0}},
+         {"transactional", 0, FLAG_SWITCH, &to->is_transactional, NULL,
+          "with compare-and-set and expiry (the default of create); this cannot be undone", 0, 0}},
+        {EDIT_POOL_CREATE | EDIT_POOL_SET,
+         {"decided", 0, FLAG_SWITCH, &to->is_decided, NULL, "the earlier kind with only compare-and-set", 0, 0}},
         {EDIT_POOL_DELETE, {"yes", 0, FLAG_SWITCH, &to->is_confirmed, NULL, "really delete the pool's values", 0, 0}},
         {EDIT_HOST | EDIT_POOL,
          {"message", 'm', FLAG_TEXT, &to->reason, "WHY", "a note for areg-reconfig history", 0, 0}},

@@ -13,8 +13,9 @@ enum edit_verb {
     EDIT_POOL_SET = 1 << 5,
     EDIT_POOL_DELETE = 1 << 6,
     EDIT_LIST = 1 << 7,
+    EDIT_POOL_COMPACT = 1 << 8,
     EDIT_HOST = EDIT_APPLY | EDIT_HOST_ADD | EDIT_HOST_REMOVE | EDIT_HOST_SET,
-    EDIT_POOL = EDIT_POOL_CREATE | EDIT_POOL_SET | EDIT_POOL_DELETE,
+    EDIT_POOL = EDIT_POOL_CREATE | EDIT_POOL_SET | EDIT_POOL_DELETE | EDIT_POOL_COMPACT,
 };
 
 #define NOT_GIVEN UINT64_MAX
@@ -30,6 +31,7 @@ struct edit_flags {
     uint64_t shard_count;
     bool is_plain;
     bool is_decided;
+    bool is_transactional;
     bool is_confirmed;
     bool is_forced;
     bool is_detached;

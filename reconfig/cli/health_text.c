@@ -4,6 +4,7 @@
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/tombstones.h"
 
 #include <inttypes.h>
 
@@ -169,7 +170,10 @@ static void warn_of_fullness(FILE *to, const struct host_asked *host, uint64_t n
         remedy = "raise its limit on file sizes (ulimit -f)";
     fprintf(to, "warning: %s is full: %s is free, and it needs at least %s; %s%s\n", host->id.text,
             units_print_bytes(host->facts.free_bytes, free_text), units_print_bytes(needed_bytes, needed_text),
-            is_small ? "" : "delete values, or ", remedy);
+            host_has_tombstone_pile(host) ? "drop its tombstones (see below), or "
+            : is_small                    ? ""
+                                          : "delete values, or ",
+            remedy);
 }
 
 static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack lack, bool is_full)
@@ -257,8 +261,9 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
         if (findings.is_full)
             warn_of_fullness(to, host, findings.needed_bytes);
         else if (host_is_nearly_full(host))
-            fprintf(to, "warning: %s is %.0f %% full; delete values, give it more space, or add a host\n",
-                    host->id.text, 100 * host_fullness(host));
+            fprintf(to, "warning: %s is %.0f %% full; %s, give it more space, or add a host\n", host->id.text,
+                    100 * host_fullness(host),
+                    host_has_tombstone_pile(host) ? "drop its tombstones (see below)" : "delete values");
         warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
         if (host->facts.damaged_count > 0 && !host->facts.checks_data)
             fprintf(to,

@@ -6,7 +6,26 @@
 
 #include <string.h>
 
-enum exit_code change_check_scope(const struct admin *admin, const struct change *change,
+/* Only a transactional pool can be compacted. */
+static enum exit_code check_kinds(const struct admin *admin, const struct shards *shards, const struct change *change)
+{
+    char code[CODE_TEXT_BYTES];
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        const struct config *config = &shard->current;
+        if (!change->compacts || change->is_transactional || !shard->is_selected || !shard->has_current ||
+            shard->shard == MAP_SHARD || config->is_transactional)
+            continue;
+        const bool needs_code = !code_can_decide(config->code);
+        return call_fail(admin->call, EXIT_CODE_REFUSED,
+                         "pool %s is not transactional, so it keeps its tombstones; to switch it and drop them, run: "
+                         "areg-reconfig pool set %s --transactional%s%s",
+                         shard->pool->name, shard->pool->name, needs_code ? " --code " : "",
+                         needs_code ? code_print(code_plain(config->code.n, 1), code) : "");
+    }
+    return EXIT_CODE_OK;
+}
+
+enum exit_code change_check_scope(const struct admin *admin, const struct shards *shards, const struct change *change,
                                   const struct edit_flags *flags)
 {
     const bool has_map = admin_has_map(admin);
@@ -16,15 +35,14 @@ enum exit_code change_check_scope(const struct admin *admin, const struct change
         pool_count += map_pool_is_chosen(&map->pools[i], NULL);
     if (change->is_decided && !admin->inquiry->pool && pool_count > 1)
         return call_fail_usage(
-            admin->call,
-            "the switch to a decided pool cannot be undone, and the cluster has %u pools: name one with --pool",
-            pool_count);
+            admin->call, "the switch to a %s pool cannot be undone, and the cluster has %u pools: name one with --pool",
+            pool_kind_name(true, change->is_transactional), pool_count);
     if (admin->inquiry->pool && admin->inquiry->pool->shard_first == MAP_SHARD)
         return call_fail_usage(admin->call, "the map's own pool follows the hosts; leave out --pool");
     if (flags->is_detached && !has_map)
         return call_fail_usage(admin->call,
                                "without a map, only this command completes the change: leave out --no-wait");
-    return EXIT_CODE_OK;
+    return check_kinds(admin, shards, change);
 }
 
 /* ---------------------------------------------------------------- apply */
@@ -35,6 +53,9 @@ static enum exit_code make_change(struct edit *edit)
     const struct change *change = edit->arg;
     const enum exit_code code =
         change->move_count > 0 ? EXIT_CODE_OK : shards_check_settled(edit->admin, &edit->view.shards);
+    for (unsigned i = 0; i < edit->view.shards.count && change->compacts && !code; i++)
+        if (edit->view.shards.at[i].is_selected && edit->view.shards.at[i].shard != MAP_SHARD)
+            map_edit_renew(&edit->made, &edit->view.shards.at[i].current);
     return code ? code : edit_verdict(edit, map_change_apply(&edit->made, change, edit->pool_name, edit->newcomers));
 }
 

@@ -13,7 +13,10 @@ void map_print_pool(FILE *to, const struct map *map, const struct map_pool *pool
     char code[CODE_TEXT_BYTES];
     const unsigned count = map_pool_host_count(map, pool);
     fprintf(to, "pool %s: %s on %u host%s%s", pool->pool.name, code_print(pool->pool.code, code), count,
-            count == 1 ? "" : "s", pool->pool.is_decided ? " (decided pool)" : "");
+            count == 1 ? "" : "s",
+            pool->pool.is_transactional ? " (transactional pool)"
+            : pool->pool.is_decided     ? " (decided pool)"
+                                        : "");
 }
 
 void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool *pool)
@@ -22,6 +25,7 @@ void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool 
     fprintf(to, "\"name\":\"%s\",\"code\":\"%s\",\"tolerance\":%u,\"delta\":%u,\"decided\":%s,", pool->pool.name,
             code_print(pool->pool.code, code), code_tolerance(pool->pool.code), pool->pool.delta,
             pool->pool.is_decided ? "true" : "false");
+    fprintf(to, "\"transactional\":%s,", pool->pool.is_transactional ? "true" : "false");
     if (shard_is_genesis(pool->pool.shard_first))
         json_print_member(to, "prefix", pool->pool.prefix, strlen(pool->pool.prefix));
     else
@@ -85,7 +89,7 @@ static void compare_pools(struct list *list, const struct map *before, const str
     code_print(new->pool.code, code);
     if (!old)
         add(list, "creates pool %s: %s, %u shard%s, %s", name, code, new->pool.shard_count,
-            new->pool.shard_count == 1 ? "" : "s", new->pool.is_decided ? "decided" : "plain");
+            new->pool.shard_count == 1 ? "" : "s", pool_kind_name(new->pool.is_decided, new->pool.is_transactional));
     else if (old->state != new->state)
         add(list, new->state == POOL_READY ? "pool %s is ready" : "deletes pool %s, with all its values", name);
     if (!old || new->state != POOL_READY)
@@ -95,8 +99,12 @@ static void compare_pools(struct list *list, const struct map *before, const str
             code_print(old->pool.code, old_code), code_tolerance(old->pool.code), code, code_tolerance(new->pool.code));
     if (old->pool.delta != new->pool.delta)
         add(list, "gives pool %s delta %u, instead of %u", name, new->pool.delta, old->pool.delta);
-    if (old->pool.is_decided != new->pool.is_decided)
-        add(list, "switches pool %s to a decided pool, which cannot be undone", name);
+    if (old->pool.is_decided != new->pool.is_decided || old->pool.is_transactional != new->pool.is_transactional)
+        add(list, "switches pool %s to a %s pool, which cannot be undone", name,
+            pool_kind_name(true, new->pool.is_transactional));
+    else if (new->pool.is_transactional &&
+             old->shards &&new->shards &&new->shards[0].index_min > old->shards[0].index_min)
+        add(list, "drops the tombstones of pool %s", name);
     if (new->is_on_all && !old->is_on_all)
         add(list, "spreads pool %s over all hosts", name);
     else if (!new->is_on_all &&

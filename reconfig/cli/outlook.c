@@ -152,7 +152,9 @@ static void check_quorums(const struct outlook *outlook, const struct cluster_vi
         if (!pool || !is_changed(outlook, pool) ||
             (shard->has_current && map_is_content_with(outlook->after, &shard->current)))
             continue;
-        if (shard->error || shard_health(shard, view->hosts, view->host_count, NULL, 0).spare_count < 0) {
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+        /* Full hosts must be able to drop their tombstones. */
+        if (shard->error || (pool->pool.is_transactional ? health.read_spare_count : health.spare_count) < 0) {
             problems_add(problems, EXIT_CODE_UNAVAILABLE,
                          "%s has no quorum, so it cannot move; for the next step, run: areg-reconfig status",
                          shard_name(shard).text);

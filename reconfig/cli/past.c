@@ -4,6 +4,7 @@
  */
 #include "reconfig/cli/past.h"
 
+#include "core/compaction.h"
 #include "reconfig/cli/kept.h"
 
 #include <stdlib.h>
@@ -97,15 +98,23 @@ void past_fini(struct past *past)
     *past = (struct past){0};
 }
 
-bool past_parent(const struct past *past, const struct admin *admin, uint32_t shard, struct config *parent)
+bool past_last_change(const struct past *past, const struct admin *admin, const struct shard *shard,
+                      struct config *made, struct config *before)
 {
-    const unsigned position = shards_position(past->shards, shard);
-    if (shard_is_genesis(shard)) {
-        cluster_genesis_config(admin->inquiry->cluster, shard, parent);
-        if (config_id_equal(parent->id, past->shards->at[position].current.parent))
+    const struct shard_past *known = &past->at[shards_position(past->shards, shard->shard)];
+    *made = shard->current;
+    for (unsigned age = 1; made->index > 0; age++) {
+        const bool is_genesis = shard_is_genesis(shard->shard);
+        if (is_genesis)
+            cluster_genesis_config(admin->inquiry->cluster, shard->shard, before);
+        if (!(is_genesis && config_id_equal(before->id, made->parent)) &&
+            !(age < known->count && config_decode(known->chain[age], before) == AREG_OK))
+            return false;
+        if (!config_is_compaction(made))
             return true;
+        *made = *before;
     }
-    return past->at[position].count > 1 && config_decode(past->at[position].chain[1], parent) == AREG_OK;
+    return false;
 }
 
 /* ---------------------------------------------------------------- asking hosts what they have */

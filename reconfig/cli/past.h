@@ -29,8 +29,12 @@ void past_fini(struct past *past);
 /** past_init(), and add what the members know that answer. Call past_fini() in any case. */
 enum exit_code past_gather(struct past *past, const struct admin *admin, const struct shards *shards) MUST_USE;
 
-/** The configuration before the shard's current one; false if it is unknown. */
-bool past_parent(const struct past *past, const struct admin *admin, uint32_t shard, struct config *parent) MUST_USE;
+/**
+ * The shard's last change by an admin: the configuration that it has made, and the one before. Compactions by hosts are
+ * passed over. False: `before` is unknown, or there was no change.
+ */
+bool past_last_change(const struct past *past, const struct admin *admin, const struct shard *shard,
+                      struct config *made, struct config *before);
 
 /**
  * Give the members of `next`, the successors of some shards' current configurations, what they lack of these shards'

@@ -7,6 +7,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/health_text.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/tombstones.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -145,6 +146,7 @@ static struct pool present_pool(const struct cluster_view *view, const struct sh
     if (!shards_founded_map(&view->shards) && first->has_current) {
         pool.code = first->current.code;
         pool.is_decided = first->current.is_decided;
+        pool.is_transactional = first->current.is_transactional;
     }
     return pool;
 }
@@ -162,7 +164,10 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
         fprintf(to, "map %" PRIu64 ": %s, %s", view->shards.map->serial, health_name(summary->health), code);
     else
         fprintf(to, "pool %s: %s, %s%s, %u shard%s", pool.name, health_name(summary->health), code,
-                pool.is_decided ? ", decided" : "", pool.shard_count, plural(pool.shard_count));
+                pool.is_transactional ? ", transactional"
+                : pool.is_decided     ? ", decided"
+                                      : "",
+                pool.shard_count, plural(pool.shard_count));
     if (host_count > 0) /* Otherwise no configuration could be read. */
         fprintf(to, " on %u host%s", host_count, plural(host_count));
     if (spare_count >= 0)
@@ -280,10 +285,13 @@ static void print_pool_json(FILE *to, const struct cluster_view *view, const str
     char code[CODE_TEXT_BYTES];
     fprintf(to,
             "{\"name\":\"%s\",\"code\":\"%s\",\"decided\":%s,\"shards\":%u,\"hosts\":%u,\"health\":\"%s\","
-            "\"read_tolerance\":%d,\"write_tolerance\":%d}",
+            "\"read_tolerance\":%d,\"write_tolerance\":%d",
             pool.name, code_print(pool.code, code), pool.is_decided ? "true" : "false", pool.shard_count,
             count_hosts(view, first), health_json_name(summary.health), summary.read_spare_count,
             summary.write_spare_count);
+    fprintf(to, ",\"transactional\":%s,\"tombstones\":", pool.is_transactional ? "true" : "false");
+    tombstones_print_json(to, view, first);
+    fputc('}', to);
 }
 
 void pools_print_json(FILE *to, const struct cluster_view *view)

@@ -1,11 +1,13 @@
 #include "reconfig/cli/proposal.h"
 
 #include "core/address.h"
+#include "core/minmax.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/tombstones.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -192,25 +194,32 @@ enum exit_code proposal_undo(const struct admin *admin, const struct past *past,
         return code;
     /* All configurations made by one change have the same timestamp. */
     uint64_t last_ns = 0;
-    for (unsigned i = 0; i < shards->count; i++)
-        if (shards->at[i].is_selected && shards->at[i].current.time_ns > last_ns)
-            last_ns = shards->at[i].current.time_ns;
+    struct config made;
+    struct config before;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard->is_selected) {
+            past_last_change(past, admin, shard, &made, &before);
+            last_ns = u64_max(last_ns, made.time_ns);
+        }
     for (unsigned i = 0; i < shards->count; i++) {
         const struct shard *shard = &shards->at[i];
         struct plan *plan = &proposal->plans[proposal->plan_count];
-        struct config before;
-        if (!shard->is_selected || shard->current.index == 0 || shard->current.time_ns != last_ns)
+        if (!shard->is_selected)
             continue;
-        if (!past_parent(past, admin, shard->shard, &before))
+        const bool is_known = past_last_change(past, admin, shard, &made, &before);
+        if (made.index == 0 || made.time_ns != last_ns)
+            continue;
+        if (!is_known)
             return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
                              "%s: the previous configuration, c%u, is not recorded on this machine, "
                              "nor on the hosts that answered; describe the change instead: areg-reconfig apply CHANGE",
-                             shard_name(shard).text, shard->current.index - 1);
-        if (shard->current.is_decided && !before.is_decided)
+                             shard_name(shard).text, made.index - 1);
+        if (shard->current.is_decided != before.is_decided ||
+            shard->current.is_transactional != before.is_transactional)
             return call_fail(admin->call, EXIT_CODE_REFUSED,
-                             "%s: the switch to a decided pool cannot be undone; to change its hosts "
+                             "%s: the switch to a %s pool cannot be undone; to change its hosts "
                              "or its code, use: areg-reconfig apply CHANGE",
-                             shard_name(shard).text);
+                             shard_name(shard).text, pool_kind_name(true, shard->current.is_transactional));
         plan->base = shard->current;
         plan_return(plan, &before);
         proposal->plan_count++;
@@ -372,14 +381,17 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
 {
     const bool is_needed = (plan->wanted.is_decided && config_member_index(&plan->wanted, &host->id) >= 0) ||
                            (plan_is_switch(plan) && config_member_index(&plan->base, &host->id) >= 0);
-    if (!is_needed || !host_is_there(host) || host_says(host, FIGURE_CAN_DECIDE, "true"))
+    const bool is_transactional = plan->wanted.is_transactional;
+    const char *kind = pool_kind_name(true, is_transactional);
+    if (!is_needed || !host_is_there(host) ||
+        host_says(host, is_transactional ? FIGURE_CAN_COMPACT : FIGURE_CAN_DECIDE, "true"))
         return true;
     if (host->text)
         problems_add(problems, EXIT_CODE_REFUSED,
-                     "%s runs an older release, which cannot serve a decided pool: upgrade it first", host->id.text);
+                     "%s runs an older release, which cannot serve a %s pool: upgrade it first", host->id.text, kind);
     else
-        problems_add(problems, EXIT_CODE_UNAVAILABLE,
-                     "%s did not report whether it can serve a decided pool: try again", host->id.text);
+        problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s did not report whether it can serve a %s pool: try again",
+                     host->id.text, kind);
     return false;
 }
 
@@ -404,7 +416,8 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
     uint64_t room_bytes;
     char needed[UNITS_TEXT_BYTES];
     char room[UNITS_TEXT_BYTES];
-    if (proposal->is_forced || !host_free_bytes(host, &room_bytes) || needed_bytes <= (double)room_bytes)
+    if (proposal->is_forced || !host_free_bytes(host, &room_bytes) || needed_bytes <= (double)room_bytes ||
+        tombstones_can_drop(proposal, host, &needed_bytes, &room_bytes))
         return;
     problems_add(problems, EXIT_CODE_REFUSED,
                  "%s has %s of free space, but needs about %s; delete values, or raise its quota "
@@ -664,13 +677,18 @@ static void print_tolerance(unsigned before, unsigned after, FILE *to)
     fprintf(to, "  %-10s the loss of %u host%s%s\n", "tolerates", after, after == 1 ? "" : "s", text);
 }
 
-static void print_switch(FILE *to)
+static void print_switch(const struct plan *plan, FILE *to)
 {
-    fprintf(to, "  %-10s to a decided pool: of several conditional writes on one base, exactly one succeeds\n",
-            "switches");
-    fprintf(to, "  %-10s flush the disks twice, instead of once; values and their tags stay as they are\n", "writes");
+    fprintf(to, "  %-10s to a %s\n", "switches",
+            plan->wanted.is_transactional
+                ? "transactional pool: it has compare-and-set and expiry, and deletes free their space"
+                : "decided pool: of several conditional writes on one base, exactly one succeeds");
+    if (!plan->base.is_decided)
+        fprintf(to, "  %-10s flush the disks twice, instead of once; values and their tags stay as they are\n",
+                "writes");
     fprintf(to, "  %-10s of older releases get AREG_EUNAVAIL in this pool, and go on in all others\n", "clients");
-    fprintf(to, "  %-10s the switch cannot be undone, and the members cannot return to release 0.0.1\n", "warning");
+    fprintf(to, "  %-10s the switch cannot be undone, and the members cannot return to release %s\n", "warning",
+            plan->wanted.is_transactional ? "0.1.0" : "0.0.1");
 }
 
 static void print_plan(const struct shards *shards, const struct proposal *proposal, const struct plan *plan, FILE *to)
@@ -704,7 +722,9 @@ static void print_plan(const struct shards *shards, const struct proposal *propo
     if (plan->base.delta != plan->wanted.delta)
         fprintf(to, "  %-10s %u -> %u\n", "delta", plan->base.delta, plan->wanted.delta);
     if (plan_is_switch(plan))
-        print_switch(to);
+        print_switch(plan, to);
+    if (plan->wanted.is_transactional)
+        fprintf(to, "  %-10s the tombstones of deleted keys\n", "drops");
 }
 
 /* Whether two plans would be printed alike, apart from their shards' numbers. */

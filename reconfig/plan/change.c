@@ -138,8 +138,19 @@ static enum areg_error read_moves(struct reading *reading)
                                   : bad(reading, "host move needs a host and its new address, like s2@tcp://HOST:PORT");
 }
 
-enum verb { VERB_ADD, VERB_REMOVE, VERB_REPLACE, VERB_RECODE, VERB_DELTA, VERB_DECIDED, VERB_HOST };
-static const char *const verbs[] = {"add", "remove", "replace", "recode", "delta", "decided", "host", NULL};
+enum verb {
+    VERB_ADD,
+    VERB_REMOVE,
+    VERB_REPLACE,
+    VERB_RECODE,
+    VERB_DELTA,
+    VERB_DECIDED,
+    VERB_HOST,
+    VERB_TRANSACTIONAL,
+    VERB_COMPACT
+};
+static const char *const verbs[] = {"add",     "remove", "replace",       "recode",  "delta",
+                                    "decided", "host",   "transactional", "compact", NULL};
 
 /* Explain that `word` is not a known verb, and suggest a correction. */
 static enum areg_error refuse_verb(const struct reading *reading, const char *word)
@@ -170,6 +181,12 @@ static enum areg_error read_verb(struct reading *reading, const char *word)
         return read_delta(reading);
     case VERB_DECIDED:
         reading->change->is_decided = true;
+        return AREG_OK;
+    case VERB_TRANSACTIONAL:
+        reading->change->is_decided = reading->change->is_transactional = true;
+        return AREG_OK;
+    case VERB_COMPACT:
+        reading->change->compacts = true;
         return AREG_OK;
     case VERB_HOST:
         return read_moves(reading);
@@ -250,13 +267,14 @@ static bool change_holds(const struct change *change, const struct config *base,
     char code[CODE_TEXT_BYTES];
     char hosts_why[CHANGE_WHY_BYTES] = "";
     bool holds = (!change->has_code || code_equal(change->code, base->code)) &&
-                 (!change->has_delta || change->delta == base->delta) && (!change->is_decided || base->is_decided);
+                 (!change->has_delta || change->delta == base->delta) && (!change->is_decided || base->is_decided) &&
+                 (!change->is_transactional || base->is_transactional) && !change->compacts;
     for (unsigned i = change->host_count; i-- > 0 && holds;)
         holds = host_change_holds(&change->hosts[i], base, hosts_why);
     if (change->host_count > 0)
         snprintf(why, CHANGE_WHY_BYTES, "%s", hosts_why);
     else if (change->is_decided && !change->has_code && !change->has_delta)
-        snprintf(why, CHANGE_WHY_BYTES, "the pool is already decided");
+        snprintf(why, CHANGE_WHY_BYTES, "the pool is already %s", pool_kind_name(true, base->is_transactional));
     else
         snprintf(why, CHANGE_WHY_BYTES, "the code is already %s, and delta %u", code_print(base->code, code),
                  base->delta);
@@ -490,12 +508,13 @@ static enum change_verdict choose_code(const struct change *change, const struct
     return refuse_intolerant(*code, why);
 }
 
-static enum change_verdict refuse_undecidable(struct code code, char why[CHANGE_WHY_BYTES])
+static enum change_verdict refuse_undecidable(const struct config *wanted, char why[CHANGE_WHY_BYTES])
 {
     char refused[CODE_TEXT_BYTES];
     char near[CODE_TEXT_BYTES];
-    return refuse(why, "a decided pool needs a repl or rs code, not %s: use recode %s in this change",
-                  code_print(code, refused), code_print(code_plain(code.n, 1), near));
+    return refuse(why, "a %s pool needs a repl or rs code, not %s: use recode %s in this change",
+                  pool_kind_name(true, wanted->is_transactional), code_print(wanted->code, refused),
+                  code_print(code_plain(wanted->code.n, 1), near));
 }
 
 /* ---------------------------------------------------------------- applying a change */
@@ -518,9 +537,9 @@ enum change_verdict change_apply(const struct change *change, const struct confi
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
     wanted->is_decided = base->is_decided || change->is_decided;
-    wanted->is_transactional = base->is_transactional;
+    wanted->is_transactional = base->is_transactional || change->is_transactional;
     if (wanted->is_decided && !code_can_decide(wanted->code))
-        return refuse_undecidable(wanted->code, why);
+        return refuse_undecidable(wanted, why);
     close_ranks(&places);
     verdict = validate_addresses(&places, why);
     if (verdict != CHANGE_POSSIBLE)

@@ -31,8 +31,10 @@ struct change {
     struct code code;
     bool has_delta;
     uint16_t delta;
-    bool is_decided; /* switch to a decided pool; else the pool stays what it is */
-    bool is_forced;  /* allow a code that tolerates no failure */
+    bool is_decided;       /* switch to a decided pool; else the pool stays what it is */
+    bool is_transactional; /* the same for a transactional one; it implies `is_decided` */
+    bool compacts;         /* renew a transactional configuration, also if nothing else changes */
+    bool is_forced;        /* allow a code that tolerates no failure */
 };
 
 enum { CHANGE_WHY_BYTES = 512 };
@@ -41,7 +43,7 @@ enum { CHANGE_WHY_BYTES = 512 };
  * Read CHANGE words:
  *
  *     add HOST@ADDRESS | remove HOST | replace HOST HOST@ADDRESS | recode CODE | delta NUMBER | decided
- *     | host move HOST@ADDRESS...
+ *     | transactional | compact | host move HOST@ADDRESS...
  *
  * Returns AREG_EINVAL and a sentence about the word that is wrong in `why`. `change->is_forced` is false.
  */
@@ -65,7 +67,7 @@ enum change_verdict {
  * shrinks, as few members as possible change position.
  *
  * @cluster  Supplies the addresses that the change omits; may be NULL.
- * @wanted   Shard, index, parent, code, delta, `is_decided`, and members without incarnations. The rest is empty.
+ * @wanted   Shard, index, parent, code, delta, kind, and members without incarnations. The rest is empty.
  * @renewed  Positions in `wanted` of those members of `base` that are replaced by themselves.
  */
 enum change_verdict change_apply(const struct change *change, const struct config *base, const struct cluster *cluster,

@@ -392,6 +392,13 @@ bool map_edit_want(struct map_edit *edit, const struct config *config)
     return true;
 }
 
+void map_edit_renew(struct map_edit *edit, const struct config *present)
+{
+    const struct map_pool *pool = map_pool_of_shard(edit->map, present->shard);
+    if (pool && pool->shards)
+        pool->shards[present->shard - pool->pool.shard_first].index_min = present->index + 1;
+}
+
 void map_edit_leave_in_place(struct map_edit *edit, const struct config *present)
 {
     const struct map *map = edit->map;
@@ -485,7 +492,8 @@ static bool check_code(struct map_edit *edit, const struct pool *pool)
     char near[CODE_TEXT_BYTES];
     code_print(pool->code, code);
     if (pool->is_decided && !code_can_decide(pool->code))
-        return map_edit_refuse(edit, "a decided pool needs a repl or rs code, not %s: use %s", code,
+        return map_edit_refuse(edit, "a %s pool needs a repl or rs code, not %s: use %s",
+                               pool_kind_name(true, pool->is_transactional), code,
                                code_print(code_plain(pool->code.n, 1), near));
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->shard_first);
     if (edit->is_forced || code_tolerance(pool->code) > 0 || (before && code_equal(before->pool.code, pool->code)))

@@ -79,6 +79,8 @@ bool map_edit_set_code(struct map_edit *edit, const char *name, struct code code
 bool map_edit_set_delta(struct map_edit *edit, const char *name, uint16_t delta) MUST_USE;
 bool map_edit_set_decided(struct map_edit *edit, const char *name) MUST_USE;
 bool map_edit_set_transactional(struct map_edit *edit, const char *name) MUST_USE;
+/** Want a successor of this configuration, also if it has the wanted members. */
+void map_edit_renew(struct map_edit *edit, const struct config *present);
 /** The hosts that the pool spreads over. @id_count  0: all, also later ones. */
 bool map_edit_set_hosts(struct map_edit *edit, const char *name, const struct host_id *ids, unsigned id_count) MUST_USE;
 /**

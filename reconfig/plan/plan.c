@@ -47,7 +47,13 @@ bool plan_of_map(struct plan *plan, const struct map *before, const struct map *
 
 bool plan_is_switch(const struct plan *plan)
 {
-    return plan->wanted.is_decided && !plan->base.is_decided;
+    return (plan->wanted.is_decided && !plan->base.is_decided) ||
+           (plan->wanted.is_transactional && !plan->base.is_transactional);
+}
+
+bool plan_is_compaction(const struct plan *plan)
+{
+    return plan->wanted.is_transactional && code_equal(plan->wanted.code, plan->base.code) && !plan->receiving.bits;
 }
 
 bool plan_moves(const struct plan *plan, unsigned position)

@@ -49,7 +49,7 @@ struct metrics {
     struct settings settings;
     struct replica_counters replica;
     bool has_store, is_fenced, has_key; /* these have no rows: they decide which rows are reported */
-    bool is_ready, can_decide, has_lost_data, is_restored, can_mend, has_index;
+    bool is_ready, can_decide, can_compact, has_lost_data, is_restored, can_mend, has_index;
     uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, batch_age_us;
     int64_t scrub_age_s;
     double messages_per_batch;
@@ -57,7 +57,8 @@ struct metrics {
     const char *metrics_address;
     const char *security_state, *key, *cipher, *list_digest;
     const char *held_up;
-    uint64_t map_serial;
+    uint64_t map_serial, kept_tombstone_count;
+    const char *pool_tombstones;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
 
@@ -112,6 +113,8 @@ static const struct metric METRICS[] = {
     GAUGE("protocol", "", protocol, "version of the protocol between programs"),
     GAUGE(FIGURE_CAN_DECIDE, "", can_decide, "`true`: the host can serve decided pools; since 0.1.0",
         .series = NO_SERIES),
+    GAUGE(FIGURE_CAN_COMPACT, "", can_compact, "`true`: the host can serve transactional pools; since 0.2.0",
+        .series = NO_SERIES),
     GAUGE(FIGURE_HISTORY_MAX, "", history_max,
         "finalized configurations of each shard that the host keeps for `areg-reconfig history`; since 0.1.0",
         .series = NO_SERIES),
@@ -135,10 +138,15 @@ static const struct metric METRICS[] = {
     TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),
     GAUGE(FIGURE_FENCE_CAN_MEND, "", can_mend, "`true`: `aregd --accept-data` can mend the damage; since 0.2.0"),
     GAUGE(FIGURE_FENCE_HAS_INDEX, "", has_index, "`true`: only the log is damaged; since 0.2.0"),
-    GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one stays, without a value",
+    GAUGE(FIGURE_REGISTER_COUNT, "", store.register_count, "stored registers; a deleted one leaves a tombstone",
         .series = "store.registers"),
-    GAUGE("store.tombstone_count", "", store.tombstone_count, "deleted registers among them; since 0.2.0",
+    GAUGE(FIGURE_TOMBSTONE_COUNT, "", store.tombstone_count, "deleted registers among them; since 0.2.0",
         .series = "store.tombstones"),
+    GAUGE("store.kept_tombstone_count", "", kept_tombstone_count,
+        "of these, those that stay until `areg-reconfig pool set NAME --transactional`; since 0.2.0",
+        .series = "store.kept_tombstones"),
+    JSON(FIGURE_POOL_TOMBSTONES, pool_tombstones,
+        "the tombstones of each pool that has some, by the number of its first shard; since 0.2.0"),
     GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag",
         .series = "store.entries"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments; a shared one counts once"),

@@ -155,7 +155,7 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->has_key = host->keyring != NULL;
     sample->is_ready = !readiness_problem(host);
     sample->batch_age_us = host_batch_age_ns(host) / 1000;
-    sample->can_decide = true;
+    sample->can_decide = sample->can_compact = true;
     sample->history_max = HISTORY_COUNT_MAX;
     sample->uptime_s = (clock_now_ns() - host->started_ns) / UINT64_C(1000000000);
     sample->has_lost_data = readiness_has_lost_data(host) || host_is_fenced(host);
@@ -185,17 +185,44 @@ static const char *print_shard_set(struct status_text *texts, const struct shard
     return take(add(texts, "]"));
 }
 
+static void derive_tombstones(struct metrics *sample, const struct config_snapshot *configs, struct store_txn *txn,
+                              struct status_text *texts)
+{
+    enum { POOL_BYTES_MAX = 36 };
+    const struct map *map = configs->map;
+    uint64_t counts[POOL_COUNT_MAX + 1] = {0};
+    sample->kept_tombstone_count = 0;
+    sample->pool_tombstones = NULL;
+    for (uint32_t i = 0; i < configs->joined_count && sample->store.tombstone_count > 0; i++) {
+        const struct config_entry *entry = &configs->joined[i];
+        const struct map_pool *pool = entry->is_final ? map_pool_of_shard(map, entry->shard) : NULL;
+        uint64_t count;
+        if (!pool || store_tombstones_get(txn, entry->slot, &count) != AREG_OK)
+            continue;
+        counts[pool - map->pools] += count;
+        sample->kept_tombstone_count += entry->is_transactional ? 0 : count;
+    }
+    if (texts->used_bytes + (size_t)map->pool_count * POOL_BYTES_MAX >= TEXTS_BYTES_MAX)
+        return;
+    add(texts, "{");
+    for (unsigned i = 0; i < map->pool_count; i++)
+        if (counts[i] > 0)
+            add(texts, "%s\"%" PRIu32 "\":%" PRIu64, comma(texts), map->pools[i].pool.shard_first, counts[i]);
+    sample->pool_tombstones = take(add(texts, "}"));
+}
+
 static void derive_configs(struct metrics *sample, struct host *host, struct store_txn *txn, struct status_text *texts)
 {
     struct config_snapshot *configs = host_configs(host);
     struct shard_table shards = restore_find_shards(txn, configs);
     sample->map_serial = configs->map->serial;
     sample->transfers = print_transfers(texts, configs, txn);
-    config_snapshot_unref(configs);
     sample->restored_shards = print_shard_set(texts, &shards, false);
     sample->kept_shards = print_shard_set(texts, &shards, true);
     sample->is_restored = strcmp(sample->restored_shards, "[]") != 0;
     shard_table_fini(&shards);
+    derive_tombstones(sample, configs, txn, texts);
+    config_snapshot_unref(configs);
 }
 
 static void derive_work(struct metrics *sample, struct status_text *texts)

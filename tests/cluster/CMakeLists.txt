@@ -73,6 +73,7 @@ areg_cluster_test(security_admin WAITS)
 areg_cluster_test(sharing WAITS LABELS repeats)
 areg_cluster_test(space WAITS LABELS repeats)
 areg_cluster_test(top WAITS)
+areg_cluster_test(transactional WAITS LABELS install)
 areg_cluster_test(outcomes WAITS SECURE)
 areg_cluster_test(plan WAITS LABELS repeats)
 # Its preloaded layer, which cluster.upgrade uses too, replaces the same functions as a sanitizer.

@@ -517,12 +517,14 @@ def read_history(path):
     return operations
 
 
-def write_genesis(path, addresses, code="rs:5,3", delta=8, shards=1, decided=False, more_pools=(), on=None):
+def write_genesis(
+    path, addresses, code="rs:5,3", delta=8, shards=1, decided=False, more_pools=(), on=None, transactional=False
+):
     """
     A genesis.conf with a default pool on all of these hosts: id -> the address that clients are told.
     more_pools: the text of each further pool. on: the hosts of the default pool, if not all.
     """
-    flag = " decided = true;" if decided else ""
+    flag = " transactional = true;" if transactional else " decided = true;" if decided else ""
     others = "".join(f", {pool}" for pool in more_pools)
     hosts = ",\n".join(f'    {{ id = "{host}"; addr = "{address}"; }}' for host, address in addresses.items())
     members = ", ".join(f'"{host}"' for host in on or addresses)

@@ -355,6 +355,7 @@ static bool describe_pools(struct exporter *exporter)
                                        .pool = {.code = pool->code,
                                                 .shard_count = pool->shard_count,
                                                 .is_decided = pool->is_decided,
+                                                .is_transactional = pool->is_transactional,
                                                 .is_incremental = earlier && !earlier->is_deleted,
                                                 .is_deleted = is_deleted(pool)}};
         memcpy(record.pool.name, pool->name, sizeof pool->name);

@@ -94,6 +94,7 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_text(writer, code_print(record->pool.code, code));
         field_put_number(writer, record->pool.shard_count);
         field_put_number(writer, (record->pool.is_decided ? EXPORT_DECIDED : 0) |
+                                     (record->pool.is_transactional ? EXPORT_TRANSACTIONAL : 0) |
                                      (record->pool.is_incremental ? EXPORT_INCREMENTAL : 0) |
                                      (record->pool.is_deleted ? EXPORT_POOL_DELETED : 0));
     } else if (record->kind != EXPORT_END) {
@@ -144,6 +145,7 @@ static void get_pool(struct field_reader *reader, struct export_pool *pool)
     pool->shard_count = (uint16_t)field_get_number(reader, UINT16_MAX, malformed);
     const uint64_t flags = field_get_number(reader, UINT32_MAX, malformed);
     pool->is_decided = flags & EXPORT_DECIDED;
+    pool->is_transactional = flags & EXPORT_TRANSACTIONAL;
     pool->is_incremental = flags & EXPORT_INCREMENTAL;
     pool->is_deleted = flags & EXPORT_POOL_DELETED;
 }

@@ -30,7 +30,13 @@ struct export_head {
 
 enum export_kind { EXPORT_HEADER, EXPORT_PUT, EXPORT_DEL, EXPORT_SAME, EXPORT_LOST, EXPORT_POOL, EXPORT_END };
 
-enum { EXPORT_DECIDED = 1, EXPORT_IN_LOG = 2, EXPORT_INCREMENTAL = 4, EXPORT_POOL_DELETED = 8 };
+enum {
+    EXPORT_DECIDED = 1,
+    EXPORT_IN_LOG = 2,
+    EXPORT_INCREMENTAL = 4,
+    EXPORT_POOL_DELETED = 8,
+    EXPORT_TRANSACTIONAL = 16
+};
 
 struct export_header {
     uint64_t version;
@@ -51,6 +57,7 @@ struct export_pool {
     struct code code;
     uint16_t shard_count;
     bool is_decided;
+    bool is_transactional;
     bool is_incremental; /* the earlier export has this pool, too */
     bool is_deleted;     /* since the earlier export; all its records are deletions */
 };

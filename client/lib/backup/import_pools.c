@@ -30,9 +30,9 @@ static const struct pool *find_target(struct backup *backup, const struct export
                        source->name);
     else if (!backup->error && source->shard_count > 0)
         backup_problem(backup, problem,
-                       "the cluster has no pool %s; run: areg-reconfig pool create %s --code %s --shards %u %s",
+                       "the cluster has no pool %s; run: areg-reconfig pool create %s --code %s --shards %u --%s",
                        source->name, source->name, code_print(source->code, code), source->shard_count,
-                       source->is_decided ? "--decided" : "--plain");
+                       pool_kind_name(source->is_decided, source->is_transactional));
     return NULL;
 }
 

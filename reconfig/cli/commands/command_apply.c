@@ -180,7 +180,7 @@ enum exit_code apply_run(struct admin *admin, struct edit_flags *flags)
     if (code && shards.count > 0)
         moves_advise(admin, &apply.change, code);
     if (!code)
-        code = change_check_scope(admin, &apply.change, flags);
+        code = change_check_scope(admin, &shards, &apply.change, flags);
     if (!code)
         code = admin_has_map(admin) ? change_map(&apply, &shards) : change_configs(&apply, &shards);
     shards_fini(&shards);
@@ -226,7 +226,7 @@ const struct command command_undo = {
     .text =
         "Change the members, the code and delta back to what they were before the last change. This is a new change:\n"
         "removed hosts have to be up again, with or without data, and values keep what was written meanwhile.\n"
-        "The switch to a decided pool cannot be undone.\n\n"
+        "The switch to a transactional or decided pool cannot be undone.\n\n"
         "Exit code: as for apply; 3 if the previous configuration is not in the history.",
     .examples = "  areg-reconfig undo\n"
                 "  areg-reconfig undo --pool default -m \"rs:9,5 is too slow\"\n",

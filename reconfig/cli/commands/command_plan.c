@@ -93,7 +93,7 @@ static enum exit_code plan_configs(struct admin *admin, const struct shards *sha
     return is_denied ? EXIT_CODE_DENIED : code;
 }
 
-static enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
+enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
 {
     struct change change = {0};
     char why[CHANGE_WHY_BYTES];
@@ -112,7 +112,7 @@ static enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
                         .keep = is_undo(admin) ? NULL : keep};
     code = moves_look(admin, &change, &shards);
     if (!code)
-        code = change_check_scope(admin, &change, flags);
+        code = change_check_scope(admin, &shards, &change, flags);
     if (!code && !admin_has_map(admin))
         code = plan_configs(admin, &shards, &change);
     else if (!code)
@@ -156,7 +156,9 @@ const struct command command_plan = {
         "  host move HOST@ADDRESS...  give members new addresses; see areg-reconfig host --help\n"
         "  recode CODE                " CODE_FORMS "\n"
         "  delta NUMBER               superseded values that hosts keep for reads still in progress\n"
-        "  decided                    switch to a decided pool, for compare-and-set; this cannot be undone\n"
+        "  transactional              switch to a transactional pool; this cannot be undone\n"
+        "  decided                    the same with only compare-and-set, which clients of 0.1.0 can use\n"
+        "  compact                    drop the tombstones of a transactional pool, as every change does\n"
         "Hosts in the cluster file need no address. Without --pool, the change is for all pools; a pool ignores\n"
         "\"remove\" and \"replace\" of hosts that only other pools have. In a pool that spreads over more than n "
         "hosts,\n"
@@ -169,7 +171,7 @@ const struct command command_plan = {
                 "  areg-reconfig plan --pool default recode rs:9,5 add s6@tcp://h6:7600 add s7@tcp://h7:7600 \\\n"
                 "                     add s8@tcp://h8:7600 add s9@tcp://h9:7600\n"
                 "  areg-reconfig plan replace s3 s3\n"
-                "  areg-reconfig plan --pool meta decided\n",
+                "  areg-reconfig plan --pool meta transactional\n",
     .word_count_min = 1,
     .word_count_max = ADMIN_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_QUICK,

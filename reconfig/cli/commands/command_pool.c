@@ -1,4 +1,4 @@
-/* areg-reconfig pool: creates, changes, lists and deletes the pools of the map. */
+/* areg-reconfig pool: creates, changes, compacts, lists and deletes the pools of the map. */
 #include "core/cli/cluster_file.h"
 #include "core/cli/table.h"
 #include "core/map_pools.h"
@@ -8,6 +8,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/edit.h"
 #include "reconfig/cli/founding.h"
+#include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/signals.h"
@@ -43,7 +44,8 @@ static enum exit_code make(struct edit *edit)
         is_made = map_edit_delete_pool(made, name);
     else
         is_made = (!edit->flags->code || map_edit_set_code(made, name, words->pool.code)) &&
-                  (!edit->flags->is_decided || map_edit_set_decided(made, name));
+                  (!edit->flags->is_decided || map_edit_set_decided(made, name)) &&
+                  (!edit->flags->is_transactional || map_edit_set_transactional(made, name));
     if (is_made && edit->flags->on)
         is_made = map_edit_set_hosts(made, name, words->hosts, words->host_count);
     if (is_made || (creates ? !known || known->state == POOL_CREATING : known != NULL))
@@ -76,7 +78,8 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
                                POOL_NAME_BYTES_MAX, edit->pool_name);
     snprintf(words->pool.name, sizeof words->pool.name, "%s", edit->pool_name);
     words->pool.delta = DELTA_DEFAULT;
-    words->pool.is_decided = flags->is_decided;
+    words->pool.is_decided = !flags->is_plain;
+    words->pool.is_transactional = !flags->is_plain && !flags->is_decided;
     words->pool.shard_count = flags->shard_count == NOT_GIVEN ? SHARD_COUNT_DEFAULT : (uint16_t)flags->shard_count;
     if (flags->code && code_parse(flags->code, &words->pool.code) != AREG_OK)
         return call_fail_usage(call, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
@@ -85,11 +88,12 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
         return call_fail_usage(call, "--on takes hosts like s1,s2,s3, or all, not \"%s\"", flags->on);
     if (creates && !flags->code)
         return call_fail_usage(call, "pool create needs a --code, such as rs:5,3 or repl:3");
-    if (creates && flags->is_plain == flags->is_decided)
-        return call_fail_usage(call, "pool create needs either --plain (the last write wins) or --decided (for "
-                                     "compare-and-set, locks and logs)");
-    if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided)
-        return call_fail_usage(call, "pool set needs --code, --on or --decided");
+    if (flags->is_plain + flags->is_decided + flags->is_transactional > 1)
+        return call_fail_usage(call, "a pool has one kind: give either --plain or --transactional or --decided");
+    if (creates && words->pool.is_transactional && !code_can_decide(words->pool.code))
+        return call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain", flags->code);
+    if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)
+        return call_fail_usage(call, "pool set needs --code, --on or --transactional");
     if (words->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !edit->is_plan)
         return call_fail(call, EXIT_CODE_REFUSED, "this deletes all values of pool %s for good; to do so, add --yes",
                          edit->pool_name);
@@ -101,7 +105,7 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
 struct pool_row {
     char name[POOL_NAME_BYTES_MAX + 1];
     char code[CODE_TEXT_BYTES];
-    char kind[8];
+    char kind[16];
     char shards[8];
     char hosts[64];
     char registers[24];
@@ -125,7 +129,7 @@ static void describe(const struct map *map, const struct map_pool *pool, const s
     }
     memcpy(row->name, pool->pool.name, sizeof row->name);
     code_print(pool->pool.code, row->code);
-    snprintf(row->kind, sizeof row->kind, "%s", pool->pool.is_decided ? "decided" : "plain");
+    snprintf(row->kind, sizeof row->kind, "%s", pool_kind_name(pool->pool.is_decided, pool->pool.is_transactional));
     snprintf(row->shards, sizeof row->shards, "%u", pool->pool.shard_count);
     for (unsigned i = 0; i < map->host_count; i++)
         if (map_pool_may_use(map, pool, i))
@@ -195,10 +199,50 @@ static enum exit_code list_pools(struct admin *admin)
 
 /* ---------------------------------------------------------------- the command */
 
+static const char *const COMPACT_WORD = "compact";
+static const char *const SWITCH_WORD = "transactional";
+
+/* Go on as "apply --pool NAME WORD", or as its plan. That needs no map, and founds none. */
+static enum exit_code run_as_change(const struct edit *edit, struct edit_flags *flags, const char *const *word)
+{
+    struct admin *admin = edit->admin;
+    admin->call->words = word;
+    admin->call->word_count = 1;
+    flags->is_transactional = false;
+    return edit->is_plan ? plan_change(admin, flags) : apply_run(admin, flags);
+}
+
+/* `*is_done` is false if the switch needs an edit of the map. */
+static enum exit_code switch_without_map(const struct edit *edit, struct edit_flags *flags, bool *is_done)
+{
+    struct admin *admin = edit->admin;
+    struct shards shards;
+    bool is_switched = true;
+    bool needs_map = false;
+    admin->pool_name = edit->pool_name;
+    const enum exit_code code = admin_look(admin, &shards);
+    for (const struct shard *shard = shards.at; !code && shard < shards.at + shards.count; shard++)
+        if (shard->is_selected) {
+            is_switched &= shard->has_current && shard->current.is_transactional;
+            needs_map |= shard->has_current && !code_can_decide(shard->current.code); /* to be refused there */
+        }
+    shards_fini(&shards);
+    *is_done = code || !(needs_map || admin_has_map(admin));
+    if (code || !*is_done)
+        return code;
+    if (!is_switched || edit->is_plan)
+        return run_as_change(edit, flags, &SWITCH_WORD);
+    call_say(admin->call, "the cluster already has this change");
+    if (admin->call->flags.json)
+        puts("{\"v\":1,\"results\":[],\"discard\":[]}");
+    return EXIT_CODE_OK;
+}
+
 enum exit_code pool_words_run(struct admin *admin, const char *const *words, unsigned count, struct edit_flags *flags)
 {
-    static const char *const names[] = {"create", "set", "delete", "list", NULL};
-    static const enum edit_verb verbs[] = {EDIT_POOL_CREATE, EDIT_POOL_SET, EDIT_POOL_DELETE, EDIT_LIST};
+    static const char *const names[] = {"create", "set", "compact", "delete", "list", NULL};
+    static const enum edit_verb verbs[] = {EDIT_POOL_CREATE, EDIT_POOL_SET, EDIT_POOL_COMPACT, EDIT_POOL_DELETE,
+                                           EDIT_LIST};
     const struct call *call = admin->call;
     const int found = count > 0 ? text_find(words[0], names) : -1;
     if (found < 0)
@@ -218,6 +262,16 @@ enum exit_code pool_words_run(struct admin *admin, const char *const *words, uns
                         .arg = &parsed};
     code = read_pool(&edit, &parsed);
     if (code)
+        return code;
+    if (parsed.verb == EDIT_POOL_COMPACT) {
+        admin->pool_name = edit.pool_name;
+        return run_as_change(&edit, flags, &COMPACT_WORD);
+    }
+    bool is_done = false;
+    edit.is_apply = parsed.verb == EDIT_POOL_SET && flags->is_transactional; /* That checks the members' release. */
+    if (edit.is_apply && !flags->code && !flags->on)
+        code = switch_without_map(&edit, flags, &is_done);
+    if (is_done)
         return code;
     const bool creates = parsed.verb == EDIT_POOL_CREATE && !edit.is_plan;
     if (creates)
@@ -241,22 +295,24 @@ static enum exit_code run_pool(struct call *call)
 
 const struct command command_pool = {
     .name = "pool",
-    .synopsis = "pool create NAME | set NAME | delete NAME | list",
-    .summary = "create, change, delete and list pools",
+    .synopsis = "pool create NAME | set NAME | compact NAME | delete NAME | list",
+    .summary = "create, change, compact, delete and list pools",
     .text =
-        "  create  make an empty pool, with a --code, and --plain or --decided. Clients reach it by name, as in\n"
-        "          areg put --pool NAME. Choose --shards as 20 x hosts / n, for the largest cluster that you expect\n"
-        "  set     change a pool's --code or the hosts that it is --on, or make it --decided, while clients work\n"
-        "  delete  delete a pool and its values, with --yes. Pools of the cluster file cannot be deleted\n"
-        "  list    show codes, shards, hosts and sizes. Sizes are estimated from the first keys of some shards\n\n"
-        "Put \"plan\" before a command to see what it would do. The first create or set founds the map. Hosts "
-        "complete\n"
-        "a set or a delete also after Ctrl-C; repeat an interrupted create.\n\n"
+        "  create   make an empty pool with a --code: transactional, or --plain. Clients reach it by name, as in\n"
+        "           areg put --pool NAME. Choose --shards as 20 x hosts / n, for the largest cluster that you expect\n"
+        "  set      change a pool's --code or the hosts that it is --on, or make it --transactional, under load\n"
+        "  compact  drop the tombstones that deleted keys have left in a transactional pool\n"
+        "  delete   delete a pool and its values, with --yes. Pools of the cluster file cannot be deleted\n"
+        "  list     show codes, shards, hosts and sizes. Sizes are estimated from the first keys of some shards\n\n"
+        "Put \"plan\" before a command to see what it would do. The first create or set founds the map, except for\n"
+        "set with only --transactional. With a map, hosts complete a set, a compact or a delete also after Ctrl-C;\n"
+        "without one, run areg-reconfig resume. Repeat an interrupted create.\n\n"
         "Exit code: 0 done, 3 no such pool, 4 hosts do not answer, 5 the pool exists, 6 interrupted, or no progress\n"
         "(the change stays), 7 no admin's key, 9 refused as unsafe.",
     .examples = "  areg-reconfig pool create videos --code rs:9,5 --plain\n"
-                "  areg-reconfig pool create locks --code repl:3 --decided --shards 8 --on s1,s2,s3\n"
+                "  areg-reconfig pool create locks --code repl:3 --shards 8 --on s1,s2,s3\n"
                 "  areg-reconfig pool set videos --code rs:12,8\n"
+                "  areg-reconfig pool set default --transactional\n"
                 "  areg-reconfig pool delete videos --yes\n",
     .word_count_min = 1,
     .word_count_max = 2,

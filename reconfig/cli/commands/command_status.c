@@ -16,6 +16,7 @@
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/pool_text.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/tombstones.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -227,6 +228,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
     rebalancing_print(stdout, view);
     putchar('\n');
     findings_print_warnings(stdout, admin->inquiry->cluster, view);
+    tombstones_print(stdout, view, admin->call->flags.verbose);
     capacity_print_warning(stdout, view);
     print_older_hosts(view);
     struct census census;

@@ -1,0 +1,125 @@
+#include "reconfig/cli/tombstones.h"
+
+#include "client/health/balance.h"
+#include "client/health/findings.h"
+#include "core/compaction.h"
+#include "core/minmax.h"
+
+#include <inttypes.h>
+
+enum { SHOWN_COUNT_MIN = 1000 };
+
+struct pile {
+    bool is_known;
+    bool is_pressing; /* on some member */
+    uint64_t count;   /* each key once */
+};
+
+static bool is_short(const struct host_asked *host)
+{
+    return host_is_nearly_full(host) || host_says(host, FIGURE_IS_FULL, "true");
+}
+
+bool host_has_tombstone_pile(const struct host_asked *host)
+{
+    uint64_t count;
+    return is_short(host) && host_number(host, FIGURE_TOMBSTONE_COUNT, &count) &&
+           tombstones_weigh(count, host->facts.used_bytes);
+}
+
+/* A compaction copies the records of the values. It may exceed the quota, and use half of the disk's reserve. */
+bool tombstones_can_drop(const struct proposal *proposal, const struct host_asked *host, double *needed_bytes,
+                         uint64_t *room_bytes)
+{
+    uint64_t register_count;
+    uint64_t tombstone_count;
+    uint64_t disk_bytes;
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        if (!plan_is_compaction(&proposal->plans[i]))
+            return false;
+    if (!host_number(host, FIGURE_REGISTER_COUNT, &register_count) ||
+        !host_number(host, FIGURE_TOMBSTONE_COUNT, &tombstone_count) ||
+        !host_number(host, FIGURE_DISK_FREE_BYTES, &disk_bytes) || register_count == 0)
+        return false;
+    *needed_bytes *= 1 - (double)tombstone_count / (double)register_count;
+    *room_bytes = u64_max(*room_bytes, disk_bytes / 2);
+    return *needed_bytes <= (double)*room_bytes;
+}
+
+static uint64_t count_in(const struct json_field *pools, const struct pool *pool)
+{
+    char name[16];
+    uint64_t count;
+    snprintf(name, sizeof name, "%" PRIu32, pool->shard_first);
+    struct json_reader reader = json_reader_on(pools->text, pools->text_bytes);
+    for (struct json_field field; json_next(&reader, &field);)
+        if (json_name_is(&field, name) && json_get_count(&field, &count))
+            return count;
+    return 0;
+}
+
+/* Hosts report one sum for their slots in a pool. The slots of those that answer stand for all. */
+static struct pile pile_of(const struct cluster_view *view, const struct shard *first)
+{
+    struct pile pile = {0};
+    double sum = 0;
+    unsigned slot_count = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        struct json_field pools;
+        uint64_t register_count;
+        if (!host_figure(host, FIGURE_POOL_TOMBSTONES, &pools) || pools.kind != JSON_NESTED ||
+            !host_number(host, FIGURE_REGISTER_COUNT, &register_count))
+            continue;
+        const uint64_t count = count_in(&pools, first->pool);
+        for (const struct shard *shard = first; shard < first + first->pool->shard_count; shard++)
+            slot_count += shard->has_current && config_member_index(&shard->current, &host->id) >= 0;
+        sum += (double)count;
+        pile.is_pressing |= is_short(host) ? tombstones_weigh(count, host->facts.used_bytes)
+                                           : count >= TOMBSTONE_COUNT_MANY && count > register_count / 2;
+    }
+    pile.is_known = slot_count > 0;
+    const double count = pile.is_known ? sum * first->pool->shard_count / slot_count + 0.5 : 0;
+    pile.count = count < (double)INT64_MAX ? (uint64_t)count : INT64_MAX;
+    return pile;
+}
+
+static void print_pool(FILE *to, const struct shard *first, struct pile pile)
+{
+    const struct config *config = &first->current;
+    const char *name = first->pool->name;
+    char code[CODE_TEXT_BYTES];
+    fprintf(to, "%spool %s has %" PRIu64 " tombstone%s of deleted keys; ",
+            pile.is_pressing && !config->is_transactional ? "warning: " : "", name, pile.count,
+            pile.count == 1 ? "" : "s");
+    if (config->is_transactional) {
+        fprintf(to, "hosts drop them when they pile up and all members serve, or run: areg-reconfig pool compact %s\n",
+                name);
+        return;
+    }
+    fprintf(to, "only a transactional pool drops them: areg-reconfig pool set %s --transactional", name);
+    if (!code_can_decide(config->code))
+        fprintf(to, " --code %s", code_print(code_plain(config->code.n, 1), code));
+    fputc('\n', to);
+}
+
+void tombstones_print(FILE *to, const struct cluster_view *view, bool is_verbose)
+{
+    const struct shards *shards = &view->shards;
+    for (const struct shard *first = shards->at; first < shards->at + shards->count;
+         first += first->pool->shard_count) {
+        if (!first->is_selected || !first->has_current || first->shard == MAP_SHARD)
+            continue;
+        const struct pile pile = pile_of(view, first);
+        if (pile.is_pressing || pile.count >= (is_verbose ? 1 : SHOWN_COUNT_MIN))
+            print_pool(to, first, pile);
+    }
+}
+
+void tombstones_print_json(FILE *to, const struct cluster_view *view, const struct shard *first)
+{
+    const struct pile pile = pile_of(view, first);
+    if (pile.is_known)
+        fprintf(to, "%" PRIu64, pile.count);
+    else
+        fputs("null", to);
+}

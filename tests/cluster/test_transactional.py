@@ -1,0 +1,177 @@
+"""Transactional pools on real hosts: the live switch, and the space that deleted keys give back."""
+
+import contextlib
+import itertools
+import json
+import os
+import shutil
+import time
+import unittest
+from typing import Any
+
+import harness
+from harness import must
+from test_backup import areg
+
+IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
+USAGE, NOT_FOUND, REFUSED = 2, 3, 9
+SWITCH = "areg-reconfig pool set default --transactional"
+BATCH_COUNT = 100
+TOMBSTONE_BYTES = 300
+
+
+def status(cluster: Any) -> Any:
+    return json.loads(cluster.reconfig("status", "--json").stdout)
+
+
+def pool_of(cluster: Any, name: str = "default") -> Any:
+    return next(pool for pool in status(cluster)["pools"] if pool["name"] == name)
+
+
+def stores(cluster: Any) -> list[Any]:
+    return [row["status"]["store"] for row in cluster.status().values()]
+
+
+def come_and_go(client: Any, batch: int) -> None:
+    """Create a batch of new keys, and delete those that were stored. Raises the error of a put."""
+    keys = [f"cart/{batch:016}/{number:016}" for number in range(BATCH_COUNT)]
+    errors = []
+    deletes = []
+    for key, put in [(key, client.begin_put(key, b"v" * 100)) for key in keys]:
+        try:
+            put.result()
+            deletes.append(client.begin_delete(key))
+        except areg.Error as error:
+            errors.append(error)
+    for delete in deletes:
+        delete.result()
+    if errors:
+        raise errors[0]
+
+
+class Case(unittest.TestCase):
+    def start(self, name: str, **options: Any) -> Any:
+        return self.enterContext(harness.Cluster(3, "repl:3", name, sync="none", **options))
+
+    def start_small(self, name: str, quota_bytes: int, **options: Any) -> Any:
+        cluster = self.enterContext(harness.Clients(name))
+        stack = self.enterContext(contextlib.ExitStack())
+        addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in ("s1", "s2", "s3")}
+        flags = ["--quota", str(quota_bytes), "--sync", "none"]
+        harness.start_genesis(stack, cluster, addresses, *flags, code="repl:3", **options)
+        return cluster
+
+    def client(self, cluster: Any, **options: Any) -> Any:
+        return self.enterContext(areg.Client(cluster.seeds, timeout=30, **options))
+
+    def assert_fails(self, result: Any, exit_code: int, text: str) -> None:
+        self.assertEqual(result.returncode, exit_code, result)
+        self.assertIn(text, result.stderr.decode())
+
+    def await_tombstones(self, cluster: Any, count: int, pool: str = "default") -> None:
+        harness.wait_until(lambda: pool_of(cluster, pool)["tombstones"] == count, 30, f"{count} tombstones")
+
+
+class Switch(Case):
+    def test_plain_and_decided_pools_switch_under_load_and_stay_linearizable(self) -> None:
+        for is_decided in (False, True):
+            with self.subTest(decided=is_decided), harness.Cluster(name="switch", decided=is_decided) as cluster:
+                load = harness.Load(cluster, ["--keys", 8, "--value", "100..16KiB"], flags=["--timeout", 30000])
+                load.wait_for_progress()
+                self.assertIn(b"cannot be undone", must(cluster.reconfig("plan", *SWITCH.split()[1:])).stdout)
+                must(cluster.reconfig(*SWITCH.split()[1:]))
+                load.wait_for_progress()
+                load.end()
+                self.assertIn(b"already", must(cluster.reconfig(*SWITCH.split()[1:])).stderr)
+                self.assert_fails(cluster.reconfig("undo"), REFUSED, "transactional pool cannot be undone")
+                self.assertTrue(pool_of(cluster)["transactional"])
+                self.assertIsNone(status(cluster)["map"])
+
+    def test_a_code_without_compare_and_set_is_changed_in_the_same_step(self) -> None:
+        cluster = self.enterContext(harness.Cluster(4, "ldr:3,1", "switch-ldr", sync="none"))
+        must(cluster.areg("put", "kept", "value"))
+        self.assert_fails(cluster.reconfig("pool", "compact", "default"), REFUSED, SWITCH + " --code repl:4")
+        self.assert_fails(cluster.reconfig(*SWITCH.split()[1:]), REFUSED, "needs a repl or rs code")
+        must(cluster.reconfig(*SWITCH.split()[1:], "--code", "repl:4"))
+        self.assertIn(b"repl:4, transactional", must(cluster.reconfig("status")).stdout)
+        self.assertEqual(must(cluster.areg("get", "kept")).stdout, b"value")
+
+    def test_a_new_pool_is_transactional_and_an_import_asks_for_that_kind(self) -> None:
+        cluster = self.start("create")
+        create = ["pool", "create", "orders", "--shards", 2, "--code"]
+        self.assert_fails(cluster.reconfig(*create, "ldr:3,3"), USAGE, "add --plain")
+        self.assert_fails(cluster.reconfig(*create, "repl:3", "--plain", "--transactional"), USAGE, "one kind")
+        self.assert_fails(cluster.reconfig("pool", "compact", "orders"), NOT_FOUND, "there is no pool orders")
+        must(cluster.reconfig(*create, "repl:3"))
+        self.assertRegex(must(cluster.reconfig("pool", "list")).stdout, rb"orders +repl:3 +transactional")
+        come_and_go(self.client(cluster, pool="orders"), 0)
+        self.await_tombstones(cluster, BATCH_COUNT, "orders")
+        self.assertEqual(pool_of(cluster)["tombstones"], 0)
+        must(cluster.reconfig("pool", "compact", "orders"))
+        self.await_tombstones(cluster, 0, "orders")
+        must(cluster.areg("export", "-o", cluster.dir / "export"))
+        must(cluster.reconfig("pool", "delete", "orders", "--yes"))
+        self.assert_fails(cluster.areg("import", cluster.dir / "export"), USAGE, "--shards 2 --transactional")
+
+
+class Tombstones(Case):
+    def test_a_full_plain_pool_gets_its_space_back_by_the_command_that_status_names(self) -> None:
+        for has_map in (False, True):
+            with self.subTest(has_map=has_map):
+                cluster = self.start_small("full-plain", 1 << 20)
+                if has_map:
+                    must(cluster.reconfig("pool", "create", "other", "--code", "repl:3", "--shards", 1))
+                client = self.client(cluster)
+                client["kept"] = b"value"
+                with self.assertRaises(areg.Full):
+                    for batch in range(1000):
+                        come_and_go(client, batch)
+                text = cluster.reconfig("status").stdout.decode()
+                self.assertIn(SWITCH, text)
+                self.assertNotIn("delete values", text)
+                self.assertGreater(stores(cluster)[0]["kept_tombstone_count"], 1000)
+                self.assert_fails(cluster.reconfig("pool", "compact", "default"), REFUSED, SWITCH)
+                must(cluster.reconfig(*SWITCH.split()[1:]))
+                harness.wait_until(lambda: all(store["used_bytes"] < 1 << 19 for store in stores(cluster)), 30, "space")
+                come_and_go(client, 1000)
+                self.assertEqual(client["kept"], b"value")
+
+    def test_keys_come_and_go_under_a_small_quota_and_tokens_rise(self) -> None:
+        """The keys come at a fixed rate. With AREG_TEST_SLOW, the quota holds a tenth of their tombstones."""
+        seconds, keys_per_s, quota_bytes = (600, 1000, 1000 * 60 * TOMBSTONE_BYTES) if IS_SLOW else (10, 800, 3 << 19)
+        cluster = self.start_small("churn", quota_bytes, transactional=True)
+        client = self.client(cluster)
+        tokens = []
+        begun = time.monotonic()
+        for batch in range(seconds * keys_per_s // BATCH_COUNT):
+            time.sleep(max(0, begun + batch * BATCH_COUNT / keys_per_s - time.monotonic()))
+            come_and_go(client, batch)
+            with client.lock("lock") as lock:
+                tokens.append(lock.token)
+        self.assertTrue(all(earlier < later for earlier, later in itertools.pairwise(tokens)))
+        self.assertGreater(cluster.shard()["config"]["index"], 0)
+
+    def test_hosts_drop_a_pile_without_rebuilding_a_member_and_undo_passes_over_that(self) -> None:
+        cluster = self.start("pile", transactional=True)
+        must(cluster.reconfig("apply", "delta", 3))
+        client = self.client(cluster)
+        for batch in range(99):
+            come_and_go(client, batch)
+        cluster.kill("s3")
+        shutil.move(cluster.dir / "s3", cluster.dir / "disk")
+        cluster.start_hosts("s3")
+        come_and_go(client, 99)
+        harness.wait_until(lambda: "s3 has lost its data; see" in cluster.log("s1"), 30, "the refusal")
+        self.assertEqual(cluster.shard()["config"]["index"], 1)
+        cluster.kill("s3")
+        shutil.rmtree(cluster.dir / "s3")
+        shutil.move(cluster.dir / "disk", cluster.dir / "s3")
+        cluster.start_hosts("s3")
+        self.await_tombstones(cluster, 0)
+        harness.wait_until(lambda: not cluster.shard()["pending"], 30, "the end of the change")
+        must(cluster.reconfig("undo"))
+        self.assertEqual(cluster.shard()["config"]["delta"], 8)
+
+
+if __name__ == "__main__":
+    harness.main()
