@@ -88,7 +88,7 @@ static struct task_turn turn_of(const struct sim *sim, uint32_t client_index, en
                               .may_serve = sim->options.repairs == SIM_REPAIRS_ON &&
                                            heartbeats_serves(sim, agent_host(sim, client_index)),
                               .now_ns = now_ns,
-                              .wall_s = 1 + now_ns / SECOND};
+                              .wall_s = 1 + now_ns / SECOND + sim->hosts[agent_host(sim, client_index)].date_s};
 }
 
 uint64_t agent_wake_ns(const struct sim *sim, uint32_t client_index)

@@ -26,6 +26,7 @@
  *   invariants.c    invariants of registers and operations
  *   decisions.c     invariants of decided registers
  *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them
+ *   expiry.c        keys with a TTL
  *   configs.c       the tables of shards and configurations
  *   sequence.c      the configurations found on the disks, and their invariants
  *   trace.c         the digest and the log of events
@@ -58,6 +59,7 @@
 #include "sim/calls.h"
 #include "sim/decisions.h"
 #include "sim/disaster.h"
+#include "sim/expiry.h"
 #include "sim/heartbeats.h"
 #include "sim/losses.h"
 #include "sim/maps.h"
@@ -350,6 +352,7 @@ struct sim_host {
     uint64_t touched[SIM_KEY_MAX / 64]; /* bitmap of registers that requests may have changed since the last check */
     struct tasks *tasks;                /* NULL: the host is down, or the run has no agents */
     struct scrub_pace scrub_pace;
+    uint64_t date_s; /* by which its wall clock is ahead */
     struct sim_heartbeat heartbeat;
 };
 
@@ -734,6 +737,7 @@ struct sim {
     uint32_t open_op_count;
     struct names names;
     struct sim_calls *calls;                     /* NULL: this run has none */
+    struct sim_expiry *expiry;                   /* the same */
     struct sim_logs *logs;                       /* owned by `calls`; may be NULL */
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;

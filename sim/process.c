@@ -140,6 +140,7 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
     struct sim_client *client = &sim->clients[client_index];
     uint64_t local_ns = u64_min(client_wake_ns(client->engine), calls_wake_ns(sim, client_index));
     local_ns = u64_min(local_ns, editor_wake_ns(sim, client_index));
+    local_ns = u64_min(local_ns, expiry_wake_ns(sim, client_index));
     if (process_role(sim, client_index) == ROLE_AGENT)
         local_ns = u64_min(local_ns, agent_wake_ns(sim, client_index));
     for (unsigned i = 0; i < client->peers_told; i++) {
@@ -172,6 +173,8 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
             throttle_renew(&client->throttle, now_ns, client_hurry_ns(client->engine));
         if (sim->calls && done.context == sim->calls)
             calls_done(sim, client_index, &done);
+        else if (sim->expiry && done.context == sim->expiry)
+            expiry_done(sim, client_index, &done);
         else if (editor_is(sim, client_index) &&
                  done.context == &sim->editors[client_index - sim->options.client_count])
             editor_done(sim, client_index, &done);
@@ -205,6 +208,7 @@ void process_drain(struct sim *sim, uint32_t client_index)
         do {
             calls_step(sim, client_index);
             editor_step(sim, client_index);
+            expiry_step(sim, client_index);
         } while (take_outcomes(sim, client_index));
     }
     /* An operation that ended may have allowed the next one to start. */

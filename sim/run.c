@@ -286,6 +286,7 @@ static void run_without_faults(struct sim *sim)
         editors_settle(sim);
     sim_await_ends(sim, "started during the faults");
     finish_configurations(sim);
+    expiry_await(sim);
     repairs_await(sim);
     if (sim_has_map(sim))
         pools_use_all(sim);
@@ -306,6 +307,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
         process_drain(sim, i);
     run_under_faults(sim);
+    expiry_linger(sim);
     if (!options->has_disaster || (!sim->is_broken && recover(sim)))
         run_without_faults(sim);
     if (options->has_map_disaster)

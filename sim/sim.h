@@ -172,7 +172,8 @@ struct sim_decided {
     uint64_t op_count;               /* operations that ended in a decided configuration */
     struct sim_outcomes conditional; /* the conditional writes among them */
     struct sim_outcomes calls;
-    uint64_t leases; /* obtained or renewed */
+    uint64_t leases;           /* obtained or renewed */
+    struct sim_outcomes timed; /* operations on keys with a TTL */
     struct sim_outcomes appends;
     uint64_t records_appended;
     uint64_t records_read;

@@ -321,6 +321,7 @@ void workload_think(struct sim *sim, uint32_t client_index)
 void workload_client_died(struct sim *sim, uint32_t client_index)
 {
     calls_client_died(sim, client_index);
+    expiry_client_died(sim, client_index);
     for (uint32_t i = 0; i < sim->op_count; i++) {
         struct sim_op *op = &sim->ops[i];
         if (op->client_index != client_index || op->has_ended || op->is_lost)

@@ -455,6 +455,10 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     if (options->calls != SIM_CALLS_OFF && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
         (random_below(&sim->random, 3) == 0 || options->calls == SIM_CALLS_ON))
         sim->calls = calls_create(sim);
+    /* Timers need the tasks of a serving host. With a map, clients change their pools. */
+    if (options->is_transactional && sim->options.repairs == SIM_REPAIRS_ON && !options->has_disaster &&
+        !sim_has_map(sim))
+        sim->expiry = expiry_create();
     for (uint32_t i = 0; i < sim->host_count; i++)
         host_start(sim, i);
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++) {
@@ -478,6 +482,7 @@ void sim_destroy(struct sim *sim)
     }
     reconfigurer_fini(sim);
     calls_free(sim->calls);
+    free(sim->expiry);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         host_fini(sim, i);
         packet_writer_destroy(sim->writers[i]);

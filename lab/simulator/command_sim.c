@@ -140,7 +140,9 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     const bool is_narrowed = flags->is_decided || flags->code || flags->plant || flags->has_disaster;
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
-    options->repairs = flags->has_repairs ? SIM_REPAIRS_ON : is_narrowed ? SIM_REPAIRS_OFF : SIM_REPAIRS_ANY;
+    options->repairs = flags->has_repairs                        ? SIM_REPAIRS_ON
+                       : is_narrowed && !flags->is_transactional ? SIM_REPAIRS_OFF
+                                                                 : SIM_REPAIRS_ANY;
     options->shards = is_narrowed || flags->shard_count || flags->pool_count ? SIM_SHARDS_GIVEN : SIM_SHARDS_ANY;
     options->map = flags->has_map ? SIM_MAP_ON : is_narrowed ? SIM_MAP_OFF : SIM_MAP_ANY;
     options->has_disaster = flags->has_disaster;

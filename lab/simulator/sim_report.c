@@ -82,6 +82,8 @@ static void print_decided(const struct sim_decided *counts, FILE *to)
     print_outcomes("cas", &counts->conditional, to);
     if (counts->calls.ok > 0)
         print_outcomes("calls", &counts->calls, to);
+    if (counts->timed.ok > 0)
+        print_outcomes("ttl", &counts->timed, to);
     if (counts->leases > 0)
         fprintf(to, "leases    obtained or renewed %" PRIu64 "\n", counts->leases);
     if (counts->records_appended == 0)
@@ -213,6 +215,7 @@ static void print_decided_json(const struct sim_decided *counts, FILE *to)
     print_outcomes_json("cas", &counts->conditional, to);
     print_outcomes_json("calls", &counts->calls, to);
     fprintf(to, ",\"leases\":%" PRIu64, counts->leases);
+    print_outcomes_json("ttl", &counts->timed, to);
     print_outcomes_json("appends", &counts->appends, to);
     fprintf(to, ",\"records_appended\":%" PRIu64 ",\"records_read\":%" PRIu64 ",\"trims\":%" PRIu64 "}",
             counts->records_appended, counts->records_read, counts->trims);

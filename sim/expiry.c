@@ -1,0 +1,255 @@
+#include "sim/expiry.h"
+
+#include "sim/inside.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    RANDOM_OP_COUNT_MAX = 300,
+    OP_COUNT_MAX = 1000,
+    TTL_MS_DRAWN_MAX = 3000,
+    LINGER_STEP_COUNT_MAX = 30000,
+    DAY_S = 86400,
+};
+#define TIMEOUT_NS (5 * SECOND)
+#define LINGER_NS (8 * SECOND)
+/* A whole TTL after a restart, and the longest pause of the timers, with clocks at half speed. */
+#define GONE_NS (60 * SECOND)
+
+struct sim_expiry {
+    uint32_t op_count;
+    struct expiry_op ops[OP_COUNT_MAX];
+    struct expiry_op *running[SIM_CLIENT_MAX];
+    uint64_t next_ns[SIM_CLIENT_MAX]; /* by the client's clock */
+};
+
+struct sim_expiry *expiry_create(void)
+{
+    return calls_allocate(sizeof(struct sim_expiry));
+}
+
+/* ---------------------------------------------------------------- beginning */
+
+static const struct expiry_op *find_renewable(const struct sim_expiry *expiry, unsigned key_index)
+{
+    for (const struct expiry_op *op = expiry->ops + expiry->op_count; op-- > expiry->ops;)
+        if (op->request.key_index == key_index && op->known_ns != UINT64_MAX && op->request.ttl_ms > 0)
+            return op;
+    return NULL;
+}
+
+static const struct expiry_op *submit(struct sim *sim, uint32_t client_index, struct expiry_request request)
+{
+    struct sim_expiry *expiry = sim->expiry;
+    const struct expiry_op *renewed = request.is_renewal ? find_renewable(expiry, request.key_index) : NULL;
+    if (expiry->op_count == OP_COUNT_MAX || (request.is_renewal && !renewed))
+        return NULL;
+    struct expiry_op *op = &expiry->ops[expiry->op_count];
+    *op = (struct expiry_op){.request = request,
+                             .client_index = client_index,
+                             .begin_ns = sim->now_ns,
+                             .end_ns = UINT64_MAX,
+                             .jump_count = sim->report->fault_counts[FAULT_CLOCK],
+                             .value = renewed ? renewed->value : expiry->op_count,
+                             .known_ns = UINT64_MAX,
+                             .gone_ns = UINT64_MAX};
+    const char key[] = {'t', 't', 'l', '/', (char)('0' + request.key_index)};
+    const uint64_t now_ns = process_now(sim, client_index);
+    struct client_op submitted = {
+        .kind = request.kind,
+        .key = slice_borrow(key, sizeof key),
+        .value = slice_copy(slice_borrow(&op->value, request.kind == CLIENT_PUT ? sizeof op->value : 0)),
+        .ttl_ms = request.ttl_ms,
+        .is_renewal = request.is_renewal,
+        .is_conditional = request.is_renewal,
+        .expected_tag = renewed ? renewed->tag : TAG_ZERO,
+        .deadline_ns = now_ns + TIMEOUT_NS,
+        .context = expiry};
+    const enum areg_error error = client_submit(sim->clients[client_index].engine, now_ns, &submitted, &op->engine_id);
+    slice_unref(&submitted.value);
+    CHECK(!expiry->running[client_index] && (error == AREG_OK || error == AREG_EBUSY));
+    if (error)
+        return NULL;
+    trace_note(sim, "c%u begins a %s of ttl/%u, with a TTL of %llu ms", client_index + 1,
+               renewed                      ? "renewal"
+               : request.kind == CLIENT_PUT ? "put"
+                                            : "get",
+               request.key_index, (unsigned long long)request.ttl_ms);
+    expiry->op_count++;
+    expiry->running[client_index] = op;
+    return op;
+}
+
+const struct expiry_op *expiry_begin(struct sim *sim, uint32_t client_index, struct expiry_request request)
+{
+    const struct expiry_op *op = submit(sim, client_index, request);
+    process_drain(sim, client_index);
+    return op;
+}
+
+uint64_t expiry_wake_ns(const struct sim *sim, uint32_t client_index)
+{
+    const struct sim_expiry *expiry = sim->expiry;
+    const bool may_begin = expiry && sim->is_submitting && process_role(sim, client_index) == ROLE_CLIENT &&
+                           !expiry->running[client_index] && expiry->op_count < RANDOM_OP_COUNT_MAX &&
+                           sim->clients[client_index].access.grant.prefix_count == 0;
+    return may_begin ? u64_max(expiry->next_ns[client_index], process_now(sim, client_index)) : UINT64_MAX;
+}
+
+static bool are_transactional(struct sim *sim)
+{
+    for (uint32_t shard = 0; shard < sim->cluster.shard_count; shard++)
+        if (!sim->configs[sequence_base(sequence_find_shard(sim, shard))]->config.is_transactional)
+            return false;
+    return true;
+}
+
+void expiry_step(struct sim *sim, uint32_t client_index)
+{
+    const uint64_t now_ns = process_now(sim, client_index);
+    if (expiry_wake_ns(sim, client_index) > now_ns)
+        return;
+    sim->expiry->next_ns[client_index] = now_ns + draw_scale(sim, MS, 150 * MS) * sim->options.client_count;
+    if (!are_transactional(sim))
+        return;
+    if (fault_is_on(sim, FAULT_CLOCK) && draw_chance(sim, 500))
+        sim->hosts[random_below(&sim->random, sim->host_count)].date_s = draw_between(sim, 0, UINT64_C(365) * DAY_S);
+    const uint64_t dice =
+        sim->clients[client_index].access.grant.role == ROLE_READ ? 0 : random_below(&sim->random, 16);
+    submit(sim, client_index,
+           (struct expiry_request){.kind = dice < 9 ? CLIENT_GET : CLIENT_PUT,
+                                   .key_index = (unsigned)random_below(&sim->random, EXPIRY_KEY_COUNT),
+                                   .ttl_ms = dice < 10 ? 0 : draw_scale(sim, 10, TTL_MS_DRAWN_MAX),
+                                   .is_renewal = dice >= 13});
+}
+
+/* ---------------------------------------------------------------- checks */
+
+static bool is_write_of(const struct expiry_op *op, const struct expiry_op *other)
+{
+    return op->request.kind == CLIENT_PUT && op->request.key_index == other->request.key_index;
+}
+
+/* Clocks run up to 1.5 times as fast (nemesis.c), and each jump counts as up to a second. */
+static bool may_be_over(const struct sim *sim, const struct expiry_op *write)
+{
+    const uint64_t strike_count = sim->report->fault_counts[FAULT_CLOCK];
+    const uint64_t elapsed_ns = (sim->now_ns - write->begin_ns) * (strike_count > 0 ? 3 : 2) / 2;
+    return write->request.ttl_ms > 0 &&
+           elapsed_ns + (strike_count - write->jump_count) * SECOND >= write->request.ttl_ms * MS;
+}
+
+/* The key had no value at some time during the read. So one of the writes that may have been the last has expired. */
+static void check_absent(struct sim *sim, const struct expiry_op *read)
+{
+    struct expiry_op *const ops = sim->expiry->ops;
+    struct expiry_op *const end = ops + sim->expiry->op_count;
+    uint64_t replaced_ns = 0; /* Writes that have ended before this time were replaced before the read. */
+    for (struct expiry_op *op = ops; op < end; op++) {
+        if (!is_write_of(op, read))
+            continue;
+        if (op->end_ns < read->begin_ns && op->error == AREG_OK)
+            replaced_ns = op->begin_ns;
+        if (op->known_ns < read->begin_ns)
+            op->gone_ns = u64_min(op->gone_ns, sim->now_ns);
+    }
+    bool is_explained = replaced_ns == 0;
+    for (const struct expiry_op *op = ops; op < end && !is_explained; op++)
+        is_explained = is_write_of(op, read) && (op->error == AREG_OK || op->error == AREG_EMAYBE) &&
+                       op->end_ns >= replaced_ns && may_be_over(sim, op);
+    if (!is_explained)
+        broken(sim, "E2", "ttl/%u is gone before its time", read->request.key_index);
+}
+
+/* The operation has read or written the value. */
+static void check_present(struct sim *sim, const struct expiry_op *op, uint32_t value, struct tag tag)
+{
+    struct expiry_op *put = &sim->expiry->ops[value];
+    if (put->gone_ns < op->begin_ns)
+        broken(sim, "E1", "ttl/%u has a value again that a client has seen gone", op->request.key_index);
+    if (put->known_ns != UINT64_MAX && !tag_equal(put->tag, tag))
+        broken(sim, "renewal", "a value of ttl/%u has two tags", op->request.key_index);
+    if (op->request.kind == CLIENT_GET && (put->request.ttl_ms > 0) != (op->ttl_left_ms > 0))
+        broken(sim, "E3", "a value of ttl/%u has lost its TTL, or gained one", op->request.key_index);
+    put->tag = tag;
+    put->known_ns = u64_min(put->known_ns, sim->now_ns);
+}
+
+static uint32_t value_of(const struct sim *sim, const struct client_done *done)
+{
+    struct slice joined;
+    uint32_t value;
+    CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &joined) == AREG_OK);
+    CHECK(joined.bytes == sizeof value);
+    memcpy(&value, joined.at, sizeof value);
+    slice_unref(&joined);
+    CHECK(value < sim->expiry->op_count);
+    return value;
+}
+
+static struct expiry_op *end_op(struct sim *sim, uint32_t client_index, enum areg_error error)
+{
+    struct expiry_op *op = sim->expiry->running[client_index];
+    sim->expiry->running[client_index] = NULL;
+    op->end_ns = sim->now_ns;
+    op->error = error;
+    trace_note(sim, "c%u ends its operation on ttl/%u: %s", client_index + 1, op->request.key_index, error_name(error));
+    return op;
+}
+
+void expiry_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
+{
+    struct expiry_op *op = end_op(sim, client_index, done->error);
+    op->ttl_left_ms = done->ttl_left_ms;
+    workload_count(&sim->report->decided.timed, done->error);
+    if (done->error == AREG_OK)
+        check_present(sim, op, op->request.kind == CLIENT_GET ? value_of(sim, done) : op->value, done->tag);
+    else if (done->error == AREG_ENOTFOUND)
+        check_absent(sim, op);
+    else if (done->error == AREG_EINVAL || done->error == AREG_EVERSION)
+        broken(sim, "outcome", "an operation on ttl/%u was refused: %s", op->request.key_index, done->detail);
+}
+
+void expiry_client_died(struct sim *sim, uint32_t client_index)
+{
+    if (sim->expiry && sim->expiry->running[client_index])
+        end_op(sim, client_index, AREG_EMAYBE);
+}
+
+/* ---------------------------------------------------------------- the end of a run */
+
+void expiry_linger(struct sim *sim)
+{
+    const uint64_t until_ns = sim->now_ns + LINGER_NS;
+    for (unsigned i = 0; sim->expiry && i < LINGER_STEP_COUNT_MAX && !sim->is_broken && sim_step(sim, until_ns); i++)
+        continue;
+}
+
+static void await_client(struct sim *sim)
+{
+    while (sim->expiry->running[0] && !sim->is_broken && sim_step(sim, UINT64_MAX))
+        continue;
+}
+
+static bool has_no_ttl(struct sim *sim, unsigned key_index)
+{
+    await_client(sim);
+    const struct expiry_op *read =
+        sim->is_broken ? NULL : expiry_begin(sim, 0, (struct expiry_request){CLIENT_GET, .key_index = key_index});
+    await_client(sim);
+    return !read || read->error == AREG_ENOTFOUND || (read->error == AREG_OK && read->ttl_left_ms == 0);
+}
+
+void expiry_await(struct sim *sim)
+{
+    const uint64_t until_ns = sim->now_ns + GONE_NS;
+    for (unsigned i = 0; sim->expiry && i < EXPIRY_KEY_COUNT; i++) {
+        while (!has_no_ttl(sim, i) && !sim->is_broken) {
+            if (sim->now_ns > until_ns)
+                broken(sim, "E3", "ttl/%u is still there, %llu s after the faults", i,
+                       (unsigned long long)(GONE_NS / SECOND));
+            sim_pass(sim, SECOND);
+        }
+    }
+}

@@ -1,0 +1,53 @@
+/*
+ * Keys with a TTL: clients write, renew and read them beside their other work, and E1 to E3 are checked
+ * (docs/internals/expiry.md). No client deletes these keys, so only expiry makes them absent.
+ */
+#ifndef SIM_EXPIRY_H
+#define SIM_EXPIRY_H
+
+#include "client/engine/client.h"
+
+struct sim;
+
+enum { EXPIRY_KEY_COUNT = 6 };
+
+struct expiry_request {
+    enum client_op_kind kind; /* GET or PUT */
+    unsigned key_index;
+    uint64_t ttl_ms;
+    bool is_renewal; /* of the key's latest value that is known to have a TTL */
+};
+
+struct expiry_op {
+    struct expiry_request request;
+    uint32_t client_index;
+    uint64_t engine_id;
+    uint64_t begin_ns;
+    uint64_t end_ns;     /* UINT64_MAX: it runs */
+    uint64_t jump_count; /* faults of clocks before it began */
+    enum areg_error error;
+    uint64_t ttl_left_ms;
+    uint32_t value; /* that it writes: the index of the put that has made it */
+    /* Of that put. */
+    struct tag tag;
+    uint64_t known_ns; /* since when the value is known to have taken effect; UINT64_MAX: it is not */
+    uint64_t gone_ns;  /* the same for its expiry */
+};
+
+/** Free it with free(). */
+struct sim_expiry *expiry_create(void);
+/** The client must have no other such operation. The result stays valid. NULL: there is no room, or nothing to renew.
+ */
+const struct expiry_op *expiry_begin(struct sim *sim, uint32_t client_index, struct expiry_request request);
+/** Begin a random operation, if one is due. */
+void expiry_step(struct sim *sim, uint32_t client_index);
+/** By the client's clock. */
+uint64_t expiry_wake_ns(const struct sim *sim, uint32_t client_index);
+void expiry_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
+void expiry_client_died(struct sim *sim, uint32_t client_index);
+/** Let the faults go on for some TTLs, because the other operations may take only milliseconds. */
+void expiry_linger(struct sim *sim);
+/** After the faults: check that all keys with a TTL vanish (E3). */
+void expiry_await(struct sim *sim);
+
+#endif

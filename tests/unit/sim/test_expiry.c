@@ -1,0 +1,330 @@
+/* Keys with a TTL keep E1 to E3, in fixed schedules and under random faults. Each planted bug fails a schedule. */
+#include "calm.h"
+#include "plant_find.h"
+#include "tests/unit/sim/history/search.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+enum { RECONFIGURER = 1, YEAR_S = 365 * 86400 };
+
+static void begin(struct calm *calm, const char *code)
+{
+    calm_init(calm, &(struct calm_options){.code = code,
+                                           .pool = SIM_POOL_DECIDED,
+                                           .is_transactional = true,
+                                           .seed = 1,
+                                           .host_count = 6,
+                                           .reconfigurer_count = 1,
+                                           .has_repairs = true});
+    calm_idle(calm, 2 * SECOND);
+}
+
+/* Unlike calm_idle(), this lets a check fail. */
+static void pass_ms(struct calm *calm, uint64_t ms)
+{
+    sim_pass(calm->sim, ms * MS);
+}
+
+static const struct expiry_op *run(struct calm *calm, struct expiry_request request)
+{
+    static const struct expiry_op none = {.error = AREG_ECANCELED};
+    const struct expiry_op *op = calm->sim->is_broken ? &none : expiry_begin(calm->sim, 0, request);
+    while (op->end_ns == UINT64_MAX && !calm->sim->is_broken && sim_step(calm->sim, UINT64_MAX))
+        continue;
+    sim_pass(calm->sim, US); /* Otherwise the next operation would count as concurrent. */
+    return op;
+}
+
+static void expect(struct calm *calm, bool holds, const char *name)
+{
+    if (!holds)
+        broken(calm->sim, name, "the schedule expects something else");
+}
+
+static void put(struct calm *calm, unsigned key_index, uint64_t ttl_ms)
+{
+    expect(calm, run(calm, (struct expiry_request){CLIENT_PUT, key_index, ttl_ms, false})->error == AREG_OK, "outcome");
+}
+
+static enum areg_error renew(struct calm *calm, uint64_t ttl_ms)
+{
+    return run(calm, (struct expiry_request){CLIENT_PUT, 0, ttl_ms, true})->error;
+}
+
+static enum areg_error get(struct calm *calm, unsigned key_index)
+{
+    return run(calm, (struct expiry_request){CLIENT_GET, .key_index = key_index})->error;
+}
+
+static uint64_t timer_count(const struct calm *calm)
+{
+    uint64_t count = 0;
+    for (uint32_t i = 0; i < calm->sim->host_count; i++)
+        count += host_stats(&calm->sim->hosts[i]).timer_count;
+    return count;
+}
+
+static void expect_end(struct calm *calm, uint64_t after_ms)
+{
+    pass_ms(calm, after_ms);
+    expect(calm, get(calm, 0) == AREG_ENOTFOUND, "E3");
+    pass_ms(calm, 3000);
+    expect(calm, timer_count(calm) == 0, "timers");
+}
+
+static void release(struct calm *calm)
+{
+    calm->sim->holds = NULL;
+    calm_release(calm);
+}
+
+static uint32_t member(const struct calm *calm, unsigned position)
+{
+    return calm->sim->configs[sequence_base(calm->sim->sequence)]->hosts[position];
+}
+
+/* ---------------------------------------------------------------- schedules */
+
+static void time_runs_out(struct calm *calm)
+{
+    put(calm, 0, 2000);
+    pass_ms(calm, 1000);
+    const uint64_t left_ms = run(calm, (struct expiry_request){.kind = CLIENT_GET})->ttl_left_ms;
+    expect(calm, left_ms > 990 && left_ms < 1200, "left");
+    pass_ms(calm, 990);
+    get(calm, 0);
+    expect_end(calm, 300);
+    expect(calm, renew(calm, 1000) == AREG_ESTALE, "E1");
+}
+
+static void one_member_misses_renewals(struct calm *calm)
+{
+    put(calm, 0, 1000);
+    calm_hold(calm, MESSAGE_PUT_DATA, 1u << member(calm, 0));
+    calm_hold(calm, MESSAGE_CONFIRM, UINT32_MAX);
+    expect(calm, renew(calm, 8000) == AREG_OK, "outcome");
+    pass_ms(calm, 7000);
+    get(calm, 0);
+    expect_end(calm, 2500);
+}
+
+static bool holds_agents(const struct transit *transit, void *arg)
+{
+    return process_role(arg, transit->client_index) == ROLE_AGENT && transit->kind == MESSAGE_CLAIM;
+}
+
+static void renewal_comes_just_before_the_delete(struct calm *calm)
+{
+    put(calm, 0, 1000);
+    calm->sim->holds = holds_agents;
+    calm->sim->holds_arg = calm->sim;
+    pass_ms(calm, 1200);
+    get(calm, 0);
+    expect(calm, renew(calm, 3000) == AREG_OK, "outcome");
+    release(calm);
+    expect_end(calm, 4500);
+}
+
+static void change(struct calm *calm, uint32_t first_host)
+{
+    const struct code code = calm->sim->options.code;
+    uint32_t hosts[MEMBER_COUNT_MAX];
+    for (unsigned i = 0; i < code.n; i++)
+        hosts[i] = (first_host + i) % calm->sim->host_count;
+    calm_begin_change(calm, RECONFIGURER, code, hosts);
+    sim_await_ends(calm->sim, "a change");
+}
+
+static void changes_follow_each_other(struct calm *calm)
+{
+    put(calm, 0, 4000);
+    const uint64_t due_ns = calm->sim->now_ns + 4 * SECOND;
+    for (uint32_t i = 1; calm->sim->now_ns < due_ns + 1500 * MS && !calm->sim->is_broken; i++) {
+        change(calm, 3 * (i / 2));
+        get(calm, 0);
+        pass_ms(calm, 100);
+    }
+    expect_end(calm, 0);
+}
+
+static void clocks_jump(struct calm *calm)
+{
+    put(calm, 0, 5000);
+    pass_ms(calm, 500);
+    calm->report.fault_counts[FAULT_CLOCK]++;
+    for (uint32_t i = 0; i < calm->sim->host_count; i++) {
+        calm->sim->hosts[i].date_s = YEAR_S;
+        calm->sim->hosts[i].clock.offset_ns += (int64_t)(3600 * SECOND);
+    }
+    pass_ms(calm, 1500);
+    get(calm, 0);
+    expect_end(calm, 3500);
+}
+
+/* Only the first member has the entry. Its put reaches the others after the timer has ended. */
+static void create_is_abandoned(struct calm *calm)
+{
+    calm_hold(calm, MESSAGE_PUT_DATA, ~(1u << member(calm, 0)));
+    expiry_begin(calm->sim, 0, (struct expiry_request){CLIENT_PUT, 0, 1000, false});
+    pass_ms(calm, 100);
+    expect(calm, timer_count(calm) == 1, "timers");
+    process_crash(calm->sim, 0);
+    pass_ms(calm, 3000);
+    release(calm);
+    expect_end(calm, 100);
+}
+
+static bool holds_transfers(const struct transit *transit, void *arg)
+{
+    (void)arg;
+    return transit->kind == MESSAGE_TRANSFER;
+}
+
+/* Closed members never store the delete. */
+static void transfer_stands_still(struct calm *calm)
+{
+    const struct code code = calm->sim->options.code;
+    put(calm, 0, 2000);
+    calm->sim->holds = holds_transfers;
+    calm_begin_change(calm, RECONFIGURER, code, (const uint32_t[]){5, 4, 3, 2, 1});
+    expect_end(calm, 3500);
+    release(calm);
+    sim_await_ends(calm->sim, "a change");
+    get(calm, 0);
+}
+
+static void all_hosts_restart(struct calm *calm)
+{
+    put(calm, 0, 100000);
+    pass_ms(calm, 70000);
+    for (uint32_t i = 0; i < calm->sim->host_count; i++)
+        calm_crash_host(calm, i);
+    for (uint32_t i = 0; i < calm->sim->host_count; i++)
+        calm_start_host(calm, i);
+    pass_ms(calm, 29000);
+    get(calm, 0);
+    expect_end(calm, 12500);
+}
+
+static void hosts_are_full(struct calm *calm)
+{
+    put(calm, 0, 1000);
+    for (uint32_t i = 0; i < calm->sim->host_count; i++)
+        store_set_quota(calm->sim->hosts[i].store, 1, 0);
+    for (unsigned i = 0; i < 10; i++) {
+        pass_ms(calm, 300);
+        expect(calm, renew(calm, 1000) == AREG_OK, "outcome");
+    }
+    expect_end(calm, 1500);
+}
+
+static void first_register_is_lost(struct calm *calm)
+{
+    const struct slice key = slice_borrow("ttl/1", 5);
+    put(calm, 1, 1000);
+    put(calm, 0, 1500);
+    pass_ms(calm, 900);
+    /* Only one member can still read its record, and its delete fails again and again. */
+    for (unsigned i = 1; i < calm->sim->options.code.n; i++) {
+        struct sim_host *host = &calm->sim->hosts[member(calm, i)];
+        assert_int_equal(store_memory_rot(host->store, 1, key, TAG_ZERO, 0), AREG_OK);
+    }
+    pass_ms(calm, 1000);
+    expect(calm, get(calm, 0) == AREG_ENOTFOUND, "E3");
+    pass_ms(calm, 5000);
+    struct task_status status;
+    tasks_status(calm->sim->hosts[member(calm, 0)].tasks, TASK_LANE_MAIN, &status);
+    expect(calm, timer_count(calm) == 1 && status.expiry.late_s >= 3 && status.expiry.failed_count < 10, "timers");
+}
+
+static const struct schedule {
+    void (*play)(struct calm *calm);
+    const char *name;
+    enum plant finds[2];
+} schedules[] = {
+#define SCHEDULE(play, ...)                                                                                            \
+    {                                                                                                                  \
+        play, #play,                                                                                                   \
+        {                                                                                                              \
+            __VA_ARGS__                                                                                                \
+        }                                                                                                              \
+    }
+    SCHEDULE(time_runs_out, PLANT_NONE),
+    SCHEDULE(one_member_misses_renewals, PLANT_EXPIRY_WITHOUT_BASE, PLANT_EXPIRY_ON_TAG),
+    SCHEDULE(renewal_comes_just_before_the_delete, PLANT_EXPIRY_ON_READ),
+    SCHEDULE(changes_follow_each_other, PLANT_EXPIRY_RESTARTS_AT_MOVE, PLANT_MOVE_DROPS_ATTRIBUTES),
+    SCHEDULE(clocks_jump, PLANT_EXPIRY_WALL_CLOCK, PLANT_EXPIRY_FOLLOWS_JUMP),
+    SCHEDULE(create_is_abandoned, PLANT_NONE),
+    SCHEDULE(transfer_stands_still, PLANT_TIMER_WAITS_FOR_REPLACE),
+    SCHEDULE(all_hosts_restart, PLANT_NONE),
+    SCHEDULE(hosts_are_full, PLANT_NONE),
+    SCHEDULE(first_register_is_lost, PLANT_NONE),
+};
+enum { SCHEDULE_COUNT = sizeof schedules / sizeof schedules[0] };
+
+/* Returns whether a check has failed. */
+static bool fails(const struct schedule *schedule, const char *code, enum plant plant)
+{
+    struct calm calm;
+    begin(&calm, code);
+    plant_set(plant);
+    schedule->play(&calm);
+    plant_set(PLANT_NONE);
+    if (calm.report.broken[0])
+        printf("  %s, %s, %s: %s: %s\n", schedule->name, code, plant_info(plant)->name, calm.report.broken,
+               calm.report.why);
+    sim_destroy(calm.sim);
+    return calm.report.broken[0] != 0;
+}
+
+static void keys_expire_on_time_in_all_schedules(void **state)
+{
+    (void)state;
+    unsigned failed_count = 0;
+    for (unsigned i = 0; i < SCHEDULE_COUNT; i++) {
+        failed_count += fails(&schedules[i], "repl:3", PLANT_NONE);
+        failed_count += fails(&schedules[i], "rs:5,3", PLANT_NONE);
+    }
+    assert_int_equal(failed_count, 0);
+}
+
+static void every_planted_bug_fails_its_schedule(void **state)
+{
+    (void)state;
+    unsigned found_count = 0;
+    for (unsigned i = 0; i < SCHEDULE_COUNT; i++)
+        for (unsigned j = 0; j < 2 && schedules[i].finds[j] != PLANT_NONE; j++)
+            found_count += fails(&schedules[i], "rs:5,3", schedules[i].finds[j]);
+    assert_int_equal(found_count, PLANT_MOVE_DROPS_ATTRIBUTES - PLANT_EXPIRY_WITHOUT_BASE + 1);
+}
+
+static void keys_expire_under_random_faults(void **state)
+{
+    (void)state;
+    enum { SEED_COUNT = 8 };
+    const struct sim_options options = {.seed = search_seed(),
+                                        .pool = SIM_POOL_DECIDED,
+                                        .is_transactional = true,
+                                        .repairs = SIM_REPAIRS_ON,
+                                        .roles = SIM_ROLES_ANY,
+                                        .op_count = 20};
+    struct plant_finding finding = {0};
+    plant_run_seeds(&finding, &options, SEED_COUNT);
+    if (finding.report.broken[0])
+        printf("seed %llu: %s: %s\n", (unsigned long long)finding.seed, finding.report.broken, finding.report.why);
+    assert_string_equal(finding.report.broken, "");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(keys_expire_on_time_in_all_schedules),
+        cmocka_unit_test(every_planted_bug_fails_its_schedule),
+        cmocka_unit_test(keys_expire_under_random_faults),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
