@@ -255,7 +255,7 @@ static const struct metric METRICS[] = {
     JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
         "`key_base64`, and `state`; empty for the roles `read` and `write`"),
     GAUGE("expiry.timers", "", store.timer_count, "stored values with a TTL"),
-    GAUGE("expiry.late_s", "s", repair.expiry.late_s,
+    GAUGE(FIGURE_EXPIRY_LATE_S, "s", repair.expiry.late_s,
         "for how long the oldest of them has been due; above a few seconds, expired keys are still readable"),
     COUNTER("expiry.deleted", "", repair.expiry.deleted_count, "expired keys that this host has deleted"),
     COUNTER("expiry.failed", "", repair.expiry.failed_count, "such deletes that have failed, and are repeated"),

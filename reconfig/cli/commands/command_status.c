@@ -218,6 +218,24 @@ static void print_older_hosts(const struct cluster_view *view)
     fputs(count > 0 ? "\n" : "", stdout);
 }
 
+static void print_late_expiry(const struct cluster_view *view)
+{
+    enum { LATE_S_MIN = 5 };
+    const struct host_asked *latest = NULL;
+    uint64_t latest_s = LATE_S_MIN;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        uint64_t late_s;
+        if (host_number(host, FIGURE_EXPIRY_LATE_S, &late_s) && late_s >= latest_s) {
+            latest = host;
+            latest_s = late_s;
+        }
+    }
+    if (latest)
+        printf("warning: expiry is %" PRIu64 " s behind on %s, so expired keys may still be readable. It catches up by "
+               "itself, unless a shard has no quorum or the key is lost\n",
+               latest_s, latest->id.text);
+}
+
 static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
     struct next_step step;
@@ -231,6 +249,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
     tombstones_print(stdout, view, admin->call->flags.verbose);
     capacity_print_warning(stdout, view);
     print_older_hosts(view);
+    print_late_expiry(view);
     struct census census;
     census_take(view, &census);
     census_print(stdout, view, &census, admin->call->flags.verbose);
