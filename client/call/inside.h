@@ -8,6 +8,11 @@
 
 enum { NS_PER_MS = 1000000 };
 
+static inline uint64_t ns_after(uint64_t begin_ns, uint32_t time_ms)
+{
+    return time_ms == AREG_FOREVER ? UINT64_MAX : begin_ns + (uint64_t)time_ms * NS_PER_MS;
+}
+
 struct machine_outcome {
     enum areg_error error;
     const char *detail; /* never NULL */
@@ -52,6 +57,15 @@ void watcher_begin(struct machine *machine);
 void watcher_submitted(struct machine *machine);
 void watcher_fini(struct machine *machine);
 
+/* ---------------------------------------------------------------- waiting.c */
+
+/** Sleep until the next look at a key that had `tag`. After `left_ms`, time alone may have changed the outcome. */
+void machine_wait_change(struct machine *machine, struct slice key, struct tag tag, uint32_t left_ms,
+                         machine_then_fn *then);
+/** Whether the error is an outage through which the call goes on waiting. */
+bool machine_outlasts(const struct machine *machine, enum areg_error error);
+void wait_change_begin(struct machine *machine);
+
 /* ---------------------------------------------------------------- update.c */
 
 /** One try of an update. */
@@ -63,6 +77,7 @@ struct edit {
     /* Set by the function that edits. After an error it may still have chosen to write. */
     struct slice next; /* counted; no owner: there is nothing to write */
     const char *detail;
+    uint32_t left_ms; /* until a lease or a delay ends that the call may wait for; AREG_FOREVER: there is none */
 };
 
 /** Read, edit and write the register, and repeat that after a conflict. */

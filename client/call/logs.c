@@ -91,9 +91,12 @@ static void look(struct machine *machine, const struct machine_outcome *outcome)
 /* After a read that has found nothing, or has met an outage. */
 static void wait_or_end(struct machine *machine, enum areg_error error, const char *detail)
 {
-    const bool is_waiting = error == AREG_EUNAVAIL || (!error && !machine->log->has_delivered);
-    if (is_waiting && machine_may_wait(machine))
-        machine_poll(machine, machine_detail(machine, error, detail), look);
+    const struct log_reader *log = machine->log;
+    machine_detail(machine, error, detail);
+    if (machine_outlasts(machine, error))
+        machine_poll(machine, error, look);
+    else if (!error && !log->has_delivered && machine_may_wait(machine))
+        machine_wait_change(machine, machine->key, log->head_tag, AREG_FOREVER, look);
     else
         end_call(machine, error, detail);
 }

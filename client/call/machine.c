@@ -20,11 +20,6 @@ enum {
 
 /* ---------------------------------------------------------------- steps */
 
-static uint64_t ns_after(uint64_t begin_ns, uint32_t time_ms)
-{
-    return time_ms == AREG_FOREVER ? UINT64_MAX : begin_ns + (uint64_t)time_ms * NS_PER_MS;
-}
-
 static void set_step(struct machine *machine, enum machine_step_kind kind, uint64_t until_ns, machine_then_fn *then)
 {
     machine->step.kind = kind;
@@ -39,8 +34,9 @@ static void set_step(struct machine *machine, enum machine_step_kind kind, uint6
 void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
+    const enum areg_call_kind kind = machine->request.kind;
     op.needs_decided =
-        machine->request.kind > AREG_CALL_LIST && !machine->scan && machine->request.kind != AREG_CALL_WATCH;
+        kind > AREG_CALL_LIST && !machine->scan && kind != AREG_CALL_WATCH && kind != AREG_CALL_WAIT_CHANGE;
     machine->step.op = op;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
 }
@@ -284,6 +280,8 @@ static const char *fault_of(const struct areg_call_request *request)
     const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
     if (kind == AREG_CALL_WATCH)
         return fault_of_watch(request, has_key);
+    if (kind == AREG_CALL_WAIT_CHANGE)
+        return has_key ? NULL : "a key must have 1..1024 bytes";
     if (kind < AREG_CALL_GET || (kind > AREG_CALL_LOG_TRIM && !call_is_listing(kind)))
         return "this kind of call needs a later release of the library";
     if (call_is_listing(kind) && !has_key && request->key_bytes > 0)
@@ -314,6 +312,8 @@ static void begin(struct machine *machine)
         scan_begin(machine);
     else if (kind == AREG_CALL_WATCH)
         watcher_begin(machine);
+    else if (kind == AREG_CALL_WAIT_CHANGE)
+        wait_change_begin(machine);
     else if (kind == AREG_CALL_CREATE)
         create_begin(machine);
     else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP)
@@ -351,7 +351,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
     machine->after = request->after ? *request->after : 0;
     machine->request.timeout_ms = request->timeout_ms ? request->timeout_ms : options->timeout_ms;
     const bool waits = request->kind == AREG_CALL_LOCK_ACQUIRE || request->kind == AREG_CALL_QUEUE_TAKE ||
-                       request->kind == AREG_CALL_LOG_NEXT;
+                       request->kind == AREG_CALL_LOG_NEXT || request->kind == AREG_CALL_WAIT_CHANGE;
     machine->wait_end_ns = waits ? ns_after(time.now_ns, request->wait_ms) : 0;
     machine_restart_timeout(machine);
     begin(machine);

@@ -137,6 +137,7 @@ struct machine {
     bool may_watch;
     struct watcher *watcher;
     struct awaited_change change;
+    machine_then_fn *after_wait; /* waiting.c */
 
     struct areg_job_status *jobs;
     struct log_reader *log;

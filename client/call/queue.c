@@ -50,15 +50,6 @@ static enum areg_error push_job(struct edit *edit, struct stored_queue *queue)
 
 /* ---------------------------------------------------------------- looking */
 
-static uint32_t left_ms_of(const struct lease *lease, uint64_t now_ms)
-{
-    if (!lease_is_running(lease, now_ms))
-        return 0;
-    return lease->lease_ms == AREG_FOREVER
-               ? AREG_FOREVER
-               : (uint32_t)u64_min(lease->begin_ms + lease->lease_ms - now_ms, AREG_FOREVER - 1);
-}
-
 static enum areg_error show_jobs(struct edit *edit, const struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
@@ -81,7 +72,7 @@ static enum areg_error show_jobs(struct edit *edit, const struct stored_queue *q
         machine->jobs[result->count++] = (struct areg_job_status){.id = job.id,
                                                                   .state = stored_job_state(&job, now_ms),
                                                                   .attempt = job.attempt,
-                                                                  .left_ms = left_ms_of(&job.lease, now_ms),
+                                                                  .left_ms = lease_running_ms(&job.lease, now_ms),
                                                                   .data = job.value.at,
                                                                   .data_bytes = job.value.bytes};
     return AREG_OK;
@@ -142,6 +133,7 @@ static enum areg_error take_job(struct edit *edit, struct stored_queue *queue)
     do {
         if (!stored_job_get(&reader, &job))
             return error;
+        edit->left_ms = (uint32_t)u64_min(edit->left_ms, lease_running_ms(&job.lease, machine->time.wall_ms));
     } while (stored_job_state(&job, machine->time.wall_ms) != AREG_JOB_WAITING);
     struct bytes_writer writer;
     if (edit_write(edit, QUEUE_HEADER_BYTES + queue->jobs.bytes, &writer) != AREG_OK)

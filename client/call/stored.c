@@ -1,5 +1,7 @@
 #include "client/call/stored.h"
 
+#include "core/minmax.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -29,6 +31,15 @@ bool lease_is_running(const struct lease *lease, uint64_t now_ms)
     /* A lease that begins far in the future has ended too. Otherwise one wrong clock could block a lock for years. */
     const uint64_t distance_ms = now_ms > lease->begin_ms ? now_ms - lease->begin_ms : lease->begin_ms - now_ms;
     return lease->lease_ms == AREG_FOREVER || distance_ms < lease->lease_ms;
+}
+
+uint32_t lease_running_ms(const struct lease *lease, uint64_t now_ms)
+{
+    if (!lease_is_running(lease, now_ms))
+        return 0;
+    return lease->lease_ms == AREG_FOREVER
+               ? AREG_FOREVER
+               : (uint32_t)u64_min(lease->begin_ms + lease->lease_ms - now_ms, AREG_FOREVER - 1);
 }
 
 bool lease_is_held_by(const struct lease *lease, uint64_t token)

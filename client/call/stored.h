@@ -52,6 +52,8 @@ struct stored_job {
 struct lease lease_begin(uint64_t token, uint64_t now_ms, uint32_t lease_ms);
 /** Whether others must wait. This is the only use of clocks. */
 bool lease_is_running(const struct lease *lease, uint64_t now_ms);
+/** How much longer they must wait: 0 to AREG_FOREVER. */
+uint32_t lease_running_ms(const struct lease *lease, uint64_t now_ms);
 /** Whether the token is still valid. It stays so after the lease has ended, until there is a new holder. */
 bool lease_is_held_by(const struct lease *lease, uint64_t token);
 

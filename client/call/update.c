@@ -75,7 +75,7 @@ static bool is_worth_waiting(const struct machine *machine, enum areg_error erro
     /* Its own lease may now keep the call waiting, so that lease must have an end. */
     if (error == AREG_EMAYBE)
         return machine->request.lease_ms != AREG_FOREVER;
-    return error == AREG_EUNAVAIL || error == AREG_EBUSY || error == AREG_ENOTFOUND;
+    return machine_outlasts(machine, error) || error == AREG_EBUSY || error == AREG_ENOTFOUND;
 }
 
 static void end_try(struct machine *machine, enum areg_error error, const char *detail)
@@ -128,6 +128,13 @@ static void after_change(struct machine *machine, const struct machine_outcome *
     write_next(machine, outcome->change == AREG_WRITE ? CLIENT_PUT : CLIENT_DEL);
 }
 
+static void wait_for_change(const struct edit *edit)
+{
+    struct machine *machine = edit->machine;
+    machine_detail(machine, machine->verdict, machine->verdict_detail);
+    machine_wait_change(machine, machine->key, edit->tag, edit->left_ms, after_sleep);
+}
+
 static void after_read(struct machine *machine, const struct machine_outcome *outcome)
 {
     if (outcome->error && outcome->error != AREG_ENOTFOUND) {
@@ -142,12 +149,18 @@ static void after_read(struct machine *machine, const struct machine_outcome *ou
         machine_pause(machine, after_change);
         return;
     }
-    struct edit edit = {.machine = machine, .has_value = !outcome->error, .value = outcome->value, .tag = outcome->tag};
+    struct edit edit = {.machine = machine,
+                        .has_value = !outcome->error,
+                        .value = outcome->value,
+                        .tag = outcome->tag,
+                        .left_ms = AREG_FOREVER};
     machine->verdict = edit_any(&edit);
     machine->verdict_detail = edit.detail ? edit.detail : machine->verdict ? error_sentence(machine->verdict) : "";
     machine->next = edit.next;
     if (edit.next.owner)
         write_next(machine, CLIENT_PUT);
+    else if (is_worth_waiting(machine, machine->verdict) && machine_may_wait(machine))
+        wait_for_change(&edit);
     else
         end_try(machine, machine->verdict, machine->verdict_detail);
 }

@@ -12,7 +12,7 @@ enum { NS_PER_MS = 1000000 };
 enum { FREED_LOOK_NS = 100 * NS_PER_MS };
 /* The same for a watch, which would never end. */
 #define FREED_WATCH_LOOK_NS UINT64_C(5000000000)
-#define KNOWN_FLAGS (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT | AREG_CALL_PREFIX)
+#define KNOWN_FLAGS (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT | AREG_CALL_PREFIX | AREG_CALL_FAIL_FAST)
 
 struct machine_time calls_time(void)
 {

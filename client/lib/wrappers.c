@@ -1,5 +1,5 @@
 /*
- * The blocking functions of areg.h for coordination and logs: each begins a call, and waits for it.
+ * The blocking functions of areg.h for watches, coordination and logs: each begins a call, and waits for it.
  */
 #include "client/lib/calls.h"
 
@@ -34,7 +34,7 @@ static enum areg_error await_call(const struct blocking_call *blocking)
 enum areg_error blocking_run(struct blocking_call *blocking, struct areg_client *client,
                              struct areg_call_request request, const struct list_options *listing)
 {
-    request.flags = AREG_CALL_BORROW;
+    request.flags |= AREG_CALL_BORROW;
     enum areg_error error = handle_may_block(client);
     if (!error && !call_is_listing(request.kind) && client->ticket_count == client->ticket_max)
         error = handle_detail(client, AREG_EBUSY, "the handle has reached inflight_max; wait for an operation to end");
@@ -115,6 +115,47 @@ static void set_number(uint64_t *place, uint64_t number)
 uint32_t areg_lease_left_ms(const struct areg_client *client)
 {
     return lease_left_ms(&(struct lease_end){client->lease_end_ns, client->lease_end_wall_ms}, calls_time());
+}
+
+/* ---------------------------------------------------------------- watching */
+
+enum areg_error areg_watch(struct areg_client *client, const void *key, size_t key_bytes,
+                           const struct areg_watch_options *options, areg_event_fn *each, void *arg)
+{
+    BLOCKING blocking = {0};
+    struct areg_watch_options chosen = {0};
+    if (!options_copy(&chosen, sizeof chosen, options) || chosen.reserved[0] || chosen.reserved[1] ||
+        chosen.reserved[2])
+        return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
+    if (!each)
+        return handle_detail(client, AREG_EINVAL, "the callback is missing");
+    struct areg_call_request request =
+        request_of(AREG_CALL_WATCH, key, key_bytes, &(struct areg_op_options){chosen.timeout_ms, chosen.after});
+    request.flags = chosen.is_prefix ? AREG_CALL_PREFIX : 0;
+    enum areg_error error = blocking_run(&blocking, client, request, NULL);
+    while (!error && blocking.call->state == AREG_CALL_PAUSED) {
+        for (size_t i = 0; i < blocking.call->count; i++)
+            if (!each(&blocking.call->events[i], arg))
+                return handle_detail(client, AREG_OK, "");
+        error = blocking_resume(&blocking, AREG_LEAVE, (struct slice){0});
+    }
+    return error;
+}
+
+enum areg_error areg_wait_change(struct areg_client *client, const void *key, size_t key_bytes, struct areg_tag *tag,
+                                 uint32_t wait_ms, const struct areg_op_options *options, struct areg_value **value)
+{
+    struct areg_call result;
+    struct areg_call_request request = request_of(AREG_CALL_WAIT_CHANGE, key, key_bytes, options);
+    *value = NULL;
+    if (!tag || request.base)
+        return handle_detail(client, AREG_EINVAL, "give the known tag in `tag`; options->base must be NULL");
+    request.base = tag;
+    request.wait_ms = wait_ms;
+    const enum areg_error error = run(client, request, &result, value);
+    if (!error || error == AREG_ENOTFOUND)
+        *tag = result.tag;
+    return error;
 }
 
 /* ---------------------------------------------------------------- creates, updates and counters */

@@ -7,6 +7,7 @@ import contextlib
 import ctypes
 import functools
 import inspect
+import math
 import os
 import pathlib
 from collections.abc import AsyncIterator, Callable, Coroutine
@@ -15,6 +16,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 from . import _backup as backup
 from . import _library as c
 from . import _registers as registers
+from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, STOP_SECONDS, Call, Finalizer, Handle, Record, Seeds, Work
 from ._calls import clone, like, public
 from ._errors import Error, InvalidArgument, NotFound
@@ -71,6 +73,56 @@ def _scanning(
                 yield entry
 
     return like(make, iterate, "AsyncIterator[Entry]")  # type: ignore
+
+
+class AsyncWatch(AsyncIterator[watches.Event]):
+    """The events of AsyncClient.watch()."""
+
+    def __init__(self, client: AsyncClient, call: watches.Watching) -> None:
+        self._client = client
+        self._call: watches.Watching | None = call
+        self._dropper: Finalizer | None = Finalizer(functools.partial(client._dropped.append, call))
+        client._watches.add(call)  # The garbage collector must not free the call before its cancel.
+
+    async def __anext__(self) -> watches.Event:
+        client, loop = self._client, asyncio.get_running_loop()
+        end = loop.time() + (self._call.wait_seconds if self._call else 0)
+        while (call := self._call) and not call.has_event():
+            client._check()
+            # Tasks that wait together share one future. Unlike `await`, asyncio.wait() never cancels it.
+            future = client._running[id(call)][1] if id(call) in client._running else None
+            future = future if future and not future.done() else client._expect(call)
+            call.proceed(client._handle.at)
+            try:
+                call.is_open = True
+                await asyncio.wait([future], timeout=None if end == math.inf else end - loop.time())
+            finally:
+                call.is_open = False
+            if not future.done():
+                raise StopAsyncIteration
+            future.result()
+        if not call:
+            raise StopAsyncIteration
+        return call.pop()
+
+    async def close(self) -> None:
+        """End the watch."""
+        self._call = self._dropper = None
+        if self._client._handle.at:
+            self._client._cancel_dropped()
+
+    async def __aenter__(self) -> AsyncWatch:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+
+def _watching(make: Callable[Concatenate[Any, P], watches.Watching]) -> Callable[Concatenate[Any, P], AsyncWatch]:
+    def watch(self: AsyncClient, /, *args: Any, **kwargs: Any) -> AsyncWatch:
+        return AsyncWatch(self, make(self, *args, **kwargs))
+
+    return like(make, watch, "AsyncWatch")  # type: ignore
 
 
 async def _exit(self: AsyncLock | AsyncJob, raised: type[BaseException] | None, *_: object) -> None:
@@ -171,6 +223,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
         self._handle, self._fd = Handle(), -1
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
+        self._watches: set[Call[Any]] = set()
         self._works: set[Work[Any]] = set()
 
     async def __aenter__(self) -> AsyncClient:
@@ -219,6 +272,8 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     stat = _awaitable(registers.stat)
     list_keys = _awaitable(registers.list_keys)
     scan = _scanning(registers.scan)
+    watch = _watching(watches.watch)
+    wait_change = _awaitable(watches.wait_change)
     ping = _awaitable(backup.ping)
     export_to = _awaitable(backup.export_to)
     import_from = _awaitable(backup.import_from)
@@ -253,7 +308,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     def _expect(self, call: Call[Any]) -> asyncio.Future[None]:
         """A future for the call's next pause or end. Until then, the client holds what the call has borrowed."""
         future, number = self._loop.create_future(), id(call)
-        call.request.flags, call.request.arg = c.REPORT | c.BORROW, number
+        call.request.flags, call.request.arg = call.request.flags | c.REPORT | c.BORROW, number
         self._running[number] = call, future
         return future
 
@@ -313,6 +368,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
             lib.areg_call_cancel(self._handle.at, call.at)
             if not call.is_running():
                 self._wake(id(call))
+            self._watches.discard(call)
             del self._dropped[0]
 
     def _wake(self, number: int) -> None:

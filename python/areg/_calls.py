@@ -183,7 +183,7 @@ class Call(Finalizer, Generic[T]):
         """The details of locks, queues and logs are complete, unless they list hosts or omit the outcome."""
         is_complete = self.kind > Kind.LIST and b"://" not in state.detail
         is_complete &= BY_CODE.get(state.error) not in (MaybeApplied, Canceled)
-        tag = c.Tag(state.z, state.writer) if self.kind <= Kind.CREATE else None
+        tag = c.Tag(state.z, state.writer) if self.kind <= Kind.CREATE or self.kind == Kind.WAIT_CHANGE else None
         return c.error_of(state.error, state.detail, tag, is_complete=is_complete)
 
     def is_interrupted(self) -> bool:

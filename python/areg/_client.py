@@ -5,13 +5,16 @@ from __future__ import annotations
 import contextlib
 import functools
 import threading
+import time
 from collections.abc import Callable, Iterator
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
 
 from . import _backup as backup
 from . import _library as c
 from . import _registers as registers
-from ._calls import GIVE_BACK_MS, Call, Finalizer, Handle, Record, Seeds, Work, clone, like, public
+from . import _watch as watches
+from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, Call, Finalizer, Handle, Record, Seeds, Work
+from ._calls import check, clone, like, public
 from ._errors import Error, NotFound
 from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, begin_keeping
 from ._library import lib
@@ -58,6 +61,46 @@ def _scanning(make: Callable[Concatenate[Any, P], registers.Scan]) -> Callable[C
             yield from call.batch()
 
     return like(make, iterate, "Iterator[Entry]")  # type: ignore
+
+
+class Watch(Iterator[watches.Event]):
+    """The events of Client.watch()."""
+
+    def __init__(self, client: Client, call: watches.Watching) -> None:
+        self._client = client
+        self._call: watches.Watching | None = call
+
+    def __next__(self) -> watches.Event:
+        if not (call := self._call):
+            raise StopIteration
+        end = time.monotonic() + call.wait_seconds
+        while not call.has_event():
+            self._client._use(call.proceed)
+            wait_ms = c.wait_milliseconds(min(max(end - time.monotonic(), 0), SIGNAL_WAIT_MS / 1000))
+            if (code := self._client._use(lib.areg_call_wait, call.at, wait_ms)) != c.BUSY:
+                check(code, self._client._handle.at)
+            elif wait_ms == c.NO_WAIT:
+                raise StopIteration
+        return call.pop()
+
+    def close(self) -> None:
+        """End the watch."""
+        if self._call:
+            self._client._use(lib.areg_call_cancel, self._call.at)
+        self._call = None
+
+    def __enter__(self) -> Watch:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _watching(make: Callable[Concatenate[Any, P], watches.Watching]) -> Callable[Concatenate[Any, P], Watch]:
+    def watch(self: Client, /, *args: Any, **kwargs: Any) -> Watch:
+        return Watch(self, make(self, *args, **kwargs))
+
+    return like(make, watch, "Watch")  # type: ignore
 
 
 class Pending(Generic[T]):
@@ -248,6 +291,8 @@ class Client(BaseClient[Lock, Queue, Log]):
     stat = _blocking(registers.stat)
     list_keys = _blocking(registers.list_keys)
     scan = _scanning(registers.scan)
+    watch = _watching(watches.watch)
+    wait_change = _blocking(watches.wait_change)
     ping = _blocking(backup.ping)
     export_to = _blocking(backup.export_to)
     import_from = _blocking(backup.import_from)

@@ -19,8 +19,8 @@ Path = Union[str, "os.PathLike[str]"]
 
 NO_WAIT, FOREVER = 0, 0xFFFFFFFF
 NOT_FOUND, BUSY = 1, 5
-RUNNING, PAUSED = 0, 1
-REPORT, BORROW, LIMIT = 1, 2, 4
+RUNNING, PAUSED, ENDED = 0, 1, 2
+REPORT, BORROW, LIMIT, PREFIX = 1, 2, 4, 8
 
 
 class Kind(enum.IntEnum):
@@ -146,6 +146,18 @@ class CJob(ctypes.Structure):
     _fields_ = [("id", c_uint64), *_fields(c_uint32, "state attempt left_ms"), ("data", _BYTES), ("size", c_size_t)]
 
 
+class CEvent(ctypes.Structure):
+    _fields_ = [
+        *_fields(c_int, "kind error"),
+        ("key", _BYTES),
+        ("key_bytes", c_size_t),
+        ("data", _BYTES),
+        ("data_bytes", c_size_t),
+        *_fields(c_uint64, "z writer"),
+        ("detail", c_char_p),
+    ]
+
+
 class CRequest(ctypes.Structure):
     _fields_ = [
         ("struct_bytes", c_size_t),
@@ -183,7 +195,7 @@ class CCall(ctypes.Structure):
         ("keys", POINTER(CKey)),
         ("records", POINTER(CRecord)),
         ("jobs", POINTER(CJob)),
-        ("events", c_void_p),
+        ("events", POINTER(CEvent)),
         ("entries", POINTER(CEntry)),
     ]
 

@@ -266,7 +266,7 @@ class Usage(unittest.TestCase):
         self.assertIn("usage: areg", self.refused())
 
     def test_every_command_has_a_page_with_examples(self):
-        pages = [[], ["get"], ["put"], ["del"], ["stat"], ["ls"], ["ping"], ["log"]]
+        pages = [[], ["get"], ["put"], ["del"], ["stat"], ["ls"], ["watch"], ["ping"], ["log"]]
         pages += [["log", command] for command in ("append", "read", "tail", "trim", "follow", "del")]
         pages += [["queue"], *(["queue", command] for command in ("push", "ls", "retry", "drop"))]
         for page in pages:

@@ -167,6 +167,12 @@ class Coordination(unittest.TestCase):
         self.assertEqual(failed.read_text() if failed.exists() else "", "")
         harness.must(result)
 
+    def test_a_program_watches_and_waits_for_changes(self):
+        program = build(self.cluster.dir, "watching.c", "cc", "-std=gnu11")
+        result = harness.run([program], self.cluster.seeds, cwd=self.cluster.dir)
+        failed = self.cluster.dir / "failed"
+        self.assertEqual(result.returncode, 0, failed.read_text() if failed.exists() else result.stderr)
+
 
 if __name__ == "__main__":
     harness.main()

@@ -35,7 +35,7 @@ PACKAGE = areg.__path__[0] + os.sep
 SECONDS = 60  # for leases and waits: no check relies on the end of a lease
 KEYS = (f"key {number}" for number in itertools.count())
 RECORDS = [(b"a", (), 1), (b"b", (), 2)]
-ASYNC_NAMES = {"__aenter__": "__enter__", "__aexit__": "__exit__", "__aiter__": "__iter__"}
+ASYNC_NAMES = {"__aenter__": "__enter__", "__aexit__": "__exit__", "__aiter__": "__iter__", "__anext__": "__next__"}
 
 cluster = harness.Cluster(1, "repl:1", name="python_exceptions", sync="none", decided=True)
 small = harness.Cluster(1, "repl:1", name="python_exceptions_small", sync="none")  # for listing all keys
@@ -106,6 +106,8 @@ CASES: dict[str, list[Case]] = {
     "Client.delete": [Case((NEW,), is_a("Tag"))],
     "Client.stat": [Case(("fixed/1",), lambda size: size.size == 5)],
     "Client.list_keys": [Case(("fixed/",), lambda keys: [key.key for key in keys] == [b"fixed/1", b"fixed/2"])],
+    "Client.watch": [Case((NEW,), is_a("list"), {"wait": 0})],
+    "Client.wait_change": [Case(("fixed/1", None), has_value)],
     "Client.ping": [Case((), lambda hosts: [host.id for host in hosts] == ["s1"])],
     "Client.export_to": [Case((os.devnull, "fixed/"), has_two_values, {"progress": repr})],
     "Client.import_from": [Case((cluster.dir / "export",), has_two_values, {"force": True})],
@@ -153,6 +155,10 @@ CASES: dict[str, list[Case]] = {
     "Log.follow": [Case((), RECORDS, {"wait": 0.001})],
     "Log.__iter__": [Case((), RECORDS)],
     "Log.__reversed__": [Case((), RECORDS[::-1])],
+    "Watch.__next__": [Case((), lambda event: event.value == b"value")],
+    "Watch.__enter__": [Case((), lambda result: result is not None)],
+    "Watch.__exit__": [Case((None, None, None))],
+    "Watch.close": [Case()],
     "Tag.parse": [Case(("1.f",), (1, 15))],
     "areg.check_export": [Case((cluster.dir / "export",), has_two_values)],
     "areg.library_version": [Case((), is_a("str"))],
@@ -331,19 +337,30 @@ class Blocking(unittest.TestCase):
             return self.client.log("key of a log" if name in ("append", "extend") else "log")
         if owner == "Pending":
             return self.client.begin_read("fixed/1")
+        if owner == "Watch":
+            watch = self.client.watch(key, wait=0 if name == "__enter__" else SECONDS)
+            if name != "__enter__":
+                self.assertEqual(self.next_event(watch).kind, "current")
+                self.wait(self.client.put(key, b"value"))
+            return watch
         return {"Client": self.client, "Tag": areg.Tag, "areg": areg}[owner]
+
+    def next_event(self, watch: Any) -> Any:
+        return self.wait(watch.__anext__()) if self.is_async else next(watch)
 
     def attempt(self, owner: str, member: str, case: Case, auto_renew: bool, trap: Trap) -> None:
         name, key = ASYNC_NAMES.get(member, member), next(KEYS)
         subject = self.prepare(owner, name, key, auto_renew)
         arguments = [cluster.seeds] if name == "__init__" else [key if one is NEW else one for one in case.arguments]
         iterator: Any = None
+        watch: Any = None
         items: list[Any] = []
         try:
             trap.arm()
             result = getattr(subject, member)
             result = result(*arguments, **case.options) if callable(result) else result
             iterator = result if owner == "Log" and isinstance(result, (Iterator, AsyncIterator)) else None
+            watch = result if name == "watch" else None
             result = self.wait(result, items)
         except (*INJECTED, areg.Error) as error:
             result = error.with_traceback(None)
@@ -358,6 +375,9 @@ class Blocking(unittest.TestCase):
             self.check_object(owner, name, key, subject, has_arrived, trap)
             if name == "take" and not has_arrived:
                 self.wait(result.finish())
+            if watch and self.logged:  # The traceback keeps it alive.
+                self.wait(watch.close())
+            watch = None
             self.check_client()
             # The loop gets the exceptions of those callbacks that have no task to pass them to.
             self.assertEqual([each for each in self.logged if not isinstance(each, INJECTED)], [])
@@ -391,6 +411,13 @@ class Blocking(unittest.TestCase):
             self.assertEqual(self.wait(self.client.queue(key).counts()).taken, 0)
         elif owner == "Queue" and must_be_free:
             self.wait(self.wait(subject.take(wait=SECONDS / 2)).finish())
+        elif owner == "Watch":
+            if name == "__next__" and not (has_arrived and trap.is_between_lines):
+                if has_arrived:
+                    self.assertEqual(self.next_event(subject).value, b"value", "no event is lost")
+                self.wait(self.client.delete(key))
+                self.assertEqual(self.next_event(subject).kind, "delete", "no event is repeated")
+            self.wait(subject.close())
         elif owner == "Pending":
             with contextlib.suppress(areg.Canceled) if name == "cancel" else contextlib.nullcontext():
                 self.assertTrue(has_value(subject.result()))

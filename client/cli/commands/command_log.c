@@ -73,6 +73,25 @@ enum areg_error cli_log_await(struct areg_client *client, struct areg_call *runn
     return error ? error : running->error;
 }
 
+bool cli_log_is_output_closed(int wait_ms)
+{
+    struct pollfd output = {.fd = STDOUT_FILENO};
+    return poll(&output, 1, wait_ms) > 0;
+}
+
+enum areg_error cli_log_await_news(struct areg_client *client, struct areg_call *running, char detail[CLI_WHY_BYTES])
+{
+    enum { OUTPUT_LOOK_MS = 500 };
+    enum areg_error error;
+    if (running->state == AREG_CALL_RUNNING && fflush(stdout) != 0)
+        return AREG_ECANCELED;
+    while ((error = areg_call_wait(client, running, OUTPUT_LOOK_MS)) == AREG_EBUSY)
+        if (cli_log_is_output_closed(0))
+            return AREG_ECANCELED;
+    snprintf(detail, CLI_WHY_BYTES, "%s", error ? detail_of(client) : running->detail);
+    return error ? error : running->error;
+}
+
 enum areg_error cli_log_tail(const struct call *call, struct areg_client *client, struct log_tail *tail,
                              char detail[CLI_WHY_BYTES])
 {

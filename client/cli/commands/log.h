@@ -25,6 +25,10 @@ bool cli_log_is_interrupted(void);
 const char *cli_log_why(const struct areg_client *client, enum areg_error error, char why[CLI_WHY_BYTES]);
 /** Wait until a call has paused or ended. Returns its error, and copies its detail. */
 enum areg_error cli_log_await(struct areg_client *client, struct areg_call *running, char detail[CLI_WHY_BYTES]);
+/** Whether the reader of stdout has gone, or goes within `wait_ms`. */
+bool cli_log_is_output_closed(int wait_ms);
+/** Like cli_log_await(), for long waits: flushes stdout first, and gives AREG_ECANCELED when it is closed. */
+enum areg_error cli_log_await_news(struct areg_client *client, struct areg_call *running, char detail[CLI_WHY_BYTES]);
 /** Like areg_log_tail(), with the log's id. */
 enum areg_error cli_log_tail(const struct call *call, struct areg_client *client, struct log_tail *tail,
                              char detail[CLI_WHY_BYTES]);

@@ -5,12 +5,9 @@
 #include "core/text/escape.h"
 
 #include <inttypes.h>
-#include <poll.h>
 #include <string.h>
-#include <unistd.h>
 
-/* While no record arrives, follow checks this often whether its output is still open. */
-enum { FOLLOW_WAIT_MS = 500 };
+enum { OUTAGE_PAUSE_MS = 500 };
 
 struct reader {
     const struct call *call;
@@ -218,12 +215,6 @@ const struct command command_log_read = {
 
 /* ---------------------------------------------------------------- follow */
 
-static bool is_output_closed(int wait_ms)
-{
-    struct pollfd output = {.fd = STDOUT_FILENO};
-    return poll(&output, 1, wait_ms) > 0;
-}
-
 /* Whether the error is an outage. Its beginning and its end are reported once. */
 static bool note_outage(struct reader *reader, enum areg_error error)
 {
@@ -238,7 +229,7 @@ static bool note_outage(struct reader *reader, enum areg_error error)
 
 static bool goes_on(const struct reader *reader)
 {
-    return wants_more(reader) && !is_output_closed(reader->is_unavailable ? FOLLOW_WAIT_MS : 0);
+    return wants_more(reader) && !cli_log_is_output_closed(reader->is_unavailable ? OUTAGE_PAUSE_MS : 0);
 }
 
 /* AREG_ECANCELED if the command is to end first. */
@@ -279,10 +270,39 @@ static enum areg_error skip_trimmed(struct reader *reader)
     return AREG_OK;
 }
 
+/* One call waits for as long as the log is idle. After an outage it only reads, so that its end reports the recovery.
+ */
+static enum areg_error print_next(struct reader *reader)
+{
+    const struct areg_call_request request = {.kind = AREG_CALL_LOG_NEXT,
+                                              .flags = AREG_CALL_FAIL_FAST,
+                                              .key = reader->call->words[0],
+                                              .key_bytes = strlen(reader->call->words[0]),
+                                              .wait_ms = reader->is_unavailable ? AREG_NO_WAIT : AREG_FOREVER,
+                                              .id = reader->cursor.log_id,
+                                              .position =
+                                                  reader->cursor.position == AREG_LOG_END ? 0 : reader->cursor.position,
+                                              .tag = reader->options.tag,
+                                              .count_max = 1};
+    struct areg_call *running;
+    enum areg_error error = areg_call_begin(reader->client, &request, &running);
+    snprintf(reader->detail, sizeof reader->detail, "%s", areg_detail(reader->client));
+    while (!error) {
+        error = cli_log_await_news(reader->client, running, reader->detail);
+        if (running->state != AREG_CALL_RUNNING)
+            reader->cursor = (struct areg_log_cursor){running->id, running->position};
+        if (error || running->state == AREG_CALL_ENDED || !print_record(running->records, reader))
+            break;
+        error = areg_call_resume(reader->client, running, AREG_LEAVE, NULL, 0);
+    }
+    areg_call_free(running);
+    return error;
+}
+
 static enum areg_error follow(struct reader *reader)
 {
     while (goes_on(reader)) {
-        enum areg_error error = print_forward(reader);
+        enum areg_error error = print_next(reader);
         fflush(stdout);
         if (error == AREG_ESTALE)
             error = skip_trimmed(reader);
@@ -305,7 +325,6 @@ static enum exit_code run_follow(struct call *call)
     if (!cli_log_open(call, &reader.client, &code))
         return code;
     reader.is_following = true;
-    reader.options.wait_ms = FOLLOW_WAIT_MS;
     enum areg_error error = wants_new ? skip_old(&reader) : AREG_OK;
     if (!error)
         error = follow(&reader);
