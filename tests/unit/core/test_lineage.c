@@ -66,12 +66,51 @@ static void a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid(void **st
     assert_false(lineage_is_valid(lineage_slice(&lineage), TAG_ABOVE_ALL));
 }
 
+static void attributes_belong_to_one_version(void **state)
+{
+    (void)state;
+    struct lineage lineage;
+    lineage_init_root(&lineage, version_of(1, 0));
+    for (unsigned i = 1; i <= WRITER_COUNT_MAX; i++) {
+        const struct tag version = version_of(1 + i, i);
+        extend(&lineage, version);
+        assert_false(lineage_has_attributes(lineage_slice(&lineage)));
+        lineage_add_attributes(&lineage, &(struct attributes){.visible_tag = version_of(1, 0), .ttl_ms = i});
+        const struct slice encoded = lineage_slice(&lineage);
+        assert_true(lineage_is_valid(encoded, version));
+        assert_true(tag_equal(lineage_version(encoded, TAG_ZERO), version));
+        assert_true(tag_equal(lineage_visible_tag(encoded, TAG_ZERO), version_of(1, 0)));
+        assert_int_equal(lineage_attributes(encoded).ttl_ms, i);
+    }
+}
+
+static void damaged_attributes_are_invalid_or_can_be_read(void **state)
+{
+    (void)state;
+    struct random_source random = test_random();
+    for (unsigned i = 0; i < 20000; i++) {
+        struct lineage lineage;
+        lineage_init_root(&lineage, version_of(2, 0));
+        lineage_add_attributes(&lineage, &(struct attributes){.visible_tag = version_of(1, 0), .ttl_ms = 1});
+        lineage.at[random_below(&random, lineage.bytes)] = (uint8_t)random_next(&random);
+        lineage.bytes -= (uint16_t)(i % 2 * random_below(&random, lineage.bytes));
+        struct slice encoded = slice_copy(lineage_slice(&lineage));
+        if (lineage_is_valid(encoded, TAG_ABOVE_ALL)) {
+            assert_true(lineage_attributes(encoded).ttl_ms <= TTL_MS_MAX);
+            assert_true(tag_compare(lineage_visible_tag(encoded, TAG_ZERO), lineage_version(encoded, TAG_ZERO)) <= 0);
+        }
+        slice_unref(&encoded);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_writer_finds_its_last_version_or_learns_that_it_was_dropped),
         cmocka_unit_test(a_plain_entry_has_its_tag_as_its_version),
         cmocka_unit_test(a_lineage_that_is_cut_unsorted_or_above_its_tag_is_invalid),
+        cmocka_unit_test(attributes_belong_to_one_version),
+        cmocka_unit_test(damaged_attributes_are_invalid_or_can_be_read),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -121,6 +121,21 @@ static void a_listing_shows_the_version_of_a_value_that_was_put_again(void **sta
 
 #define DECIDED(test) cmocka_unit_test_setup_teardown(test, open_decided, close_decided)
 
+static void attributes_are_refused_if_unknown_or_outside_a_transactional_pool(void **state)
+{
+    (void)state;
+    struct lineage lineage;
+    struct request request = put_to(DECIDED_SHARD, "k", tag_of(1), 100);
+    lineage_init_child(&lineage, (struct slice){0}, tag_of(1));
+    uint8_t *const type = lineage.at + lineage.bytes;
+    lineage_add_attributes(&lineage, &(struct attributes){.ttl_ms = 1});
+    request.put_data.entry.lineage = lineage_slice(&lineage);
+    assert_int_equal(write_one(&host, request), REPLY_INVALID);
+    *type = UINT8_MAX;
+    assert_int_equal(write_one(&host, request), REPLY_UNSUPPORTED);
+    assert_int_equal(list(&host, DECIDED_SHARD, "k")->entry_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +145,7 @@ int main(void)
         DECIDED(a_full_host_grants_only_claims_that_need_no_room),
         DECIDED(requests_for_the_other_kind_of_pool_are_invalid),
         DECIDED(a_listing_shows_the_version_of_a_value_that_was_put_again),
+        DECIDED(attributes_are_refused_if_unknown_or_outside_a_transactional_pool),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -406,6 +406,48 @@ static void attributes_stay_with_their_entries(void **state)
     store_abort(txn);
 }
 
+static void timers_follow_their_entries_through_a_restart(void **state)
+{
+    static const uint8_t text[AREG_KEY_BYTES_MAX];
+    struct bench *const bench = *state;
+    const struct slice key = slice_borrow(text, sizeof text);
+    struct stored_register now = {0};
+    struct lineage lineage;
+    lineage_init_root(&lineage, (struct tag){1, 1});
+    lineage_add_attributes(&lineage, &(struct attributes){.ttl_ms = 900});
+    for (uint64_t z = 1; z <= 2; z++) {
+        struct stored_entry entry = entry_make((struct tag){z, 1}, 0);
+        entry.entry.lineage = lineage_slice(&lineage);
+        entry.entry.ttl_left_ms = 100 * z;
+        entry_insert(&now, &entry);
+    }
+    struct store_txn *txn = bench_begin(bench, STORE_WRITE);
+    store_time_set(txn, 5000);
+    assert_int_equal(store_register_put(txn, 7, key, &now), AREG_OK);
+    bench_commit(txn);
+    bench_reopen(bench);
+
+    txn = bench_begin(bench, STORE_WRITE);
+    struct store_stats stats;
+    assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
+    assert_true(stats.register_count == 1 && stats.timer_count == 2 && store_time_stored_ms(txn) == 5000);
+    struct store_timer timer = store_timer_before(0);
+    struct slice found_key;
+    assert_int_equal(store_timer_next(txn, &timer), AREG_OK);
+    assert_int_equal(store_timer_register(txn, &timer, &found_key, &now), AREG_OK);
+    assert_true(timer.due_ms == 5101 && timer.slot == 7 && slice_equal(found_key, key));
+    now.confirmed = (struct tag){2, 1};
+    assert_int_equal(store_register_put(txn, 7, key, &now), AREG_OK);
+    timer = store_timer_before(0);
+    assert_int_equal(store_timer_next(txn, &timer), AREG_OK);
+    assert_int_equal(timer.due_ms, 5201);
+    assert_int_equal(store_timer_next(txn, &timer), AREG_ENOTFOUND);
+    assert_int_equal(store_register_delete(txn, 7, key), AREG_OK);
+    assert_false(store_has_timers(txn));
+    bench_commit(txn);
+    bench_reopen(bench);
+}
+
 static bool stop_at_once(struct slice key, const struct stored_register *found, void *arg)
 {
     (void)key;
@@ -438,6 +480,7 @@ int main(void)
         BENCH_CASES(a_large_fragment_survives_and_leaves_no_piece_behind),
         BENCH_CASES(a_fragment_that_was_dropped_is_gone_although_its_entry_is_kept),
         BENCH_CASES(attributes_stay_with_their_entries),
+        BENCH_CASES(timers_follow_their_entries_through_a_restart),
         BENCH_CASES(a_scan_stops_when_it_is_told_to),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
