@@ -8,6 +8,9 @@
 #include "core/config.h"
 #include "core/tag.h"
 
+/** Each change raises the floor by at least this. Writes to one key take about 10^8 turns to rise as far. */
+#define FLOOR_STEP_Z (UINT64_C(1) << 32)
+
 /** The tag that an absent key shows; zero in other kinds of configuration. */
 static inline struct tag config_floor(const struct config *config)
 {

@@ -120,12 +120,17 @@ void lineage_init_root(struct lineage *lineage, struct tag root)
     append(lineage, root);
 }
 
-void lineage_init_over_lost(struct lineage *lineage, struct tag version)
+void lineage_init_first(struct lineage *lineage, struct tag horizon, struct tag version)
 {
     lineage->bytes = 0;
     append(lineage, TAG_ZERO);
-    append(lineage, tag_before(version));
+    append(lineage, horizon);
     append(lineage, version);
+}
+
+void lineage_init_over_lost(struct lineage *lineage, struct tag version)
+{
+    lineage_init_first(lineage, tag_before(version), version);
 }
 
 static bool is_same_writer(struct tag a, struct tag b)

@@ -42,7 +42,7 @@ static inline bool lineage_has_attributes(struct slice lineage)
 }
 /** The tag of the last value from before the pool was decided; zero: there was none. */
 struct tag lineage_root(struct slice lineage);
-/** The largest version that was dropped for lack of room; zero: none. */
+/** The largest version that was dropped for lack of room, or a floor; zero: none. */
 struct tag lineage_horizon(struct slice lineage);
 /** The version whose `w` is this one; zero: none is listed. */
 struct tag lineage_find(struct slice lineage, uint64_t w);
@@ -52,6 +52,8 @@ void lineage_set(struct lineage *lineage, struct slice encoded);
 struct slice lineage_slice(const struct lineage *lineage);
 /** The lineage of a value that comes from a plain configuration, where it has the tag `root`. */
 void lineage_init_root(struct lineage *lineage, struct tag root);
+/** The lineage of the first value of an empty register. Versions up to `horizon` may have been dropped. */
+void lineage_init_first(struct lineage *lineage, struct tag horizon, struct tag version);
 /** The lineage of a value that replaces a lost one. Any smaller version may have been dropped. */
 void lineage_init_over_lost(struct lineage *lineage, struct tag version);
 /** The lineage of a new value. `parent` is that of the value it replaces, whose version is smaller; empty: none. */

@@ -1,5 +1,6 @@
 #include "sim/decisions.h"
 
+#include "sim/floors.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>
@@ -66,7 +67,9 @@ static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_ind
             op->sent.plain = facts->version;
             return;
         }
-        facts->prior = op->has_base ? op->base : listed_before(entry->lineage);
+        facts->prior = op->has_base && !tag_is_floor(op->base) ? op->base : listed_before(entry->lineage);
+        if (op->has_base ? tag_is_floor(op->base) : tag_is_zero(facts->prior))
+            facts->floor = op->has_base && !tag_is_zero(op->base) ? op->base : floors_last(sim, op);
         facts->is_over_lost = tag_equal(lineage_horizon(entry->lineage), tag_before(facts->version));
         if (facts->is_over_lost && (op->has_base || !losses_may_be_lost(sim, key_index)))
             accuse(sim, "D2", key_index, facts->version, "ignores the value before it, without a cause");
@@ -199,7 +202,10 @@ static void check_link(struct sim *sim, uint32_t key_index, uint32_t place)
     const struct sim_op *op = &sim->ops[later->op_index];
     const bool is_omitted =
         earlier->is_decided && later->is_decided && !op->has_base && is_same_handle(op, &sim->ops[earlier->op_index]);
-    if (!tag_equal(later->prior, earlier->version) && !is_omitted && !later->is_over_lost)
+    const bool is_absent =
+        sim->ops[earlier->op_index].kind == CLIENT_DEL && tag_compare(earlier->version, later->floor) < 0;
+    const bool is_base = tag_equal(op->has_base ? op->base : later->prior, earlier->version);
+    if (!is_base && !is_absent && !is_omitted && !later->is_over_lost)
         broken(sim, "D2", "%s: version " TAG_FORMAT " was built on " TAG_FORMAT ", but " TAG_FORMAT " took effect, too",
                sim->keys[key_index].text, TAG_ARGUMENTS(later->version), TAG_ARGUMENTS(later->prior),
                TAG_ARGUMENTS(earlier->version));
@@ -338,7 +344,11 @@ static bool is_crowded_out(const struct sim *sim, const struct sim_op *op)
 /* Its base is the tag of an unfinished write, and the register has no complete value that could rule out its put. */
 static bool has_unfinished_base(const struct sim *sim, const struct sim_op *op)
 {
-    return op->has_base && !tag_is_zero(op->base) && sim->keys[op->key_index].chain.count == 0;
+    const struct version_chain *chain = &sim->keys[op->key_index].chain;
+    if (!op->has_base || tag_is_floor(op->base))
+        return false;
+    return chain->count == 0 || floors_may_drop(sim, sequence_base(sim->keys[op->key_index].sequence), op->key_index,
+                                                chain->versions[chain->count - 1]);
 }
 
 static void check_unknown(struct sim *sim, const struct sim_op *op)
@@ -348,7 +358,7 @@ static void check_unknown(struct sim *sim, const struct sim_op *op)
     if (tag_is_zero(op->sent.first) && tag_is_zero(op->sent.plain))
         broken(sim, "outcome", "a write has an unknown outcome, but has never sent its value");
     else if (!is_cut_short && sim->report->fault_counts[FAULT_FULL] == 0 && !is_crowded_out(sim, op) &&
-             !has_unfinished_base(sim, op) && !losses_may_be_lost(sim, op->key_index))
+             !has_unfinished_base(sim, op) && !floors_have_passed(sim, op) && !losses_may_be_lost(sim, op->key_index))
         accuse(sim, "outcome", op->key_index, op->sent.last, "has an unknown outcome, without a cause");
 }
 
@@ -356,7 +366,8 @@ static void check_unknown(struct sim *sim, const struct sim_op *op)
 static void check_plain(struct sim *sim, const struct sim_op *op)
 {
     const struct version_chain *chain = &sim->keys[op->key_index].chain;
-    if (chain->count > 0 &&
+    const bool may_be_dropped = !tag_is_zero(floors_tombstone(sim, op->key_index, op->tag, floors_last(sim, op)));
+    if (chain->count > 0 && !may_be_dropped &&
         (facts_of(sim, op->key_index, chain->versions[0])->is_decided || tag_compare(op->tag, chain->versions[0]) > 0))
         accuse(sim, "D2", op->key_index, op->tag, "was reported, but the switch has dropped it");
 }

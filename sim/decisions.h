@@ -25,6 +25,7 @@ struct tag_facts {
     /* As a version. */
     uint32_t op_index; /* the write */
     struct tag prior;  /* the base of a conditional write; else the last version of another handle, or the root */
+    struct tag floor;  /* if it was built on an absent key: the version before it is a tombstone below this */
     bool is_decided;   /* it was written in a decided configuration */
     bool is_over_lost; /* it was written over a lost value, and so was built on none */
     bool has_effect;   /* it was chosen, or a version that was built on it */

@@ -5,6 +5,7 @@
 #include "sim/inside.h"
 
 #include "core/ablation.h"
+#include "sim/floors.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -274,7 +275,7 @@ void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint
 
 static void check_order(struct sim *sim, const struct sim_op *op)
 {
-    const int order = tag_compare(op->tag, op->floor);
+    const int order = tag_compare(floors_resolve(sim, op, op->tag), op->floor);
     if (order > 0 || (order == 0 && !op_is_write(op->kind)))
         return;
     broken(sim, op->is_decided ? "D3" : "I5",
@@ -303,7 +304,8 @@ struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index
 static bool has_quorum(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag)
 {
     if (decisions_apply(sim, number))
-        return tag_compare(decisions_chosen(sim, number, key_index), tag) >= 0;
+        return tag_compare(decisions_chosen(sim, number, key_index), tag) >= 0 ||
+               floors_may_drop(sim, number, key_index, tag);
     const struct code code = sim->configs[number]->config.code;
     const struct voters holders = watch_holders(sim, number, key_index, tag);
     struct voters others = voters_minus(voters_all(code.n), holders);
@@ -450,12 +452,14 @@ void watch_base(struct sim *sim, const struct sim_op *op)
     const char *key = sim->keys[op->key_index].text;
     if (!op->has_base)
         return;
-    if (op->error == AREG_OK && tag_compare(op->base, op->floor) < 0)
+    const struct tag base = tag_is_zero(op->base) ? floors_last(sim, op) : op->base;
+    if (op->error == AREG_OK && tag_compare(floors_resolve(sim, op, base), op->floor) < 0)
         broken(sim, "base",
                "%s: a conditional write succeeded with base " TAG_FORMAT ", but tag " TAG_FORMAT
                " had completed before it began",
                key, TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->floor));
-    if (op->error == AREG_ESTALE && (tag_equal(op->tag, op->base) || tag_compare(op->tag, op->floor) < 0))
+    if (op->error == AREG_ESTALE &&
+        (tag_equal(op->tag, op->base) || tag_compare(floors_resolve(sim, op, op->tag), op->floor) < 0))
         broken(sim, "base", "%s: a conditional write with base " TAG_FORMAT " was wrongly refused with tag " TAG_FORMAT,
                key, TAG_ARGUMENTS(op->base), TAG_ARGUMENTS(op->tag));
 }
@@ -466,8 +470,12 @@ void watch_end(struct sim *sim, const struct sim_op *op)
 {
     struct sim_key *key = &sim->keys[op->key_index];
     check_order(sim, op);
-    if (tag_is_zero(op->tag))
+    if (tag_is_floor(op->tag)) {
+        if (op->error == AREG_OK)
+            broken(sim, "value", "%s has a value under a floor tag", key->text);
+        key->completed = tag_max(key->completed, floors_resolve(sim, op, op->tag));
         return;
+    }
     check_value(sim, op);
     check_quorum(sim, op);
     struct named *named = names_find(&sim->names, op->key_index, op->tag);

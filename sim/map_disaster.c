@@ -5,6 +5,7 @@
 #include "core/lineage.h"
 #include "reconfig/plan/map_edit.h"
 #include "server/dap/serial.h"
+#include "sim/floors.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>
@@ -31,7 +32,8 @@ static bool can_decode(struct sim *sim, uint32_t number, uint32_t key_index, str
             if (tag_compare(lineage_version(stored->entry.lineage, stored->entry.tag), completed) >= 0)
                 voters_add(&holders, i);
     }
-    return voters_count(voters_common(holders, members)) >= config->config.code.k;
+    return voters_count(voters_common(holders, members)) >= config->config.code.k ||
+           floors_may_drop(sim, number, key_index, completed);
 }
 
 /* Whether a rescue can still save every register of the configuration if this host is lost, too. */

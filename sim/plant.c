@@ -88,7 +88,7 @@ static const struct plant_info plants[] = {
     [PLANT_DROP_OLD_BASE] = {"drop-old-base", "the tag in the predecessor does not match the floor tag",
                              .scenario = "scenario", .needs_decided = true},
     [PLANT_LOG_TRUSTS_FLOOR] = {"log-trusts-floor", "an append takes another floor tag for a change of the head",
-                                .scenario = "scenario", .needs_decided = true},
+                                .scenario = "schedule", .needs_decided = true},
     [PLANT_READER_WRITES_BACK] = {"reader-writes-back", "a reader writes back by itself, which hosts deny",
                                   .needs_roles = true},
     [PLANT_READER_UNSETTLED] = {"reader-unsettled", "a reader returns an incomplete value without a SETTLE",

@@ -1,5 +1,6 @@
 #include "sim/repairs.h"
 
+#include "sim/floors.h"
 #include "sim/inside.h"
 
 /* Several scrubs and routine surveys, with a clock at half speed. */
@@ -73,7 +74,7 @@ static bool is_whole(struct sim *sim, uint32_t number, uint32_t key_index, unsig
             *member = (unsigned)__builtin_ctz(members.bits);
         }
     }
-    return tag_is_zero(completed);
+    return tag_is_zero(completed) || floors_may_drop(sim, number, key_index, completed);
 }
 
 void repairs_await(struct sim *sim)

@@ -1,6 +1,7 @@
 /*
  * The clients' workload: random operations on a few registers, with unique values, and the record of their outcomes.
  */
+#include "sim/floors.h"
 #include "sim/inside.h"
 
 #include "codec/checksum.h"
@@ -112,7 +113,7 @@ static enum client_op_kind draw_kind(struct sim *sim)
     const uint64_t dice = random_below(&sim->random, 100);
     if (dice < 45)
         return CLIENT_GET;
-    if (dice < 86)
+    if (dice < (sim->options.is_transactional ? 70 : 86))
         return CLIENT_PUT;
     if (dice < 92)
         return CLIENT_DEL;
@@ -147,6 +148,14 @@ static struct tag draw_base(struct sim *sim, uint32_t key_index)
         const struct sim_op *op = &sim->ops[random_below(&sim->random, sim->op_count)];
         if (op->key_index == key_index)
             return op->tag;
+    }
+    for (uint32_t i = sim->op_count; i-- > 0 && sim->options.is_transactional;) {
+        const struct sim_op *op = &sim->ops[i];
+        if (op->key_index != key_index || tag_is_zero(op->tag))
+            continue;
+        if (tag_is_floor(op->tag))
+            return op->tag;
+        break;
     }
     return sim->keys[key_index].completed;
 }
@@ -257,7 +266,7 @@ static void note_decided(struct sim *sim, const struct sim_op *op)
         workload_count(&sim->report->decided.conditional, op->error);
     /* A refusal reports a version, as a read does. */
     if (op->error == AREG_ESTALE)
-        key->completed = tag_max(key->completed, op->tag);
+        key->completed = tag_max(key->completed, floors_resolve(sim, op, op->tag));
 }
 
 void workload_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
@@ -290,6 +299,7 @@ void workload_done(struct sim *sim, uint32_t client_index, const struct client_d
     watch_turn(sim, op);
     watch_base(sim, op);
     decisions_ended(sim, op);
+    floors_watch_shown(sim, op);
     if (op->is_decided)
         note_decided(sim, op);
     CHECK(done->piece_count == 0 || (op->kind == CLIENT_GET && done->error == AREG_OK));

@@ -112,6 +112,7 @@ static void write_next(struct machine *machine, enum client_op_kind kind)
                                  .value = machine->next,
                                  .is_conditional = true,
                                  .expected_tag = machine->read_tag,
+                                 .is_zero_exact = true, /* or a token could be given out twice */
                                  .deadline_ns = machine->is_canceled ? 0 : machine->wait_end_ns};
     machine->step.needs_turn = true;
     machine_submit(machine, op, after_write);

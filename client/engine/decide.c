@@ -92,6 +92,61 @@ static struct tag own_visible_tag(const struct operation *operation, struct tag 
     return operation->write.is_renewal ? operation->write.expected_tag : version;
 }
 
+/* Whether the register is empty, or could be: a change may drop its tombstone (protocol.md, "Compaction"). */
+static bool is_absent_below(const struct operation *operation, struct tag floor)
+{
+    return !operation->carried.view ||
+           (!has_found_value(operation) && tag_compare(found_version(operation), floor) < 0);
+}
+
+/* The floor of the configuration that the operation has reached. */
+static struct tag floor_here(const struct operation *operation)
+{
+    return config_floor(&operation->decision.view->config);
+}
+
+/* Any version below this may have been dropped. While a change is pending, its predecessor still has them all. */
+static struct tag floor_of_dropped(const struct operation *operation)
+{
+    const struct view *parent = operation->decision.parent;
+    return parent ? config_floor(&parent->config) : floor_here(operation);
+}
+
+/* The visible tag, or the floor tag of an absent key. */
+static struct tag shown_tag(const struct operation *operation)
+{
+    if (!is_absent_below(operation, floor_here(operation)))
+        return found_visible_tag(operation);
+    return PLANTED(PLANT_DROP_TAG_ZERO) ? TAG_ZERO : floor_here(operation);
+}
+
+static struct tag found_horizon(const struct operation *operation)
+{
+    if (operation->carried.view || PLANTED(PLANT_DROP_NO_HORIZON))
+        return lineage_horizon(found_lineage(operation));
+    return PLANTED(PLANT_DROP_HORIZON_EARLY) ? floor_here(operation) : floor_of_dropped(operation);
+}
+
+/* Whether the register has had no value since it showed this floor tag. */
+static bool matches_floor(const struct operation *operation, struct tag tag)
+{
+    const bool is_known = tag_equal(tag, floor_here(operation)) ||
+                          (tag_equal(tag, floor_of_dropped(operation)) && !PLANTED(PLANT_DROP_OLD_BASE));
+    return is_known && is_absent_below(operation, tag);
+}
+
+static bool matches_base(const struct operation *operation)
+{
+    const struct tag base = operation->write.expected_tag;
+    const struct tag base_floor = operation->decision.base_floor;
+    if (!operation->carried.view && !tag_is_zero(base_floor) && matches_floor(operation, base_floor))
+        return true;
+    if (!tag_is_floor(base))
+        return tag_equal(found_visible_tag(operation), base);
+    return matches_floor(operation,
+                         tag_is_zero(base) && !operation->write.is_zero_exact ? floor_here(operation) : base);
+}
+
 /* What the handle's last operation on this key has found; zero: unknown. */
 static struct seen_tag last_seen(const struct client *client, const struct operation *operation)
 {
@@ -193,7 +248,8 @@ static uint64_t patience_for(uint64_t put_ns)
 /* The longer an operation has paused, the further the others have advanced, and the larger its step must be. */
 static void raise_ballot(struct client *client, struct decision *decision)
 {
-    const struct tag largest = tag_max(tag_max(decision->promised, decision->newest), decision->ballot);
+    const struct tag floor = PLANTED(PLANT_DROP_LOW_BALLOT) ? TAG_ZERO : config_floor(&decision->view->config);
+    const struct tag largest = tag_max(tag_max(decision->promised, decision->newest), tag_max(decision->ballot, floor));
     const uint64_t step = 1 + random_below(&client->random, (uint64_t)BALLOT_STEP_MAX << 2 * doublings_of(decision));
     if (decision->ballot.w == 0) {
         if (tag_source_is_spent(&client->tags))
@@ -272,7 +328,7 @@ static void put(struct client *client, struct operation *operation, struct tag t
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
-/* Put the write's own value on top of the found one. Its version changes only if the value below it has changed. */
+/* Put the write's own value on top of the found one. Its version changes only with the value below it, or the floor. */
 static void put_own(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
@@ -283,7 +339,9 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         operation_give_up(client, operation, error);
         return;
     }
-    if (tag_is_zero(attempts->first) || decision->is_lost || !tag_equal(attempts->parent, found_version(operation))) {
+    const bool is_old = tag_compare(attempts->version, floor_here(operation)) < 0 && !PLANTED(PLANT_DROP_OLD_VERSION);
+    if (tag_is_zero(attempts->first) || decision->is_lost || is_old ||
+        !tag_equal(attempts->parent, found_version(operation))) {
         attempts->version = decision->ballot;
         attempts->parent = found_version(operation);
         /* With two versions under way, AREG_EMAYBE can name neither. */
@@ -296,6 +354,11 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
     operation->outcome.value_bytes = value.entry.value_bytes;
     if (decision->is_lost)
         lineage_init_over_lost(&value.lineage, attempts->version);
+    else if (!operation->carried.view)
+        lineage_init_first(&value.lineage,
+                           tag_compare(found_horizon(operation), attempts->version) < 0 ? found_horizon(operation)
+                                                                                        : TAG_ZERO,
+                           attempts->version);
     else
         lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
     lineage_add_attributes(&value.lineage, &(struct attributes){.visible_tag = own_visible_tag(operation, TAG_ZERO),
@@ -321,7 +384,7 @@ static void finish(struct client *client, struct operation *operation, struct ta
         (struct seen_tag){hash, found_tag(operation), found_visible_tag(operation)};
     if (carried->view && carried->is_complete)
         confirm_later(client, carried->view, operation->key, found_tag(operation), carried->unconfirmed, now_ns);
-    operation->outcome.tag = tag_is_zero(applied) ? found_visible_tag(operation) : own_visible_tag(operation, applied);
+    operation->outcome.tag = tag_is_zero(applied) ? shown_tag(operation) : own_visible_tag(operation, applied);
     if (operation_is_write(operation)) {
         operation_end(client, operation, tag_is_zero(applied) ? AREG_ESTALE : AREG_OK);
     } else if (operation->kind == CLIENT_MOVE) {
@@ -405,8 +468,13 @@ static struct tag applied_version(const struct operation *operation)
 /* Whether the lineage may have dropped a version of this write. */
 static bool is_forgotten(const struct operation *operation)
 {
-    const struct tag first = operation->decision.attempts.first;
-    return !tag_is_zero(first) && tag_compare(first, lineage_horizon(found_lineage(operation))) <= 0;
+    const struct attempts *attempts = &operation->decision.attempts;
+    /* A root that was dropped with its tombstone may have covered the plain write. */
+    const bool misses_root = !tag_is_zero(attempts->plain) && operation->decision.view->config.is_transactional &&
+                             tag_is_zero(lineage_root(found_lineage(operation)));
+    if (misses_root && tag_compare(attempts->plain, found_horizon(operation)) <= 0)
+        return true;
+    return !tag_is_zero(attempts->first) && tag_compare(attempts->first, found_horizon(operation)) <= 0;
 }
 
 /*
@@ -431,9 +499,12 @@ static void choose_step(struct client *client, struct operation *operation, uint
     const bool has_open_put = is_write && operation->write.may_have_effect && tag_is_zero(applied);
     decision->will_write = is_write && tag_is_zero(applied) &&
                            (!operation->write.is_conditional || PLANTED(PLANT_BASE_IGNORED) ||
-                            (operation->write.is_renewal || operation->write.is_expiry
-                                 ? meets_timed_base(operation)
-                                 : tag_equal(found_visible_tag(operation), operation->write.expected_tag)));
+                            (operation->write.is_renewal || operation->write.is_expiry ? meets_timed_base(operation)
+                                                                                       : matches_base(operation)));
+    /* The change may end, and drop what the base has matched, before the write does. */
+    if (decision->will_write && is_absent_below(operation, floor_here(operation)) &&
+        (!carried->view || carried->is_complete))
+        decision->base_floor = floor_here(operation);
     const bool is_hasty = is_write ? PLANTED(PLANT_CAS_HASTY) && !tag_is_zero(applied)
                                    : PLANTED(PLANT_CAS_NO_FINISH) && operation->kind != CLIENT_MOVE;
     if (lineage_attributes(found_lineage(operation)).has_unknown) {
@@ -511,7 +582,7 @@ static void keep_lost(struct operation *operation)
 {
     struct decision *decision = &operation->decision;
     const struct ask *ask = &operation->ask;
-    decision->newest = tag_max(decision->newest, ask_newest_known(ask));
+    decision->newest = tag_max(tag_max(decision->newest, floor_here(operation)), ask_newest_known(ask));
     if (!excuse_meets_all_writes(ask) && !decision->has_leapt) {
         decision->newest.z += BLIND_LEAP_Z;
         decision->has_leapt = true;

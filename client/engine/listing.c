@@ -9,6 +9,7 @@
 
 #include "codec/checksum.h"
 #include "core/check.h"
+#include "core/floor.h"
 #include "core/key.h"
 #include "core/plant.h"
 
@@ -29,6 +30,7 @@ struct merging {
     bool shows_deleted;
     uint32_t key_count_max;
     uint32_t parts;
+    struct tag floor;         /* confirmed tombstones below it are left out */
     const struct view *coded; /* the configuration whose fragments are decoded; NULL: no values are wanted */
     struct voters near;       /* members whose fragments have crossed no network */
     uint8_t value[LISTED_VALUE_BYTES_MAX];
@@ -86,6 +88,23 @@ static struct listed_key newest_of(struct merging *merging, const struct page_cu
     }
     /* The corrupt record may have had the newest tag. */
     return has_corrupt && merging->shows_deleted ? (struct listed_key){.key = newest->current.key} : newest->current;
+}
+
+/* Whether the transfer leaves this register out (docs/internals/protocol.md, "Compaction"). */
+static bool is_dropped(const struct merging *merging, const struct listed_key *newest)
+{
+    if (!newest->is_tombstone || tag_compare(newest->tag, merging->floor) >= 0)
+        return false;
+    unsigned listing_count = 0;
+    for (unsigned i = 0; i < merging->cursor_count; i++) {
+        const struct page_cursor *cursor = &merging->cursors[i];
+        if (!cursor->is_smallest || !tag_equal(listed_stored_tag(&cursor->current), listed_stored_tag(newest)))
+            continue;
+        if (cursor->current.is_confirmed)
+            return true;
+        listing_count++;
+    }
+    return PLANTED(PLANT_DROP_UNCONFIRMED) || (PLANTED(PLANT_DROP_LISTED) && listing_count == merging->cursor_count);
 }
 
 static bool is_fragment_of(const struct listed_key *listed, const struct listed_key *newest, unsigned k)
@@ -162,8 +181,8 @@ static enum areg_error merge(struct merging *merging, struct client_done *outcom
         if (smallest < 0)
             break;
         struct listed_key merged = newest_of(merging, &merging->cursors[smallest]);
-        const bool is_shown =
-            (merging->shows_deleted || !merged.is_tombstone) && key_is_in_parts(merged.key, merging->parts);
+        const bool is_shown = (merging->shows_deleted || !merged.is_tombstone) &&
+                              key_is_in_parts(merged.key, merging->parts) && !is_dropped(merging, &merged);
         merged.has_content = merged.has_content && is_shown && merging->coded && decode_newest(merging, &merged);
         merged.content = slice_borrow(merging->value, merged.has_content ? merged.value_bytes : 0);
         if (is_shown && (count == merging->key_count_max || !key_page_put(&page, &merged))) {
@@ -238,6 +257,8 @@ enum areg_error listing_merge_parts(struct operation *operation, unsigned page_c
     struct merging merging = {.shows_deleted = true,
                               .key_count_max = asked->key_count_max,
                               .parts = asked->parts,
+                              .floor = has_votes && !operation->has_order ? config_floor(&operation->target->config)
+                                                                          : TAG_ZERO,
                               .coded = asked->wants_values && has_votes ? operation->source : NULL,
                               .near = operation->list.near};
     return merge_pages(&merging, operation->list.pages, page_count, &operation->outcome);

@@ -9,6 +9,7 @@ enum step {
     STEP_EXCUSE,      /* tell them not to wait for the others */
     STEP_LOOK,        /* for the end of the sequence */
     STEP_LOOK_BEYOND, /* the goal is to look or to link, and something is pending: is it finalized by now? */
+    STEP_SCAN,        /* for the largest version of a tombstone */
     STEP_GREET,
     STEP_JOIN,
     STEP_PREPARE,
@@ -44,6 +45,11 @@ struct reconfiguration {
     unsigned refusal_count;
     struct config_question question;
 
+    struct list_keys scanned; /* the next page; `after` is counted */
+    bool is_scanned;
+    uint64_t tombstone_z; /* the largest that the scan has found */
+    uint64_t finalize_ns; /* the target is not finalized before this time */
+
     bool is_rescue;
     struct rescue rescue;
     struct rescue_order order;  /* what the roll calls have found; without `earlier` */
@@ -57,6 +63,13 @@ static inline bool is_own(const struct reconfiguration *reconfiguration)
     return reconfiguration->own && reconfiguration->target &&
            config_id_equal(reconfiguration->own->config.id, reconfiguration->target->config.id);
 }
+
+/** Whether another page of keys has to be scanned before the floor is chosen. */
+bool floor_needs_scan(const struct reconfiguration *reconfiguration);
+/** Take the result of a STEP_SCAN. A failure only ends the scan. */
+void floor_keep_scanned(struct operation *operation);
+/** The `floor_z` of the wanted configuration. */
+uint64_t floor_choose(const struct reconfiguration *reconfiguration);
 
 /** End the operation. Its outcome always names the end of the sequence, as far as it is known. */
 void reconfigure_end(struct client *client, struct operation *operation, enum areg_error error);

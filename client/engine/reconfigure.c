@@ -12,6 +12,7 @@
  * A rescue has a ROLL_CALL and an EXCUSE before LOOK, and again after it has installed another admin's change
  * (docs/internals/protocol.md, "Rescue"). If that one has lost its quorum, it goes on with GREET, JOIN and TRANSFER.
  * A founding goes from LOOK to PREPARE, and ends after ACCEPT (docs/internals/map.md, "Founding").
+ * A change that only compacts has a SCAN for each page of keys before GREET.
  * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
  */
 #include "client/engine/reconfiguration.h"
@@ -27,7 +28,7 @@
 
 typedef void step_fn(struct client *client, struct operation *operation, uint64_t now_ns);
 static step_fn after_look, join, after_join, propose, install_accepted, after_empty_vote;
-static step_fn after_roll_call, read_next, after_pending_roll_call, greet;
+static step_fn after_roll_call, read_next, after_pending_roll_call, scan, greet;
 static step_fn after_install, transfer, after_transfer, finalize_current, finalize_target, finish;
 
 /*
@@ -44,6 +45,7 @@ static const struct {
     [STEP_EXCUSE] = {ASK_ROLL_CALL, CURRENT, read_next, RECONFIGURE_LOOKING},
     [STEP_LOOK] = {ASK_READ_CONFIG, CURRENT, after_look, RECONFIGURE_LOOKING},
     [STEP_LOOK_BEYOND] = {ASK_READ_CONFIG, TARGET, after_look, RECONFIGURE_LOOKING},
+    [STEP_SCAN] = {ASK_LIST_KEYS, CURRENT, scan, RECONFIGURE_LOOKING},
     [STEP_GREET] = {ASK_GREET, TARGET, join, RECONFIGURE_GREETING},
     [STEP_JOIN] = {ASK_JOIN, TARGET, after_join, RECONFIGURE_JOINING},
     [STEP_PREPARE] = {ASK_PREPARE, CURRENT, propose, RECONFIGURE_PROPOSING},
@@ -66,12 +68,16 @@ enum { PROPOSE_DOUBLINGS_MAX = 10 };
  * are down. */
 #define LOOK_BEYOND_NS UINT64_C(1000000000)
 
+/* A write that has begun before a compaction gets this long to learn its outcome from the predecessor. */
+#define PENDING_NS_MIN UINT64_C(1000000000)
+
 enum areg_error reconfigure_submit(struct operation *operation, const struct client_op *op, uint64_t now_ns)
 {
     struct reconfiguration *made = operation->reconfiguration = calloc(1, sizeof *made);
     if (!made)
         return AREG_ENOMEM;
     made->goal = op->goal;
+    made->scanned.key_count_max = KEY_PAGE_COUNT_MAX;
     if (op->goal == RECONFIGURE_CHANGE)
         made->wanted = *op->wanted;
     for (unsigned i = 0; i < made->wanted.member_count; i++)
@@ -87,21 +93,6 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
     made->pace = (struct transfer){0, op->sets_pace || op->bytes_per_s > 0, op->is_paused, op->bytes_per_s};
     made->patience_ns = op->deadline_ns == UINT64_MAX ? UINT64_MAX : op->deadline_ns - now_ns;
     return AREG_OK;
-}
-
-void reconfigure_release(struct operation *operation)
-{
-    struct reconfiguration *reconfiguration = operation->reconfiguration;
-    if (operation->kind != CLIENT_RECONFIGURE || !reconfiguration)
-        return;
-    view_unref(reconfiguration->current);
-    view_unref(reconfiguration->target);
-    view_unref(reconfiguration->own);
-    view_unref(reconfiguration->earlier);
-    slice_unref(&reconfiguration->encoded_order);
-    slice_unref(&reconfiguration->founding);
-    free(reconfiguration);
-    operation->reconfiguration = NULL;
 }
 
 /* ---------------------------------------------------------------- a step */
@@ -137,6 +128,7 @@ static void begin(struct client *client, struct operation *operation, enum step 
         [CURRENT] = reconfiguration->current, [TARGET] = reconfiguration->target, [EARLIER] = reconfiguration->earlier};
     struct view *asked = views[steps[step].asked];
     reconfiguration->step = step;
+    operation->again_ns = UINT64_MAX;
     if (!asked) {
         reconfigure_give_up(client, operation, AREG_ENOMEM);
         return;
@@ -153,7 +145,9 @@ static void begin(struct client *client, struct operation *operation, enum step 
     reconfiguration->question.map_serial = reconfiguration->map_serial;
     reconfiguration->question.needs_maps = reconfiguration->map_serial > 0;
     const enum areg_error error =
-        config_ask_begin(&operation->ask, &options, steps[step].question, &reconfiguration->question, now_ns);
+        step == STEP_SCAN
+            ? ask_begin_list_keys(&operation->ask, &options, &reconfiguration->scanned, now_ns)
+            : config_ask_begin(&operation->ask, &options, steps[step].question, &reconfiguration->question, now_ns);
     /* The successor to be linked may be stored by a single member, which need not be among the first to answer. */
     if (reconfiguration->goal == RECONFIGURE_LINK && steps[step].question == ASK_READ_CONFIG)
         operation->ask.patience_ns = ASK_PATIENCE_NS;
@@ -249,6 +243,7 @@ static struct view *make_target(struct client *client, struct operation *operati
     wanted->shard = operation->shard;
     wanted->index = reconfiguration->current->config.index + 1;
     wanted->parent = reconfiguration->current->config.id;
+    wanted->floor_z = floor_choose(reconfiguration);
     for (unsigned i = 0; i < wanted->member_count; i++)
         wanted->members[i].incarnation = incarnations ? incarnations[i] : 0;
     uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
@@ -273,6 +268,14 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
     reconfiguration->question.cluster = client->cluster->digest;
     view_set(&reconfiguration->target, make_target(client, operation, NULL));
     begin(client, operation, STEP_GREET, now_ns);
+}
+
+static void scan(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (floor_needs_scan(operation->reconfiguration))
+        begin(client, operation, STEP_SCAN, now_ns);
+    else
+        greet(client, operation, now_ns);
 }
 
 /* Ask all new members to record their membership. */
@@ -301,7 +304,6 @@ static void prepare(struct client *client, struct operation *operation, uint64_t
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     struct config_question *question = &reconfiguration->question;
-    operation->again_ns = UINT64_MAX;
     /* Larger than all ballots that members have named; a proposer never uses a ballot twice. */
     reconfiguration->ballot.round = u64_max(reconfiguration->ballot.round, question->promised.round);
     reconfiguration->ballot.round++;
@@ -441,6 +443,7 @@ static void transfer(struct client *client, struct operation *operation, uint64_
         .is_paused = reconfiguration->pace.is_paused,
         .bytes_per_s = reconfiguration->pace.bytes_per_s,
     };
+    reconfiguration->finalize_ns = reconfiguration->target->config.is_transactional ? now_ns + PENDING_NS_MIN : 0;
     begin(client, operation, STEP_TRANSFER, now_ns);
 }
 
@@ -459,6 +462,12 @@ static void after_install(struct client *client, struct operation *operation, ui
 
 static void after_transfer(struct client *client, struct operation *operation, uint64_t now_ns)
 {
+    if (now_ns < operation->reconfiguration->finalize_ns) {
+        operation->again_ns = operation->reconfiguration->finalize_ns;
+        extend(operation, operation->again_ns);
+        operation_settle(client, operation);
+        return;
+    }
     begin_with_target(client, operation,
                       operation->reconfiguration->earlier ? STEP_FINALIZE_EARLIER : STEP_FINALIZE_CURRENT, now_ns);
 }
@@ -586,7 +595,7 @@ static void after_look(struct client *client, struct operation *operation, uint6
     else if (reconfiguration->goal == RECONFIGURE_FINISH || reconfiguration->goal == RECONFIGURE_FOUND)
         prepare(client, operation, now_ns);
     else if (config_id_equal(current->id, reconfiguration->expected))
-        greet(client, operation, now_ns);
+        scan(client, operation, now_ns);
     else
         reconfigure_end_stale(client, operation);
 }
@@ -713,8 +722,10 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     const struct ask *ask = &operation->ask;
     if (!ask->config) {
-        /* Between two attempts, or held. */
-        if (now_ns >= operation->again_ns)
+        /* Between two attempts, held, or before the finalization. */
+        if (reconfiguration->step == STEP_TRANSFER)
+            after_transfer(client, operation, now_ns);
+        else if (now_ns >= operation->again_ns)
             prepare(client, operation, now_ns);
         else
             operation_settle(client, operation);
@@ -728,11 +739,13 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
         reconfigure_end(client, operation, AREG_EINVAL);
         return;
     }
+    if (reconfiguration->step == STEP_SCAN && ask->state != ASK_WAITING)
+        floor_keep_scanned(operation);
     if (ask->state == ASK_WAITING) {
         if (reconfiguration->step == STEP_TRANSFER)
             extend_while_heard(operation);
         operation_settle(client, operation);
-    } else if (ask->state == ASK_FAILED) {
+    } else if (ask->state == ASK_FAILED && reconfiguration->step != STEP_SCAN) {
         after_failure(client, operation, now_ns);
     } else {
         operation_close_ask(client, operation);

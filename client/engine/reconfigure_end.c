@@ -2,6 +2,23 @@
 #include "client/engine/reconfiguration.h"
 
 #include <stdio.h>
+#include <stdlib.h>
+
+void reconfigure_release(struct operation *operation)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (operation->kind != CLIENT_RECONFIGURE || !reconfiguration)
+        return;
+    view_unref(reconfiguration->current);
+    view_unref(reconfiguration->target);
+    view_unref(reconfiguration->own);
+    view_unref(reconfiguration->earlier);
+    slice_unref(&reconfiguration->encoded_order);
+    slice_unref(&reconfiguration->founding);
+    slice_unref(&reconfiguration->scanned.after);
+    free(reconfiguration);
+    operation->reconfiguration = NULL;
+}
 
 void reconfigure_end(struct client *client, struct operation *operation, enum areg_error error)
 {

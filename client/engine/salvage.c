@@ -6,6 +6,7 @@
 
 #include "client/dap/excuse.h"
 #include "codec/checksum.h"
+#include "core/floor.h"
 #include "core/plant.h"
 
 /*
@@ -48,7 +49,7 @@ struct view *salvage_keep(struct operation *operation)
 {
     struct ask *ask = &operation->ask;
     struct carried *carried = &operation->carried;
-    struct tag newest = ask_newest_known(ask);
+    struct tag newest = tag_max(ask_newest_known(ask), config_floor(ask->config));
     if (ask->state == ASK_FAILED && !excuse_meets_all_writes(ask) && !operation->order.is_forced)
         newest.z += BLIND_LEAP_Z;
     operation->move.newest = tag_max(operation->move.newest, newest);

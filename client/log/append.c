@@ -8,6 +8,8 @@
 #include "client/log/machine.h"
 
 #include "core/check.h"
+#include "core/floor.h"
+#include "core/plant.h"
 #include "core/random.h"
 
 static struct log_entry entry_of(const struct log_op *op, size_t index)
@@ -93,6 +95,9 @@ static bool settle_last_put(struct log_op *op)
     /* On the same base, the put is repeated: at most one of the two takes effect (D2). */
     if (!op->may_have_effect || tag_equal(op->head_tag, op->append.put_base))
         return true;
+    /* A floor tag changes with each configuration, and does not rule out the put. */
+    if (tag_is_floor(op->head_tag) && !PLANTED(PLANT_LOG_TRUSTS_FLOOR))
+        return true;
     if (position <= op->missing) {
         log_fail(op, AREG_EMAYBE, "the log was trimmed before this append could learn its outcome");
         return false;
@@ -142,7 +147,7 @@ static void after_rival_seal(struct log_op *op, const struct log_outcome *outcom
                            op->head.entries)) {
         op->append.sealed_count = op->head.header.number + 1;
         log_append_advance(op);
-    } else if (outcome->error == AREG_ENOTFOUND && tag_is_zero(outcome->tag)) {
+    } else if (outcome->error == AREG_ENOTFOUND && tag_is_floor(outcome->tag)) {
         log_retry(op);
     } else {
         op->append.taken_count = op->head.header.number + 1;

@@ -5,6 +5,7 @@
 #include "codec/checksum.h"
 #include "codec/codec.h"
 #include "core/ablation.h"
+#include "core/floor.h"
 #include "core/lineage.h"
 #include "server/dap/claim.h"
 #include "server/store/record.h"
@@ -136,6 +137,20 @@ static bool find_in_predecessor(const struct seat *seat, struct slice key, struc
     return true;
 }
 
+/* Whether the host has this code in the predecessor, too. Its use of space then grows only until the change ends. */
+static bool is_compacting(const struct seat *seat)
+{
+    uint32_t slot;
+    struct link link;
+    struct slice descriptor;
+    struct config parent;
+    return seat->config->is_transactional && store_config_find(seat->txn, seat->config->parent, &slot) == AREG_OK &&
+           store_link_get(seat->txn, slot, &link) == AREG_OK && link.status == LINK_PENDING &&
+           store_config_next(seat->txn, &slot, &descriptor) == AREG_OK &&
+           config_decode(descriptor, &parent) == AREG_OK && parent.code.k == seat->config->code.k &&
+           config_member_index(&parent, &seat->config->members[seat->member_index].id) >= 0;
+}
+
 enum store_room list_room_for_version(const struct seat *seat, struct slice key, const struct stored_register *held,
                                       struct tag version, uint64_t fragment_bytes)
 {
@@ -143,9 +158,14 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
     const enum store_room room = store_room_for(seat->txn, held, fragment_bytes);
     if (room < STORE_ROOM_TO_REPLACE && seat->may_exceed_quota && store_has_disk_room(seat->txn, fragment_bytes))
         return STORE_ROOM_TO_REPLACE;
-    /* The transfer puts the predecessor's versions. It must stay within quota and reserve. */
-    if (room >= STORE_ROOM_TO_REPLACE || !seat->config->is_decided || !find_in_predecessor(seat, key, &former) ||
-        tag_compare(version, list_newest(&former)) <= 0)
+    if (room >= STORE_ROOM_TO_REPLACE || !seat->config->is_decided)
+        return room;
+    /* The transfer puts the predecessor's versions. Only a compaction may exceed quota and reserve for them. */
+    const bool has_former = find_in_predecessor(seat, key, &former);
+    if (tag_compare(version, tag_max(has_former ? list_newest(&former) : TAG_ZERO, config_floor(seat->config))) <= 0)
+        return is_compacting(seat) && store_has_room_to_compact(seat->txn, fragment_bytes) ? STORE_ROOM_TO_REPLACE
+                                                                                           : room;
+    if (!has_former)
         return room;
     return store_room_for(seat->txn, &former, fragment_bytes) == STORE_ROOM_TO_REPLACE ? STORE_ROOM_TO_REPLACE : room;
 }

@@ -11,6 +11,7 @@ struct key_listing {
     struct bytes_writer page;
     uint32_t scanned_count;
     uint32_t listed_count;
+    bool shows_confirmed;
     bool is_ended; /* the page takes no more keys */
     bool has_more;
 };
@@ -46,6 +47,8 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
         listed.tag = lineage_visible_tag(newest->lineage, newest->tag);
         listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
         listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
+        listed.is_confirmed =
+            listing->shows_confirmed && listed.is_tombstone && tag_equal(found->confirmed, newest->tag);
         listed.has_size = asked->wants_sizes;
         listed.value_bytes = newest->value_bytes;
         if (asked->wants_values)
@@ -57,13 +60,23 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
     return !listing->has_more;
 }
 
+/* Only these workers drop tombstones. Those of former releases would reject a page that shows confirmations. */
+static bool is_for_compaction(const struct list_keys *asked, const struct link *next)
+{
+    struct config successor;
+    return asked->parts != 0 && next->status == LINK_PENDING &&
+           config_decode(next->descriptor, &successor) == AREG_OK && successor.is_transactional;
+}
+
 enum areg_error pages_answer(const struct seat *seat, const struct list_keys *asked, struct reply *reply)
 {
     struct buffer *room = buffer_create(KEY_PAGE_BYTES_MAX);
     if (!room)
         return AREG_ENOMEM;
-    struct key_listing listing = {
-        .seat = seat, .asked = asked, .page = bytes_writer_on(buffer_at(room), KEY_PAGE_BYTES_MAX)};
+    struct key_listing listing = {.seat = seat,
+                                  .asked = asked,
+                                  .shows_confirmed = is_for_compaction(asked, &reply->next),
+                                  .page = bytes_writer_on(buffer_at(room), KEY_PAGE_BYTES_MAX)};
     const enum areg_error error = store_register_list(seat->txn, seat->slot, asked->prefix, asked->after, list_one_key,
                                                       &listing, &reply->keys.has_gap);
     if (error != AREG_OK && error != AREG_ENOTFOUND) {

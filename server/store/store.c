@@ -369,6 +369,16 @@ bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes)
     return free_bytes > 0 && free_bytes >= more_bytes;
 }
 
+bool store_has_room_to_compact(struct store_txn *txn, uint64_t more_bytes)
+{
+    struct usage usage;
+    if (txn->store->backend->usage(txn, &usage) != AREG_OK)
+        return false;
+    usage.used_bytes = 0;
+    usage.disk_free_bytes += u64_max(atomic_load(&txn->store->reserve_bytes), RESERVE_BYTES_MIN) / 2;
+    return usage_has_room(txn->store, &usage, u64_max(more_bytes, 1));
+}
+
 enum store_room store_room_for(struct store_txn *txn, const struct stored_register *held, uint64_t fragment_bytes)
 {
     struct usage usage;

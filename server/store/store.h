@@ -115,6 +115,8 @@ void store_abort(struct store_txn *txn);
 bool store_has_room(struct store_txn *txn, uint64_t more_bytes);
 /** The same without quota and reserve. A part of the headroom still stays free for deletes and replacements. */
 bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes);
+/** The same without the quota, and with half of the reserve. */
+bool store_has_room_to_compact(struct store_txn *txn, uint64_t more_bytes);
 
 /*
  * All functions below return AREG_ENOTFOUND when the thing is not there, AREG_EFULL when the transaction has outgrown

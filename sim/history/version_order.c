@@ -1,6 +1,7 @@
 #include "sim/history/version_order.h"
 
 #include "core/check.h"
+#include "core/floor.h"
 
 #include <stdlib.h>
 
@@ -103,6 +104,12 @@ static bool same_value(const struct history_op *a, const struct history_op *b)
     return a->has_value == b->has_value && (!a->has_value || a->value_hash == b->value_hash);
 }
 
+/* Whether the version is zero, or the floor of a transactional pool. Histories of other stores may have any `w`. */
+static bool is_floor(struct tag version)
+{
+    return tag_is_floor(version) && version.z % FLOOR_STEP_Z == 0;
+}
+
 /* ---------------------------------------------------------------- matching reads to writes */
 
 /*
@@ -182,7 +189,7 @@ static bool check_reads(struct version_order *order, const struct version_group 
         const struct history_op *read = op_at(order, read_index);
         if (read->kind != HISTORY_READ)
             continue;
-        if (tag_is_zero(read->version)) {
+        if (is_floor(read->version)) {
             if (read->has_value)
                 return accuse(order, VIOLATION_UNKNOWN_VERSION, read_index, read_index);
         } else {
@@ -255,10 +262,42 @@ static size_t find_version(const struct versioned *sorted, size_t count, struct 
     return low;
 }
 
+/*
+ * Whether `finder` can have found the key absent below this floor, after `*version` had taken effect. If so, raise
+ * `*version` to the oldest delete that explains it.
+ */
+static bool find_delete(const struct version_order *order, const struct history_op *finder, struct tag floor,
+                        struct tag *version)
+{
+    if (tag_is_zero(*version))
+        return true;
+    if (order->has_loose_write || order->history->is_partial)
+        return tag_compare(*version, floor) < 0;
+    for (size_t i = find_version(order->versioned, order->versioned_count, *version);
+         i < order->versioned_count && tag_compare(order->versioned[i].version, floor) < 0; i++) {
+        const struct history_op *op = op_at(order, order->versioned[i].op_index);
+        if (op->kind == HISTORY_DELETE && op->status != HISTORY_FAIL && op->start_ns <= finder->end_ns) {
+            *version = op->version;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the base of this write allows `before` as the version before it. The base zero matches every floor. */
+static bool may_follow(const struct version_order *order, const struct versioned *write, struct tag before)
+{
+    const struct history_op *op = op_at(order, write->op_index);
+    if (!is_floor(op->base))
+        return tag_compare(before, op->base) <= 0;
+    const struct tag floor = {write->version.z - write->version.z % FLOOR_STEP_Z, 0};
+    return find_delete(order, op, tag_is_zero(op->base) ? floor : op->base, &before);
+}
+
 /* A compare-and-set has found this version, so its write has taken effect. */
 static bool require_version(struct version_order *order, struct tag version, uint32_t finder_index)
 {
-    if (tag_is_zero(version))
+    if (is_floor(version))
         return true;
     struct versioned *first = order->versioned + find_version(order->versioned, order->versioned_count, version);
     const struct versioned *at = first;
@@ -311,8 +350,10 @@ static bool check_bases(struct version_order *order)
             continue;
         if (tag_compare(op->base, write->version) >= 0)
             return accuse(order, VIOLATION_BASE_MISSED, write->op_index, write->op_index);
-        const size_t first = find_version(order->effective, i, write->version);
-        if (first > 0 && tag_compare(order->effective[first - 1].version, op->base) > 0)
+        size_t first = find_version(order->effective, i, write->version);
+        while (first > 0 && is_floor(order->effective[first - 1].version))
+            first--;
+        if (first > 0 && !may_follow(order, write, order->effective[first - 1].version))
             return accuse(order, VIOLATION_BASE_MISSED, order->effective[first - 1].op_index, write->op_index);
     }
     return true;
@@ -333,12 +374,16 @@ static bool check_time(struct version_order *order)
     const struct versioned *newest = NULL;
     const struct moment *end = order->ends;
     for (size_t i = 0; i < order->effective_count; i++) {
-        const struct versioned *later = &order->effective[order->starts[i].position];
+        struct versioned *later = &order->effective[order->starts[i].position];
         for (; end->at_ns < order->starts[i].at_ns; end++)
             if (!newest || tag_compare(order->effective[end->position].version, newest->version) > 0)
                 newest = &order->effective[end->position];
-        const int comparison = newest ? tag_compare(later->version, newest->version) : 1;
         const struct history_op *op = op_at(order, later->op_index);
+        if (is_floor(later->version)) { /* It is no point in time, but stands for a delete below it. */
+            struct tag version = newest ? newest->version : TAG_ZERO;
+            later->version = find_delete(order, op, later->version, &version) ? version : TAG_ZERO;
+        }
+        const int comparison = newest ? tag_compare(later->version, newest->version) : 1;
         const bool is_write = op->kind != HISTORY_READ && !op->is_refused;
         if (comparison == 0 && is_write)
             return accuse(order, VIOLATION_FUTURE_READ, newest->op_index, later->op_index);

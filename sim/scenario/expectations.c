@@ -27,7 +27,8 @@ static const char *describe_value(const struct stage *stage, unsigned key, const
         if (op->key != key || !op_is_write(op->kind) || entry.value_digest != found->value_digest ||
             entry.flags != (found->flags & ENTRY_TOMBSTONE))
             continue;
-        if (op->kind == CLIENT_DEL && stage_tag(stage, i, &tag) && !tag_equal(tag, found->tag))
+        if (op->kind == CLIENT_DEL && stage_tag(stage, i, &tag) &&
+            !tag_equal(tag, lineage_version(found->lineage, found->tag)))
             continue;
         return describe_write(op, text, text_bytes);
     }
@@ -163,7 +164,8 @@ static bool is_entry_of(const struct stage *stage, const struct entry *found, un
     if (found->value_digest != entry.value_digest || found->value_bytes != entry.value_bytes ||
         (found->flags & ENTRY_TOMBSTONE) != entry.flags)
         return false;
-    return !(entry.flags & ENTRY_TOMBSTONE) || (stage_tag(stage, op, &tag) && tag_equal(tag, found->tag));
+    return !(entry.flags & ENTRY_TOMBSTONE) ||
+           (stage_tag(stage, op, &tag) && tag_equal(tag, lineage_version(found->lineage, found->tag)));
 }
 
 /* The number of a configuration that some host has joined. */

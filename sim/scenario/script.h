@@ -161,6 +161,7 @@ struct script_op {
     enum on_lost on_lost;
     struct code code; /* CHANGE only, like the following fields */
     bool is_decided;
+    bool is_transactional;
     unsigned delta;
     struct host_list hosts;
     int after;
@@ -171,6 +172,7 @@ struct script {
     const char *title; /* the first line of comment; "" if there is none */
     struct code code;
     bool is_decided;
+    bool is_transactional;
     bool has_decided_change;
     bool has_roles;
     bool has_large_values;

@@ -71,7 +71,8 @@ static bool parse_op_options(struct script_reader *reader, struct script_op *op)
     if ((op->kind == CLIENT_PUT || op->kind == CLIENT_DEL) && words_accept(reader, "over")) {
         if (words_accept(reader, "nothing"))
             op->base = BASE_NOTHING;
-        else if (!words_value(reader, op->key, &op->base))
+        else if (words_accept(reader, "tag") ? !words_require(reader, "of") || !words_require_op(reader, &op->base)
+                                             : !words_value(reader, op->key, &op->base))
             return false;
     }
     return !words_accept(reader, "within") || words_duration(reader, &op->timeout_ns);
@@ -101,7 +102,7 @@ static bool parse_change(struct script_reader *reader, struct script_op *op)
     const char *word = words_next(reader);
     if (!word || code_parse(word, &op->code) != AREG_OK)
         return script_complain(reader, "expected a code, such as rs:5,3 or repl:3");
-    if (!words_decided(reader, op->code, &op->is_decided))
+    if (!words_decided(reader, op->code, &op->is_decided, &op->is_transactional))
         return false;
     reader->script->has_decided_change |= op->is_decided;
     if (!words_require(reader, "on") || !words_hosts(reader, false, &op->hosts))

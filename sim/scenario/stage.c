@@ -595,6 +595,7 @@ void stage_open(struct stage *stage, const struct script *script, FILE *log, FIL
         .pool = script->is_decided           ? SIM_POOL_DECIDED
                 : script->has_decided_change ? SIM_POOL_SWITCHED
                                              : SIM_POOL_PLAIN,
+        .is_transactional = script->is_transactional,
         .roles = script->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF,
         .code = script->code,
         .host_count = script->code.n,
