@@ -547,7 +547,7 @@ AREG_API enum areg_error areg_increment(struct areg_client *client, const void *
                                         const struct areg_op_options *options, int64_t *sum) AREG_MUST_USE;
 
 /**
- * Options for the lease of a lock or a job; NULL or zeroed for the defaults.
+ * Options for the lease of a lock, a job or a key; NULL or zeroed for the defaults.
  *
  * When a lease has ended, another client may take the lock or the job. The clients' wall clocks affect only when that
  * is. Each new holder gets a *token* above 0 and above all earlier tokens of this key. From then on the old token is
@@ -692,6 +692,42 @@ AREG_API enum areg_error areg_queue_retry(struct areg_client *client, const void
 AREG_API enum areg_error areg_queue_drop(struct areg_client *client, const void *key, size_t key_bytes, uint64_t id,
                                          const struct areg_op_options *options) AREG_MUST_USE;
 
+/* ---------------------------------------------------------------- expiry */
+
+/*
+ * The hosts delete a key when its time to live (TTL) is over, counted from the start of the write at the earliest. No
+ * wall clock matters. Any later write without a TTL removes it (docs/use/expiry.md). A write with a TTL needs a
+ * transactional pool; otherwise it returns AREG_EINVAL, and areg_detail() names the command that changes the pool.
+ */
+
+/** Like areg_put(), with a TTL from 1 ms to 100 years. */
+AREG_API enum areg_error areg_put_expiring(struct areg_client *client, const void *key, size_t key_bytes,
+                                           const void *data, size_t data_bytes, uint64_t ttl_ms,
+                                           const struct areg_op_options *options, struct areg_tag *tag) AREG_MUST_USE;
+/** Like areg_create(), with such a TTL. */
+AREG_API enum areg_error areg_create_expiring(struct areg_client *client, const void *key, size_t key_bytes,
+                                              const void *data, size_t data_bytes, uint64_t ttl_ms,
+                                              const struct areg_op_options *options,
+                                              struct areg_tag *tag) AREG_MUST_USE;
+/** Like areg_stat(), with the time that is left: at least 1, or 0 if the key has no TTL. For any pool. */
+AREG_API enum areg_error areg_ttl(struct areg_client *client, const void *key, size_t key_bytes,
+                                  const struct areg_op_options *options, struct areg_tag *tag, uint64_t *value_bytes,
+                                  uint64_t *ttl_ms) AREG_MUST_USE;
+/**
+ * Wait until the key has no value, and create it with `lease_ms` (below AREG_FOREVER) as its TTL. `tag` identifies the
+ * holder, and its z is a token. areg_del() with that base ends the lease. Errors as for areg_lock_acquire().
+ */
+AREG_API enum areg_error areg_lease_acquire(struct areg_client *client, const void *key, size_t key_bytes,
+                                            const void *data, size_t data_bytes,
+                                            const struct areg_lease_options *options,
+                                            struct areg_tag *tag) AREG_MUST_USE;
+/**
+ * Start the TTL of a key again, with `lease_ms`. Its value and its tag stay, so watchers get no event.
+ * Returns AREG_ESTALE if the key has expired or has another tag; AREG_EINVAL if it has no TTL.
+ */
+AREG_API enum areg_error areg_renew(struct areg_client *client, const void *key, size_t key_bytes, struct areg_tag tag,
+                                    const struct areg_lease_options *options) AREG_MUST_USE;
+
 /* ---------------------------------------------------------------- logs */
 
 /*
@@ -797,12 +833,12 @@ AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *l
 
 /** With the fields of the request that each kind uses, and after "->" those of its result. */
 enum areg_call_kind {
-    AREG_CALL_GET = 1,           /* -> data, tag */
-    AREG_CALL_PUT = 2,           /* data, base -> tag */
+    AREG_CALL_GET = 1,           /* -> data, tag, ttl_ms */
+    AREG_CALL_PUT = 2,           /* data, base, ttl_ms -> tag */
     AREG_CALL_DEL = 3,           /* base -> tag */
-    AREG_CALL_STAT = 4,          /* -> data_bytes, tag */
+    AREG_CALL_STAT = 4,          /* -> data_bytes, tag, ttl_ms */
     AREG_CALL_LIST = 5,          /* key: the prefix; data: list the keys after this one; count_max -> keys */
-    AREG_CALL_CREATE = 6,        /* data -> tag */
+    AREG_CALL_CREATE = 6,        /* data, ttl_ms -> tag */
     AREG_CALL_UPDATE = 7,        /* -> tag. For each try, it pauses with the register's data, or with NULL */
     AREG_CALL_INCREMENT = 8,     /* delta -> sum */
     AREG_CALL_FENCED_GET = 9,    /* token -> data */
@@ -830,6 +866,10 @@ enum areg_call_kind {
     AREG_CALL_LOG_TRIM = 29,      /* position */
     AREG_CALL_WATCH = 30,         /* AREG_CALL_PREFIX, base (as `after`), count_max -> events */
     AREG_CALL_WAIT_CHANGE = 31,   /* base, wait_ms -> data, tag */
+    AREG_CALL_LEASE_ACQUIRE = 33, /* data, lease_ms, wait_ms -> tag, token */
+    AREG_CALL_LEASE_RENEW = 34,   /* base, lease_ms */
+    AREG_CALL_LEASE_KEEP = 35,    /* as AREG_CALL_LOCK_KEEP, with base in place of token */
+    AREG_CALL_LEASE_RELEASE = 36, /* base */
     AREG_CALL_SCAN = 40,          /* key: the prefix; data: the start; count_max: the limit -> entries */
     AREG_CALL_SCAN_KEYS = 41,     /* the same without values */
 };
@@ -869,6 +909,7 @@ struct areg_call_request {
     size_t record_count;
     uint32_t count_max; /* in one batch; 0 = AREG_CALL_BATCH_MAX */
     uint32_t reserved;  /* must be 0 */
+    uint64_t ttl_ms;    /* 0 = the key does not expire */
 };
 
 enum areg_call_state {
@@ -909,6 +950,7 @@ struct areg_call {
     const struct areg_job_status *jobs;
     const struct areg_event *events;
     const struct areg_entry *entries;
+    uint64_t ttl_ms; /* as from areg_ttl() */
 };
 
 /**
@@ -1055,8 +1097,8 @@ struct areg_import_options {
  *
  * Returns  AREG_ECORRUPT: the file is cut or damaged; its intact records were imported. AREG_EVERSION: it is of a later
  *          format. AREG_ESTALE: it is out of order, and nothing was written. AREG_EINVAL: the cluster lacks a pool. If
- *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_EINVAL (no pool) or AREG_EACCES.
- *          The errors of areg_put(), with AREG_EUNAVAIL in place of AREG_EMAYBE.
+ *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_EINVAL (no pool, or a TTL in a
+ * pool without expiry) or AREG_EACCES. The errors of areg_put(), with AREG_EUNAVAIL in place of AREG_EMAYBE.
  */
 AREG_API enum areg_error areg_import(struct areg_client *client, const char *path,
                                      const struct areg_import_options *options,

@@ -195,6 +195,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]programs$'
     run_long watch env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]watch$'
     run_long exceptions env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_exceptions$'
+    run_long election env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]expiry$'
     run_long space env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](file_systems|space)$'
     run_long lint python3 tests/tidy/tidy.py --build build/dev
     run_long store_damage env AREG_TEST_ROUNDS=50000 \

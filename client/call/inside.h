@@ -74,8 +74,10 @@ struct edit {
     bool has_value;
     struct slice value; /* counted */
     struct tag tag;
+    bool has_ttl;
     /* Set by the function that edits. After an error it may still have chosen to write. */
     struct slice next; /* counted; no owner: there is nothing to write */
+    bool deletes;
     const char *detail;
     uint32_t left_ms; /* until a lease or a delay ends that the call may wait for; AREG_FOREVER: there is none */
 };
@@ -105,6 +107,14 @@ void lease_after_update(struct machine *machine, enum areg_error error, const ch
 bool lease_outlasts_cancel(const struct machine *machine);
 /** Release the lock or the job that the call has obtained. */
 void lease_give_back(struct machine *machine);
+
+/* ---------------------------------------------------------------- expiry.c */
+
+/** Whether the call is on the lease of a key that expires. */
+bool expiry_has_lease(const struct machine *machine);
+/** What is wrong with the request's TTL or such a lease; NULL: nothing. */
+const char *expiry_fault_of(const struct areg_call_request *request);
+enum areg_error edit_expiring(struct edit *edit) MUST_USE;
 
 /* ---------------------------------------------------------------- lock.c, queue.c, logs.c, listing.c */
 

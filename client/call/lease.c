@@ -1,5 +1,5 @@
 /*
- * The holder's view of the lease of a lock or a job: how long it lasts, renewing it, and giving it back
+ * The holder's view of the lease of a lock, a job or a key: how long it lasts, renewing it, and giving it back
  * (docs/use/coordination.md, "Clocks and waiting"). A lease counts from the moment at which its write was computed, so
  * the holder sees it end no later than others do.
  */
@@ -23,12 +23,14 @@ enum {
 
 static bool obtains(const struct machine *machine)
 {
-    return machine->request.kind == AREG_CALL_LOCK_ACQUIRE || machine->request.kind == AREG_CALL_QUEUE_TAKE;
+    return machine->request.kind == AREG_CALL_LOCK_ACQUIRE || machine->request.kind == AREG_CALL_QUEUE_TAKE ||
+           machine->request.kind == AREG_CALL_LEASE_ACQUIRE;
 }
 
 static bool keeps(const struct machine *machine)
 {
-    return machine->request.kind == AREG_CALL_LOCK_KEEP || machine->request.kind == AREG_CALL_QUEUE_KEEP;
+    return machine->request.kind == AREG_CALL_LOCK_KEEP || machine->request.kind == AREG_CALL_QUEUE_KEEP ||
+           machine->request.kind == AREG_CALL_LEASE_KEEP;
 }
 
 enum lease_action lease_action_of(const struct machine *machine)
@@ -37,9 +39,10 @@ enum lease_action lease_action_of(const struct machine *machine)
     if (machine->lease_phase == LEASE_GIVING_BACK)
         return LEASE_UNDO;
     if (machine->lease_phase == LEASE_RENEWING || keeps(machine) || kind == AREG_CALL_LOCK_RENEW ||
-        kind == AREG_CALL_QUEUE_RENEW)
+        kind == AREG_CALL_QUEUE_RENEW || kind == AREG_CALL_LEASE_RENEW)
         return LEASE_RENEW;
-    if (kind == AREG_CALL_LOCK_RELEASE || kind == AREG_CALL_QUEUE_RELEASE || kind == AREG_CALL_QUEUE_FINISH)
+    if (kind == AREG_CALL_LOCK_RELEASE || kind == AREG_CALL_QUEUE_RELEASE || kind == AREG_CALL_QUEUE_FINISH ||
+        kind == AREG_CALL_LEASE_RELEASE)
         return LEASE_END;
     return obtains(machine) ? LEASE_OBTAIN : LEASE_NONE;
 }
@@ -187,6 +190,10 @@ void lease_after_update(struct machine *machine, enum areg_error error, const ch
     const bool has_new_lease = !error && (action == LEASE_OBTAIN || action == LEASE_RENEW);
     if (has_new_lease)
         set_end(machine, PLANTED(PLANT_LEASE_FROM_REPLY) ? machine->time : machine->lease_begin, whole_ms(machine));
+    if (has_new_lease && action == LEASE_OBTAIN && expiry_has_lease(machine)) {
+        machine->base = machine->result.tag;
+        machine->token = machine->base.z;
+    }
     if (action == LEASE_UNDO)
         end_without_lease(machine, !error || error == AREG_ESTALE ? AREG_ECANCELED : AREG_EMAYBE,
                           error == AREG_ESTALE ? "" : detail);

@@ -37,6 +37,7 @@ void machine_submit(struct machine *machine, struct client_op op, machine_then_f
     const enum areg_call_kind kind = machine->request.kind;
     op.needs_decided =
         kind > AREG_CALL_LIST && !machine->scan && kind != AREG_CALL_WATCH && kind != AREG_CALL_WAIT_CHANGE;
+    op.needs_transactional |= machine->request.ttl_ms > 0 || expiry_has_lease(machine);
     machine->step.op = op;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
 }
@@ -227,6 +228,7 @@ void machine_abort(struct machine *machine, struct machine_time time)
 static void after_access(struct machine *machine, const struct machine_outcome *outcome)
 {
     machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
+    machine->result.ttl_ms = outcome->error ? 0 : outcome->done->ttl_left_ms;
     if (!outcome->error && machine->request.kind == AREG_CALL_GET)
         machine_show(machine, outcome->value);
     if (!outcome->error && machine->request.kind == AREG_CALL_STAT)
@@ -243,6 +245,7 @@ static void access_begin(struct machine *machine)
     const struct client_op op = {.kind = kinds[machine->request.kind],
                                  .key = machine->key,
                                  .value = machine->data,
+                                 .ttl_ms = machine->request.ttl_ms,
                                  .is_conditional = machine->request.base != NULL,
                                  .expected_tag = {machine->base.z, machine->base.writer}};
     machine_submit(machine, op, after_access);
@@ -282,15 +285,17 @@ static const char *fault_of(const struct areg_call_request *request)
         return fault_of_watch(request, has_key);
     if (kind == AREG_CALL_WAIT_CHANGE)
         return has_key ? NULL : "a key must have 1..1024 bytes";
-    if (kind < AREG_CALL_GET || (kind > AREG_CALL_LOG_TRIM && !call_is_listing(kind)))
+    const bool is_lease = kind >= AREG_CALL_LEASE_ACQUIRE && kind <= AREG_CALL_LEASE_RELEASE;
+    if (kind < AREG_CALL_GET || (kind > AREG_CALL_LOG_TRIM && !is_lease && !call_is_listing(kind)))
         return "this kind of call needs a later release of the library";
     if (call_is_listing(kind) && !has_key && request->key_bytes > 0)
         return "a prefix must have 0..1024 bytes";
     if (call_is_listing(kind) && request->data_bytes > AREG_KEY_BYTES_MAX)
         return "the key at which a listing starts must have 0..1024 bytes";
-    if (kind != AREG_CALL_LIST && kind < AREG_CALL_LOG_APPEND && !has_key)
+    if (kind != AREG_CALL_LIST && (kind < AREG_CALL_LOG_APPEND || is_lease) && !has_key)
         return "a key must have 1..1024 bytes";
-    if (request->base && kind != AREG_CALL_PUT && kind != AREG_CALL_DEL)
+    if (request->base && kind != AREG_CALL_PUT && kind != AREG_CALL_DEL &&
+        (!is_lease || kind == AREG_CALL_LEASE_ACQUIRE))
         return "this call chooses its own base: options->base must be NULL";
     if (kind == AREG_CALL_FENCED_PUT && request->token == 0)
         return "a fenced write needs the token of a lock or a job";
@@ -298,7 +303,7 @@ static const char *fault_of(const struct areg_call_request *request)
         return "a job can be delayed by up to 49 days";
     if (kind == AREG_CALL_LOG_APPEND && request->tag != 0 && !request->after)
         return "the option `tag` needs `after`; to tag a record, set its `tags`";
-    return NULL;
+    return expiry_fault_of(request);
 }
 
 static void begin(struct machine *machine)
@@ -316,9 +321,9 @@ static void begin(struct machine *machine)
         wait_change_begin(machine);
     else if (kind == AREG_CALL_CREATE)
         create_begin(machine);
-    else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP)
+    else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP || kind == AREG_CALL_LEASE_KEEP)
         lease_keep_begin(machine);
-    else if (kind >= AREG_CALL_LOG_APPEND)
+    else if (kind >= AREG_CALL_LOG_APPEND && kind <= AREG_CALL_LOG_TRIM)
         logs_begin(machine);
     else
         update_begin(machine);
@@ -351,7 +356,8 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
     machine->after = request->after ? *request->after : 0;
     machine->request.timeout_ms = request->timeout_ms ? request->timeout_ms : options->timeout_ms;
     const bool waits = request->kind == AREG_CALL_LOCK_ACQUIRE || request->kind == AREG_CALL_QUEUE_TAKE ||
-                       request->kind == AREG_CALL_LOG_NEXT || request->kind == AREG_CALL_WAIT_CHANGE;
+                       request->kind == AREG_CALL_LOG_NEXT || request->kind == AREG_CALL_WAIT_CHANGE ||
+                       request->kind == AREG_CALL_LEASE_ACQUIRE;
     machine->wait_end_ns = waits ? ns_after(time.now_ns, request->wait_ms) : 0;
     machine_restart_timeout(machine);
     begin(machine);

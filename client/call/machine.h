@@ -123,6 +123,7 @@ struct machine {
     /* update.c */
     struct tag read_tag;
     struct slice next;       /* counted; the value that is being written */
+    uint32_t next_ttl_ms;    /* its TTL; 0: none */
     enum areg_error verdict; /* the outcome if that write succeeds */
     const char *verdict_detail;
 

@@ -53,6 +53,8 @@ static enum areg_error edit_counter(struct edit *edit)
 static enum areg_error edit_any(struct edit *edit)
 {
     const enum areg_call_kind kind = edit->machine->request.kind;
+    if (expiry_has_lease(edit->machine))
+        return edit_expiring(edit);
     if (kind == AREG_CALL_INCREMENT)
         return edit_counter(edit);
     if (kind == AREG_CALL_FENCED_GET || kind == AREG_CALL_FENCED_PUT)
@@ -110,6 +112,8 @@ static void write_next(struct machine *machine, enum client_op_kind kind)
     const struct client_op op = {.kind = kind,
                                  .key = machine->key,
                                  .value = machine->next,
+                                 .ttl_ms = machine->next_ttl_ms,
+                                 .is_renewal = machine->next_ttl_ms > 0 && lease_action_of(machine) == LEASE_RENEW,
                                  .is_conditional = true,
                                  .expected_tag = machine->read_tag,
                                  .is_zero_exact = true, /* or a token could be given out twice */
@@ -154,12 +158,13 @@ static void after_read(struct machine *machine, const struct machine_outcome *ou
                         .has_value = !outcome->error,
                         .value = outcome->value,
                         .tag = outcome->tag,
+                        .has_ttl = !outcome->error && outcome->done->ttl_left_ms > 0,
                         .left_ms = AREG_FOREVER};
     machine->verdict = edit_any(&edit);
     machine->verdict_detail = edit.detail ? edit.detail : machine->verdict ? error_sentence(machine->verdict) : "";
     machine->next = edit.next;
-    if (edit.next.owner)
-        write_next(machine, CLIENT_PUT);
+    if (edit.next.owner || edit.deletes)
+        write_next(machine, edit.deletes ? CLIENT_DEL : CLIENT_PUT);
     else if (is_worth_waiting(machine, machine->verdict) && machine_may_wait(machine))
         wait_for_change(&edit);
     else
@@ -183,7 +188,10 @@ void update_begin(struct machine *machine)
 {
     machine->step.needs_turn = is_likely_to_write(machine);
     machine->step.is_urgent = lease_action_of(machine) > LEASE_OBTAIN;
-    machine_submit(machine, (struct client_op){.kind = CLIENT_GET, .key = machine->key}, after_read);
+    /* Only a renewal needs the value of a key that expires. A candidate may lack the keys to decrypt it. */
+    const bool needs_value = !expiry_has_lease(machine) || lease_action_of(machine) == LEASE_RENEW;
+    machine_submit(machine, (struct client_op){.kind = needs_value ? CLIENT_GET : CLIENT_STAT, .key = machine->key},
+                   after_read);
 }
 
 /* ---------------------------------------------------------------- creates */
@@ -210,6 +218,7 @@ static void after_stat(struct machine *machine, const struct machine_outcome *ou
     const struct client_op put = {.kind = CLIENT_PUT,
                                   .key = machine->key,
                                   .value = machine->data,
+                                  .ttl_ms = machine->request.ttl_ms,
                                   .is_conditional = true,
                                   .expected_tag = outcome->tag};
     machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};

@@ -160,17 +160,22 @@ enum areg_error areg_wait_change(struct areg_client *client, const void *key, si
 
 /* ---------------------------------------------------------------- creates, updates and counters */
 
-enum areg_error areg_create(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
-                            size_t data_bytes, const struct areg_op_options *options, struct areg_tag *tag)
+static enum areg_error run_write(struct areg_client *client, struct areg_call_request request, const void *data,
+                                 size_t data_bytes, struct areg_tag *tag)
 {
     struct areg_call result;
-    struct areg_call_request request = request_of(AREG_CALL_CREATE, key, key_bytes, options);
     request.data = data;
     request.data_bytes = data_bytes;
     const enum areg_error error = run(client, request, &result, NULL);
     if (tag)
         *tag = !error || error == AREG_ESTALE || error == AREG_EMAYBE ? result.tag : (struct areg_tag){0, 0};
     return error;
+}
+
+enum areg_error areg_create(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
+                            size_t data_bytes, const struct areg_op_options *options, struct areg_tag *tag)
+{
+    return run_write(client, request_of(AREG_CALL_CREATE, key, key_bytes, options), data, data_bytes, tag);
 }
 
 static enum areg_error ask_callback(struct blocking_call *blocking, areg_update_fn *change, void *arg)
@@ -276,6 +281,62 @@ enum areg_error areg_fenced_put(struct areg_client *client, const void *key, siz
     request.data = data;
     request.data_bytes = data_bytes;
     return run_plain(client, with_token(request, token));
+}
+
+/* ---------------------------------------------------------------- expiry */
+
+/* A TTL that was computed to be 0 must not keep the key for ever. AREG_FOREVER is refused, with the range of TTLs. */
+static struct areg_call_request with_ttl(struct areg_call_request request, uint64_t ttl_ms)
+{
+    request.ttl_ms = ttl_ms ? ttl_ms : AREG_FOREVER;
+    return request;
+}
+
+enum areg_error areg_put_expiring(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
+                                  size_t data_bytes, uint64_t ttl_ms, const struct areg_op_options *options,
+                                  struct areg_tag *tag)
+{
+    return run_write(client, with_ttl(request_of(AREG_CALL_PUT, key, key_bytes, options), ttl_ms), data, data_bytes,
+                     tag);
+}
+
+enum areg_error areg_create_expiring(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
+                                     size_t data_bytes, uint64_t ttl_ms, const struct areg_op_options *options,
+                                     struct areg_tag *tag)
+{
+    return run_write(client, with_ttl(request_of(AREG_CALL_CREATE, key, key_bytes, options), ttl_ms), data, data_bytes,
+                     tag);
+}
+
+enum areg_error areg_ttl(struct areg_client *client, const void *key, size_t key_bytes,
+                         const struct areg_op_options *options, struct areg_tag *tag, uint64_t *value_bytes,
+                         uint64_t *ttl_ms)
+{
+    struct areg_call result;
+    const enum areg_error error = run(client, request_of(AREG_CALL_STAT, key, key_bytes, options), &result, NULL);
+    if (tag)
+        *tag = !error || error == AREG_ENOTFOUND ? result.tag : (struct areg_tag){0, 0};
+    set_number(value_bytes, result.data_bytes);
+    set_number(ttl_ms, result.ttl_ms);
+    return error;
+}
+
+enum areg_error areg_lease_acquire(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
+                                   size_t data_bytes, const struct areg_lease_options *options, struct areg_tag *tag)
+{
+    const enum areg_error error = run_write(
+        client, lease_request(client, AREG_CALL_LEASE_ACQUIRE, key, key_bytes, options), data, data_bytes, tag);
+    if (error && tag) /* It may be the tag of another holder. */
+        *tag = (struct areg_tag){0, 0};
+    return error;
+}
+
+enum areg_error areg_renew(struct areg_client *client, const void *key, size_t key_bytes, struct areg_tag tag,
+                           const struct areg_lease_options *options)
+{
+    struct areg_call_request request = lease_request(client, AREG_CALL_LEASE_RENEW, key, key_bytes, options);
+    request.base = &tag;
+    return run_plain(client, request);
 }
 
 /* ---------------------------------------------------------------- queues */

@@ -20,7 +20,7 @@ from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, STOP_SECONDS, Call, Finalizer, Handle, Record, Seeds, Work
 from ._calls import clone, like, public
 from ._errors import Error, InvalidArgument, NotFound
-from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, begin_keeping
+from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import Kind, lib
 from ._logs import BaseLog, Cursor, Reading
 
@@ -30,7 +30,9 @@ if TYPE_CHECKING:  # Python 3.9 lacks these.
     P = ParamSpec("P")
 T = TypeVar("T")
 
-_OUTLASTING_CANCEL = Kind.ACQUIRE, Kind.TAKE, Kind.LOCK_RELEASE, Kind.JOB_RELEASE, Kind.FINISH
+_OUTLASTING_CANCEL = (
+    Kind.ACQUIRE, Kind.TAKE, Kind.LOCK_RELEASE, Kind.JOB_RELEASE, Kind.FINISH, Kind.LEASE_ACQUIRE, Kind.LEASE_RELEASE,
+)  # fmt: skip
 
 
 def _awaitable(
@@ -125,7 +127,7 @@ def _watching(make: Callable[Concatenate[Any, P], watches.Watching]) -> Callable
     return like(make, watch, "AsyncWatch")  # type: ignore
 
 
-async def _exit(self: AsyncLock | AsyncJob, raised: type[BaseException] | None, *_: object) -> None:
+async def _exit(self: AsyncLock | AsyncLease | AsyncJob, raised: type[BaseException] | None, *_: object) -> None:
     try:
         was_lost, error = self.lost.is_set(), None
         if method := self._way_out(raised):
@@ -146,7 +148,7 @@ async def _exit(self: AsyncLock | AsyncJob, raised: type[BaseException] | None, 
 class AsyncLock(BaseLock):
     lost: asyncio.Event
     acquire = _awaitable(BaseLock._acquire)
-    renew = _awaitable(Lease._renew)
+    renew = _awaitable(Holding._renew)
     release = _awaitable(BaseLock._release)
     __aexit__ = _exit
 
@@ -155,9 +157,20 @@ class AsyncLock(BaseLock):
 
 
 @public
+class AsyncLease(BaseLease):
+    lost: asyncio.Event
+    acquire = _awaitable(BaseLock._acquire)
+    release = _awaitable(BaseLock._release)
+    __aexit__ = _exit
+
+    async def __aenter__(self) -> AsyncLease:
+        return (await self.acquire(), self)[1]
+
+
+@public
 class AsyncJob(BaseJob):
     lost: asyncio.Event
-    renew = _awaitable(Lease._renew)
+    renew = _awaitable(Holding._renew)
     finish = _awaitable(BaseJob._finish)
     release = _awaitable(BaseJob._release)
     __aexit__ = _exit
@@ -195,7 +208,7 @@ class AsyncLog(BaseLog):
 
 
 @public
-class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
+class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
     """
     Like Client, for asyncio:
 
@@ -205,7 +218,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     Any number of tasks of one event loop may use it at once. Operations that they begin together share packets.
     """
 
-    _Lock, _Queue, _Log, _Event = AsyncLock, AsyncQueue, AsyncLog, asyncio.Event
+    _Lock, _Lease, _Queue, _Log, _Event = AsyncLock, AsyncLease, AsyncQueue, AsyncLog, asyncio.Event
 
     def __init__(
         self,
@@ -270,6 +283,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     put = _awaitable(registers.put)
     delete = _awaitable(registers.delete)
     stat = _awaitable(registers.stat)
+    ttl = _awaitable(registers.ttl)
     list_keys = _awaitable(registers.list_keys)
     scan = _scanning(registers.scan)
     watch = _watching(watches.watch)
@@ -278,6 +292,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncQueue, AsyncLog]):
     export_to = _awaitable(backup.export_to)
     import_from = _awaitable(backup.import_from)
     create = _awaitable(registers.create)
+    renew = _awaitable(registers.renew)
     update = _awaitable(registers.update)
     increment = _awaitable(registers.increment)
     fenced_get = _awaitable(registers.fenced_get)

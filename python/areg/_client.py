@@ -16,7 +16,7 @@ from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, Call, Finalizer, Handle, Record, Seeds, Work
 from ._calls import check, clone, like, public
 from ._errors import Error, NotFound
-from ._leases import BaseClient, BaseJob, BaseLock, BaseQueue, Lease, begin_keeping
+from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import lib
 from ._logs import BaseLog, Cursor, Reading
 
@@ -134,7 +134,7 @@ class _Keeper(Work[None]):
         lib.areg_call_wait(handle, self._call.at, c.FOREVER)
 
 
-def _exit(self: Lock | Job, raised: type[BaseException] | None, *_: object) -> None:
+def _exit(self: Lock | Lease | Job, raised: type[BaseException] | None, *_: object) -> None:
     try:
         was_lost, error = self.lost.is_set(), None
         if method := self._way_out(raised):
@@ -155,7 +155,7 @@ def _exit(self: Lock | Job, raised: type[BaseException] | None, *_: object) -> N
 class Lock(BaseLock):
     lost: threading.Event
     acquire = _blocking(BaseLock._acquire)
-    renew = _blocking(Lease._renew)
+    renew = _blocking(Holding._renew)
     release = _blocking(BaseLock._release)
     __exit__ = _exit
 
@@ -164,9 +164,20 @@ class Lock(BaseLock):
 
 
 @public
+class Lease(BaseLease):
+    lost: threading.Event
+    acquire = _blocking(BaseLock._acquire)
+    release = _blocking(BaseLock._release)
+    __exit__ = _exit
+
+    def __enter__(self) -> Lease:
+        return (self.acquire(), self)[1]
+
+
+@public
 class Job(BaseJob):
     lost: threading.Event
-    renew = _blocking(Lease._renew)
+    renew = _blocking(Holding._renew)
     finish = _blocking(BaseJob._finish)
     release = _blocking(BaseJob._release)
     __exit__ = _exit
@@ -207,7 +218,7 @@ class Log(BaseLog):
 
 
 @public
-class Client(BaseClient[Lock, Queue, Log]):
+class Client(BaseClient[Lock, Lease, Queue, Log]):
     """
     Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
     the process's connections.
@@ -224,7 +235,7 @@ class Client(BaseClient[Lock, Queue, Log]):
     inflight_max  limit of concurrent operations (begin_read() and so on)
     """
 
-    _Lock, _Queue, _Log, _Event = Lock, Queue, Log, threading.Event
+    _Lock, _Lease, _Queue, _Log, _Event = Lock, Lease, Queue, Log, threading.Event
 
     def __init__(
         self,
@@ -289,6 +300,7 @@ class Client(BaseClient[Lock, Queue, Log]):
     put = _blocking(registers.put)
     delete = _blocking(registers.delete)
     stat = _blocking(registers.stat)
+    ttl = _blocking(registers.ttl)
     list_keys = _blocking(registers.list_keys)
     scan = _scanning(registers.scan)
     watch = _watching(watches.watch)
@@ -307,6 +319,7 @@ class Client(BaseClient[Lock, Queue, Log]):
     # These, and locks, queues and logs, need a decided pool. In a plain pool, they raise InvalidArgument.
 
     create = _blocking(registers.create)
+    renew = _blocking(registers.renew)
     update = _blocking(registers.update)
     increment = _blocking(registers.increment)
     fenced_get = _blocking(registers.fenced_get)

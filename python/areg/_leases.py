@@ -1,7 +1,8 @@
-"""Locks, queues and jobs, apart from waiting. A method that returns a call documents the public one."""
+"""Locks, leases, queues and jobs, apart from waiting. A method that returns a call documents the public one."""
 
 from __future__ import annotations
 
+import ctypes
 import functools
 import math
 import time
@@ -17,6 +18,7 @@ from ._registers import data_of, nothing, with_data
 
 T = TypeVar("T")
 L = TypeVar("L", bound="BaseLock")
+E = TypeVar("E", bound="BaseLease")
 Q = TypeVar("Q", bound="BaseQueue")
 G = TypeVar("G")
 
@@ -55,8 +57,8 @@ class _LeaseCall(Call[T]):
             self.on_abandon()
 
 
-class Lease:
-    """What locks and jobs share."""
+class Holding:
+    """What locks, leases and jobs share."""
 
     _RENEW: ClassVar[Kind]
     _KEEP: ClassVar[Kind]
@@ -132,7 +134,7 @@ class Lease:
         return call
 
     def _renew(self, *, timeout: float | None = None) -> Call[None]:
-        """Begin a new lease. Raises Stale if another client has the lock or the job."""
+        """Begin a new lease. Raises Stale if it was lost."""
         return self._call(self._RENEW, timeout, self._note_lease, token=self.token)
 
     def _leave(self, raised: type[BaseException] | None, was_lost: bool, error: Error | None) -> None:
@@ -147,13 +149,14 @@ class Lease:
             raise LeaseError(f"the block has run, and its effects stay, but {failure}{reason}") from error
 
 
-class BaseLock(Lease):
+class BaseLock(Holding):
     """
     A lock with a lease, for one holder. As a context manager, it raises LeaseError after the block if the lease was
     lost, or if the release fails.
     """
 
     _RENEW, _KEEP, _ACTION = Kind.LOCK_RENEW, Kind.LOCK_KEEP, "releasing the lock"
+    _ACQUIRE, _RELEASE, _NOUN = Kind.ACQUIRE, Kind.LOCK_RELEASE, "lock"
     _acquiring: Callable[[], Call[Any] | None] = staticmethod(lambda: None)
 
     def __init__(
@@ -166,19 +169,19 @@ class BaseLock(Lease):
     def token(self) -> int:
         """The fencing token, which is larger than that of every earlier holder."""
         if self._token is None:
-            raise RuntimeError("the lock is not acquired")
+            raise RuntimeError(f"the {self._NOUN} is not acquired")
         return self._token
 
     def _acquire(self, *, wait: float | None = None, timeout: float | None = None) -> Call[int]:
-        """Wait for the lock, also through an outage, and return the token. Raises Busy after `wait` or `timeout`."""
+        """Wait for the key, also through an outage, and return the token. Raises Busy after `wait` or `timeout`."""
         if self._is_held or ((earlier := self._acquiring()) and earlier.is_open):
-            raise RuntimeError("this lock object is in use: call client.lock() for each holder")
+            raise RuntimeError(f"this {self._NOUN} object is in use: call client.{self._NOUN}() for each holder")
 
         def hold(state: c.CCall) -> int:
             self._hold(state)
             return self.token
 
-        call = self._call(Kind.ACQUIRE, timeout, hold, wait_ms=limit_wait(wait, self._wait, timeout))
+        call = self._call(self._ACQUIRE, timeout, hold, wait_ms=limit_wait(wait, self._wait, timeout))
         call.on_abandon = self._give_up
         self._acquiring = weakref.ref(call)
         return call
@@ -189,14 +192,42 @@ class BaseLock(Lease):
 
     def _release(self, *, timeout: float | None = None) -> Call[None]:
         """Raises Stale like renew(). After any other exception, it can be repeated."""
-        return self._ending(Kind.LOCK_RELEASE, timeout)
+        return self._ending(self._RELEASE, timeout)
 
     def _way_out(self, raised: type[BaseException] | None) -> str | None:
         """The method that the end of a `with` block calls."""
         return None if self._token is None else "release"
 
 
-class BaseJob(Lease):
+class BaseLease(BaseLock):
+    """
+    A key that lives while its holder renews it, which happens by itself. It is used like a lock; the event `lost` is
+    set before another client can have the key, unless one deletes or overwrites it.
+    """
+
+    _RENEW, _KEEP, _ACTION = Kind.LEASE_RENEW, Kind.LEASE_KEEP, "deleting the lease's key"
+    _ACQUIRE, _RELEASE, _NOUN = Kind.LEASE_ACQUIRE, Kind.LEASE_RELEASE, "lease"
+    _writer = 0
+
+    def __init__(self, client: Any, key: str | bytes, data: Data, ttl: float, wait: float, timeout: float | None):
+        super().__init__(client, key, ttl, wait, timeout, auto_renew=True)
+        self._data = with_data(data)
+
+    @property
+    def tag(self) -> c.Tag:
+        """The key's tag, which renewals keep."""
+        return c.Tag(self.token, self._writer)
+
+    def _call(self, kind: Kind, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any) -> _LeaseCall[T]:
+        own = self._data if kind == self._ACQUIRE else {"base": ctypes.pointer(c.CTag(fields["token"], self._writer))}
+        return super()._call(kind, timeout, result, **fields, **own)
+
+    def _hold(self, state: c.CCall) -> None:
+        self._writer = state.writer
+        super()._hold(state)
+
+
+class BaseJob(Holding):
     """
     A job that was taken; `attempt` is 1 the first time. As a context manager, it is finished at the end of the block,
     or released if the block raises or its lease was lost. Its methods raise Stale if another worker has taken it; the
@@ -283,8 +314,9 @@ def begin_keeping(call: Call[None], end: float, handle: Any) -> None:
     call.proceed(handle)
 
 
-class BaseClient(Generic[L, Q, G]):
+class BaseClient(Generic[L, E, Q, G]):
     _Lock: type[L]
+    _Lease: type[E]
     _Queue: type[Q]
     _Log: Callable[..., G]
 
@@ -299,6 +331,12 @@ class BaseClient(Generic[L, Q, G]):
     ) -> L:
         """The lock in this register, not yet acquired. Acquiring it raises Busy after `wait` seconds."""
         return self._Lock(self, key, lease, wait, timeout, auto_renew)
+
+    def lease(
+        self, key: str | bytes, data: Data, *, ttl: float = 10, wait: float = math.inf, timeout: float | None = None
+    ) -> E:
+        """A lease, not yet acquired. Acquiring it waits until the key has no value, and creates it with `data`."""
+        return self._Lease(self, key, data, ttl, wait, timeout)
 
     def queue(
         self,

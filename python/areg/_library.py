@@ -29,6 +29,7 @@ class Kind(enum.IntEnum):
     PUSH, TAKE, JOB_RENEW, JOB_KEEP, FINISH, JOB_RELEASE, COUNT, JOBS, RETRY, DROP = range(15, 25)
     APPEND, NEXT, PREV, TAIL, TRIM = range(25, 30)
     WATCH, WAIT_CHANGE = range(30, 32)
+    LEASE_ACQUIRE, LEASE_RENEW, LEASE_KEEP, LEASE_RELEASE = range(33, 37)
     SCAN, SCAN_KEYS = range(40, 42)
 
 
@@ -176,6 +177,7 @@ class CRequest(ctypes.Structure):
         ("records", POINTER(CNewRecord)),
         ("record_count", c_size_t),
         ("count_max", c_uint32),
+        ("ttl_ms", c_uint64),
     ]
 
 
@@ -197,6 +199,7 @@ class CCall(ctypes.Structure):
         ("jobs", POINTER(CJob)),
         ("events", POINTER(CEvent)),
         ("entries", POINTER(CEntry)),
+        ("ttl_ms", c_uint64),
     ]
 
 
@@ -356,6 +359,15 @@ def milliseconds(timeout: float | None, what: str = "a timeout") -> int:
     if not timeout > 0:
         raise ValueError(f"{what} must be above 0 seconds")
     return max(round(min(timeout * 1000, FOREVER)), 1)
+
+
+def ttl_milliseconds(ttl: float | None) -> int:
+    """Rounded up, since a key lives at least its TTL. The library refuses one that is too long."""
+    if ttl is None:
+        return 0
+    if not ttl > 0:
+        raise ValueError("a TTL must be above 0 seconds")
+    return math.ceil(min(ttl * 1000, 2**63))
 
 
 def lease_milliseconds(lease: float) -> int:

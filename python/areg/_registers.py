@@ -46,12 +46,25 @@ def read(self: object, key: str | bytes, *, timeout: float | None = None) -> Cal
     return Call(Kind.GET, key, timeout, _value_of)
 
 
-def put(self: object, key: str | bytes, data: Data, *, base: Base = None, timeout: float | None = None) -> Call[Tag]:
-    """Write. With a base, raise Stale if the register has another tag: a compare-and-set in decided pools only."""
+def put(
+    self: object,
+    key: str | bytes,
+    data: Data,
+    *,
+    base: Base = None,
+    ttl: float | None = None,
+    timeout: float | None = None,
+) -> Call[Tag]:
+    """
+    Write. With a base, raise Stale if the register has another tag: a compare-and-set, except in plain pools.
+    The key expires after `ttl` seconds, which needs a transactional pool; without it, the key loses its TTL.
+    """
     call, content = Call(Kind.PUT, key, timeout, _tag_of), c.data_bytes(data)
     call.request.data, call.request.data_bytes = content, len(content)
     if base is not None:
         call.request.base = _pointer_to(base)
+    if ttl is not None:
+        call.request.ttl_ms = c.ttl_milliseconds(ttl)
     return call
 
 
@@ -63,6 +76,16 @@ def delete(self: object, key: str | bytes, *, base: Base = None, timeout: float 
 def stat(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[c.Size]:
     """The value's size and tag, without transferring the value."""
     return Call(Kind.STAT, key, timeout, lambda state: c.Size(state.size, _tag_of(state)))
+
+
+def ttl(self: object, key: str | bytes, *, timeout: float | None = None) -> Call[float | None]:
+    """The seconds until the key expires; None if it has no TTL. Raises NotFound if it has no value."""
+    return Call(Kind.STAT, key, timeout, lambda state: state.ttl_ms / 1000 or None)
+
+
+def renew(self: object, key: str | bytes, tag: Base, *, ttl: float, timeout: float | None = None) -> Call[None]:
+    """Start the key's TTL again; its value and tag stay. Raises Stale if it has expired, or has another tag."""
+    return Call(Kind.LEASE_RENEW, key, timeout, nothing, base=_pointer_to(tag), lease_ms=c.lease_milliseconds(ttl))
 
 
 class _Asking(Call[T]):
@@ -126,9 +149,11 @@ def scan(
     return call
 
 
-def create(self: object, key: str | bytes, data: Data, *, timeout: float | None = None) -> Call[Tag]:
+def create(
+    self: object, key: str | bytes, data: Data, *, ttl: float | None = None, timeout: float | None = None
+) -> Call[Tag]:
     """Write only if the register holds no value, also after a delete; else raise Stale. Needs a decided pool."""
-    return Call(Kind.CREATE, key, timeout, _tag_of, **with_data(data))
+    return Call(Kind.CREATE, key, timeout, _tag_of, ttl_ms=c.ttl_milliseconds(ttl), **with_data(data))
 
 
 class _Update(_Asking[Optional[bytes]]):

@@ -111,6 +111,8 @@ set_tests_properties(cluster.torture cluster.upgrade PROPERTIES COST 60)
 areg_cluster_test(demo LABELS install)
 # Others' programs, which are built without a sanitizer, or with one that the library knows nothing of.
 areg_cluster_test(coordination LABELS install)
+areg_cluster_test(expiry LABELS install)
+add_library(date_layer MODULE date_layer.c)
 areg_cluster_test(programs LABELS install)
 areg_cluster_test(many_leases WAITS LABELS install)
 areg_cluster_test(python WAITS LABELS install)

@@ -37,7 +37,7 @@ KEYS = (f"key {number}" for number in itertools.count())
 RECORDS = [(b"a", (), 1), (b"b", (), 2)]
 ASYNC_NAMES = {"__aenter__": "__enter__", "__aexit__": "__exit__", "__aiter__": "__iter__", "__anext__": "__next__"}
 
-cluster = harness.Cluster(1, "repl:1", name="python_exceptions", sync="none", decided=True)
+cluster = harness.Cluster(1, "repl:1", name="python_exceptions", sync="none", transactional=True)
 small = harness.Cluster(1, "repl:1", name="python_exceptions_small", sync="none")  # for listing all keys
 
 
@@ -45,6 +45,7 @@ def setUpModule() -> None:
     unittest.enterModuleContext(cluster)
     client = unittest.enterModuleContext(areg.Client(cluster.seeds, timeout=SECONDS))
     client["fixed/1"] = client["fixed/2"] = b"value"
+    client.put("expiring", b"", ttl=3600)
     client.log("log").extend([b"a", b"b"])
     client.export_to(cluster.dir / "export", "fixed/")
     with areg.Client(unittest.enterModuleContext(small).seeds, timeout=SECONDS) as other:
@@ -121,6 +122,9 @@ CASES: dict[str, list[Case]] = {
     "Client.fenced_get": [Case((NEW,), None, {"token": 1})],
     "Client.fenced_put": [Case((NEW, b""), None, {"token": 1})],
     "Client.lock": [Case((NEW,), is_a("Lock"))],
+    "Client.lease": [Case((NEW, b""), is_a("Lease"))],
+    "Client.ttl": [Case(("expiring",), is_a("float"))],
+    "Client.renew": [Case(("expiring", "1.1"), areg.Stale, {"ttl": SECONDS})],
     "Client.queue": [Case((NEW,), is_a("Queue"))],
     "Client.log": [Case((NEW,), is_a("Log"))],
     "Pending.done": [Case((), is_a("bool"))],
@@ -134,6 +138,14 @@ CASES: dict[str, list[Case]] = {
     "Lock.token": [Case((), is_number)],
     "Lock.lease_left": [Case((), lambda left: 0 < left <= SECONDS)],
     "Lock.lost": [Case((), is_a("Event"))],
+    "Lease.acquire": [Case((), is_number)],
+    "Lease.release": [Case()],
+    "Lease.__enter__": [Case((), is_a("Lease"))],
+    "Lease.__exit__": [Case((None, None, None))],
+    "Lease.token": [Case((), is_number)],
+    "Lease.tag": [Case((), is_a("Tag"))],
+    "Lease.lease_left": [Case((), lambda left: 0 < left <= SECONDS)],
+    "Lease.lost": [Case((), is_a("Event"))],
     "Queue.push": [Case((b"",), is_number)],
     "Queue.take": [Case((), has_value)],
     "Queue.counts": [Case((), (1, 0))],
@@ -324,8 +336,9 @@ class Blocking(unittest.TestCase):
             self.kept = client.lock(key, lease=SECONDS, auto_renew=True)
             self.wait(self.kept.acquire())
             return client
-        if owner == "Lock":
+        if owner in ("Lock", "Lease"):
             lock = self.client.lock(key, lease=SECONDS, auto_renew=auto_renew)
+            lock = self.client.lease(key, b"", ttl=SECONDS) if owner == "Lease" else lock
             if name not in ("acquire", "__enter__"):
                 self.wait(lock.acquire())
             return lock
@@ -399,7 +412,7 @@ class Blocking(unittest.TestCase):
 
     def check_object(self, owner: str, name: str, key: str, subject: Any, has_arrived: bool, trap: Trap) -> None:
         must_be_free = has_arrived and not trap.is_between_lines and name in ("acquire", "__enter__", "take")
-        if owner == "Lock":
+        if owner in ("Lock", "Lease"):
             if not must_be_free:
                 with contextlib.suppress(RuntimeError):  # It is not acquired.
                     self.wait(subject.release())
@@ -434,7 +447,7 @@ class Blocking(unittest.TestCase):
             self.wait_until(lambda: self.kept.lost.is_set() or bool(self.logged), "renewing has ended")
         elif name == "update":
             self.assertEqual(self.wait(subject.update(key, lambda _: b"next")), b"next")
-        if owner in ("Lock", "Job"):
+        if owner in ("Lock", "Lease", "Job"):
             self.assertFalse(subject.lost.is_set())
 
     def check_client(self) -> None:
@@ -461,7 +474,7 @@ class Blocking(unittest.TestCase):
             name = ASYNC_NAMES.get(member, member)
             has_lease = owner in ("Lock", "Job") or name == "take"
             for case in CASES[f"{owner}.{name}"]:
-                for auto_renew in (False, True) if name in ("acquire", "take") else (has_lease,):
+                for auto_renew in (False, True) if name in ("acquire", "take") and owner != "Lease" else (has_lease,):
                     yield owner, member, case, auto_renew
 
     def try_each(self, make: Callable[[int], Trap]) -> None:

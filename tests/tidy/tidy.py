@@ -387,7 +387,8 @@ def rule_cmake(tree):
         if not path.startswith("tests/") or re.fullmatch(r"tests/unit/.*/test_\w+\.c", path):
             continue
         folder = os.path.dirname(path)
-        builder = "".join(tree.text.get(f"tests/cluster/test_{name}.py", "") for name in ("programs", "coordination"))
+        builders = "programs", "coordination", "expiry"
+        builder = "".join(tree.text.get(f"tests/cluster/test_{name}.py", "") for name in builders)
         if folder == "tests/programs" and f'"{os.path.basename(path)}"' in builder:
             continue
         while folder and f"{folder}/CMakeLists.txt" not in tree.text:

@@ -38,6 +38,7 @@ struct batch {
     bool prints_results;
     bool has_zeros;
     bool is_terminal;
+    uint64_t ttl_ms;
 
     struct item *items; /* the group; room for GROUP_COUNT_MAX */
     unsigned count;
@@ -162,7 +163,34 @@ static void size_next_gets(struct batch *batch)
     batch->count_max = (unsigned)u64_min(u64_min(2 * (uint64_t)batch->count_max, GET_COUNT_MAX), fitting_count);
 }
 
-static void run_group(struct batch *batch)
+/* Only a call can carry a TTL. */
+static void put_expiring(struct batch *batch)
+{
+    struct areg_call *calls[GROUP_COUNT_MAX] = {0};
+    for (unsigned i = 0; i < batch->count; i++) {
+        struct item *item = &batch->items[i];
+        const struct areg_call_request request = {.kind = AREG_CALL_PUT,
+                                                  .flags = AREG_CALL_BORROW,
+                                                  .key = item->key,
+                                                  .key_bytes = item->key_bytes,
+                                                  .data = areg_value_data(item->value),
+                                                  .data_bytes = areg_value_bytes(item->value),
+                                                  .ttl_ms = batch->ttl_ms};
+        item->error = areg_call_begin(batch->client, &request, &calls[i]);
+        snprintf(item->detail, sizeof item->detail, "%s", areg_detail(batch->client));
+    }
+    for (unsigned i = 0; i < batch->count; i++) {
+        if (!calls[i])
+            continue;
+        while (calls[i]->state == AREG_CALL_RUNNING)
+            areg_run(batch->client, AREG_FOREVER);
+        take_outcome(&(struct areg_result){.error = calls[i]->error, .tag = calls[i]->tag, .detail = calls[i]->detail},
+                     &batch->items[i]);
+        areg_call_free(calls[i]);
+    }
+}
+
+static void run_operations(struct batch *batch)
 {
     size_t running_count = 0;
     for (unsigned i = 0; i < batch->count; i++) {
@@ -181,6 +209,14 @@ static void run_group(struct batch *batch)
     }
     while (running_count > 0)
         running_count -= areg_run(batch->client, AREG_FOREVER);
+}
+
+static void run_group(struct batch *batch)
+{
+    if (batch->ttl_ms > 0)
+        put_expiring(batch);
+    else
+        run_operations(batch);
     if (batch->op == AREG_GET)
         size_next_gets(batch);
     for (unsigned i = 0; i < batch->count; i++) {
@@ -348,6 +384,7 @@ enum exit_code batch_run(struct call *call, enum areg_op op, const struct batch_
     if (batch_init(&batch, call, client, op)) {
         batch.prints_results = true;
         batch.has_zeros = flags->has_zeros;
+        batch.ttl_ms = flags->ttl_ms;
         batch.is_terminal = isatty(STDOUT_FILENO);
         if (has_stdin)
             add_stdin(&batch, flags);

@@ -12,6 +12,7 @@ struct batch_flags {
     bool reads_stdin;
     bool reads_json;
     bool has_zeros;
+    uint64_t ttl_ms; /* of puts; 0: none */
 };
 
 /** The rows for a command's table of flags. */

@@ -10,6 +10,7 @@ extern const struct command command_del;
 extern const struct command command_export;
 extern const struct command command_get;
 extern const struct command command_import;
+extern const struct command command_lease;
 extern const struct command command_log;
 extern const struct command command_ls;
 extern const struct command command_ping;

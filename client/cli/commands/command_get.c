@@ -85,17 +85,22 @@ const struct command command_get = {
 
 /* ---------------------------------------------------------------- stat */
 
-static void print_stat(const struct call *call, struct areg_tag tag, uint64_t value_bytes)
+static void print_stat(const struct call *call, struct areg_tag tag, uint64_t value_bytes, uint64_t ttl_ms)
 {
     char tag_text[AREG_TAG_TEXT_BYTES];
-    char bytes_text[UNITS_TEXT_BYTES];
+    char text[UNITS_TEXT_BYTES];
     if (call->flags.json) {
         cli_begin_json(call, tag);
-        printf(",\"bytes\":%" PRIu64 "}\n", value_bytes);
+        printf(",\"bytes\":%" PRIu64, value_bytes);
+        if (ttl_ms > 0)
+            printf(",\"ttl_ms\":%" PRIu64, ttl_ms);
+        puts("}");
     } else {
         printf("tag    %s\nbytes  %" PRIu64, areg_tag_print(tag, tag_text), value_bytes);
         if (value_bytes >= 1024)
-            printf(" (%s)", units_print_bytes(value_bytes, bytes_text));
+            printf(" (%s)", units_print_bytes(value_bytes, text));
+        if (ttl_ms > 0)
+            printf("\nttl    %s", units_print_duration(ttl_ms * 1000000, text));
         putchar('\n');
     }
 }
@@ -108,11 +113,13 @@ static enum exit_code run_stat(struct call *call)
         return code;
     struct areg_tag tag;
     uint64_t value_bytes;
-    const enum areg_error error = areg_stat(client, call->words[0], strlen(call->words[0]), NULL, &tag, &value_bytes);
+    uint64_t ttl_ms;
+    const enum areg_error error =
+        areg_ttl(client, call->words[0], strlen(call->words[0]), NULL, &tag, &value_bytes, &ttl_ms);
     if (error)
         code = cli_fail_operation(call, client, error, tag);
     else
-        print_stat(call, tag, value_bytes);
+        print_stat(call, tag, value_bytes, ttl_ms);
     cli_close(call, client);
     return code;
 }
@@ -122,7 +129,7 @@ const struct command command_stat = {
     .synopsis = "stat [FLAG...] KEY",
     .summary = "print a value's tag and size, without fetching the value",
     .text = "Print the tag and the size of the register KEY's value, without fetching the value. Exit code 3 if the\n"
-            "register has no value.",
+            "register has no value. For a key with a TTL, also print the time that is left (--json: ttl_ms).",
     .examples = "  areg stat greeting\n"
                 "  areg put greeting bye --base $(areg stat greeting --json | jq -r .tag)\n",
     .word_count_min = 1,

@@ -20,16 +20,24 @@ struct condition {
     bool is_create;
 };
 
-static enum areg_error create(struct areg_client *client, const char *key, struct areg_value *value,
-                              struct areg_tag *tag)
+static enum areg_error put(struct areg_client *client, const char *key, struct areg_value *value, bool is_create,
+                           uint64_t ttl_ms, const struct areg_op_options *options, struct areg_tag *tag)
 {
+    if (!is_create && ttl_ms == 0)
+        return areg_put_value(client, key, strlen(key), value, options, tag);
     const void *data = areg_value_data(value);
-    return data ? areg_create(client, key, strlen(key), data, areg_value_bytes(value), NULL, tag) : AREG_ENOMEM;
+    const size_t data_bytes = areg_value_bytes(value);
+    if (!data)
+        return AREG_ENOMEM;
+    if (ttl_ms == 0)
+        return areg_create(client, key, strlen(key), data, data_bytes, options, tag);
+    return (is_create ? areg_create_expiring : areg_put_expiring)(client, key, strlen(key), data, data_bytes, ttl_ms,
+                                                                  options, tag);
 }
 
 /* Write the value, or delete the register if it is NULL, and print the tag. */
 static enum exit_code write_register(const struct call *call, struct areg_value *value,
-                                     const struct condition *condition)
+                                     const struct condition *condition, uint64_t ttl_ms)
 {
     enum exit_code code = EXIT_CODE_OK;
     struct areg_client *client;
@@ -39,9 +47,8 @@ static enum exit_code write_register(const struct call *call, struct areg_value 
     const struct areg_op_options options = {.base = condition->base_text ? &condition->base : NULL};
     struct areg_tag tag = {0};
     char tag_text[AREG_TAG_TEXT_BYTES];
-    const enum areg_error error = condition->is_create ? create(client, key, value, &tag)
-                                  : value              ? areg_put_value(client, key, strlen(key), value, &options, &tag)
-                                                       : areg_del(client, key, strlen(key), &options, &tag);
+    const enum areg_error error = value ? put(client, key, value, condition->is_create, ttl_ms, &options, &tag)
+                                        : areg_del(client, key, strlen(key), &options, &tag);
     if (error == AREG_ESTALE && condition->is_create) {
         code = call_fail_error(call, error,
                                "conflict: the register has a value, with tag %s; nothing was written. To replace the "
@@ -82,7 +89,7 @@ static enum exit_code run_write(struct call *call, enum areg_op op, struct condi
         op == AREG_PUT ? content_read(call->word_count > 1 ? call->words[1] : "-", &value, why) : AREG_OK;
     if (error)
         return call_fail_error(call, error, "%s", why);
-    const enum exit_code code = write_register(call, value, condition);
+    const enum exit_code code = write_register(call, value, condition, many->ttl_ms);
     areg_value_free(value);
     return code;
 }
@@ -96,6 +103,8 @@ static enum exit_code run_put(struct call *call)
     const struct flag flags[] = {BASE_FLAG(&condition.base_text),
                                  {"if-absent", 0, FLAG_SWITCH, &condition.is_create, NULL,
                                   "refuse the write (exit code 5) if the register has a value", 0, 0},
+                                 {"ttl", 0, FLAG_MILLISECONDS, &many.ttl_ms, "TIME",
+                                  "delete the key after TIME: 30s, or milliseconds (default: never)", 1, 0},
                                  BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"),
                                  {0}};
     enum exit_code code;
@@ -112,12 +121,14 @@ const struct command command_put = {
             "In a decided pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
             "--if-absent creates a register, also after a delete. In a plain pool, several concurrent writes\n"
             "with the same --base may all succeed, and the last one stays; --if-absent is refused there.\n\n"
+            "--ttl needs a transactional pool. A put without --ttl removes the key's TTL.\n\n"
             "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write." BATCH_HELP,
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"
                 "  date | areg put today\n"
                 "  areg put greeting bye --base 1.9f3a7c52e1000000\n"
                 "  areg put leader web1 --if-absent\n"
+                "  areg put login/7 anna --ttl 30s\n"
                 "  areg put width 80 height 24\n"
                 "  areg put --stdin-json <values.jsonl\n",
     .is_write = true,

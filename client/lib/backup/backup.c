@@ -332,6 +332,7 @@ static void keep_outcome(struct areg_client *client, struct client_done *done, v
     access->denial = done->denial;
     access->end_ns = clock_now_ns();
     access->tag = done->tag;
+    access->ttl_ms = done->ttl_left_ms;
     access->is_decided = done->is_decided;
     access->value_bytes = done->value_bytes;
     access->piece_count = done->piece_count;

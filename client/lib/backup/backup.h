@@ -113,6 +113,7 @@ struct access {
     uint64_t end_ns;
     struct tag tag;
     bool is_decided;
+    uint64_t ttl_ms; /* that is left */
     uint32_t value_bytes;
     unsigned piece_count;
     struct slice pieces[MEMBER_COUNT_MAX]; /* counted */

@@ -9,6 +9,7 @@
 #include "client/lib/backup/journal.h"
 #include "client/map/job.h"
 #include "codec/checksum.h"
+#include "core/floor.h"
 #include "core/key.h"
 #include "core/os/clock.h"
 
@@ -24,6 +25,7 @@ struct earlier export_take_earlier(struct exporter *exporter)
 {
     const struct export_record *record = &exporter->earlier.record;
     struct earlier earlier = {.is_listed = true, .kind = record->kind, .tag = record->tag, .flags = record->flags};
+    earlier.has_ttl = record->ttl_ms > 0;
     if (record->kind == EXPORT_PUT)
         earlier.base = (struct export_base){true, checksum_crc32(0, record->value)};
     else if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
@@ -32,12 +34,15 @@ struct earlier export_take_earlier(struct exporter *exporter)
     return earlier;
 }
 
-/* The tombstone of a plain pool is exported once, as a deletion, and then left out. */
+/*
+ * The tombstone of a plain pool is exported once, as a deletion, and then left out. A key with a TTL is always
+ * exported, because a renewal keeps its tag.
+ */
 static bool is_unchanged(const struct earlier *earlier, struct tag tag)
 {
     const bool is_dropped = earlier->kind == EXPORT_DEL && !(earlier->flags & EXPORT_DECIDED);
-    return earlier->is_listed && earlier->kind != EXPORT_LOST && !is_dropped && !tag_is_zero(tag) &&
-           tag_equal(earlier->tag, tag);
+    return earlier->is_listed && earlier->kind != EXPORT_LOST && !is_dropped && !earlier->has_ttl &&
+           !tag_is_floor(tag) && tag_equal(earlier->tag, tag);
 }
 
 static uint32_t file_flags(const struct exporter *exporter)
@@ -75,11 +80,12 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
     } else if (!access->error) {
         record.kind = EXPORT_PUT;
         record.value.bytes = access->value_bytes;
+        record.ttl_ms = access->ttl_ms;
         name_pool(exporter, &record);
         return writer_put(&exporter->writer, &record, access->pieces, access->piece_count);
     } else {
         /* The tombstone of a decided pool bounds the tokens that its key has given out. */
-        const bool bounds_tokens = access->is_decided && !tag_is_zero(access->tag);
+        const bool bounds_tokens = access->is_decided && !tag_is_floor(access->tag);
         if (!bounds_tokens && !(flags & EXPORT_IN_LOG) && (!earlier->is_listed || earlier->kind == EXPORT_DEL))
             return true;
         record.kind = EXPORT_DEL;
@@ -96,7 +102,7 @@ static bool is_long_name_exported(struct exporter *exporter, struct slice name)
         key_copy_set(&exporter->long_name, name);
         exporter->is_long_name_exported = key_has_prefix(name, exporter->prefix) &&
                                           read_alone(exporter->backup, &head, CLIENT_STAT, name) && head.is_decided &&
-                                          (head.error != AREG_ENOTFOUND || !tag_is_zero(head.tag));
+                                          (head.error != AREG_ENOTFOUND || !tag_is_floor(head.tag));
     }
     return exporter->is_long_name_exported;
 }
@@ -280,7 +286,8 @@ static void add_deleted_pools(struct exporter *exporter, const struct map *map)
         *pool = (struct pool){.code = old->code,
                               .shard_first = SHARD_OF_DELETED_POOL,
                               .shard_count = old->shard_count,
-                              .is_decided = old->is_decided};
+                              .is_decided = old->is_decided,
+                              .is_transactional = old->is_transactional};
         memcpy(pool->name, old->name, sizeof pool->name);
     }
 }

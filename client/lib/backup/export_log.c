@@ -9,6 +9,7 @@
  */
 #include "client/lib/backup/export.h"
 
+#include "core/floor.h"
 #include "core/minmax.h"
 
 #include <stdio.h>
@@ -80,7 +81,7 @@ static bool write_row(struct log_export *log, struct inner_row *row, enum pass p
 static bool write_read(struct log_export *log, struct inner_row *row, const struct access *access, enum pass pass)
 {
     if (access->error == AREG_ENOTFOUND) {
-        row->in_cluster = tag_is_zero(access->tag) ? INNER_ABSENT : INNER_DELETED;
+        row->in_cluster = tag_is_floor(access->tag) ? INNER_ABSENT : INNER_DELETED;
         row->tag = access->tag;
         return row->in_cluster <= row->in_file || write_row(log, row, pass);
     }
@@ -188,7 +189,7 @@ static bool chase_parts(struct log_export *log)
             const struct inner wanted = log->next_part;
             if (!fetch(log, wanted, &access, PASS_CATCH_UP))
                 return false;
-            if (access.error && (access.error != AREG_ENOTFOUND || tag_is_zero(access.tag)))
+            if (access.error && (access.error != AREG_ENOTFOUND || tag_is_floor(access.tag)))
                 break;
             log->next_part.number = wanted.number + 1;
         }

@@ -3,6 +3,7 @@
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/config.h"
+#include "core/lineage.h"
 #include "net/wire/field.h"
 
 #include <string.h>
@@ -74,6 +75,8 @@ static unsigned field_count_of(const struct export_record *record)
 {
     if (record->kind == EXPORT_HEADER)
         return record->header.pool[0] ? 6 : 5;
+    if (record->ttl_ms > 0)
+        return 8;
     return record->kind == EXPORT_END ? 1 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
 }
 
@@ -116,6 +119,10 @@ void export_record_put_tail(struct bytes_writer *writer, const struct export_rec
 {
     if (has_tail(record))
         field_put_text(writer, record->pool.name);
+    else if (record->ttl_ms > 0)
+        field_put_nil(writer);
+    if (record->ttl_ms > 0)
+        field_put_number(writer, record->ttl_ms);
 }
 
 static const char malformed[] = "malformed";
@@ -179,6 +186,8 @@ static void get_register(struct field_reader *reader, struct export_record *reco
         field_get_nil(reader, malformed);
     if (field_has_more(reader) && !field_take_nil(reader))
         get_pool_name(reader, record->pool.name);
+    if (record->kind == EXPORT_PUT && field_has_more(reader) && !field_take_nil(reader))
+        record->ttl_ms = field_get_number(reader, TTL_MS_MAX, malformed);
 }
 
 bool export_record_get(struct slice bytes, struct export_record *record)

@@ -15,7 +15,7 @@ enum {
     EXPORT_HEAD_BYTES = 34,
     EXPORT_HEAD_FIRST_BYTE = 0x96,
     /* A record that this release writes, without the bytes of its value. */
-    EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + POOL_NAME_BYTES_MAX + 64,
+    EXPORT_FIELDS_BYTES_MAX = AREG_KEY_BYTES_MAX + POOL_NAME_BYTES_MAX + 80,
     EXPORT_RECORD_BYTES_MAX = AREG_VALUE_BYTES_MAX + (64 << 10),
     EXPORT_POOL_COUNT_MAX = 2 * POOL_COUNT_MAX, /* those of the cluster, and the deleted ones */
 };
@@ -72,6 +72,7 @@ struct export_record {
     uint32_t flags;
     struct export_base base;
     struct slice value; /* PUT */
+    uint64_t ttl_ms;    /* PUT: the time that was left; 0: the key does not expire */
 };
 
 void export_head_put(uint8_t to[EXPORT_HEAD_BYTES], const struct export_head *head);

@@ -9,6 +9,7 @@
 #include "client/lib/backup/import.h"
 
 #include "client/lib/backup/reads.h"
+#include "core/floor.h"
 #include "core/key.h"
 
 static const char has_later_parts[] =
@@ -111,7 +112,7 @@ static bool compare_inner(struct log_import *log, const struct export_record *re
     if (!read_alone(log->backup, &found, CLIENT_GET, record->key))
         return false;
     if (found.error == AREG_ENOTFOUND)
-        return !tag_is_zero(found.tag) || log->is_kept || log->refusal ||
+        return !tag_is_floor(found.tag) || log->is_kept || log->refusal ||
                add_write(log, record, WRITE_ON_BASE, TAG_ZERO);
     if (found.error)
         return add_write(log, record, WRITE_ALWAYS, TAG_ZERO);

@@ -46,19 +46,20 @@ static int compare_place(const struct export_record *record, const struct reads 
     return inner_parse(record->key, &record_name, &record_inner) ? inner_compare(record_inner, inner) : 1;
 }
 
-/* A tag identifies one value (I6), so a value from the salvage is as good as one that is read now. */
+/* A tag identifies one value (I6), so a value from the salvage is as good as one that is read now; its TTL is not. */
 static bool take_salvaged(struct reads *reads, struct read *read)
 {
     struct reader *salvage = reads->salvage;
     const struct export_record *record = &salvage->record;
     while (salvage->has_record && compare_place(record, reads, read) < 0)
         reader_advance(salvage);
-    if (!salvage->has_record || record->kind != EXPORT_PUT || !tag_equal(record->tag, read->listed_tag) ||
-        !slice_equal(record->key, key_copy_slice(&read->key)))
+    if (!salvage->has_record || record->kind != EXPORT_PUT || record->ttl_ms > 0 ||
+        !tag_equal(record->tag, read->listed_tag) || !slice_equal(record->key, key_copy_slice(&read->key)))
         return false;
     struct access *access = &read->access;
     access_clear(access);
     access->end_ns = 0;
+    access->ttl_ms = 0;
     access->tag = record->tag;
     access->is_decided = record->flags & EXPORT_DECIDED;
     access->value_bytes = (uint32_t)record->value.bytes;

@@ -13,6 +13,7 @@ struct earlier {
     enum export_kind kind;
     struct tag tag;
     uint32_t flags;
+    bool has_ttl;
     struct export_base base;
 };
 

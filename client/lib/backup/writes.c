@@ -4,6 +4,8 @@
 #include "client/lib/envelope.h"
 #include "core/minmax.h"
 
+#include <stdio.h>
+
 /*
  * A token is at most the tag of the write that gave it out, and above all earlier tags of its key. The source may have
  * given out more tokens after the export, and so may an earlier import of the same file. So the tags of decided
@@ -36,6 +38,8 @@ static bool begin_write(struct writes *writes, struct write *write, const struct
         .is_conditional = base != NULL,
         .expected_tag = base ? *base : TAG_ZERO,
         .tag_floor = record->tag,
+        .ttl_ms = record->ttl_ms,
+        .needs_transactional = record->ttl_ms > 0,
     };
     if (record->flags & EXPORT_DECIDED)
         op.tag_floor.z += TOKEN_GAP + u64_min(writes->age_us, AGE_US_MAX);
@@ -156,6 +160,10 @@ static bool end_write(struct writes *writes, struct write *write)
     } else if (is_stale) {
         /* The conflict may be with the first try. A new import compares the values. */
         return backup_fail(backup, AREG_EUNAVAIL, "a write to a log has timed out, and its outcome is unknown");
+    } else if (access->error == AREG_EINVAL && write->record.ttl_ms > 0) {
+        char why[2 * sizeof access->detail];
+        snprintf(why, sizeof why, "it has a TTL: %s; then repeat the import", access_why(access));
+        writes_skip(writes, access->error, write->record.key, why);
     } else if (access_is_out_of_reach(access)) {
         writes_skip(writes, access->error, write->record.key, access_why(access));
     } else if (access->error) {

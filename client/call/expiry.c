@@ -1,0 +1,65 @@
+/*
+ * Leases on keys that expire (docs/use/expiry.md, "Leases"). The hosts end such a lease by deleting its key, so no edit
+ * looks at a clock. Only the tag identifies the holder: two candidates may offer the same value, so a candidate whose
+ * create has an unknown outcome never adopts the key. It waits for the key to expire, like all others.
+ */
+#include "client/call/inside.h"
+
+#include "core/lineage.h"
+
+#include <string.h>
+
+bool expiry_has_lease(const struct machine *machine)
+{
+    return machine->request.kind >= AREG_CALL_LEASE_ACQUIRE && machine->request.kind <= AREG_CALL_LEASE_RELEASE;
+}
+
+const char *expiry_fault_of(const struct areg_call_request *request)
+{
+    const enum areg_call_kind kind = request->kind;
+    if (request->ttl_ms > 0 && kind != AREG_CALL_PUT && kind != AREG_CALL_CREATE)
+        return "only a put and a create take ttl_ms; a lease takes lease_ms";
+    if (request->ttl_ms > TTL_MS_MAX || request->ttl_ms == AREG_FOREVER)
+        return "a TTL must be between 1 ms and 100 years; to keep a key for ever, write it without a TTL";
+    if (kind < AREG_CALL_LEASE_ACQUIRE || kind > AREG_CALL_LEASE_RELEASE)
+        return NULL;
+    if (request->lease_ms == AREG_FOREVER)
+        return "a lease can last up to 49 days; to keep a key for ever, create it without a TTL";
+    if (kind != AREG_CALL_LEASE_ACQUIRE && !request->base)
+        return "the tag of the lease is missing";
+    return NULL;
+}
+
+static enum areg_error write_with_ttl(struct edit *edit, struct slice value)
+{
+    edit->machine->next_ttl_ms = lease_new(edit->machine).lease_ms;
+    if (value.owner) {
+        edit->next = slice_ref(value);
+        return AREG_OK;
+    }
+    struct bytes_writer writer;
+    const enum areg_error error = edit_write(edit, value.bytes, &writer);
+    if (!error && value.bytes > 0)
+        memcpy(writer.at, value.at, value.bytes);
+    return error;
+}
+
+enum areg_error edit_expiring(struct edit *edit)
+{
+    struct machine *machine = edit->machine;
+    const enum lease_action action = lease_action_of(machine);
+    machine->next_ttl_ms = 0;
+    if (action == LEASE_OBTAIN && edit->has_value)
+        return edit_refuse(edit, AREG_EBUSY,
+                           edit->has_ttl ? "the lease is held; try again later"
+                                         : "the key has a value without a TTL; delete it, or use another key");
+    if (action == LEASE_OBTAIN)
+        return write_with_ttl(edit, machine->data);
+    if (!edit->has_value || !tag_equal(edit->tag, (struct tag){machine->base.z, machine->base.writer}))
+        return edit_refuse(edit, AREG_ESTALE, "the key has expired, or was deleted or written again");
+    /* An incremental export would miss a TTL that came without a new tag. */
+    if (action == LEASE_RENEW && !edit->has_ttl)
+        return edit_refuse(edit, AREG_EINVAL, "the key has no TTL to renew; put it with one");
+    edit->deletes = action != LEASE_RENEW;
+    return edit->deletes ? AREG_OK : write_with_ttl(edit, edit->value);
+}

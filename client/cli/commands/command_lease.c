@@ -1,0 +1,246 @@
+/*
+ * areg lease run: run a command while this process holds a key that expires. The key is words[0].
+ */
+#include "client/cli/commands/cli.h"
+
+#include "client/cli/commands/content.h"
+#include "client/cli/commands/guard.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+enum {
+    NS_PER_MS = 1000000,
+    TTL_MS_MIN = 100,
+    /* With this share of the TTL left, the command gets SIGTERM, and then SIGKILL. The rest covers fast host clocks. */
+    STOP_SHARE = 5,
+    KILL_SHARE = 20,
+    /* The longest time until a suspend of the machine is noticed. */
+    LOOK_MS = 200,
+    CODE_SIGNALS = 128,
+};
+
+struct holder {
+    const struct call *call;
+    struct areg_client *client;
+    struct areg_call_request request; /* with the fields that all calls on the lease share */
+    struct areg_tag tag;
+    struct guard guard;
+    int signals_fd;
+    bool has_guard_ended;
+};
+
+/* Block the signals that the command shall get instead. An ignored one, as under nohup, stays ignored. */
+static int take_signals(sigset_t *former)
+{
+    static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
+    sigset_t signals;
+    sigemptyset(&signals);
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        struct sigaction action;
+        if (sigaction(numbers[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+            sigaddset(&signals, numbers[i]);
+    }
+    sigprocmask(SIG_BLOCK, &signals, former);
+    return signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
+}
+
+/* Run the handle until something happens. Returns the signal that has arrived; its number is 0 if there is none. */
+static struct signalfd_siginfo await_event(struct holder *holder)
+{
+    struct signalfd_siginfo info;
+    struct pollfd events[] = {{.fd = holder->guard.fd, .events = POLLIN},
+                              {.fd = holder->signals_fd, .events = POLLIN},
+                              {.fd = areg_fd(holder->client), .events = POLLIN}};
+    poll(events, sizeof events / sizeof events[0], LOOK_MS);
+    holder->has_guard_ended = events[0].revents != 0;
+    areg_run(holder->client, AREG_NO_WAIT);
+    return read(holder->signals_fd, &info, sizeof info) > 0 ? info : (struct signalfd_siginfo){0};
+}
+
+/* On EXIT_CODE_OK, `*left_ms` is what is left of the lease. */
+static int acquire(struct holder *holder, struct areg_value *value, uint32_t wait_ms, uint32_t *left_ms)
+{
+    const struct call *call = holder->call;
+    struct areg_call_request request = holder->request;
+    request.kind = AREG_CALL_LEASE_ACQUIRE;
+    request.flags = AREG_CALL_BORROW;
+    request.wait_ms = wait_ms;
+    request.data = areg_value_data(value);
+    request.data_bytes = areg_value_bytes(value);
+    struct areg_call *acquiring;
+    const enum areg_error error = areg_call_begin(holder->client, &request, &acquiring);
+    if (error)
+        return (int)cli_fail_why(call, error, areg_detail(holder->client));
+    uint32_t signal = 0;
+    while (acquiring->state == AREG_CALL_RUNNING && !signal && !holder->has_guard_ended)
+        signal = await_event(holder).ssi_signo;
+    int code = EXIT_CODE_OK;
+    if (signal || holder->has_guard_ended) {
+        areg_call_cancel(holder->client, acquiring); /* Closing the handle completes that. */
+        code = signal ? CODE_SIGNALS + (int)signal
+                      : (int)call_fail(call, EXIT_CODE_ERROR, "the helper process has ended; the command has not run");
+    } else if (acquiring->error == AREG_EBUSY) {
+        code = (int)call_fail(call, EXIT_CODE_CONFLICT, "%s: %s", call->words[0], acquiring->detail);
+    } else if (acquiring->error) {
+        code = (int)cli_fail_why(call, acquiring->error, acquiring->detail);
+    }
+    holder->tag = acquiring->tag;
+    *left_ms = areg_call_lease_left_ms(acquiring);
+    areg_call_free(acquiring);
+    return code;
+}
+
+/* Pass the end of the lease and all signals to the guard, until the command has ended. */
+static void hold(struct holder *holder, const struct areg_call *keeping)
+{
+    const uint32_t ttl_ms = holder->request.lease_ms;
+    for (struct signalfd_siginfo info = {0}; !holder->has_guard_ended; info = await_event(holder)) {
+        const uint64_t now_ns = clock_now_ns();
+        const uint64_t left_ms = areg_call_lease_left_ms(keeping);
+        /* The terminal sends these to the command, too. */
+        const bool is_typed = info.ssi_code == SI_KERNEL && (info.ssi_signo == SIGINT || info.ssi_signo == SIGQUIT);
+        const struct guard_order order = {
+            .tag = holder->tag,
+            .stop_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / STOP_SHARE)) * NS_PER_MS,
+            .kill_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / KILL_SHARE)) * NS_PER_MS,
+            .signal = is_typed ? 0 : info.ssi_signo};
+        guard_send(&holder->guard, &order);
+    }
+}
+
+/* Let the next candidate have the key at once. There is no use in trying for longer than the lease lasts. */
+static void release(struct holder *holder, uint32_t left_ms)
+{
+    const struct areg_op_options options = {.base = &holder->tag, .timeout_ms = (uint32_t)u64_min(left_ms, 2000)};
+    char why[CLI_WHY_BYTES];
+    const enum areg_error error =
+        left_ms > 0 ? areg_del(holder->client, holder->request.key, holder->request.key_bytes, &options, NULL)
+                    : AREG_OK;
+    if (error && error != AREG_ESTALE)
+        call_say(holder->call, "the key may stay until it expires: %s",
+                 cli_why(error, areg_detail(holder->client), why));
+}
+
+/* Closes the guard. */
+static int lead(struct holder *holder, uint32_t left_ms)
+{
+    struct areg_call_request request = holder->request;
+    request.kind = AREG_CALL_LEASE_KEEP;
+    request.base = &holder->tag;
+    request.left_ms = left_ms;
+    struct areg_call *keeping;
+    bool was_stopped;
+    char why[CLI_WHY_BYTES];
+    const enum areg_error error = areg_call_begin(holder->client, &request, &keeping);
+    if (!error)
+        hold(holder, keeping);
+    int code = guard_close(&holder->guard, &was_stopped);
+    if (error)
+        code = (int)cli_fail_why(holder->call, error, areg_detail(holder->client));
+    else if (was_stopped)
+        code = (int)call_fail(holder->call, EXIT_CODE_CONFLICT,
+                              "the lease is lost, so the command was stopped: %s. Run this again to wait for the key",
+                              keeping->error ? cli_why(keeping->error, keeping->detail, why)
+                                             : "it could not be renewed in time");
+    left_ms = error ? left_ms : areg_call_lease_left_ms(keeping);
+    areg_call_cancel(holder->client, keeping);
+    areg_call_free(keeping);
+    release(holder, left_ms);
+    return code;
+}
+
+static int run_holder(const struct call *call, struct areg_value *value, uint32_t ttl_ms, uint32_t wait_ms)
+{
+    sigset_t mask;
+    struct holder holder = {.call = call,
+                            .request = {.key = call->words[0], .key_bytes = strlen(call->words[0]), .lease_ms = ttl_ms},
+                            .signals_fd = take_signals(&mask)};
+    if (holder.signals_fd < 0 || !guard_open(&holder.guard, call, &mask))
+        return (int)call_fail(call, EXIT_CODE_ERROR, "cannot start a process: %s", strerror(errno));
+    enum exit_code open_code;
+    uint32_t left_ms = 0;
+    bool was_stopped;
+    int code =
+        call_open(call, &holder.client, &open_code) ? acquire(&holder, value, wait_ms, &left_ms) : (int)open_code;
+    if (code == EXIT_CODE_OK)
+        code = lead(&holder, left_ms);
+    else
+        guard_close(&holder.guard, &was_stopped);
+    if (holder.client)
+        cli_close(call, holder.client);
+    close(holder.signals_fd);
+    return code;
+}
+
+static enum exit_code run_run(struct call *call)
+{
+    uint64_t ttl_ms = 10000;
+    uint64_t wait_ms = AREG_FOREVER;
+    const struct flag flags[] = {{"ttl", 0, FLAG_MILLISECONDS, &ttl_ms, "TIME",
+                                  "the key outlives a dead holder by up to TIME (default: 10s)", TTL_MS_MIN,
+                                  AREG_FOREVER - 1},
+                                 {"wait", 0, FLAG_MILLISECONDS, &wait_ms, "TIME",
+                                  "wait only so long for the key (default: no limit)", 0, AREG_FOREVER - 1},
+                                 {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (!call->rest || !call->rest[0])
+        return call_fail_usage(call, "the command is missing; usage: areg lease %s", call->command->synopsis);
+    char why[CONTENT_WHY_BYTES];
+    struct areg_value *value = NULL;
+    const enum areg_error error = content_read(call->words[1], &value, why);
+    if (error)
+        return call_fail_error(call, error, "%s", why);
+    code = (enum exit_code)run_holder(call, value, (uint32_t)ttl_ms, (uint32_t)wait_ms);
+    areg_value_free(value);
+    return code;
+}
+
+static const struct command command_lease_run = {
+    .name = "run",
+    .synopsis = "run [FLAG...] KEY VALUE|@FILE -- COMMAND [WORD...]",
+    .summary = "wait for a key, and hold it while a command runs",
+    .text = "Wait until KEY has no value, also through an outage, and create it with VALUE and a TTL. Then run\n"
+            "COMMAND, renew the key after each third of the TTL, and delete it when COMMAND ends. COMMAND gets the\n"
+            "signals of this process, the key's tag in AREG_LEASE_TAG, and a fencing token in AREG_LEASE_TOKEN.\n\n"
+            "If renewals fail, COMMAND gets SIGTERM when a fifth of the TTL is left, and SIGKILL before the key can\n"
+            "expire. It gets SIGKILL at once if a renewal finds the key gone or changed, or if this process is\n"
+            "killed. All processes that COMMAND has started are killed when it ends.\n\n"
+            "The exit code is that of COMMAND; 5 if the lease was lost, or is still held by another after --wait.",
+    .examples = "  areg lease run svc/web1 10.0.0.7:80 -- ./server\n"
+                "  areg lease run leader \"$(hostname)\" --ttl 5s -- ./scheduler\n"
+                "  areg lease run cron/report \"$(hostname)\" --wait 0 -- ./report\n",
+    .word_count_min = 2,
+    .word_count_max = 2,
+    .takes_rest = true,
+    .run = run_run,
+};
+
+static enum exit_code run_lease(struct call *call)
+{
+    static const struct command *const commands[] = {&command_lease_run, NULL};
+    static const struct program group = {
+        .name = "areg lease",
+        .help_begin = "usage: areg lease COMMAND [FLAG...] KEY [WORD...]\n\n"
+                      "A lease is a key that lives while its holder renews it, and whose value names the holder.\n"
+                      "It needs a transactional pool. \"areg get KEY\" shows the holder.\n\ncommands:\n",
+        .help_end = "\nFor the flags of a command: areg lease COMMAND --help. For exit codes: areg --help.\n\n"
+                    "examples:\n"
+                    "  areg lease run leader web1 --ttl 10s -- ./scheduler\n",
+        .commands = commands,
+    };
+    return cli_run_group(call, &group);
+}
+
+const struct command command_lease = {
+    .name = "lease",
+    .summary = "run a command while holding a key: elections, service discovery",
+    .run = run_lease,
+};

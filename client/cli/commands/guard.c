@@ -1,0 +1,187 @@
+#include "client/cli/commands/guard.h"
+
+#include "core/minmax.h"
+#include "core/os/clock.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { NS_PER_MS = 1000000, WAIT_MS_MAX = 1000, CODE_NOT_RUNNABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNALS = 128 };
+
+static int code_of(int status)
+{
+    return WIFSIGNALED(status) ? CODE_SIGNALS + WTERMSIG(status) : WEXITSTATUS(status);
+}
+
+/* ---------------------------------------------------------------- descendants */
+
+static bool is_own_child(pid_t pid)
+{
+    siginfo_t info;
+    return pid > 0 && waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
+}
+
+/* A subreaper inherits the children of each child that dies, so this reaches all descendants, also daemons. */
+static void kill_descendants(void)
+{
+    while (waitpid(-1, NULL, WNOHANG) >= 0) {
+        DIR *processes = opendir("/proc");
+        if (!processes)
+            return;
+        for (const struct dirent *entry; (entry = readdir(processes));) {
+            const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+            if (is_own_child(pid))
+                kill(pid, SIGKILL);
+        }
+        closedir(processes);
+        while (waitpid(-1, NULL, WNOHANG) > 0)
+            continue;
+        poll(NULL, 0, 1);
+    }
+}
+
+/* ---------------------------------------------------------------- the guard's process */
+
+static pid_t start_command(const struct call *call, const sigset_t *mask, struct areg_tag tag)
+{
+    const pid_t guard = getpid();
+    const pid_t pid = fork();
+    if (pid > 0)
+        return pid;
+    char text[AREG_TAG_TEXT_BYTES];
+    char token[AREG_TAG_TEXT_BYTES];
+    snprintf(token, sizeof token, "%" PRIu64, tag.z);
+    if (pid == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard &&
+        setenv("AREG_LEASE_TAG", areg_tag_print(tag, text), 1) == 0 && setenv("AREG_LEASE_TOKEN", token, 1) == 0 &&
+        sigprocmask(SIG_SETMASK, mask, NULL) == 0)
+        execvp(call->rest[0], call->rest);
+    const int error = errno;
+    call_warn(call, "cannot run %s: %s", call->rest[0], strerror(error));
+    _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_NOT_RUNNABLE);
+}
+
+/* False: the owner is gone. */
+static bool take_orders(int fd, pid_t command, struct guard_order *order, bool is_stopping)
+{
+    struct guard_order next;
+    ssize_t got;
+    while ((got = recv(fd, &next, sizeof next, MSG_DONTWAIT)) == (ssize_t)sizeof next) {
+        if (next.signal)
+            kill(command, (int)next.signal);
+        if (!is_stopping || next.kill_ns < order->kill_ns)
+            *order = next;
+    }
+    return got < 0 && errno == EAGAIN;
+}
+
+static bool has_ended(pid_t command, int children_fd, int *status)
+{
+    struct signalfd_siginfo info;
+    while (read(children_fd, &info, sizeof info) > 0)
+        continue;
+    for (pid_t pid; (pid = waitpid(-1, status, WNOHANG)) > 0;)
+        if (pid == command)
+            return true;
+    return false;
+}
+
+/* Returns the command's exit code; -1 if it had to be stopped. */
+static int supervise(int fd, int children_fd, pid_t command, struct guard_order order)
+{
+    bool is_stopping = false;
+    int status;
+    while (!has_ended(command, children_fd, &status)) {
+        const bool has_owner = take_orders(fd, command, &order, is_stopping);
+        const uint64_t now_ns = clock_now_ns();
+        if (!has_owner || now_ns >= order.kill_ns) {
+            kill(command, SIGKILL);
+            return -1;
+        }
+        if (!is_stopping && now_ns >= order.stop_ns) {
+            is_stopping = true;
+            kill(command, SIGTERM);
+        }
+        const uint64_t wait_ms = ((is_stopping ? order.kill_ns : order.stop_ns) - now_ns) / NS_PER_MS + 1;
+        struct pollfd events[] = {{.fd = fd, .events = POLLIN}, {.fd = children_fd, .events = POLLIN}};
+        poll(events, 2, (int)u64_min(wait_ms, WAIT_MS_MAX));
+    }
+    return is_stopping ? -1 : code_of(status);
+}
+
+/* Signals for the whole process group, such as Ctrl-C, are for the owner and the command. */
+static int run_guard(const struct call *call, const sigset_t *mask, int fd)
+{
+    sigset_t signals;
+    sigfillset(&signals);
+    sigprocmask(SIG_SETMASK, &signals, NULL);
+    sigemptyset(&signals);
+    sigaddset(&signals, SIGCHLD);
+    const int children_fd = signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
+    if (children_fd < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
+        call_warn(call, "cannot supervise %s: %s", call->rest[0], strerror(errno));
+        return CODE_NOT_RUNNABLE;
+    }
+    struct guard_order order;
+    if (recv(fd, &order, sizeof order, 0) != (ssize_t)sizeof order)
+        return 0;
+    const bool is_late = clock_now_ns() >= order.stop_ns;
+    const int code = is_late ? -1 : supervise(fd, children_fd, start_command(call, mask, order.tag), order);
+    kill_descendants();
+    if (code < 0)
+        send(fd, "", 1, MSG_NOSIGNAL);
+    return code < 0 ? CODE_SIGNALS + SIGKILL : code;
+}
+
+/* ---------------------------------------------------------------- the owner */
+
+bool guard_open(struct guard *guard, const struct call *call, const sigset_t *mask)
+{
+    int ends[2];
+    if (signal(SIGCHLD, SIG_DFL) == SIG_ERR || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
+        return false;
+    /* The owner cleans up after a guard that is killed, unless it has inherited children, which are not its business.
+     */
+    siginfo_t info;
+    const bool is_reaper =
+        waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
+    *guard = (struct guard){.pid = fork(), .fd = ends[0], .is_reaper = is_reaper};
+    if (guard->pid == 0) {
+        close(ends[0]);
+        _exit(run_guard(call, mask, ends[1]));
+    }
+    close(ends[1]);
+    if (guard->pid < 0)
+        close(ends[0]);
+    return guard->pid > 0;
+}
+
+/* An order is dropped only if the guard has stopped reading; it then keeps an earlier deadline. */
+void guard_send(const struct guard *guard, const struct guard_order *order)
+{
+    send(guard->fd, order, sizeof *order, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+int guard_close(struct guard *guard, bool *was_stopped)
+{
+    int status = 0;
+    char mark;
+    shutdown(guard->fd, SHUT_WR);
+    waitpid(guard->pid, &status, 0);
+    if (guard->is_reaper && WIFSIGNALED(status))
+        kill_descendants();
+    ssize_t got = recv(guard->fd, &mark, 1, MSG_DONTWAIT);
+    if (got < 0 && errno == ECONNRESET) /* Orders were left unread. */
+        got = recv(guard->fd, &mark, 1, MSG_DONTWAIT);
+    *was_stopped = got == 1;
+    close(guard->fd);
+    return code_of(status);
+}
