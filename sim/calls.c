@@ -134,6 +134,7 @@ static void end_call(struct sim *sim, struct sim_call *call)
     workload_count(&sim->report->decided.calls, result->error);
     cancel_operations(sim, call); /* A listing may fail while it has others. */
     memset(call->engine_ids, 0, sizeof call->engine_ids);
+    machine_close_watch(&call->machine, sim->clients[call->client_index].engine);
     machine_fini(&call->machine);
     call->subject = NULL;
     sim->clients[call->client_index].outstanding_count--;
@@ -199,6 +200,8 @@ static bool take_step(struct sim *sim, struct sim_call *call)
         return false;
     } else if (kind == MACHINE_SUBMIT) {
         submit(sim, call);
+    } else if (kind == MACHINE_CONSULT) {
+        machine_consult(machine, time, sim->clients[call->client_index].engine);
     } else if (kind == MACHINE_PAUSE) {
         take_pause(sim, call);
     } else if (kind == MACHINE_GET_CLUSTER && cluster) {
@@ -274,6 +277,7 @@ static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_ind
                               .is_final = is_final};
     struct areg_call_request request = {.count_max = (uint32_t)draw_scale(sim, 1, 16)};
     struct machine_options options = {.timeout_ms = is_final ? AREG_FOREVER : TIMEOUT_MS,
+                                      .may_watch = true,
                                       .random_seed = random_next(&sim->random)};
     const bool reads_only = is_final || sim->clients[client_index].access.grant.role == ROLE_READ;
     if (!calls->used[used_index]->draw(sim, call, reads_only, &request, &options))

@@ -27,6 +27,7 @@
  *   decisions.c     invariants of decided registers
  *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them
  *   expiry.c        keys with a TTL
+ *   watching.c      clients that watch, and W1 to W3
  *   configs.c       the tables of shards and configurations
  *   sequence.c      the configurations found on the disks, and their invariants
  *   trace.c         the digest and the log of events
@@ -68,6 +69,7 @@
 #include "sim/sequence.h"
 #include "sim/sim.h"
 #include "sim/trace.h"
+#include "sim/watching.h"
 
 #define US UINT64_C(1000)
 #define MS UINT64_C(1000000)
@@ -404,8 +406,9 @@ struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
     struct sim_access access;
     struct sim_binding binding;
-    uint64_t map_serial; /* of its engine's map at the last check */
-    bool is_old;         /* a reconfigurer: it proposes like a release before the map */
+    struct sim_watcher *watcher; /* NULL: it does not watch */
+    uint64_t map_serial;         /* of its engine's map at the last check */
+    bool is_old;                 /* a reconfigurer: it proposes like a release before the map */
     uint32_t life;
     bool has_links;        /* see struct sim_host */
     uint32_t doomed_life;  /* a reconfigurer: in this life it sends nothing more, and soon dies */

@@ -2,6 +2,7 @@
  * The driver for a client engine and its connections: the simulator's counterpart of libareg.
  */
 #include "client/engine/moved.h"
+#include "client/engine/watch.h"
 #include "sim/inside.h"
 
 #include <string.h>
@@ -141,6 +142,7 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
     uint64_t local_ns = u64_min(client_wake_ns(client->engine), calls_wake_ns(sim, client_index));
     local_ns = u64_min(local_ns, editor_wake_ns(sim, client_index));
     local_ns = u64_min(local_ns, expiry_wake_ns(sim, client_index));
+    local_ns = u64_min(local_ns, watching_wake_ns(sim, client_index));
     if (process_role(sim, client_index) == ROLE_AGENT)
         local_ns = u64_min(local_ns, agent_wake_ns(sim, client_index));
     for (unsigned i = 0; i < client->peers_told; i++) {
@@ -159,7 +161,7 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
         (struct event){.kind = EVENT_CLIENT_WAKE, .a = client_index, .b = client->life, .c = ++client->timer_count});
 }
 
-/* Returns whether any operation has ended. */
+/* Returns whether any operation has ended, or a watch has woken its call. */
 static bool take_outcomes(struct sim *sim, uint32_t client_index)
 {
     const enum process_role role = process_role(sim, client_index);
@@ -167,6 +169,8 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
     bool has_ended = false;
     struct sim_client *client = &sim->clients[client_index];
     const uint64_t now_ns = process_now(sim, client_index);
+    for (struct machine *machine; (machine = client_next_watch(client->engine));)
+        has_ended |= machine_take_news(machine, calls_now(sim, client_index));
     while (client_next_done(client->engine, &done)) {
         has_ended = true;
         if (client_note_latency(&client->throttle, &done, now_ns))
@@ -175,6 +179,8 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
             calls_done(sim, client_index, &done);
         else if (sim->expiry && done.context == sim->expiry)
             expiry_done(sim, client_index, &done);
+        else if (done.context == &client->watcher)
+            watching_done(sim, client_index, &done);
         else if (editor_is(sim, client_index) &&
                  done.context == &sim->editors[client_index - sim->options.client_count])
             editor_done(sim, client_index, &done);
@@ -207,6 +213,7 @@ void process_drain(struct sim *sim, uint32_t client_index)
     } else {
         do {
             calls_step(sim, client_index);
+            watching_step(sim, client_index);
             editor_step(sim, client_index);
             expiry_step(sim, client_index);
         } while (take_outcomes(sim, client_index));
@@ -316,7 +323,8 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     struct sim_client *client = &sim->clients[client_index];
     const struct client_options options = {
         .random_seed = random_next(&sim->random),
-        .inflight_max = process_role(sim, client_index) == ROLE_AGENT ? INFLIGHT_DEFAULT : SIM_DEPTH_MAX + 1,
+        .inflight_max = process_role(sim, client_index) == ROLE_AGENT ? INFLIGHT_DEFAULT
+                                                                      : SIM_DEPTH_MAX + 1 + 2 * MACHINE_SLOT_COUNT,
         .seeds = seeds,
         .seed_count = seed_count,
     };
@@ -401,6 +409,7 @@ void process_crash(struct sim *sim, uint32_t client_index)
         reconfigurer_died(sim, client_index);
     sim->open_op_count -= client->binding.is_finding;
     editor_stop(sim, client_index);
+    watching_stop(sim, client_index);
     client_destroy(client->engine);
     client->paused_until_ns = 0;
     process_start(sim, client_index);

@@ -285,9 +285,13 @@ static void run_without_faults(struct sim *sim)
     if (sim_has_map(sim) && !sim->is_broken)
         editors_settle(sim);
     sim_await_ends(sim, "started during the faults");
+    if (sim->options.reconfigurer_count == 0)
+        watching_await(sim, 0);
     finish_configurations(sim);
     expiry_await(sim);
     repairs_await(sim);
+    watching_await(sim, 0);
+    watching_fini(sim);
     if (sim_has_map(sim))
         pools_use_all(sim);
     if (!sim->is_broken)

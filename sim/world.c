@@ -459,6 +459,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     if (options->is_transactional && sim->options.repairs == SIM_REPAIRS_ON && !options->has_disaster &&
         !sim_has_map(sim))
         sim->expiry = expiry_create();
+    watching_init(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
         host_start(sim, i);
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++) {
@@ -475,6 +476,7 @@ void sim_destroy(struct sim *sim)
         transit_free(sim->held[i]);
     free(sim->held);
     events_fini(&sim->events);
+    watching_fini(sim);
     for (uint32_t i = 0; i < sim->process_count; i++) {
         editor_stop(sim, i);
         connection_drop(sim, i);

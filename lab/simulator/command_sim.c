@@ -45,6 +45,7 @@ struct sim_flags {
     bool is_decided;
     bool is_transactional;
     bool has_calls;
+    bool has_watchers;
     bool has_roles;
     bool has_restores;
     bool has_repairs;
@@ -147,6 +148,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->map = flags->has_map ? SIM_MAP_ON : is_narrowed ? SIM_MAP_OFF : SIM_MAP_ANY;
     options->has_disaster = flags->has_disaster;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
+    options->watchers = flags->has_watchers ? SIM_CALLS_ON : is_narrowed ? SIM_CALLS_OFF : SIM_CALLS_ANY;
     return true;
 }
 
@@ -175,6 +177,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
         fprintf(to, " --delta %" PRIu64, flags->delta);
     if (flags->is_transactional)
         fputs(" --transactional", to);
+    if (flags->has_watchers)
+        fputs(" --watchers", to);
     fprintf(to, "%s%s%s%s%s%s\n",
             flags->has_calls    ? " --calls"
             : flags->is_decided ? " --decided"
@@ -444,7 +448,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->depth || flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
            flags->is_decided || flags->is_transactional || flags->has_restores || flags->has_roles ||
-           flags->has_repairs || flags->has_disaster || flags->has_map;
+           flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -464,6 +468,8 @@ static int settle_and_run(struct sim_flags *flags)
         options.restores = SIM_RESTORES_ON;
     if (plant_info(plant)->needs_calls)
         options.calls = SIM_CALLS_ON;
+    if (plant_info(plant)->needs_watchers)
+        options.watchers = SIM_CALLS_ON;
     if (plant_info(plant)->needs_map)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
@@ -503,6 +509,8 @@ static enum exit_code run_sim(struct call *call)
          0},
         {"transactional", 0, FLAG_SWITCH, &flags.is_transactional, NULL,
          "use a transactional pool, from the start or after a switch", 0, 0},
+        {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL,
+         "let clients watch keys in every run without a disaster", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},
         {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL, "add the class restore to the faults", 0, 0},

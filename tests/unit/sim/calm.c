@@ -49,13 +49,14 @@ void calm_init(struct calm *calm, const struct calm_options *options)
         .op_count = 1,
         .value_bytes_max = 1 << 20,
         .has_faults = true,
-        .faults = options->reconfigurer_count ? UINT32_C(1) << FAULT_RECONFIG : 0,
+        .faults = (options->reconfigurer_count ? UINT32_C(1) << FAULT_RECONFIG : 0) |
+                  (options->has_fences ? UINT32_C(1) << FAULT_RESTORE : 0),
         .has_no_links = true,
     };
     assert_int_equal(code_parse(options->code, &sim_options.code), AREG_OK);
     *calm = (struct calm){.last_end.op_index = UINT32_MAX};
     calm->sim = sim_create(&sim_options, &calm->report);
-    if (options->reconfigurer_count)
+    if (options->reconfigurer_count || options->has_fences)
         calm->sim->nemesis.is_over = true; /* No random reconfigurations. */
     calm->sim->on_done = note_end;
     calm->sim->on_done_arg = calm;

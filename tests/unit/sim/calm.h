@@ -41,6 +41,7 @@ struct calm_options {
     unsigned host_count;   /* default: as many as the code needs; extra hosts can become members later */
     unsigned reconfigurer_count;
     bool has_repairs;
+    bool has_fences;
     unsigned editor_count; /* of the reconfigurers; with any, the run has a map */
     unsigned spare_count;  /* with a map: hosts outside the cluster file */
     unsigned shard_count;  /* default: 1 */

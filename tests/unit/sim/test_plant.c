@@ -28,7 +28,8 @@ static void every_planted_bug_is_found(void **state)
         assert_int_equal(seeds_needed[plant] > 0,
                          !plant_info(plant)->needs_reconfiguration && !plant_info(plant)->needs_decided &&
                              !plant_info(plant)->needs_roles && !plant_info(plant)->needs_restores &&
-                             !plant_info(plant)->needs_disaster && !plant_info(plant)->needs_map);
+                             !plant_info(plant)->needs_disaster && !plant_info(plant)->needs_map &&
+                             !plant_info(plant)->needs_watchers);
     const struct sim_options options = {.seed = search_seed()};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
