@@ -193,7 +193,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long recovery env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](rebalancer|recover|rescue)$'
     run_long manual env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]readme$'
     run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]programs$'
-    run_long watch env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]watch$'
+    run_long watch env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]watch(_costs)?$'
     run_long exceptions env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_exceptions$'
     run_long election env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]expiry$'
     run_long space env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](file_systems|space)$'

@@ -120,6 +120,7 @@ areg_cluster_test(python_exceptions WAITS LABELS install)
 areg_cluster_test(scan WAITS LABELS install)
 areg_cluster_test(values WAITS LABELS install)
 areg_cluster_test(watch WAITS LABELS install)
+areg_cluster_test(watch_costs WAITS LABELS install)
 areg_cluster_test(languages WAITS LABELS install)
 areg_cluster_test(wheel WAITS LABELS install)
 # Its example is a plain program, which cannot load a library with a sanitizer in it.
