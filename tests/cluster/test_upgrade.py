@@ -333,6 +333,19 @@ class Upgrade(Upgrades, unittest.TestCase):
             load.wait_for_progress()
             load.end()
 
+    def test_waiting_calls_poll_old_hosts_and_a_watch_needs_a_quorum_of_new_ones(self) -> None:
+        with self.old_cluster(3, "repl:3", decided=True) as cluster, areg.Client(cluster.seeds, timeout=30) as client:
+            follower = harness.start([harness.program("areg"), "log", "follow", "log", "-n", "1"], cluster.seeds)
+            self.assertRaises(areg.OtherVersion, next, client.watch("log", wait=30))
+            self.assertRaises(areg.Busy, client.wait_change, "log", None, wait=0.3)
+            client.log("log").append(b"record")
+            self.assertIn(b"record", harness.must(harness.finish(follower, 30)).stdout)
+            self.restart(cluster, harness.BIN_DIR, "s1", "s2")
+            with client.watch("key", wait=30) as watch:
+                self.assertEqual(next(watch).kind, "current")
+                client["key"] = b"value"
+                self.assertEqual(next(watch).value, b"value")
+
     def test_old_directories_of_a_decided_pool_open_whole(self) -> None:
         self.open_old_directories(decided=True)
 

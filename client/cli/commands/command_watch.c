@@ -155,7 +155,7 @@ const struct command command_watch = {
     .summary = "print the value of a key or a prefix, and then its changes",
     .text =
         "Print the present value of KEY, then its changes, until Ctrl-C or until the output is closed. A watch may\n"
-        "skip writes, but never the last one of a key. It waits through any outage.\n\n"
+        "skip writes, but never the last one of a key. Once it has found the cluster, it waits through outages.\n\n"
         "Each line has put or delete, the tag, the key and, for a put, the value, separated by tabs. Backslashes\n"
         "and bytes that are not printable text appear as \\xNN. Outages, and the moment at which the watch has\n"
         "caught up, are reported on stderr. --json prints one document for each event on its own line, also for\n"
