@@ -259,8 +259,8 @@ static void structs_of_a_later_release_work_unless_they_use_it(void **state)
     later.added = 1;
     assert_refused(&later.known, AREG_EINVAL, "later release");
     assert_refused(&(struct areg_call_request){.kind = AREG_CALL_GET, .reserved = 1}, AREG_EINVAL, "later release");
-    assert_refused(&(struct areg_call_request){.kind = AREG_CALL_LOG_TRIM + 1}, AREG_EINVAL, "later release");
-    assert_refused(&REQUEST(GET, "k", .flags = 8), AREG_EINVAL, "later release");
+    assert_refused(&(struct areg_call_request){.kind = 1000}, AREG_EINVAL, "later release");
+    assert_refused(&REQUEST(GET, "k", .flags = 1U << 31), AREG_EINVAL, "later release");
 
     struct {
         struct areg_take_options known;
