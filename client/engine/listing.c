@@ -10,6 +10,7 @@
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/floor.h"
+#include "core/journal_key.h"
 #include "core/key.h"
 #include "core/plant.h"
 
@@ -93,7 +94,7 @@ static struct listed_key newest_of(struct merging *merging, const struct page_cu
 /* Whether the transfer leaves this register out (docs/internals/protocol.md, "Compaction"). */
 static bool is_dropped(const struct merging *merging, const struct listed_key *newest)
 {
-    if (!newest->is_tombstone || tag_compare(newest->tag, merging->floor) >= 0)
+    if (!newest->is_tombstone || tag_compare(newest->tag, merging->floor) >= 0 || journal_owns(newest->key))
         return false;
     unsigned listing_count = 0;
     for (unsigned i = 0; i < merging->cursor_count; i++) {

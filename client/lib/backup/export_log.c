@@ -81,7 +81,10 @@ static bool write_row(struct log_export *log, struct inner_row *row, enum pass p
 static bool write_read(struct log_export *log, struct inner_row *row, const struct access *access, enum pass pass)
 {
     if (access->error == AREG_ENOTFOUND) {
-        row->in_cluster = tag_is_floor(access->tag) ? INNER_ABSENT : INNER_DELETED;
+        /* A floor tag may hide a tombstone. It does if the register was listed, or a head refers to it. */
+        const bool is_unknown = pass == PASS_CATCH_UP && row->in_cluster == INNER_ABSENT;
+        row->in_cluster =
+            tag_is_zero(access->tag) || (tag_is_floor(access->tag) && is_unknown) ? INNER_ABSENT : INNER_DELETED;
         row->tag = access->tag;
         return row->in_cluster <= row->in_file || write_row(log, row, pass);
     }
@@ -207,14 +210,17 @@ static bool follow_encrypted(struct log_export *log)
 {
     if (!chase_parts(log) || !inner_table_list(log->backup, &log->table, log->name))
         return false;
+    uint64_t later_number = log->next_part.number; /* A gap is a part that was trimmed, and dropped by a change. */
     for (size_t i = 0; i < log->table.count; i++) {
         struct inner_row *row = &log->table.rows[i];
         if (row->inner.number == INNER_RECORD || row->in_file != INNER_ABSENT || row->in_cluster == INNER_ABSENT)
             continue;
-        if (row->inner.id != log->next_part.id)
+        if (row->inner.id != log->next_part.id || row->inner.number > later_number) {
             log->has_missed = true;
-        else if (row->inner.number >= log->next_part.number)
+        } else if (row->inner.number >= log->next_part.number) {
             row->in_cluster = INNER_ABSENT;
+            later_number++;
+        }
     }
     return log->has_missed || write_rows(log, PASS_FOLLOW);
 }

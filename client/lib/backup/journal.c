@@ -8,21 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-static const char mark[] = "\0areg-import.";
-enum { MARK_BYTES = sizeof mark - 1, ENTRY_TEXT_BYTES = 16 + 1 + 16 + 1 + 1 };
-
-bool journal_owns(struct slice key)
-{
-    return key.bytes >= MARK_BYTES + ENTRY_TEXT_BYTES &&
-           memcmp(key.at + key.bytes - ENTRY_TEXT_BYTES - MARK_BYTES, mark, MARK_BYTES) == 0;
-}
-
 static bool try_prefix(struct journal *journal, const struct backup *backup, struct slice prefix)
 {
     struct key_copy *own = &journal->prefix;
     key_copy_set(own, slice_borrow(prefix.at, u64_min(prefix.bytes, AREG_LOG_NAME_BYTES_MAX)));
-    memcpy(own->at + own->bytes, mark, MARK_BYTES);
-    own->bytes += MARK_BYTES;
+    memcpy(own->at + own->bytes, JOURNAL_MARK, JOURNAL_MARK_BYTES);
+    own->bytes += JOURNAL_MARK_BYTES;
     if (backup_shard_of_key(backup, key_copy_slice(own)) < 0)
         own->bytes = 0;
     return own->bytes > 0;
@@ -66,10 +57,10 @@ bool journal_has_written(const struct journal *journal, struct tag tag)
 
 static void note_entry(struct journal *journal, const struct listed_key *listed)
 {
-    if (listed->key.bytes != journal->prefix.bytes + ENTRY_TEXT_BYTES)
+    if (listed->key.bytes != journal->prefix.bytes + JOURNAL_TEXT_BYTES)
         return;
-    char text[ENTRY_TEXT_BYTES + 1] = "";
-    memcpy(text, listed->key.at + journal->prefix.bytes, ENTRY_TEXT_BYTES);
+    char text[JOURNAL_TEXT_BYTES + 1] = "";
+    memcpy(text, listed->key.at + journal->prefix.bytes, JOURNAL_TEXT_BYTES);
     const uint64_t id = strtoull(text, NULL, 16);
     if (id == journal->id)
         note_writer(journal, listed->tag.w);
@@ -77,7 +68,7 @@ static void note_entry(struct journal *journal, const struct listed_key *listed)
         return;
     journal->last_tag = listed->tag;
     journal->last = (struct journal_entry){
-        .id = id, .offset = strtoull(text + 16 + 1, NULL, 16), .keeps_existing = text[ENTRY_TEXT_BYTES - 1] == 'k'};
+        .id = id, .offset = strtoull(text + 16 + 1, NULL, 16), .keeps_existing = text[JOURNAL_TEXT_BYTES - 1] == 'k'};
 }
 
 bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix)
@@ -102,8 +93,9 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
     if (journal->prefix.bytes == 0 || backup->error)
         return !backup->error;
     struct key_copy key = journal->prefix;
-    key.bytes += (size_t)snprintf((char *)key.at + key.bytes, ENTRY_TEXT_BYTES + 1, "%016" PRIx64 ".%016" PRIx64 ".%c",
-                                  entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
+    key.bytes +=
+        (size_t)snprintf((char *)key.at + key.bytes, JOURNAL_TEXT_BYTES + 1, "%016" PRIx64 ".%016" PRIx64 ".%c",
+                         entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
     __attribute__((cleanup(access_clear))) struct access access = {0};
     const struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .tag_floor = journal->last_tag};
     if (!access_run(backup, &access, op))

@@ -7,6 +7,7 @@
 #define CLIENT_LIB_BACKUP_JOURNAL_H
 
 #include "client/lib/backup/backup.h"
+#include "core/journal_key.h"
 
 #define JOURNAL_COMPLETE UINT64_MAX
 
@@ -28,8 +29,6 @@ struct journal {
         writers[JOURNAL_WRITER_COUNT_MAX]; /* of each handle that has imported this export: the w of its last entry */
 };
 
-/** Whether this is the key of an entry. */
-bool journal_owns(struct slice key);
 /** Read the journal for the export with this id and prefix into a zeroed `journal`. */
 bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix);
 /** Whether an earlier import of this export has written the tag. May be false although it has. */

@@ -9,9 +9,10 @@
 /*
  * A token is at most the tag of the write that gave it out, and above all earlier tags of its key. The source may have
  * given out more tokens after the export, and so may an earlier import of the same file. So the tags of decided
- * registers leap: by 2^32, and by one for each microsecond of the export's age, which is faster than writes raise them.
+ * registers leap: by 2^44, which is 4,096 changes of the floor, and by one for each microsecond of the export's age,
+ * which is faster than writes raise them.
  */
-#define TOKEN_GAP (UINT64_C(1) << 32)
+#define TOKEN_GAP (UINT64_C(1) << 44)
 #define AGE_US_MAX (UINT64_C(1) << 48)
 
 static struct write *write_at(struct writes *writes, uint64_t number)
