@@ -601,7 +601,7 @@ AREG_API enum areg_error areg_fenced_put(struct areg_client *client, const void 
                                          const struct areg_op_options *options) AREG_MUST_USE;
 
 #define AREG_JOB_BYTES_MAX (64u << 10)
-#define AREG_QUEUE_BYTES_MAX (1u << 20) /* all unfinished jobs of a queue, plus 36 bytes for each */
+#define AREG_QUEUE_BYTES_MAX (1u << 20) /* all unfinished jobs of a short queue, plus 36 bytes for each */
 
 /** A job that was taken from a queue. */
 struct areg_job {
@@ -612,19 +612,31 @@ struct areg_job {
 };
 
 /**
- * Add a job (copied) to a queue. Ids rise, with gaps. A queue is one register, which every change writes as a whole.
- * Returns AREG_ETOOBIG above AREG_JOB_BYTES_MAX, AREG_EFULL if the queue would exceed AREG_QUEUE_BYTES_MAX.
+ * Add a job (copied) to a queue. Ids rise, with gaps. A new queue is *short*: every change writes all its jobs.
+ * Returns AREG_ETOOBIG above AREG_JOB_BYTES_MAX, AREG_EFULL if a short queue would exceed AREG_QUEUE_BYTES_MAX.
  */
 AREG_API enum areg_error areg_queue_push(struct areg_client *client, const void *key, size_t key_bytes,
                                          const void *data, size_t data_bytes, const struct areg_op_options *options,
                                          uint64_t *id) AREG_MUST_USE;
-/** The same for a job that cannot be taken during the next `delay_ms`, which must be below AREG_FOREVER. */
+/**
+ * The same, and make the queue *long* until it is deleted: its backlog of waiting jobs has no limit, whichever function
+ * pushes them. Its key must be a valid name of a log, and it uses the same further keys.
+ */
+AREG_API enum areg_error areg_queue_push_long(struct areg_client *client, const void *key, size_t key_bytes,
+                                              const void *data, size_t data_bytes,
+                                              const struct areg_op_options *options, uint64_t *id) AREG_MUST_USE;
+/**
+ * Push a job that cannot be taken during the next `delay_ms`, which must be below AREG_FOREVER. Such jobs count towards
+ * AREG_QUEUE_BYTES_MAX in a long queue, too.
+ */
 AREG_API enum areg_error areg_queue_push_after(struct areg_client *client, const void *key, size_t key_bytes,
                                                const void *data, size_t data_bytes, uint32_t delay_ms,
                                                const struct areg_op_options *options, uint64_t *id) AREG_MUST_USE;
 /**
  * Take the first waiting job. It stays in the queue until areg_queue_finish(); if its lease ends, it goes to the back.
  * Returns AREG_ENOTFOUND if there is none after `wait_ms`. After AREG_EMAYBE, a job may stay unavailable for one lease.
+ * A long queue that has no room for the next job of its backlog gives AREG_EBUSY while workers have jobs, and otherwise
+ * AREG_EFULL. AREG_ECORRUPT if that job is lost; see areg_queue_drop().
  */
 AREG_API enum areg_error areg_queue_take(struct areg_client *client, const void *key, size_t key_bytes,
                                          const struct areg_lease_options *options, struct areg_job *job) AREG_MUST_USE;
@@ -678,19 +690,22 @@ struct areg_job_status {
 /** One job; lent to the callback until it returns. Return false to stop. */
 typedef bool areg_job_fn(const struct areg_job_status *job, void *arg);
 
-/** Call `each` for all jobs, in the queue's order and as of one moment. */
+/** Call `each` for all jobs, in the queue's order and as of one moment. Workers may overtake it in a backlog. */
 AREG_API enum areg_error areg_queue_list(struct areg_client *client, const void *key, size_t key_bytes,
                                          const struct areg_op_options *options, areg_job_fn *each,
                                          void *arg) AREG_MUST_USE;
 /**
- * Make a job wait at the back of the queue, with no attempts. AREG_ENOTFOUND if there is no job with this id;
- * AREG_EBUSY if it is taken, unless its lease has no end.
+ * Make a job wait at the back of the queue, with no attempts. AREG_ENOTFOUND if there is no job with this id, or
+ * if it is in the backlog of a long queue; AREG_EBUSY if it is taken, unless its lease has no end.
  */
 AREG_API enum areg_error areg_queue_retry(struct areg_client *client, const void *key, size_t key_bytes, uint64_t id,
                                           const struct areg_op_options *options) AREG_MUST_USE;
-/** Remove a job. Errors as for areg_queue_retry(). */
+/** Remove a job; with id 0, the lost jobs that stop a long queue. Errors as for areg_queue_retry(). */
 AREG_API enum areg_error areg_queue_drop(struct areg_client *client, const void *key, size_t key_bytes, uint64_t id,
                                          const struct areg_op_options *options) AREG_MUST_USE;
+/** Delete a queue with all its jobs, and free their space. After AREG_EMAYBE, repeat it. */
+AREG_API enum areg_error areg_queue_delete(struct areg_client *client, const void *key, size_t key_bytes,
+                                           const struct areg_op_options *options) AREG_MUST_USE;
 
 /* ---------------------------------------------------------------- expiry */
 
@@ -856,7 +871,7 @@ enum areg_call_kind {
     AREG_CALL_QUEUE_FINISH = 19,  /* token */
     AREG_CALL_QUEUE_RELEASE = 20, /* token, delay_ms */
     AREG_CALL_QUEUE_COUNT = 21,   /* -> waiting_count, taken_count */
-    AREG_CALL_QUEUE_LIST = 22,    /* -> jobs */
+    AREG_CALL_QUEUE_LIST = 22,    /* -> jobs; a long queue has several batches */
     AREG_CALL_QUEUE_RETRY = 23,   /* id */
     AREG_CALL_QUEUE_DROP = 24,    /* id */
     AREG_CALL_LOG_APPEND = 25,    /* records, after, tag -> position */
@@ -872,6 +887,8 @@ enum areg_call_kind {
     AREG_CALL_LEASE_RELEASE = 36, /* base */
     AREG_CALL_SCAN = 40,          /* key: the prefix; data: the start; count_max: the limit -> entries */
     AREG_CALL_SCAN_KEYS = 41,     /* the same without values */
+    AREG_CALL_QUEUE_PUSH_LONG = 42, /* as AREG_CALL_QUEUE_PUSH */
+    AREG_CALL_QUEUE_DELETE = 43,
 };
 
 #define AREG_CALL_REPORT 1u     /* areg_call_next() returns the call whenever it has paused or ended */

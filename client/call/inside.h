@@ -84,6 +84,8 @@ struct edit {
 
 /** Read, edit and write the register, and repeat that after a conflict. */
 void update_begin(struct machine *machine);
+/** Go on with an update whose read has this outcome. */
+void update_edit(struct machine *machine, const struct machine_outcome *outcome);
 void create_begin(struct machine *machine);
 /** Choose to write `value_bytes` bytes, which the caller then puts into `writer`. */
 enum areg_error edit_write(struct edit *edit, size_t value_bytes, struct bytes_writer *writer) MUST_USE;
@@ -121,11 +123,23 @@ enum areg_error edit_expiring(struct edit *edit) MUST_USE;
 enum areg_error edit_lock(struct edit *edit) MUST_USE;
 enum areg_error edit_fenced(struct edit *edit) MUST_USE;
 enum areg_error edit_queue(struct edit *edit) MUST_USE;
+/** Put the jobs into the call's result. They must be part of `edit->value`. */
+enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *queue) MUST_USE;
 void logs_begin(struct machine *machine);
 void logs_fini(struct machine *machine);
 void key_merge_begin(struct machine *machine);
 void key_merge_submitted(struct machine *machine);
 void key_merge_fini(struct machine *machine);
+
+/* ---------------------------------------------------------------- backlog.c */
+
+/** An update has read its register. True: the call needs the backlog of a long queue, and has its next step. */
+bool backlog_takes_over(struct machine *machine, const struct machine_outcome *outcome);
+/** The outcome of a take that has found no job: AREG_ENOTFOUND, or what keeps it from the backlog. */
+enum areg_error backlog_explain(struct edit *edit) MUST_USE;
+/** Full hosts have refused a write. Returns whether another try may need less room. */
+bool backlog_tightens(struct machine *machine);
+void backlog_fini(struct machine *machine);
 
 /* ---------------------------------------------------------------- scan.c */
 

@@ -9,6 +9,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum {
     /* A longer try has met an outage or a slow application. It does not lengthen the pauses. */
@@ -286,14 +287,19 @@ static const char *fault_of(const struct areg_call_request *request)
     if (kind == AREG_CALL_WAIT_CHANGE)
         return has_key ? NULL : "a key must have 1..1024 bytes";
     const bool is_lease = kind >= AREG_CALL_LEASE_ACQUIRE && kind <= AREG_CALL_LEASE_RELEASE;
-    if (kind < AREG_CALL_GET || (kind > AREG_CALL_LOG_TRIM && !is_lease && !call_is_listing(kind)))
+    if (kind < AREG_CALL_GET ||
+        (kind > AREG_CALL_LOG_TRIM && !is_lease && (kind < AREG_CALL_SCAN || kind > AREG_CALL_QUEUE_DELETE)))
         return "this kind of call needs a later release of the library";
     if (call_is_listing(kind) && !has_key && request->key_bytes > 0)
         return "a prefix must have 0..1024 bytes";
     if (call_is_listing(kind) && request->data_bytes > AREG_KEY_BYTES_MAX)
         return "the key at which a listing starts must have 0..1024 bytes";
-    if (kind != AREG_CALL_LIST && (kind < AREG_CALL_LOG_APPEND || is_lease) && !has_key)
+    if (kind != AREG_CALL_LIST && (kind < AREG_CALL_LOG_APPEND || is_lease || kind == AREG_CALL_QUEUE_DELETE) &&
+        !has_key)
         return "a key must have 1..1024 bytes";
+    if (kind == AREG_CALL_QUEUE_PUSH_LONG &&
+        (!has_key || request->key_bytes > AREG_LOG_NAME_BYTES_MAX || memchr(request->key, 0, request->key_bytes)))
+        return "the key of a long queue must have 1..960 bytes, none of them zero";
     if (request->base && kind != AREG_CALL_PUT && kind != AREG_CALL_DEL &&
         (!is_lease || kind == AREG_CALL_LEASE_ACQUIRE))
         return "this call chooses its own base: options->base must be NULL";
@@ -343,6 +349,8 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
                                 .random = {options->random_seed},
                                 .token = request->token};
     const char *fault = fault_of(request);
+    machine->makes_long = request->kind == AREG_CALL_QUEUE_PUSH_LONG;
+    machine->request.kind = machine->makes_long ? AREG_CALL_QUEUE_PUSH : request->kind;
     const enum areg_error error = fault ? machine_detail(machine, AREG_EINVAL, fault) : check_data(machine);
     if (error)
         return error;
@@ -371,6 +379,7 @@ void machine_fini(struct machine *machine)
     key_merge_fini(machine);
     scan_fini(machine);
     watcher_fini(machine);
+    backlog_fini(machine);
     free(machine->jobs);
     slice_unref(&machine->next);
     slice_unref(&machine->value);

@@ -144,6 +144,8 @@ struct machine {
     struct log_reader *log;
     struct key_merge *merge;
     struct scan *scan;
+    struct backlog *backlog;
+    bool makes_long; /* an AREG_CALL_QUEUE_PUSH_LONG; `request` has the kind of a usual push */
     char detail[256];
 };
 

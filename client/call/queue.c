@@ -1,6 +1,6 @@
 /*
  * Queues of jobs with leases, each in one register (docs/use/coordination.md, "Queues"). Only a push makes a queue
- * larger, so a full one can always be emptied.
+ * larger, so a full one can always be emptied. Of a long queue, this file sees only the front; backlog.c has the rest.
  */
 #include "client/call/inside.h"
 
@@ -19,16 +19,30 @@ static struct lease delay_of(const struct machine *machine)
     return delay_ms ? lease_begin(JOB_TOKEN_NOBODY, machine->time.wall_ms, delay_ms) : (struct lease){0};
 }
 
+/* Choose to write a queue with `jobs_bytes` of jobs, and put it up to the end of `queue.jobs`. */
+static enum areg_error begin_write(struct edit *edit, struct stored_queue queue, size_t jobs_bytes,
+                                   struct bytes_writer *writer)
+{
+    struct stored_backlog *backlog = &queue.backlog;
+    const size_t unpadded_bytes = stored_queue_header_bytes(&queue) - backlog->padding_bytes + jobs_bytes;
+    const size_t freed_bytes = edit->value.bytes - u64_min(unpadded_bytes, edit->value.bytes);
+    if (edit->machine->request.kind != AREG_CALL_QUEUE_PUSH)
+        backlog->padding_bytes = (uint32_t)u64_min(freed_bytes, backlog->room_bytes);
+    const enum areg_error error = edit_write(edit, unpadded_bytes + backlog->padding_bytes, writer);
+    if (!error)
+        stored_queue_put(writer, &queue);
+    return error;
+}
+
 /* Write the jobs of `front` and of `rest`, with `job` between or after them, unless it is NULL. */
 static enum areg_error write_queue(struct edit *edit, const struct stored_queue *front, const struct stored_job *job,
                                    struct slice rest, bool is_last)
 {
     const size_t jobs_bytes = front->jobs.bytes + (job ? JOB_HEADER_BYTES + job->value.bytes : 0) + rest.bytes;
     struct bytes_writer writer;
-    const enum areg_error error = edit_write(edit, QUEUE_HEADER_BYTES + jobs_bytes, &writer);
+    const enum areg_error error = begin_write(edit, *front, jobs_bytes, &writer);
     if (error)
         return error;
-    stored_queue_put(&writer, front);
     if (job && !is_last)
         stored_job_put(&writer, job);
     bytes_put_raw(&writer, rest.at, rest.bytes);
@@ -40,9 +54,14 @@ static enum areg_error write_queue(struct edit *edit, const struct stored_queue 
 static enum areg_error push_job(struct edit *edit, struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
+    queue->is_long |= machine->makes_long;
     if (queue->jobs.bytes + JOB_HEADER_BYTES + machine->data.bytes > AREG_QUEUE_BYTES_MAX)
-        return edit_refuse(edit, AREG_EFULL,
-                           "the queue is full (1 MiB); the job was not added: finish other jobs, or drop dead ones");
+        return edit_refuse(
+            edit, AREG_EFULL,
+            queue->is_long ? "the queue is full of delayed, dead and taken jobs (1 MiB); the job was not added: "
+                             "push it without a delay, or drop dead jobs"
+                           : "the queue is full (1 MiB); the job was not added: finish other jobs, drop dead ones, or "
+                             "make the queue long (areg queue push --long, long=True, areg_queue_push_long())");
     machine->result.id = queue->last_token = edit_next_token(edit, queue->last_token);
     const struct stored_job job = {.id = machine->result.id, .lease = delay_of(machine), .value = machine->data};
     return write_queue(edit, queue, &job, (struct slice){0}, true);
@@ -50,13 +69,14 @@ static enum areg_error push_job(struct edit *edit, struct stored_queue *queue)
 
 /* ---------------------------------------------------------------- looking */
 
-static enum areg_error show_jobs(struct edit *edit, const struct stored_queue *queue)
+enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
     struct areg_call *result = &machine->result;
     const uint64_t now_ms = machine->time.wall_ms;
     struct stored_job job;
     size_t count = 0;
+    result->waiting_count += queue->backlog.count;
     for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job); count++) {
         const enum areg_job_state state = stored_job_state(&job, now_ms);
         result->waiting_count += state == AREG_JOB_WAITING;
@@ -136,10 +156,11 @@ static enum areg_error take_job(struct edit *edit, struct stored_queue *queue)
         edit->left_ms = (uint32_t)u64_min(edit->left_ms, lease_running_ms(&job.lease, machine->time.wall_ms));
     } while (stored_job_state(&job, machine->time.wall_ms) != AREG_JOB_WAITING);
     struct bytes_writer writer;
-    if (edit_write(edit, QUEUE_HEADER_BYTES + queue->jobs.bytes, &writer) != AREG_OK)
+    struct stored_queue header = *queue;
+    header.last_token = machine->token = edit_next_token(edit, queue->last_token);
+    header.jobs.bytes = 0;
+    if (begin_write(edit, header, queue->jobs.bytes, &writer) != AREG_OK)
         return edit_refuse(edit, AREG_ENOMEM, NULL);
-    machine->token = edit_next_token(edit, queue->last_token);
-    stored_queue_put(&writer, &(struct stored_queue){.last_token = machine->token});
     put_jobs(machine, queue, false, &writer, &error);
     put_jobs(machine, queue, true, &writer, &error);
     if (error == AREG_ENOMEM)
@@ -174,7 +195,12 @@ static enum areg_error change_job(struct edit *edit, struct stored_queue *queue)
     struct slice rest;
     const bool is_found = split_at_job(machine, queue, &job, &rest);
     if (!is_found && action == LEASE_NONE)
-        return edit_refuse(edit, AREG_ENOTFOUND, "the queue has no job with this id");
+        return edit_refuse(
+            edit, AREG_ENOTFOUND,
+            queue->backlog.count > 0
+                ? "the queue has no job with this id, except perhaps in its backlog; a job there can be changed "
+                  "only after the workers have reached it"
+                : "the queue has no job with this id");
     if (!is_found)
         return edit_refuse(edit, AREG_ESTALE,
                            "this token holds no job: it was finished, released, set aside, or taken again");
@@ -201,8 +227,15 @@ enum areg_error edit_queue(struct edit *edit)
             edit, AREG_EINVAL,
             "the register holds something other than a queue (or it is encrypted), and is unchanged; use another key");
     if (kind == AREG_CALL_QUEUE_COUNT || kind == AREG_CALL_QUEUE_LIST)
-        return show_jobs(edit, &queue);
+        return queue_show_jobs(edit, &queue);
     if (kind == AREG_CALL_QUEUE_PUSH)
         return push_job(edit, &queue);
-    return lease_action_of(edit->machine) == LEASE_OBTAIN ? take_job(edit, &queue) : change_job(edit, &queue);
+    if (kind == AREG_CALL_QUEUE_DELETE) {
+        edit->deletes = edit->has_value;
+        return AREG_OK;
+    }
+    if (lease_action_of(edit->machine) != LEASE_OBTAIN)
+        return change_job(edit, &queue);
+    const enum areg_error error = take_job(edit, &queue);
+    return error == AREG_ENOTFOUND ? backlog_explain(edit) : error;
 }

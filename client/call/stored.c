@@ -6,10 +6,12 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { MAGIC_BYTES = 8, LEASE_MS_DEFAULT = 10000 };
+enum { MAGIC_BYTES = 8, BACKLOG_HEADER_BYTES = 24, LEASE_MS_DEFAULT = 10000 };
 static const char lock_magic[] = "areglck\1";
 static const char fenced_magic[] = "aregfnc\1";
 static const char queue_magic[] = "aregque\1";
+static const char long_queue_magic[] = "aregque\2";
+static const uint8_t zeros[256];
 
 static struct bytes_reader reader_after(struct slice value, const char *magic)
 {
@@ -143,17 +145,64 @@ bool stored_job_get(struct bytes_reader *reader, struct stored_job *job)
     return !reader->failed;
 }
 
+bool stored_queue_is_long(struct slice value)
+{
+    return !reader_after(value, long_queue_magic).failed;
+}
+
+size_t stored_queue_header_bytes(const struct stored_queue *queue)
+{
+    const struct stored_backlog *backlog = &queue->backlog;
+    return QUEUE_HEADER_BYTES +
+           (queue->is_long ? BACKLOG_HEADER_BYTES + backlog->head.bytes + backlog->padding_bytes : 0);
+}
+
+static void put_backlog(struct bytes_writer *writer, const struct stored_backlog *backlog)
+{
+    bytes_put_u64(writer, backlog->count);
+    bytes_put_u32(writer, backlog->unswept_bytes);
+    bytes_put_u32(writer, backlog->room_bytes);
+    bytes_put_u32(writer, backlog->padding_bytes);
+    bytes_put_u32(writer, (uint32_t)backlog->head.bytes);
+    for (size_t at = 0; at < backlog->padding_bytes; at += sizeof zeros)
+        bytes_put_raw(writer, zeros, u64_min(backlog->padding_bytes - at, sizeof zeros));
+    bytes_put_raw(writer, backlog->head.at, backlog->head.bytes);
+}
+
+static void get_backlog(struct bytes_reader *reader, struct stored_backlog *backlog)
+{
+    backlog->count = bytes_get_u64(reader);
+    backlog->unswept_bytes = bytes_get_u32(reader);
+    backlog->room_bytes = bytes_get_u32(reader);
+    backlog->padding_bytes = bytes_get_u32(reader);
+    const uint32_t head_bytes = bytes_get_u32(reader);
+    for (size_t at = 0; at < backlog->padding_bytes && !reader->failed; at += sizeof zeros) {
+        const struct slice padding = bytes_get_slice(reader, u64_min(backlog->padding_bytes - at, sizeof zeros));
+        reader->failed |= !slice_equal(padding, slice_borrow(zeros, padding.bytes));
+    }
+    backlog->head = bytes_get_slice(reader, head_bytes);
+    reader->failed |= backlog->room_bytes > JOB_HEADER_BYTES + AREG_JOB_BYTES_MAX ||
+                      backlog->padding_bytes > backlog->room_bytes ||
+                      (head_bytes == 0 && (backlog->count > 0 || backlog->unswept_bytes > 0));
+}
+
 void stored_queue_put(struct bytes_writer *writer, const struct stored_queue *queue)
 {
-    bytes_put_raw(writer, queue_magic, MAGIC_BYTES);
+    bytes_put_raw(writer, queue->is_long ? long_queue_magic : queue_magic, MAGIC_BYTES);
     bytes_put_u64(writer, queue->last_token);
+    if (queue->is_long)
+        put_backlog(writer, &queue->backlog);
     bytes_put_raw(writer, queue->jobs.at, queue->jobs.bytes);
 }
 
 bool stored_queue_decode(struct slice value, struct stored_queue *queue)
 {
-    struct bytes_reader reader = reader_after(value, queue_magic);
+    *queue = (struct stored_queue){.is_long = stored_queue_is_long(value)};
+    struct bytes_reader reader = reader_after(value, queue->is_long ? long_queue_magic : queue_magic);
     queue->last_token = bytes_get_u64(&reader);
+    if (queue->is_long)
+        get_backlog(&reader, &queue->backlog);
+    queue->backlog.head.owner = value.owner;
     queue->jobs = slice_borrow(reader.at, reader.left_bytes);
     struct stored_job job;
     while (stored_job_get(&reader, &job))

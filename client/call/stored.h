@@ -6,6 +6,8 @@
  *   lock      "areglck", version 1 (u8), lease
  *   fenced    "aregfnc", version 1 (u8), token (u64), has_value (u8), the value
  *   queue     "aregque", version 1 (u8), the last token or id (u64), jobs
+ *   long      "aregque", version 2 (u8), the last token or id, count (u64), unswept_bytes, room_bytes, padding_bytes,
+ *             head_bytes (u32), the padding (zeros), the head of a log (client/log/part.h), jobs
  *   job       id (u64), lease, attempt, data_bytes (u32), the data
  *
  * A delayed job has a lease under JOB_TOKEN_NOBODY, and a dead job has one without end; release 0.1.0 counts both as
@@ -36,9 +38,20 @@ struct fenced {
     struct slice value;
 };
 
+/** What a long queue has beside its jobs; see backlog.c. */
+struct stored_backlog {
+    uint64_t count;         /* of its jobs; too high after a loss, until it is empty */
+    uint32_t unswept_bytes; /* about; 0 only if all trimmed records are deleted */
+    uint32_t room_bytes;    /* the padding that a finish restores */
+    uint32_t padding_bytes;
+    struct slice head; /* empty: there has been no backlog yet */
+};
+
 struct stored_queue {
     uint64_t last_token;
     struct slice jobs;
+    bool is_long;
+    struct stored_backlog backlog;
 };
 
 struct stored_job {
@@ -64,6 +77,10 @@ void stored_lock_put(struct bytes_writer *writer, const struct lease *lease);
 bool stored_lock_decode(struct slice value, struct lease *lease);
 void stored_fenced_put(struct bytes_writer *writer, const struct fenced *fenced);
 bool stored_fenced_decode(struct slice value, struct fenced *fenced);
+/** Whether the value begins like a long queue. */
+bool stored_queue_is_long(struct slice value);
+/** The size without the jobs. */
+size_t stored_queue_header_bytes(const struct stored_queue *queue);
 /** More jobs may be put after it. */
 void stored_queue_put(struct bytes_writer *writer, const struct stored_queue *queue);
 bool stored_queue_decode(struct slice value, struct stored_queue *queue);

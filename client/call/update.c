@@ -96,6 +96,8 @@ static void after_write(struct machine *machine, const struct machine_outcome *o
     machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
     if (!outcome->error) {
         end_try(machine, machine->verdict, machine->verdict_detail);
+    } else if (outcome->error == AREG_EFULL && backlog_tightens(machine)) {
+        update_begin(machine);
     } else if (outcome->error != AREG_ESTALE) {
         end_try(machine, outcome->error, outcome->detail);
     } else if (!outcome->done) { /* It was not sent, and has its turn now. */
@@ -152,13 +154,18 @@ static void after_read(struct machine *machine, const struct machine_outcome *ou
         machine_show(machine, outcome->value);
         machine->result.data = outcome->error ? NULL : machine->result.data;
         machine_pause(machine, after_change);
-        return;
+    } else if (!backlog_takes_over(machine, outcome)) {
+        update_edit(machine, outcome);
     }
+}
+
+void update_edit(struct machine *machine, const struct machine_outcome *outcome)
+{
     struct edit edit = {.machine = machine,
                         .has_value = !outcome->error,
                         .value = outcome->value,
                         .tag = outcome->tag,
-                        .has_ttl = !outcome->error && outcome->done->ttl_left_ms > 0,
+                        .has_ttl = !outcome->error && outcome->done && outcome->done->ttl_left_ms > 0,
                         .left_ms = AREG_FOREVER};
     machine->verdict = edit_any(&edit);
     machine->verdict_detail = edit.detail ? edit.detail : machine->verdict ? error_sentence(machine->verdict) : "";

@@ -1,4 +1,5 @@
 #include "client/lib/encryption.h"
+#include "client/call/stored.h"
 
 #include "client/lib/envelope.h"
 #include "client/lib/handle.h"
@@ -131,7 +132,7 @@ enum areg_error encryption_seal(struct encryption *encryption, const char *pool,
     uint8_t salt[ENVELOPE_SALT_BYTES];
     if (!generate_salt(salt))
         return AREG_EIO;
-    if (!log_part_has_magic(value))
+    if (!log_part_has_magic(value) && !stored_queue_is_long(value))
         envelope_mark_no_log(salt);
     struct buffer *buffer = buffer_create(ENVELOPE_HEADER_BYTES + value.bytes);
     if (!buffer)

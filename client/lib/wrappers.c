@@ -341,6 +341,24 @@ enum areg_error areg_renew(struct areg_client *client, const void *key, size_t k
 
 /* ---------------------------------------------------------------- queues */
 
+static enum areg_error push(struct areg_client *client, struct areg_call_request request, struct slice data,
+                            uint64_t *id)
+{
+    struct areg_call result;
+    request.data = data.at;
+    request.data_bytes = data.bytes;
+    const enum areg_error error = run(client, request, &result, NULL);
+    set_number(id, result.id);
+    return error;
+}
+
+enum areg_error areg_queue_push_long(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
+                                     size_t data_bytes, const struct areg_op_options *options, uint64_t *id)
+{
+    return push(client, request_of(AREG_CALL_QUEUE_PUSH_LONG, key, key_bytes, options), slice_borrow(data, data_bytes),
+                id);
+}
+
 enum areg_error areg_queue_push(struct areg_client *client, const void *key, size_t key_bytes, const void *data,
                                 size_t data_bytes, const struct areg_op_options *options, uint64_t *id)
 {
@@ -351,14 +369,9 @@ enum areg_error areg_queue_push_after(struct areg_client *client, const void *ke
                                       size_t data_bytes, uint32_t delay_ms, const struct areg_op_options *options,
                                       uint64_t *id)
 {
-    struct areg_call result;
     struct areg_call_request request = request_of(AREG_CALL_QUEUE_PUSH, key, key_bytes, options);
-    request.data = data;
-    request.data_bytes = data_bytes;
     request.delay_ms = delay_ms;
-    const enum areg_error error = run(client, request, &result, NULL);
-    set_number(id, result.id);
-    return error;
+    return push(client, request, slice_borrow(data, data_bytes), id);
 }
 
 enum areg_error areg_queue_take(struct areg_client *client, const void *key, size_t key_bytes,
@@ -426,11 +439,22 @@ enum areg_error areg_queue_list(struct areg_client *client, const void *key, siz
     BLOCKING blocking = {0};
     if (!each)
         return handle_detail(client, AREG_EINVAL, "the callback is missing");
-    const enum areg_error error =
+    enum areg_error error =
         blocking_run(&blocking, client, request_of(AREG_CALL_QUEUE_LIST, key, key_bytes, options), NULL);
-    for (size_t i = 0; !error && i < blocking.call->count && each(&blocking.call->jobs[i], arg);)
-        i++;
+    for (; !error; error = blocking_resume(&blocking, AREG_LEAVE, (struct slice){0})) {
+        for (size_t i = 0; i < blocking.call->count; i++)
+            if (!each(&blocking.call->jobs[i], arg))
+                return AREG_OK;
+        if (blocking.call->state == AREG_CALL_ENDED)
+            break;
+    }
     return error;
+}
+
+enum areg_error areg_queue_delete(struct areg_client *client, const void *key, size_t key_bytes,
+                                  const struct areg_op_options *options)
+{
+    return run_plain(client, request_of(AREG_CALL_QUEUE_DELETE, key, key_bytes, options));
 }
 
 enum areg_error areg_queue_retry(struct areg_client *client, const void *key, size_t key_bytes, uint64_t id,

@@ -187,6 +187,7 @@ class AsyncQueue(BaseQueue):
     jobs = _awaitable(BaseQueue._jobs)
     retry = _awaitable(BaseQueue._retry)
     drop = _awaitable(BaseQueue._drop)
+    delete = _awaitable(BaseQueue._delete)
 
     async def take(self, *, wait: float = 0, timeout: float | None = None) -> AsyncJob | None:
         return await self._run(self._take(wait, timeout))  # type: ignore[no-any-return]

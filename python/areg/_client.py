@@ -194,6 +194,7 @@ class Queue(BaseQueue):
     jobs = _blocking(BaseQueue._jobs)
     retry = _blocking(BaseQueue._retry)
     drop = _blocking(BaseQueue._drop)
+    delete = _blocking(BaseQueue._delete)
 
     def take(self, *, wait: float = 0, timeout: float | None = None) -> Job | None:
         return self._run(self._take(wait, timeout))  # type: ignore[no-any-return]

@@ -14,7 +14,7 @@ from . import _library as c
 from ._calls import Call, Finalizer, JobCounts, Lookup
 from ._errors import Error, LeaseError, NoEffect, Stale
 from ._library import Data, Kind
-from ._registers import data_of, nothing, with_data
+from ._registers import Listing, data_of, nothing, with_data
 
 T = TypeVar("T")
 L = TypeVar("L", bound="BaseLock")
@@ -263,6 +263,7 @@ class BaseQueue:
     """Gives each job to one worker at a time."""
 
     _Job: ClassVar[type[BaseJob]]
+    _is_long = False
 
     def __init__(
         self, client: Any, key: str | bytes, lease: float, timeout: float | None, attempts: int | None, auto_renew: bool
@@ -272,13 +273,14 @@ class BaseQueue:
         self._attempt_max = 0 if attempts is None else c.integer("max_attempts", attempts, 1, 2**32 - 1)
 
     def _call(self, kind: Kind, timeout: float | None, result: Callable[[c.CCall], T], **fields: Any) -> Call[T]:
-        make: type[Call[T]] = Lookup if kind == Kind.TAKE else Call
+        make: type[Call[T]] = Lookup if kind == Kind.TAKE else Listing if kind == Kind.JOBS else Call
         return make(kind, self._key, self._timeout if timeout is None else timeout, result, **fields)
 
     def _push(self, data: Data, *, delay: float = 0, timeout: float | None = None) -> Call[int]:
         """Add a job, and return its id. It cannot be taken for `delay` seconds."""
         delay_ms = c.wait_milliseconds(delay, "a delay")
-        return self._call(Kind.PUSH, timeout, lambda state: int(state.id), delay_ms=delay_ms, **with_data(data))
+        kind = Kind.PUSH_LONG if self._is_long else Kind.PUSH
+        return self._call(kind, timeout, lambda state: int(state.id), delay_ms=delay_ms, **with_data(data))
 
     def _take(self, wait: float, timeout: float | None) -> Call[Any]:
         """The first waiting job; None if there is none after `wait` seconds. The wait goes on through an outage."""
@@ -292,20 +294,29 @@ class BaseQueue:
 
     def _jobs(self, *, timeout: float | None = None) -> Call[list[JobStatus]]:
         """All jobs, in the queue's order, including the dead ones."""
+        jobs: list[JobStatus] = []
 
         def status_of(job: c.CJob) -> JobStatus:
             state = ("waiting", "taken", "delayed", "dead")[job.state]
             return JobStatus(job.id, state, job.attempt, c.seconds(job.left_ms), job.data[: job.size])
 
-        return self._call(Kind.JOBS, timeout, lambda state: list(map(status_of, state.jobs[: state.count])))
+        def collect(state: c.CCall) -> list[JobStatus]:
+            jobs.extend(map(status_of, state.jobs[: state.count]))
+            return jobs
+
+        return self._call(Kind.JOBS, timeout, collect)
 
     def _retry(self, job_id: int, *, timeout: float | None = None) -> Call[None]:
         """Make a job wait again, with no attempts. Raises NotFound, or Busy if a worker has it."""
         return self._call(Kind.RETRY, timeout, nothing, id=c.integer("a job's id", job_id))
 
     def _drop(self, job_id: int, *, timeout: float | None = None) -> Call[None]:
-        """Remove a job. Raises like retry()."""
+        """Remove a job; with id 0, the lost jobs that stop a long queue. Raises like retry()."""
         return self._call(Kind.DROP, timeout, nothing, id=c.integer("a job's id", job_id))
+
+    def _delete(self, *, timeout: float | None = None) -> Call[None]:
+        """Delete the queue with all its jobs, and free their space."""
+        return self._call(Kind.QUEUE_DELETE, timeout, nothing)
 
 
 def begin_keeping(call: Call[None], end: float, handle: Any) -> None:
@@ -346,9 +357,15 @@ class BaseClient(Generic[L, E, Q, G]):
         timeout: float | None = None,
         max_attempts: int | None = None,
         auto_renew: bool = False,
+        long: bool = False,
     ) -> Q:
-        """The queue in this register. A job whose lease ends is given out again, up to `max_attempts` times in all."""
-        return self._Queue(self, key, lease, timeout, max_attempts, auto_renew)
+        """
+        The queue in this register. A job whose lease ends is given out again, up to `max_attempts` times in all.
+        With `long`, a push makes the queue long: its backlog may then exceed 1 MiB.
+        """
+        queue = self._Queue(self, key, lease, timeout, max_attempts, auto_renew)
+        queue._is_long = long
+        return queue
 
     def log(self, name: str | bytes, *, timeout: float | None = None) -> G:
         """The log with this name. The first append creates it."""

@@ -30,7 +30,7 @@ class Kind(enum.IntEnum):
     APPEND, NEXT, PREV, TAIL, TRIM = range(25, 30)
     WATCH, WAIT_CHANGE = range(30, 32)
     LEASE_ACQUIRE, LEASE_RENEW, LEASE_KEEP, LEASE_RELEASE = range(33, 37)
-    SCAN, SCAN_KEYS = range(40, 42)
+    SCAN, SCAN_KEYS, PUSH_LONG, QUEUE_DELETE = range(40, 44)
 
 
 class Tag(NamedTuple):

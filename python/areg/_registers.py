@@ -93,7 +93,9 @@ class _Asking(Call[T]):
         return bool(self.at.contents.state == c.PAUSED)
 
 
-class _Listing(_Asking["list[c.Key]"]):
+class Listing(_Asking[T]):
+    """Passes each batch to its `result`."""
+
     def ask(self) -> None:
         self.result(self.at.contents)
 
@@ -106,7 +108,7 @@ def list_keys(self: object, prefix: str | bytes = b"", *, timeout: float | None 
         keys.extend([c.Key(each.key[: each.key_bytes], Tag(each.z, each.writer)) for each in state.keys[: state.count]])
         return keys
 
-    return _Listing(Kind.LIST, prefix, timeout, collect)
+    return Listing(Kind.LIST, prefix, timeout, collect)
 
 
 class Scan(Call[None]):

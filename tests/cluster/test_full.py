@@ -124,6 +124,18 @@ class Full(unittest.TestCase):
         self.empty(client, lambda: self.fill_with_logs(client))
         self.await_room(client)
 
+    def test_a_long_queue_that_has_filled_the_hosts_is_drained(self) -> None:
+        client = self.start("--quota", str(QUOTA_BYTES))
+        queue, ids = client.queue("queue", long=True), []
+        with self.assertRaisesRegex(areg.Full, "(?i)full"):
+            for i in range(5000):
+                ids.append(queue.push(bytes(60_000 if i % 2 else 500)))
+        while job := queue.take():
+            self.assertEqual(job.id, ids.pop(0))
+            job.finish()
+        self.assertEqual(ids, [])
+        self.await_room(client)
+
     def test_a_change_that_lacks_room_ends_after_a_trim(self) -> None:
         settings = self.cluster.dir / "aregd.conf"
         settings.write_text("")

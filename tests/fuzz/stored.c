@@ -30,7 +30,8 @@ static void recode(struct slice value, struct bytes_writer *writer)
         stored_fenced_put(writer, &fenced);
     if (stored_queue_decode(value, &queue)) {
         struct bytes_reader reader = bytes_reader_on(queue.jobs.at, queue.jobs.bytes);
-        stored_queue_put(writer, &(struct stored_queue){.last_token = queue.last_token});
+        queue.jobs.bytes = 0;
+        stored_queue_put(writer, &queue);
         for (struct stored_job job; stored_job_get(&reader, &job);)
             stored_job_put(writer, &job);
     }

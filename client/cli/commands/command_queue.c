@@ -10,13 +10,15 @@
 #include <inttypes.h>
 #include <string.h>
 
+static const struct command command_queue_del;
+
 static void begin_json(const struct call *call)
 {
     fputs("{\"v\":1,", stdout);
     cli_print_escaped_member("queue", call->words[0], strlen(call->words[0]));
 }
 
-/* Report the outcome of a change of one job, and close the handle. */
+/* Report the outcome of a change, and close the handle. */
 static enum exit_code finish(const struct call *call, struct areg_client *client, enum areg_error error, uint64_t id)
 {
     char why[CLI_WHY_BYTES];
@@ -26,13 +28,15 @@ static enum exit_code finish(const struct call *call, struct areg_client *client
                                "outcome unknown: the change may take effect now, later, or never. Check with \"areg "
                                "queue ls\" before you repeat it: %s",
                                cli_why(error, areg_detail(client), why));
-    } else if (error == AREG_ENOTFOUND) {
+    } else if (error == AREG_ENOTFOUND && !strstr(areg_detail(client), "backlog")) {
         code = call_fail_error(call, error, "the queue has no job %" PRIu64 "; \"areg queue ls\" lists its jobs", id);
     } else if (error) {
         code = cli_fail_why(call, error, areg_detail(client));
     } else if (call->flags.json) {
         begin_json(call);
-        printf(",\"id\":%" PRIu64 "}\n", id);
+        if (call->command != &command_queue_del)
+            printf(",\"id\":%" PRIu64, id);
+        puts("}");
     }
     cli_close(call, client);
     return code;
@@ -40,7 +44,7 @@ static enum exit_code finish(const struct call *call, struct areg_client *client
 
 /* ---------------------------------------------------------------- push */
 
-static enum exit_code push(const struct call *call, struct areg_value *value, uint32_t delay_ms)
+static enum exit_code push(const struct call *call, struct areg_value *value, uint32_t delay_ms, bool is_long)
 {
     enum exit_code code;
     struct areg_client *client;
@@ -48,8 +52,11 @@ static enum exit_code push(const struct call *call, struct areg_value *value, ui
         return code;
     const char *key = call->words[0];
     uint64_t id = 0;
-    const enum areg_error error = areg_queue_push_after(client, key, strlen(key), areg_value_data(value),
-                                                        areg_value_bytes(value), delay_ms, NULL, &id);
+    const void *data = areg_value_data(value);
+    const size_t data_bytes = areg_value_bytes(value);
+    const enum areg_error error =
+        is_long ? areg_queue_push_long(client, key, strlen(key), data, data_bytes, NULL, &id)
+                : areg_queue_push_after(client, key, strlen(key), data, data_bytes, delay_ms, NULL, &id);
     if (!error && !call->flags.json)
         printf("%" PRIu64 "\n", id);
     return finish(call, client, error, id);
@@ -58,17 +65,21 @@ static enum exit_code push(const struct call *call, struct areg_value *value, ui
 static enum exit_code run_push(struct call *call)
 {
     uint64_t delay_ms = 0;
-    const struct flag flags[] = {{"delay", 0, FLAG_MILLISECONDS, &delay_ms, "TIME",
-                                  "keep the job from workers for TIME: 30s, or milliseconds (default: 0)", 0,
-                                  AREG_FOREVER - 1},
-                                 {0}};
+    bool is_long = false;
+    const struct flag flags[] = {
+        {"delay", 0, FLAG_MILLISECONDS, &delay_ms, "TIME",
+         "keep the job from workers for TIME: 30s, or milliseconds (default: 0)", 0, AREG_FOREVER - 1},
+        {"long", 0, FLAG_SWITCH, &is_long, NULL, "make QUEUE long: its backlog may then exceed 1 MiB", 0, 0},
+        {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
         return code;
+    if (is_long && delay_ms > 0)
+        return call_fail_usage(call, "give either --long or --delay: delayed jobs are not part of the backlog");
     char why[CONTENT_WHY_BYTES];
     struct areg_value *value = NULL;
     const enum areg_error error = content_read(call->word_count > 1 ? call->words[1] : "-", &value, why);
-    code = error ? call_fail_error(call, error, "%s", why) : push(call, value, (uint32_t)delay_ms);
+    code = error ? call_fail_error(call, error, "%s", why) : push(call, value, (uint32_t)delay_ms, is_long);
     areg_value_free(value);
     return code;
 }
@@ -78,7 +89,8 @@ static const struct command command_queue_push = {
     .synopsis = "push [FLAG...] QUEUE [DATA|@FILE|-]",
     .summary = "add a job and print its id",
     .text = "Add a job with DATA, the content of FILE, or stdin (with -, or without DATA) to the back of QUEUE, and\n"
-            "print the job's id. A job has up to 64 KiB.",
+            "print the job's id. A job has up to 64 KiB.\n\n"
+            "A long queue stays long until it is deleted. Clients of earlier releases refuse it.",
     .examples = "  areg queue push thumbnails cat.jpg\n"
                 "  areg queue push reminders @mail.json --delay 90s\n",
     .is_write = true,
@@ -207,7 +219,7 @@ static const struct command command_queue_drop = {
     .name = "drop",
     .synopsis = "drop [FLAG...] QUEUE ID",
     .summary = "remove a job",
-    .text = "Remove the job ID from QUEUE for ever." CHANGE_HELP,
+    .text = "Remove the job ID from QUEUE for ever. ID 0 removes the lost jobs that stop a long queue." CHANGE_HELP,
     .examples = "  areg queue drop thumbnails 17\n",
     .is_write = true,
     .word_count_min = 2,
@@ -215,12 +227,36 @@ static const struct command command_queue_drop = {
     .run = run_drop,
 };
 
+/* ---------------------------------------------------------------- del */
+
+static enum exit_code run_del(struct call *call)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    if (!call_parse(call, NULL, &code) || !call_open(call, &client, &code))
+        return code;
+    return finish(call, client, areg_queue_delete(client, call->words[0], strlen(call->words[0]), NULL), 0);
+}
+
+static const struct command command_queue_del = {
+    .name = "del",
+    .synopsis = "del [FLAG...] QUEUE",
+    .summary = "remove a queue with all its jobs",
+    .text = "Delete QUEUE with all its jobs, also the taken ones, and free their space. The next push begins a new\n"
+            "queue. If the register QUEUE itself is lost, \"areg log del QUEUE\" removes the rest.",
+    .examples = "  areg queue del thumbnails\n",
+    .is_write = true,
+    .word_count_min = 1,
+    .word_count_max = 1,
+    .run = run_del,
+};
+
 /* ---------------------------------------------------------------- queue */
 
 static enum exit_code run_queue(struct call *call)
 {
-    static const struct command *const commands[] = {&command_queue_push, &command_queue_ls, &command_queue_retry,
-                                                     &command_queue_drop, NULL};
+    static const struct command *const commands[] = {&command_queue_push, &command_queue_ls,  &command_queue_retry,
+                                                     &command_queue_drop, &command_queue_del, NULL};
     static const struct program group = {
         .name = "areg queue",
         .help_begin = "usage: areg queue COMMAND [FLAG...] QUEUE [WORD]\n\n"
@@ -237,6 +273,6 @@ static enum exit_code run_queue(struct call *call)
 
 const struct command command_queue = {
     .name = "queue",
-    .summary = "push, list, retry or drop the jobs of a queue",
+    .summary = "push, list, retry or drop the jobs of a queue, or delete it",
     .run = run_queue,
 };

@@ -1,5 +1,6 @@
 #include "client/lib/backup/logs.h"
 
+#include "client/call/stored.h"
 #include "client/lib/encryption.h"
 #include "client/lib/envelope.h"
 #include "client/log/log.h"
@@ -92,14 +93,15 @@ static bool is_size_of_part(size_t value_bytes)
 static enum part_form decode_plain(struct backup *backup, const struct slice *pieces, unsigned piece_count,
                                    size_t value_bytes, struct log_part *part)
 {
-    static const char magic[] = "areglog";
+    static const char magic[] = "areg"; /* of logs and of long queues */
     const struct slice begin = slice_borrow(magic, sizeof magic - 1);
     if (!key_has_prefix(pieces[0], begin) && !key_has_prefix(begin, pieces[0]))
         return PART_OTHER; /* which saves the copy */
     struct slice whole = {0};
     enum areg_error error = client_join(pieces, piece_count, value_bytes, &whole);
+    struct stored_queue queue;
     if (!error)
-        error = log_part_init(part, whole);
+        error = log_part_init(part, stored_queue_decode(whole, &queue) ? queue.backlog.head : whole);
     slice_unref(&whole);
     if (error == AREG_ENOMEM)
         backup_fail_memory(backup);

@@ -1,7 +1,8 @@
 /*
  * What export and import know about logs (docs/use/log.md, "How it works"): the keys of their inner registers, which
  * are the sealed parts and the large records, and their heads. Without value keys, an encrypted head looks like any
- * other encrypted value; only the inner registers then show that it is a log.
+ * other encrypted value; only the inner registers then show that it is a log. A long queue counts as a log, since
+ * its register contains the head of one.
  */
 #ifndef CLIENT_LIB_BACKUP_LOGS_H
 #define CLIENT_LIB_BACKUP_LOGS_H
@@ -40,7 +41,7 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
                            struct log_part *part);
 
 /* Reasons why an import skips a key. */
-#define SKIP_REMEDY "; to replace the cluster's log, remove it first with \"areg log del\""
+#define SKIP_REMEDY "; to replace the cluster's log, remove it first with \"areg log del\" or \"areg queue del\""
 #define SKIP_ANOTHER "the cluster has other records in a log of this name" SKIP_REMEDY
 #define SKIP_ENCRYPTED                                                                                                 \
     "the cluster has another encrypted value, which may be a later state of a log; import with the value keys, or "    \
