@@ -54,11 +54,12 @@ class Keys(unittest.TestCase):
         self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=str(layer), DATE_JUMP=str(jump)))
         moving = self.enterContext(harness.Cluster(4, "repl:3", name="expiry-move", sync="none", transactional=True))
         client = self.enterContext(areg.Client(moving.seeds, timeout=30))
-        client["stays"] = b""
+        lease = self.enterContext(client.lease("stays", b"", ttl=2))
         begin = time.monotonic()
         harness.must(moving.areg("put", "goes", "soon", "--ttl", "2s"))
         end = time.monotonic()
         jump.touch()
+        self.assertGreater(int(harness.run(["date", "+%s"]).stdout), time.time() + 360 * 86400)
         change = moving.reconfig_begin("apply", "replace", "s1", "s4")
 
         def is_gone():
@@ -70,7 +71,7 @@ class Keys(unittest.TestCase):
         harness.wait_until(is_gone, 30, "the key expires")
         self.assertGreaterEqual(time.monotonic() - begin, 2)
         harness.must(harness.finish(change, 30))
-        self.assertEqual(list(client), [b"stays"])
+        self.assertEqual(client.list_keys(), [(b"stays", lease.tag)])
 
     def test_the_shell_writes_and_shows_a_ttl(self):
         harness.must(cluster.areg("put", "shell/a", "1", "shell/b", "", "--ttl", "90s"))
@@ -222,6 +223,19 @@ class Election(unittest.TestCase):
                 each.heal()
             candidates[number] = self.begin_candidate(number)
             number, _, token, guard, child = successor
+
+    def test_a_create_with_an_unknown_outcome_makes_no_holder_and_delays_the_next_by_one_ttl(self):
+        hosts = self.enterContext(proxy.ProxiedCluster("unknown", 3, code="repl:3", transactional=True))
+        client, value = self.enterContext(areg.Client(hosts.seeds, timeout=30)), bytes(200_000)
+        client.get("leader")
+        hosts.swallow(["s2", "s3"], len(value) // 2)
+        self.assertRaises(areg.MaybeApplied, client.lease("leader", value, ttl=1, wait=0, timeout=0.7).acquire)
+        hosts.hosts["s3"].kill()  # Every read now finds the write on s1, and completes it.
+        hosts.swallow(["s2"], None)
+        hosts.proxies["s2"].cut()
+        abandoned = client.stat("leader").tag
+        with client.lease("leader", value, wait=1 + 2) as lease:
+            self.assertGreater(lease.token, abandoned.z)
 
     def test_the_manuals_servers_find_each_other_and_replace_their_leader(self):
         (example,) = re.findall(r"(?ms)^```python\n(.*?)^```", (SOURCE_DIR / "docs/use/expiry.md").read_text())
