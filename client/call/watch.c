@@ -39,7 +39,7 @@ static void consult(struct machine *machine, machine_then_fn *then)
 static void open_watch(struct machine *machine, struct client *engine, struct slice key, struct tag after)
 {
     const struct watch_options options = {.key = key,
-                                          .is_prefix = machine->watcher && machine->watcher->slot_count > 1,
+                                          .is_prefix = machine->watcher && (machine->request.flags & AREG_CALL_PREFIX),
                                           .after = after,
                                           .context = machine};
     machine->watch = client_watch_open(engine, machine->time.now_ns, &options);

@@ -136,6 +136,12 @@ class Python(SharedCluster):
         self.client[self.key] = b"too late"
         self.assertEqual(list(watch), [])
 
+    def test_a_paused_watch_catches_up_with_more_keys_than_it_takes_hints_for(self) -> None:
+        with self.client.watch(self.key, prefix=True, wait=SECONDS) as watch:
+            until_current(watch)
+            tags = {key: self.client.put(key, b"") for key in (f"{self.key}/{i}".encode() for i in range(4500))}
+            self.assertEqual({event.key: event.tag for _, event in zip(tags, watch)}, tags)
+
     def test_a_watch_of_a_closed_client_raises(self) -> None:
         until_current(watch := self.client.watch(self.key))
         self.client.close()
