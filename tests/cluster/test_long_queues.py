@@ -45,7 +45,7 @@ def drain(queue):
 
 class LongQueues(unittest.TestCase):
     def setUp(self):
-        self.cluster = self.enterContext(harness.Cluster(3, "rs:3,2", name="queues", sync="none", decided=True))
+        self.cluster = self.enterContext(harness.Cluster(3, "rs:3,2", name="queues", sync="none", transactional=True))
         self.client = self.enterContext(areg.Client(self.cluster.seeds, timeout=60))
 
     def command(self, *arguments):
@@ -75,6 +75,8 @@ class LongQueues(unittest.TestCase):
             self.assertIsNone(workers[0].poll())
             workers.pop(0).kill()
             workers.append(start())
+            if left == JOB_COUNT:
+                harness.must(self.cluster.reconfig("pool", "compact", "default"))
         harness.wait_until(lambda: queue.counts() == (0, 0), 120, "all jobs are finished")
         self.assertIsNone(queue.take())
         self.assertEqual(self.keys(), [b"jobs"])
