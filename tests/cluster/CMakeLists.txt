@@ -113,6 +113,7 @@ areg_cluster_test(demo LABELS install)
 # Others' programs, which are built without a sanitizer, or with one that the library knows nothing of.
 areg_cluster_test(coordination LABELS install)
 areg_cluster_test(expiry LABELS install)
+areg_cluster_test(timers LABELS install)
 add_library(date_layer MODULE date_layer.c)
 areg_cluster_test(programs LABELS install)
 areg_cluster_test(many_leases WAITS LABELS install)
