@@ -503,7 +503,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_READ_MAP:      return ROW("read-map", READERS, NETWORK, ALWAYS, "0.2.0", TRAIT_EARLY);
     case MESSAGE_WRITE_MAP:     return ROW("write-map", ADMINS, WRITER, NO_VOTE, "0.2.0", 0);
     case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
-    case MESSAGE_TIMER_ENDED:   return ROW("timer-ended", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_NO_REPLY);
+    case MESSAGE_TIMER_ENDED:   return ROW("timer-ended", NOBODY, WRITER, JUDGED, "0.2.0", TRAIT_NO_REPLY);
     case MESSAGE_MARK:          return ROW("mark", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_MEND:          return ROW("mend", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_SCRUBBED:      return ROW("scrubbed", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_NO_REPLY);
