@@ -156,6 +156,18 @@ bool replica_has_news_for_worker(const struct replica *replica)
     return false;
 }
 
+bool replica_has_hints(const struct replica *replica)
+{
+    (void)replica;
+    return false;
+}
+
+bool replica_has_beaten(const struct replica *replica)
+{
+    (void)replica;
+    return false;
+}
+
 bool replica_has_changed_configs(const struct replica *replica)
 {
     (void)replica;
