@@ -40,6 +40,7 @@ struct watched {
     uint64_t due_ns;   /* since when it needs a compaction; 0: it does not */
     uint64_t again_ns; /* after a failure */
     uint64_t run_id;   /* 0: none */
+    uint64_t time_s;   /* of the first attempt, so that later ones make the members join no further configuration */
     uint64_t tombstone_count;
     uint64_t value_count; /* at least so many were there at the last count, */
     uint64_t counted_ns;  /* which was then */
@@ -52,6 +53,7 @@ struct compactor {
     bool is_needed; /* some shard is transactional */
     bool has_pending;
     bool is_short;
+    bool is_eager;
     unsigned run_count;
     uint64_t tombstone_count; /* of the host, at the last look */
     uint64_t wall_s;
@@ -100,6 +102,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
 {
     struct compactor *self = (struct compactor *)task;
     (void)txn;
+    self->is_eager = input->is_eager;
     self->shards.slot_bytes = sizeof(struct watched);
     for (uint32_t i = 0; i < input->configs->joined_count; i++)
         if (input->configs->joined[i].is_transactional &&
@@ -177,7 +180,7 @@ static bool is_under_way(const struct watched *shard, struct store_txn *txn)
 static bool has_pile(const struct compactor *self, const struct watched *shard, uint64_t now_ns)
 {
     const bool has_rested = !shard->is_compacted || now_ns >= shard->seen_ns + REST_NS;
-    if (self->is_short ? shard->tombstone_count < SHORT_COUNT_MIN
+    if (self->is_short ? shard->tombstone_count < (self->is_eager ? 1 : SHORT_COUNT_MIN)
                        : shard->tombstone_count < TOMBSTONE_COUNT_MANY || !has_rested)
         return false;
     return shard->value_count < value_count_max(self, shard) ||
@@ -226,8 +229,9 @@ static void look(struct task *task, const struct task_turn *turn, struct store_t
     const bool is_filling = stats.used_bytes >= stats.free_bytes && stats.tombstone_count != self->tombstone_count;
     self->tombstone_count = stats.tombstone_count;
     self->wall_s = turn->wall_s;
-    self->is_short = stats.used_bytes >= (stats.used_bytes + stats.free_bytes) / 100 * SHORT_PERCENT &&
-                     tombstones_weigh(stats.tombstone_count, stats.used_bytes);
+    self->is_short =
+        self->is_eager || (stats.used_bytes >= (stats.used_bytes + stats.free_bytes) / 100 * SHORT_PERCENT &&
+                           tombstones_weigh(stats.tombstone_count, stats.used_bytes));
     if (!self->counting && self->run_count < (stats.is_full ? 1 : RUN_COUNT_MAX) &&
         (self->is_short || self->has_pending || stats.tombstone_count >= TOMBSTONE_COUNT_MANY))
         choose(self, txn, turn->now_ns);
@@ -248,14 +252,13 @@ static void put_off(struct watched *shard, uint64_t now_ns)
 }
 
 /* False: the map wants something else, and that change will drop the tombstones, too. */
-static bool describe(const struct compactor *self, const struct watched *shard, const struct map *map,
-                     struct config *wanted)
+static bool describe(const struct watched *shard, const struct map *map, struct config *wanted)
 {
     config_entry_decode(shard->entry, wanted);
     if (map->serial > 0 && !(map_is_founded(map) && !map->is_paused && map_is_content_with(map, wanted) &&
                              map_wanted_config(map, shard->entry->shard, wanted)))
         return false;
-    wanted->time_ns = self->wall_s * SECOND_NS;
+    wanted->time_ns = shard->time_s * SECOND_NS;
     snprintf(wanted->author, sizeof wanted->author, COMPACTION_AUTHOR);
     snprintf(wanted->reason, sizeof wanted->reason, COMPACTION_REASON);
     return true;
@@ -270,7 +273,8 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     if (!shard)
         return;
     self->chosen = NULL;
-    if (!map || !describe(self, shard, map, &wanted)) {
+    shard->time_s = shard->time_s ? shard->time_s : self->wall_s;
+    if (!map || !describe(shard, map, &wanted)) {
         put_off(shard, now_ns);
         return;
     }

@@ -52,6 +52,7 @@ struct task_input {
     struct config_snapshot *configs; /* a task may keep a reference */
     struct scrub_pace scrub_pace;
     struct returns returns;
+    bool is_eager; /* compact a shard for one tombstone, so that a short run of the simulator has compactions */
 };
 
 /** The circumstances of a lane's steps. */
