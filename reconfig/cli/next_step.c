@@ -4,6 +4,7 @@
 #include "client/health/findings.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
+#include "reconfig/cli/tombstones.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -510,7 +511,9 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
             fputs("  if it lists lost registers, repeat it with --on-lost older, or --on-lost delete\n", to);
         break;
     case REMEDY_MAKE_ROOM:
-        print_hosts(to, "make room on", remedy, ": delete values, free disk space, or raise storage.quota\n");
+        print_hosts(to, "make room on", remedy,
+                    view_has_tombstone_pile(next->view) ? ": drop tombstones (see above)" : ": delete values");
+        fputs(", free disk space, or raise storage.quota\n", to);
         if (shards_founded_map(&next->view->shards))
             fputs("  or start a new host, and run: areg-reconfig host add NEW@ADDRESS\n", to);
         break;

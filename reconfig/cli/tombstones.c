@@ -27,6 +27,14 @@ bool host_has_tombstone_pile(const struct host_asked *host)
            tombstones_weigh(count, host->facts.used_bytes);
 }
 
+bool view_has_tombstone_pile(const struct cluster_view *view)
+{
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (host_has_tombstone_pile(&view->hosts[i]))
+            return true;
+    return false;
+}
+
 /* A compaction copies the records of the values. It may exceed the quota, and use half of the disk's reserve. */
 bool tombstones_can_drop(const struct proposal *proposal, const struct host_asked *host, double *needed_bytes,
                          uint64_t *room_bytes)

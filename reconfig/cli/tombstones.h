@@ -8,6 +8,8 @@
 
 /** Whether the host is short of space, and tombstones take a good part of it. Call hosts_take_facts() first. */
 bool host_has_tombstone_pile(const struct host_asked *host);
+/** The same for any host. */
+bool view_has_tombstone_pile(const struct cluster_view *view);
 /** Whether the proposal only compacts, and the host has room for that. If it only compacts, both figures are corrected.
  */
 bool tombstones_can_drop(const struct proposal *proposal, const struct host_asked *host, double *needed_bytes,

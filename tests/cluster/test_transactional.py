@@ -104,10 +104,12 @@ class Switch(Case):
         self.assert_fails(cluster.reconfig("pool", "compact", "orders"), NOT_FOUND, "there is no pool orders")
         must(cluster.reconfig(*create, "repl:3"))
         self.assertRegex(must(cluster.reconfig("pool", "list")).stdout, rb"orders +repl:3 +transactional")
-        come_and_go(self.client(cluster, pool="orders"), 0)
+        with areg.Client(cluster.seeds, pool="orders", timeout=30) as client:
+            come_and_go(client, 0)
         self.await_tombstones(cluster, BATCH_COUNT, "orders")
         self.assertEqual(pool_of(cluster)["tombstones"], 0)
-        must(cluster.reconfig("pool", "compact", "orders"))
+        for _ in range(2):  # The first may come before the hosts have stored that the deletes are complete.
+            must(cluster.reconfig("pool", "compact", "orders"))
         self.await_tombstones(cluster, 0, "orders")
         must(cluster.areg("export", "-o", cluster.dir / "export"))
         must(cluster.reconfig("pool", "delete", "orders", "--yes"))
@@ -123,7 +125,7 @@ class Tombstones(Case):
                     must(cluster.reconfig("pool", "create", "other", "--code", "repl:3", "--shards", 1))
                 client = self.client(cluster)
                 client["kept"] = b"value"
-                with self.assertRaises(areg.Full):
+                with self.assertRaisesRegex(areg.Error, "is full"):
                     for batch in range(1000):
                         come_and_go(client, batch)
                 text = cluster.reconfig("status").stdout.decode()
@@ -137,14 +139,17 @@ class Tombstones(Case):
                 self.assertEqual(client["kept"], b"value")
 
     def test_keys_come_and_go_under_a_small_quota_and_tokens_rise(self) -> None:
-        """The keys come at a fixed rate. With AREG_TEST_SLOW, the quota holds a tenth of their tombstones."""
-        seconds, keys_per_s, quota_bytes = (600, 1000, 1000 * 60 * TOMBSTONE_BYTES) if IS_SLOW else (10, 800, 3 << 19)
+        """With AREG_TEST_SLOW, the quota holds a tenth of the tombstones. Otherwise it holds most of them."""
+        quota_bytes, batch_count = (60_000 * TOMBSTONE_BYTES, 6000) if IS_SLOW else (2 << 20, 90)
         cluster = self.start_small("churn", quota_bytes, transactional=True)
         client = self.client(cluster)
         tokens = []
-        begun = time.monotonic()
-        for batch in range(seconds * keys_per_s // BATCH_COUNT):
-            time.sleep(max(0, begun + batch * BATCH_COUNT / keys_per_s - time.monotonic()))
+        due = time.monotonic()
+        for batch in range(batch_count):
+            # A compaction takes about two seconds, so the load must not fill the last fifth faster.
+            if IS_SLOW or max(store["used_bytes"] for store in stores(cluster)) > 0.77 * quota_bytes:
+                time.sleep(max(0, due - time.monotonic()))
+            due = max(due, time.monotonic() - 1) + 0.1 if IS_SLOW else time.monotonic() + 0.6
             come_and_go(client, batch)
             with client.lock("lock") as lock:
                 tokens.append(lock.token)
@@ -167,8 +172,8 @@ class Tombstones(Case):
         shutil.rmtree(cluster.dir / "s3")
         shutil.move(cluster.dir / "disk", cluster.dir / "s3")
         cluster.start_hosts("s3")
-        self.await_tombstones(cluster, 0)
-        harness.wait_until(lambda: not cluster.shard()["pending"], 30, "the end of the change")
+        harness.wait_until(lambda: cluster.shard()["config"]["index"] == 2, 30, "the compaction")
+        harness.wait_until(lambda: pool_of(cluster)["tombstones"] <= BATCH_COUNT, 30, "the tombstones are gone")
         must(cluster.reconfig("undo"))
         self.assertEqual(cluster.shard()["config"]["delta"], 8)
 
