@@ -72,7 +72,8 @@ enum areg_error {
 
 /**
  * The tag of a value identifies the write that it is from. No two writes have the same tag. Tags are ordered by z, then
- * by writer. {0,0} is the tag of a register that was never written.
+ * by writer. {0,0} is the tag of a register that was never written. In a transactional pool, a register without a value
+ * may show a floor tag {z,0} instead, which is only a base for a conditional write.
  */
 struct areg_tag {
     uint64_t z;
@@ -236,7 +237,7 @@ struct areg_result {
     uint64_t id; /* from areg_submit() */
     enum areg_error error;
     /* AREG_OK: tag of the value read or written; AREG_ENOTFOUND: of the delete, or {0,0}; AREG_ESTALE: of the newer
-     * value; AREG_EMAYBE: of this write, or {0,0} if it had none yet or, in a decided pool, has tried several. */
+     * value; AREG_EMAYBE: of this write, or {0,0} if it had none yet or, outside plain pools, has tried several. */
     struct areg_tag tag;
     struct areg_value *value; /* GET, AREG_OK: the callback frees it with areg_value_free(); else NULL */
     uint64_t value_bytes;     /* GET, STAT */
@@ -265,8 +266,9 @@ struct areg_request {
     struct areg_value *value; /* PUT: written without a copy; one more reference is held while needed; or NULL */
     /* PUT, DEL: a conditional write, which is refused with AREG_ESTALE if the register has a different tag;
      * copied; or NULL. {0,0} matches a register that was never written; a deleted one has the tag of its delete.
-     * In a decided pool this is a compare-and-set: at most one write on a base takes effect. In a plain pool,
-     * several concurrent writes with the same base may all succeed, and the last one stays. */
+     * {0,0} also matches any floor tag. In a transactional or decided pool this is a compare-and-set: at most one
+     * write on a base takes effect. In a plain pool, several concurrent writes with the same base may all succeed, and
+     * the last one stays. */
     const struct areg_tag *base;
     uint32_t timeout_ms; /* 0 = the handle's default; AREG_FOREVER = no deadline */
     areg_done_fn *done;  /* AREG_KEEP; or NULL: the outcome is dropped, and a value that was read is freed */
@@ -289,7 +291,7 @@ struct areg_request {
  *           PUT, DEL: AREG_OK, AREG_EMAYBE, AREG_EFULL, and the same errors except AREG_ENOTFOUND and AREG_ECORRUPT;
  *           with `base` also AREG_ESTALE and AREG_ECORRUPT.
  * Cost      GET: one round of messages and one value received, two rounds when hosts disagree. PUT: two
- *           rounds, n/k values sent. DEL, STAT: no value. In a decided pool, hosts flush in both rounds of a write,
+ *           rounds, n/k values sent. DEL, STAT: no value. Outside plain pools, hosts flush in both rounds of a write,
  *           and a third round is needed if the handle has not seen the register's latest tag. Concurrent writers
  *           of one register take turns there, which costs further rounds.
  */
@@ -471,7 +473,8 @@ typedef bool areg_event_fn(const struct areg_event *event, void *arg);
  * Order    Each PUT and DELETE is the result of an atomic read. The events of one key follow the order of its writes.
  *          They may skip writes, but never the last one. Different keys have no common order.
  * Returns  AREG_OK if `each` has returned false; AREG_ECANCELED after areg_interrupt(); AREG_EVERSION if too many hosts
- *          are of a release without watches; AREG_EINVAL (also if the pool is deleted), AREG_EACCES, AREG_ENOMEM.
+ *          are of a release without watches; AREG_EUNAVAIL if no host answers at the start; AREG_EINVAL (also if the
+ *          pool is deleted), AREG_EACCES, AREG_ENOMEM.
  * Cost     One get for each event. An idle watch sends one request to each host in 5 s.
  */
 AREG_API enum areg_error areg_watch(struct areg_client *client, const void *key, size_t key_bytes,
@@ -493,7 +496,7 @@ AREG_API enum areg_error areg_wait_change(struct areg_client *client, const void
 /*
  * The calls of this section and the next are blocking calls built on compare-and-set. They share these rules:
  *
- * Pools      The key must be in a decided pool. Otherwise they return AREG_EINVAL, and areg_detail() names the command
+ * Pools      The pool must not be a plain one. Otherwise they return AREG_EINVAL, and areg_detail() names the command
  *            that changes the pool.
  * Content    A register without a value is a counter at 0, a free lock, an empty queue or an empty log. A register with
  *            content of another kind gives AREG_EINVAL, and stays as it is.
@@ -1033,7 +1036,7 @@ struct areg_backup_report {
     uint64_t unreadable_count; /* these three count the problems of their kinds */
     uint64_t damage_count;
     uint64_t skipped_count;
-    uint64_t plain_count; /* import: registers of a decided pool that are now in a plain one */
+    uint64_t plain_count; /* import: registers that have come from another kind of pool into a plain one */
     char detail[512];     /* why the call has failed */
     size_t prefix_bytes;
     uint8_t prefix[AREG_KEY_BYTES_MAX]; /* of the export */
@@ -1046,7 +1049,7 @@ enum areg_problem_kind {
     AREG_PROBLEM_UNREADABLE = 1, /* the export could not read this register; an import leaves it as it is */
     AREG_PROBLEM_DAMAGED = 2,    /* the file is cut or damaged at `offset` */
     AREG_PROBLEM_SKIPPED = 3,    /* this register or log was not imported */
-    AREG_PROBLEM_PLAIN_POOL = 4, /* this key of a decided pool has landed in a plain one; once for each pool */
+    AREG_PROBLEM_PLAIN_POOL = 4, /* this key of another kind of pool is now in a plain one; once for each pool */
     AREG_PROBLEM_FILE_KEPT = 5,  /* the replaced file was renamed: it may hold registers that this export lacks */
     AREG_PROBLEM_POOL = 6,       /* export: this client may not read a pool; import: the cluster lacks a pool */
 };
