@@ -585,6 +585,7 @@ enum areg_error areg_call_wait(struct areg_client *client, struct areg_call *cal
     const uint64_t until_ns = wait_end_ns(wait_ms);
     if (wait_ms != AREG_NO_WAIT)
         skip_turns(handle_call_of(call));
+    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the caller has a reference */
     for (bool has_time = true; !error && call->state == AREG_CALL_RUNNING; has_time = clock_now_ns() < until_ns) {
         if (wait_ms != AREG_NO_WAIT && hub_take_interrupt(client))
             error = handle_interrupted(client);

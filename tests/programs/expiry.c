@@ -14,6 +14,7 @@ int main(void)
     uint64_t ttl_ms = 0;
     const struct areg_lease_options waiting = {.lease_ms = 60000, .wait_ms = 20000};
     const struct areg_lease_options longer = {.lease_ms = 600000};
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
     assert(areg_open(&client, getenv("AREG_SEEDS"), NULL) == AREG_OK);
     assert(areg_put_expiring(client, "c", 1, "x", 1, 0, NULL, NULL) == AREG_EINVAL);
     assert(areg_put_expiring(client, "c", 1, "x", 1, AREG_FOREVER, NULL, NULL) == AREG_EINVAL);

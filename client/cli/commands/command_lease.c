@@ -46,6 +46,7 @@ static int take_signals(sigset_t *former)
         if (sigaction(numbers[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
             sigaddset(&signals, numbers[i]);
     }
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
     sigprocmask(SIG_BLOCK, &signals, former);
     return signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
 }
@@ -162,6 +163,7 @@ static int run_holder(const struct call *call, struct areg_value *value, uint32_
                             .request = {.key = call->words[0], .key_bytes = strlen(call->words[0]), .lease_ms = ttl_ms},
                             .signals_fd = take_signals(&mask)};
     if (holder.signals_fd < 0 || !guard_open(&holder.guard, call, &mask))
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
         return (int)call_fail(call, EXIT_CODE_ERROR, "cannot start a process: %s", strerror(errno));
     enum exit_code open_code;
     uint32_t left_ms = 0;

@@ -15,6 +15,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+/* NOLINTBEGIN(concurrency-mt-unsafe): the guard's process has one thread */
+
 enum { NS_PER_MS = 1000000, WAIT_MS_MAX = 1000, CODE_NOT_RUNNABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNALS = 128 };
 
 static int code_of(int status)
@@ -185,3 +187,5 @@ int guard_close(struct guard *guard, bool *was_stopped)
     close(guard->fd);
     return code_of(status);
 }
+
+/* NOLINTEND(concurrency-mt-unsafe) */
