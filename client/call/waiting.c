@@ -12,6 +12,8 @@ enum {
     /* A hint wakes all waiters at once. Those that then compete spread out as widely as polling ones would. */
     SPREAD_NS = 48 * NS_PER_MS,
     TIMER_SLACK_NS = 2 * NS_PER_MS,
+    /* Leases and delays end by the wall clock, which may be set meanwhile. */
+    LEASE_SLEEP_MS_MAX = 5000,
 };
 
 /* ---------------------------------------------------------------- between two looks */
@@ -38,6 +40,8 @@ void machine_wait_change(struct machine *machine, struct slice key, struct tag t
     const enum areg_call_kind kind = machine->request.kind;
     const bool competes = machine->may_watch && kind != AREG_CALL_LOG_NEXT && kind != AREG_CALL_WAIT_CHANGE;
     machine->after_wait = then;
+    if (left_ms != AREG_FOREVER && left_ms > LEASE_SLEEP_MS_MAX)
+        left_ms = LEASE_SLEEP_MS_MAX;
     if (machine->poll_count < QUICK_POLL_COUNT)
         machine_poll(machine, AREG_OK, then);
     else

@@ -44,7 +44,8 @@ static enum support support_of_member(const struct client *client, const struct 
 {
     const struct watch_feed *feed = watch_feed_of(watch, shard, view->peers[member_index]);
     const struct client_peer *peer = &client->peers[feed->peer_index];
-    if (peer->watches == WATCHES_NO || peer->speaks_other_version)
+    /* A host with a damaged store does not show that it has watches. */
+    if ((peer->watches == WATCHES_NO && peer->fence != FENCE_DAMAGED) || peer->speaks_other_version)
         return SUPPORT_OLD;
     if (denial_at(client, feed) != DENIAL_NONE)
         return SUPPORT_DENIED;

@@ -1,7 +1,11 @@
 #include "server/daemon/watch_driver.h"
 
+#include "core/minmax.h"
+
 /* Reads and the writer's replies wait for this long at most, and for one more page. */
 #define TURN_NS UINT64_C(1000000)
+/* The pause after the store has refused a transaction. */
+#define RETRY_NS UINT64_C(100000000)
 
 static bool is_refused(const struct request *request, struct reply *refusal, void *arg)
 {
@@ -67,8 +71,12 @@ void watch_driver_answer(struct watch_driver *driver, uint64_t now_ns)
     if (!driver->watchers)
         return;
     watchers_collect(driver->watchers, now_ns);
-    if (watchers_wake_ns(driver->watchers) > 0 || store_begin(driver->host->store, STORE_READ, &txn) != AREG_OK)
+    if (watchers_wake_ns(driver->watchers) > 0)
         return;
+    if (store_begin(driver->host->store, STORE_READ, &txn) != AREG_OK) {
+        driver->retry_ns = now_ns + RETRY_NS;
+        return;
+    }
     const uint64_t end_ns = clock_now_ns() + TURN_NS;
     do {
         struct watch_caller caller;
@@ -81,7 +89,8 @@ void watch_driver_answer(struct watch_driver *driver, uint64_t now_ns)
 
 int watch_driver_wait_ms(const struct watch_driver *driver, int wait_ms)
 {
-    const uint64_t wake_ns = driver->watchers ? watchers_wake_ns(driver->watchers) : UINT64_MAX;
+    const uint64_t wake_ns =
+        driver->watchers ? u64_max(watchers_wake_ns(driver->watchers), driver->retry_ns) : UINT64_MAX;
     if (wake_ns == UINT64_MAX)
         return wait_ms;
     const uint64_t now_ns = clock_now_ns();

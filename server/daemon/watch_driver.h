@@ -17,6 +17,7 @@ struct watch_driver {
     struct peers *peers;
     struct heartbeat_driver *heartbeat;
     struct watchers *watchers;
+    uint64_t retry_ns; /* after the store has refused a transaction */
 };
 
 /** Set the first three fields before. False if out of memory. */
