@@ -306,6 +306,8 @@ static void put(struct client *client, struct operation *operation, struct tag t
     struct coded_value value;
     enum areg_error error = carried_give(&operation->carried, decision->view, &value);
     value.entry.tag = tag;
+    if (!lineage_has_attributes(lineage_slice(&value.lineage)))
+        value.entry.ttl_left_ms = 0; /* A new lineage may have replaced the one that a host has sent. */
     if (PLANTED(PLANT_EXPIRY_RESTARTS_AT_MOVE) && operation->kind == CLIENT_MOVE)
         value.entry.ttl_left_ms = 0;
     if (PLANTED(PLANT_MOVE_DROPS_ATTRIBUTES) && operation->kind == CLIENT_MOVE &&

@@ -447,11 +447,21 @@ static void transfer(struct client *client, struct operation *operation, uint64_
     begin(client, operation, STEP_TRANSFER, now_ns);
 }
 
+/* A compaction leaves an admin's change alone: it may be paused, or be a rescue that needs its order. */
+static bool must_yield(const struct reconfiguration *reconfiguration, struct slice descriptor)
+{
+    struct config pending;
+    return config_is_compaction(&reconfiguration->wanted) && config_decode(descriptor, &pending) == AREG_OK &&
+           !config_is_compaction(&pending);
+}
+
 static void after_install(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     if (reconfiguration->is_rescue && !is_own(reconfiguration))
         call_roll(client, operation, STEP_ROLL_CALL_PENDING, now_ns);
+    else if (must_yield(reconfiguration, reconfiguration->target->descriptor))
+        reconfigure_end(client, operation, reconfigure_effect(reconfiguration));
     else if (reconfiguration->goal != RECONFIGURE_LINK)
         transfer(client, operation, now_ns);
     else if (is_linked(reconfiguration, reconfiguration->target))
@@ -598,14 +608,6 @@ static void after_look(struct client *client, struct operation *operation, uint6
         scan(client, operation, now_ns);
     else
         reconfigure_end_stale(client, operation);
-}
-
-/* A compaction leaves an admin's change alone: it may be paused, or be a rescue that needs its order. */
-static bool must_yield(const struct reconfiguration *reconfiguration, struct slice descriptor)
-{
-    struct config pending;
-    return config_is_compaction(&reconfiguration->wanted) && config_decode(descriptor, &pending) == AREG_OK &&
-           !config_is_compaction(&pending);
 }
 
 static void after_finding_pending(struct client *client, struct operation *operation, struct slice descriptor,

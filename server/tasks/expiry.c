@@ -211,6 +211,22 @@ static void read_timers(struct task *task, const struct task_turn *turn, struct 
 
 /* ---------------------------------------------------------------- deleting */
 
+static void end_deletion(struct expiry *expiry, struct deletion *deletion, enum areg_error error)
+{
+    const bool has_failed = error != AREG_OK && error != AREG_ESTALE;
+    if (!has_failed)
+        end_timer(expiry, &deletion->timer);
+    if (error == AREG_EUNAVAIL || error == AREG_EMAYBE)
+        expiry->rests_ms[deletion->shard % REST_COUNT] = expiry->time_ms + PAUSE_MS_MIN;
+    expiry->status.deleted_count += error == AREG_OK;
+    expiry->status.failed_count += has_failed;
+    expiry->pass.failed_count += has_failed && deletion->is_retry;
+    expiry->used_count--;
+    expiry->retry_count -= deletion->is_retry;
+    deletion->state = DELETION_FREE;
+    slice_unref(&deletion->key);
+}
+
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct expiry *expiry = (struct expiry *)task;
@@ -228,10 +244,13 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
                                      .shard = deletion->shard,
                                      .deadline_ns = now_ns + DELETE_TIMEOUT_NS,
                                      .context = task};
-        if (client_submit(client, now_ns, &op, &deletion->id) == AREG_OK)
+        const enum areg_error error = client_submit(client, now_ns, &op, &deletion->id);
+        if (error == AREG_OK)
             deletion->state = DELETION_RUNNING;
         else
             task_wake_at(task, now_ns + TASK_RETRY_NS);
+        if (error == AREG_EINVAL) /* Its tag is too large. It must not keep the place from other keys. */
+            end_deletion(expiry, deletion, error);
     }
 }
 
@@ -242,18 +261,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     struct deletion *deletion = expiry->deletions;
     while (deletion->state != DELETION_RUNNING || deletion->id != done->id)
         deletion++;
-    const bool has_failed = done->error != AREG_OK && done->error != AREG_ESTALE;
-    if (!has_failed)
-        end_timer(expiry, &deletion->timer);
-    if (done->error == AREG_EUNAVAIL || done->error == AREG_EMAYBE)
-        expiry->rests_ms[deletion->shard % REST_COUNT] = expiry->time_ms + PAUSE_MS_MIN;
-    expiry->status.deleted_count += done->error == AREG_OK;
-    expiry->status.failed_count += has_failed;
-    expiry->pass.failed_count += has_failed && deletion->is_retry;
-    expiry->used_count--;
-    expiry->retry_count -= deletion->is_retry;
-    deletion->state = DELETION_FREE;
-    slice_unref(&deletion->key);
+    end_deletion(expiry, deletion, done->error);
 }
 
 static void show_status(const struct task *task, struct task_status *status)
