@@ -63,7 +63,7 @@ class Commands(MapTest):
             (NOT_FOUND, "no host s9", ["host", "set", "s9", "--rack", "r1"]),
             (USAGE, "named twice", ["host", "add", s6, s6]),
             (USAGE, "--rack does not apply", ["host", "remove", "s1", "--rack", "r1"]),
-            (USAGE, "--plain", ["pool", "create", "p", "--code", "repl:3"]),
+            (USAGE, "--plain", ["pool", "create", "p", "--code", "ldr:1,1"]),
             (USAGE, "--on takes", ["pool", "set", "default", "--on", "s1,,s2"]),
             (USAGE, "leave out --no-wait", ["apply", "delta", 1, "--no-wait"]),
             (CONFLICT, "exists already", ["pool", "create", "default", "--code", "repl:3", "--plain"]),

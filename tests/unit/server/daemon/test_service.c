@@ -482,7 +482,7 @@ static void an_unknown_kind_is_answered_unsupported_and_the_packet_goes_on(void 
     world_start(state, &world, "0", 4096);
     struct request requests[] = {ask(&world, (enum message_kind)99, ""), ask_put(&world, "other", 1, 300, 1),
                                  ask_put(&world, "k", 1, 200, 2)};
-    requests[1].kind = (enum message_kind)250; /* with a key and a payload frame */
+    requests[1].kind = (enum message_kind)200; /* with a key and a payload frame */
     send_requests(&world, requests, 3);
     await_replies(&world, replies, 3);
     for (unsigned i = 0; i < 3; i++) {
