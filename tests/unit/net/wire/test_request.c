@@ -140,7 +140,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[16 1 2 3 #16 #0 #1 - 0xffffffff f f 1 7]",
         "[17 1 2 3 #16 #0 - - \"s1\" 1]",
         "[99 1 2 3 #16 #0 - -]",
-        "[250 1 2 3 #16 #5 #7 9 \"new\" [1 [2]] {}]",
+        "[200 1 2 3 #16 #5 #7 9 \"new\" [1 [2]] {}]",
         "[17 1 2 3 #16 #0 - - \"0123456789012345678901234567890-\" 0xffffffffffffffff 7]",
     };
     notation_assert_accepted(read_request, good, sizeof good / sizeof good[0]);
