@@ -38,7 +38,7 @@ static void set_cell(struct cell *cell, struct slice value)
 {
     slice_unref(&cell->value);
     cell->value = slice_copy(value);
-    cell->tag.z++;
+    cell->tag = (struct tag){cell->tag.z + 1, 1};
     cell->is_lost = false;
 }
 
