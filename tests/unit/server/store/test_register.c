@@ -417,6 +417,7 @@ static void timers_follow_their_entries_through_a_restart(void **state)
     lineage_add_attributes(&lineage, &(struct attributes){.ttl_ms = 900});
     for (uint64_t z = 1; z <= 2; z++) {
         struct stored_entry entry = entry_make((struct tag){z, 1}, 0);
+        slice_unref(&entry.payload);
         entry.entry.lineage = lineage_slice(&lineage);
         entry.entry.ttl_left_ms = 100 * z;
         entry_insert(&now, &entry);
