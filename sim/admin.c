@@ -445,6 +445,7 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
         losses_give_up(sim, i);
         (void)run_access(admin, random_below(&sim->random, 2) ? CLIENT_PUT : CLIENT_DEL, i);
     }
+    expiry_replace_lost(sim);
     if (admin->view.pending != CONFIG_NONE)
         (void)finish(admin, NULL);
     else

@@ -50,6 +50,10 @@ void agent_start(struct sim *sim, uint32_t host_index)
     }
     host->tasks = tasks_create(&(struct task_host){{host->id, host->incarnation}, host->store, host->replica});
     CHECK(host->tasks != NULL);
+    if (sim->options.repairs != SIM_REPAIRS_ON) {
+        tasks_leave_out(host->tasks, TASK_SCRUB);
+        tasks_leave_out(host->tasks, TASK_REPAIR);
+    }
     load_lane(sim, host, TASK_LANE_DISK); /* It needs no engine. */
     process_open(sim, client_index, &seed, 1);
     agent_load(sim, host_index);
@@ -82,12 +86,12 @@ void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done
     tasks_done(process_now(sim, client_index), done);
 }
 
-/* In a run without repairs, the tasks that need a serving host never run. */
+/* In a run without repairs and TTLs, the tasks that need a serving host never run. */
 static struct task_turn turn_of(const struct sim *sim, uint32_t client_index, enum task_lane lane)
 {
     const uint64_t now_ns = process_now(sim, client_index);
     return (struct task_turn){.lane = lane,
-                              .may_serve = sim->options.repairs == SIM_REPAIRS_ON &&
+                              .may_serve = (sim->options.repairs == SIM_REPAIRS_ON || sim->options.has_ttls) &&
                                            heartbeats_serves(sim, agent_host(sim, client_index)),
                               .now_ns = now_ns,
                               .wall_s = 1 + now_ns / SECOND + sim->hosts[agent_host(sim, client_index)].date_s};

@@ -14,8 +14,8 @@ enum {
 /* No lease may begin near time 0, which marks a job that was moved to the back. */
 #define WALL_BEGIN_MS UINT64_C(1700000000000)
 
-static const struct call_subject *const subjects[] = {&subject_log, &subject_lock, &subject_queue, &subject_counter,
-                                                      &subject_names};
+static const struct call_subject *const subjects[] = {&subject_log,     &subject_lock,  &subject_queue,
+                                                      &subject_counter, &subject_names, &subject_election};
 enum { SUBJECT_COUNT = sizeof subjects / sizeof subjects[0] };
 
 struct sim_calls {
@@ -43,7 +43,8 @@ void calls_expect_value(struct sim *sim, size_t value_bytes)
 struct sim_calls *calls_create(struct sim *sim)
 {
     struct sim_calls *calls = calls_allocate(sizeof *calls);
-    const uint64_t chosen = draw_between(sim, 1, (1 << SUBJECT_COUNT) - 1);
+    const unsigned count = SUBJECT_COUNT - !sim->options.has_ttls; /* The last one needs them. */
+    const uint64_t chosen = draw_between(sim, 1, (1u << count) - 1);
     for (unsigned i = 0; i < SUBJECT_COUNT; i++) {
         if (!(chosen >> i & 1))
             continue;
@@ -255,13 +256,14 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
 static void draw_limits(struct sim *sim, struct sim_call *call, struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
-    const bool may_wait = kind == AREG_CALL_LOCK_ACQUIRE || kind == AREG_CALL_QUEUE_TAKE || kind == AREG_CALL_LOG_NEXT;
+    const bool may_wait = kind == AREG_CALL_LOCK_ACQUIRE || kind == AREG_CALL_QUEUE_TAKE ||
+                          kind == AREG_CALL_LOG_NEXT || kind == AREG_CALL_LEASE_ACQUIRE;
     if (may_wait && random_below(&sim->random, 2))
         request->wait_ms = random_below(&sim->random, 4) ? calls_draw_ms(sim) : AREG_FOREVER;
     if (random_below(&sim->random, 3) == 0)
         request->timeout_ms = calls_draw_ms(sim);
     if (request->wait_ms == AREG_FOREVER || kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP ||
-        random_below(&sim->random, 6) == 0)
+        kind == AREG_CALL_LEASE_KEEP || random_below(&sim->random, 6) == 0)
         call->cancel_ns = call->begin.now_ns + u64_min(workload_draw_timeout(sim), 8 * SECOND);
 }
 

@@ -1,6 +1,7 @@
 /*
  * Runs the calls of client/call/ as libareg does, one at a time for each client, with random limits and cancellations.
- * A *subject* chooses the calls on some registers and checks their results: see leases.c, updates.c and logs.c.
+ * A *subject* chooses the calls on some registers and checks their results: see leases.c, elections.c,
+ * updates.c and logs.c.
  */
 #ifndef SIM_CALLS_H
 #define SIM_CALLS_H
@@ -36,7 +37,8 @@ struct call_subject {
     void (*watch)(struct sim *sim, const struct sim_call *call, enum client_op_kind kind, struct slice value);
 };
 
-extern const struct call_subject subject_log, subject_lock, subject_queue, subject_counter, subject_names;
+extern const struct call_subject subject_log, subject_lock, subject_queue, subject_counter, subject_names,
+    subject_election;
 
 struct sim_calls *calls_create(struct sim *sim);
 /** NULL is allowed. */

@@ -7,18 +7,22 @@
 
 enum {
     RANDOM_OP_COUNT_MAX = 300,
-    OP_COUNT_MAX = 1000,
+    OP_COUNT_MAX = 2000,
     TTL_MS_DRAWN_MAX = 3000,
     LINGER_STEP_COUNT_MAX = 30000,
     DAY_S = 86400,
 };
 #define TIMEOUT_NS (5 * SECOND)
 #define LINGER_NS (8 * SECOND)
-/* A whole TTL after a restart, and the longest pause of the timers, with clocks at half speed. */
-#define GONE_NS (60 * SECOND)
+/* Without faults, a key is gone this long after its TTL, apart from the delays of messages. */
+#define LATE_NS (1500 * MS)
+/* The last faults may still cost a delete its timeout of 2 s, and the timers their pause. */
+#define AFTERMATH_NS (3500 * MS)
+enum { LATE_DELAY_COUNT = 50 };
 
 struct sim_expiry {
     uint32_t op_count;
+    uint32_t op_count_max; /* for random ones */
     struct expiry_op ops[OP_COUNT_MAX];
     struct expiry_op *running[SIM_CLIENT_MAX];
     uint64_t next_ns[SIM_CLIENT_MAX]; /* by the client's clock */
@@ -26,15 +30,50 @@ struct sim_expiry {
 
 struct sim_expiry *expiry_create(void)
 {
-    return calls_allocate(sizeof(struct sim_expiry));
+    struct sim_expiry *expiry = calls_allocate(sizeof *expiry);
+    expiry->op_count_max = RANDOM_OP_COUNT_MAX;
+    return expiry;
+}
+
+void expiry_allow(struct sim *sim)
+{
+    if (sim->expiry)
+        sim->expiry->op_count_max = sim->expiry->op_count + RANDOM_OP_COUNT_MAX;
+}
+
+bool expiry_is_running(const struct sim *sim, uint32_t client_index)
+{
+    return sim->expiry && sim->expiry->running[client_index];
+}
+
+static const struct pool *pool_of(const struct sim *sim, uint32_t record)
+{
+    return record ? &sim->maps.pools[record - 1].pool : &sim->cluster.pools[0];
+}
+
+static bool is_dropped(const struct sim *sim, uint32_t record)
+{
+    return pools_is_dropped(sim, pool_of(sim, record)->shard_first);
+}
+
+bool expiry_is_possible(struct sim *sim, uint32_t client_index)
+{
+    const struct sim_binding *binding = &sim->clients[client_index].binding;
+    const struct pool *pool = pool_of(sim, binding->record);
+    bool is_possible = sim->expiry && !binding->is_finding;
+    for (uint32_t i = 0; i < pool->shard_count && is_possible; i++)
+        is_possible =
+            sim->configs[sequence_base(sequence_find_shard(sim, pool->shard_first + i))]->config.is_transactional;
+    return is_possible;
 }
 
 /* ---------------------------------------------------------------- beginning */
 
-static const struct expiry_op *find_renewable(const struct sim_expiry *expiry, unsigned key_index)
+static const struct expiry_op *find_renewable(const struct sim_expiry *expiry, uint32_t pool, unsigned key_index)
 {
     for (const struct expiry_op *op = expiry->ops + expiry->op_count; op-- > expiry->ops;)
-        if (op->request.key_index == key_index && op->known_ns != UINT64_MAX && op->request.ttl_ms > 0)
+        if (op->pool == pool && op->request.key_index == key_index && op->known_ns != UINT64_MAX &&
+            op->request.ttl_ms > 0)
             return op;
     return NULL;
 }
@@ -42,12 +81,13 @@ static const struct expiry_op *find_renewable(const struct sim_expiry *expiry, u
 static const struct expiry_op *submit(struct sim *sim, uint32_t client_index, struct expiry_request request)
 {
     struct sim_expiry *expiry = sim->expiry;
-    const struct expiry_op *renewed = request.is_renewal ? find_renewable(expiry, request.key_index) : NULL;
+    const uint32_t pool = sim->clients[client_index].binding.record;
+    const struct expiry_op *renewed = request.is_renewal ? find_renewable(expiry, pool, request.key_index) : NULL;
     if (expiry->op_count == OP_COUNT_MAX || (request.is_renewal && !renewed))
         return NULL;
     struct expiry_op *op = &expiry->ops[expiry->op_count];
     *op = (struct expiry_op){.request = request,
-                             .client_index = client_index,
+                             .pool = pool,
                              .begin_ns = sim->now_ns,
                              .end_ns = UINT64_MAX,
                              .jump_count = sim->report->fault_counts[FAULT_CLOCK],
@@ -66,7 +106,8 @@ static const struct expiry_op *submit(struct sim *sim, uint32_t client_index, st
         .expected_tag = renewed ? renewed->tag : TAG_ZERO,
         .deadline_ns = now_ns + TIMEOUT_NS,
         .context = expiry};
-    const enum areg_error error = client_submit(sim->clients[client_index].engine, now_ns, &submitted, &op->engine_id);
+    uint64_t id;
+    const enum areg_error error = client_submit(sim->clients[client_index].engine, now_ns, &submitted, &id);
     slice_unref(&submitted.value);
     CHECK(!expiry->running[client_index] && (error == AREG_OK || error == AREG_EBUSY));
     if (error)
@@ -77,6 +118,7 @@ static const struct expiry_op *submit(struct sim *sim, uint32_t client_index, st
                                             : "get",
                request.key_index, (unsigned long long)request.ttl_ms);
     expiry->op_count++;
+    sim->open_op_count++;
     expiry->running[client_index] = op;
     return op;
 }
@@ -92,17 +134,9 @@ uint64_t expiry_wake_ns(const struct sim *sim, uint32_t client_index)
 {
     const struct sim_expiry *expiry = sim->expiry;
     const bool may_begin = expiry && sim->is_submitting && process_role(sim, client_index) == ROLE_CLIENT &&
-                           !expiry->running[client_index] && expiry->op_count < RANDOM_OP_COUNT_MAX &&
+                           !expiry->running[client_index] && expiry->op_count < expiry->op_count_max &&
                            sim->clients[client_index].access.grant.prefix_count == 0;
     return may_begin ? u64_max(expiry->next_ns[client_index], process_now(sim, client_index)) : UINT64_MAX;
-}
-
-static bool are_transactional(struct sim *sim)
-{
-    for (uint32_t shard = 0; shard < sim->cluster.shard_count; shard++)
-        if (!sim->configs[sequence_base(sequence_find_shard(sim, shard))]->config.is_transactional)
-            return false;
-    return true;
 }
 
 void expiry_step(struct sim *sim, uint32_t client_index)
@@ -111,7 +145,7 @@ void expiry_step(struct sim *sim, uint32_t client_index)
     if (expiry_wake_ns(sim, client_index) > now_ns)
         return;
     sim->expiry->next_ns[client_index] = now_ns + draw_scale(sim, MS, 150 * MS) * sim->options.client_count;
-    if (!are_transactional(sim))
+    if (!expiry_is_possible(sim, client_index))
         return;
     if (fault_is_on(sim, FAULT_CLOCK) && draw_chance(sim, 500))
         sim->hosts[random_below(&sim->random, sim->host_count)].date_s = draw_between(sim, 0, UINT64_C(365) * DAY_S);
@@ -128,7 +162,8 @@ void expiry_step(struct sim *sim, uint32_t client_index)
 
 static bool is_write_of(const struct expiry_op *op, const struct expiry_op *other)
 {
-    return op->request.kind == CLIENT_PUT && op->request.key_index == other->request.key_index;
+    return op->request.kind == CLIENT_PUT && op->pool == other->pool &&
+           op->request.key_index == other->request.key_index;
 }
 
 /* Clocks run up to 1.5 times as fast (nemesis.c), and each jump counts as up to a second. */
@@ -162,6 +197,25 @@ static void check_absent(struct sim *sim, const struct expiry_op *read)
         broken(sim, "E2", "ttl/%u is gone before its time", read->request.key_index);
 }
 
+/* Whether no fault of this run can keep a host from a quorum, or from counting. */
+static bool is_fair(const struct sim *sim)
+{
+    const uint32_t harmless =
+        1u << FAULT_DELAY | 1u << FAULT_DUP | 1u << FAULT_REORDER | 1u << FAULT_CLIENT | 1u << FAULT_RECONFIG;
+    return sim->is_submitting && (sim->nemesis.enabled & ~harmless) == 0 && !sim_has_map(sim);
+}
+
+static void check_in_time(struct sim *sim, const struct expiry_op *read, uint32_t value)
+{
+    uint64_t due_ns = 0;
+    for (const struct expiry_op *op = sim->expiry->ops; op < sim->expiry->ops + sim->expiry->op_count; op++)
+        if (is_write_of(op, read) && op->value == value)
+            due_ns = u64_max(due_ns, u64_min(op->end_ns, sim->now_ns) + op->request.ttl_ms * MS);
+    if (read->begin_ns > due_ns + LATE_NS + LATE_DELAY_COUNT * sim->weather.delay_max_ns)
+        broken(sim, "E3", "ttl/%u is still there %llu ms after its TTL", read->request.key_index,
+               (unsigned long long)((read->begin_ns - due_ns) / MS));
+}
+
 /* The operation has read or written the value. */
 static void check_present(struct sim *sim, const struct expiry_op *op, uint32_t value, struct tag tag)
 {
@@ -172,6 +226,8 @@ static void check_present(struct sim *sim, const struct expiry_op *op, uint32_t 
         broken(sim, "renewal", "a value of ttl/%u has two tags", op->request.key_index);
     if (op->request.kind == CLIENT_GET && (put->request.ttl_ms > 0) != (op->ttl_left_ms > 0))
         broken(sim, "E3", "a value of ttl/%u has lost its TTL, or gained one", op->request.key_index);
+    if (op->request.kind == CLIENT_GET && put->request.ttl_ms > 0 && is_fair(sim))
+        check_in_time(sim, op, value);
     put->tag = tag;
     put->known_ns = u64_min(put->known_ns, sim->now_ns);
 }
@@ -192,6 +248,7 @@ static struct expiry_op *end_op(struct sim *sim, uint32_t client_index, enum are
 {
     struct expiry_op *op = sim->expiry->running[client_index];
     sim->expiry->running[client_index] = NULL;
+    sim->open_op_count--;
     op->end_ns = sim->now_ns;
     op->error = error;
     trace_note(sim, "c%u ends its operation on ttl/%u: %s", client_index + 1, op->request.key_index, error_name(error));
@@ -207,17 +264,17 @@ void expiry_done(struct sim *sim, uint32_t client_index, const struct client_don
         check_present(sim, op, op->request.kind == CLIENT_GET ? value_of(sim, done) : op->value, done->tag);
     else if (done->error == AREG_ENOTFOUND)
         check_absent(sim, op);
-    else if (done->error == AREG_EINVAL || done->error == AREG_EVERSION)
+    else if ((done->error == AREG_EINVAL && !is_dropped(sim, op->pool)) || done->error == AREG_EVERSION)
         broken(sim, "outcome", "an operation on ttl/%u was refused: %s", op->request.key_index, done->detail);
 }
 
 void expiry_client_died(struct sim *sim, uint32_t client_index)
 {
-    if (sim->expiry && sim->expiry->running[client_index])
+    if (expiry_is_running(sim, client_index))
         end_op(sim, client_index, AREG_EMAYBE);
 }
 
-/* ---------------------------------------------------------------- the end of a run */
+/* ---------------------------------------------------------------- disasters, and the end of a run */
 
 void expiry_linger(struct sim *sim)
 {
@@ -226,30 +283,79 @@ void expiry_linger(struct sim *sim)
         continue;
 }
 
-static void await_client(struct sim *sim)
+/* An operation of the first client. NULL: there is no room, or the run is over. */
+static const struct expiry_op *run(struct sim *sim, struct expiry_request request)
 {
     while (sim->expiry->running[0] && !sim->is_broken && sim_step(sim, UINT64_MAX))
         continue;
+    const struct expiry_op *op = sim->is_broken ? NULL : expiry_begin(sim, 0, request);
+    while (op && op->end_ns == UINT64_MAX && !sim->is_broken && sim_step(sim, UINT64_MAX))
+        continue;
+    return op;
 }
 
-static bool has_no_ttl(struct sim *sim, unsigned key_index)
+void expiry_replace_lost(struct sim *sim)
 {
-    await_client(sim);
-    const struct expiry_op *read =
-        sim->is_broken ? NULL : expiry_begin(sim, 0, (struct expiry_request){CLIENT_GET, .key_index = key_index});
-    await_client(sim);
-    return !read || read->error == AREG_ENOTFOUND || (read->error == AREG_OK && read->ttl_left_ms == 0);
+    if (!expiry_is_possible(sim, 0))
+        return;
+    const uint32_t op_count_max = sim->expiry->op_count_max;
+    sim->expiry->op_count_max = 0; /* Otherwise the client may never be free. */
+    for (unsigned i = 0; i < EXPIRY_KEY_COUNT; i++) {
+        const struct expiry_op *read = run(sim, (struct expiry_request){CLIENT_GET, .key_index = i});
+        if (read && (read->error == AREG_ECORRUPT || read->error == AREG_EUNAVAIL))
+            run(sim, (struct expiry_request){CLIENT_PUT, .key_index = i});
+    }
+    sim->expiry->op_count_max = op_count_max;
+}
+
+void expiry_begin_anew(struct sim *sim)
+{
+    for (uint32_t i = 0; sim->expiry && i < sim->expiry->op_count; i++) {
+        struct expiry_op *op = &sim->expiry->ops[i];
+        op->error = op->error == AREG_OK ? AREG_EMAYBE : op->error;
+        op->known_ns = op->gone_ns = UINT64_MAX;
+    }
+}
+
+void expiry_put_all(struct sim *sim, uint64_t ttl_ms)
+{
+    for (unsigned i = 0; i < EXPIRY_KEY_COUNT && expiry_is_possible(sim, 0); i++)
+        run(sim, (struct expiry_request){CLIENT_PUT, i, ttl_ms, false});
+}
+
+/* A restart may give a key its whole TTL again, and clocks keep their speed after the faults. */
+static uint64_t gone_ns(const struct sim *sim)
+{
+    uint64_t ttl_ms = 0;
+    for (uint32_t i = 0; i < sim->expiry->op_count; i++)
+        ttl_ms = u64_max(ttl_ms, sim->expiry->ops[i].request.ttl_ms);
+    return (ttl_ms * MS + LATE_NS + AFTERMATH_NS) * (sim->report->fault_counts[FAULT_CLOCK] ? 2 : 1) +
+           LATE_DELAY_COUNT * sim->weather.delay_max_ns;
+}
+
+static void check_gone(struct sim *sim, uint64_t waited_ns)
+{
+    for (unsigned i = 0; i < EXPIRY_KEY_COUNT && expiry_is_possible(sim, 0); i++) {
+        const struct expiry_op *read = run(sim, (struct expiry_request){CLIENT_GET, .key_index = i});
+        if (read && read->error != AREG_ENOTFOUND && (read->error != AREG_OK || read->ttl_left_ms > 0))
+            broken(sim, "E3", "ttl/%u of pool %s is not gone %llu ms after the faults: %s, with %llu ms left", i,
+                   pool_of(sim, read->pool)->name, (unsigned long long)(waited_ns / MS), error_name(read->error),
+                   (unsigned long long)read->ttl_left_ms);
+    }
 }
 
 void expiry_await(struct sim *sim)
 {
-    const uint64_t until_ns = sim->now_ns + GONE_NS;
-    for (unsigned i = 0; sim->expiry && i < EXPIRY_KEY_COUNT; i++) {
-        while (!has_no_ttl(sim, i) && !sim->is_broken) {
-            if (sim->now_ns > until_ns)
-                broken(sim, "E3", "ttl/%u is still there, %llu s after the faults", i,
-                       (unsigned long long)(GONE_NS / SECOND));
-            sim_pass(sim, SECOND);
-        }
+    if (!sim->expiry || sim->expiry->op_count == 0)
+        return;
+    const uint64_t wait_ns = gone_ns(sim);
+    sim_pass(sim, wait_ns);
+    check_gone(sim, wait_ns);
+    for (uint32_t i = 0; i < sim->maps.pool_count && !sim->is_broken; i++) {
+        if (is_dropped(sim, i + 1) || sim->maps.pools[i].key_count == 0)
+            continue;
+        pools_turn_to(sim, 0, sim->maps.pools[i].key_first);
+        check_gone(sim, wait_ns);
+        pools_turn_to(sim, 0, 0);
     }
 }

@@ -20,8 +20,7 @@ struct expiry_request {
 
 struct expiry_op {
     struct expiry_request request;
-    uint32_t client_index;
-    uint64_t engine_id;
+    uint32_t pool; /* as `record` in struct sim_binding */
     uint64_t begin_ns;
     uint64_t end_ns;     /* UINT64_MAX: it runs */
     uint64_t jump_count; /* faults of clocks before it began */
@@ -39,6 +38,11 @@ struct sim_expiry *expiry_create(void);
 /** The client must have no other such operation. The result stays valid. NULL: there is no room, or nothing to renew.
  */
 const struct expiry_op *expiry_begin(struct sim *sim, uint32_t client_index, struct expiry_request request);
+/** Whether the client's pool is transactional. */
+bool expiry_is_possible(struct sim *sim, uint32_t client_index);
+bool expiry_is_running(const struct sim *sim, uint32_t client_index);
+/** Let the clients begin some hundred more random operations. */
+void expiry_allow(struct sim *sim);
 /** Begin a random operation, if one is due. */
 void expiry_step(struct sim *sim, uint32_t client_index);
 /** By the client's clock. */
@@ -47,7 +51,13 @@ void expiry_done(struct sim *sim, uint32_t client_index, const struct client_don
 void expiry_client_died(struct sim *sim, uint32_t client_index);
 /** Let the faults go on for some TTLs, because the other operations may take only milliseconds. */
 void expiry_linger(struct sim *sim);
-/** After the faults: check that all keys with a TTL vanish (E3). */
+/** The admin writes the keys that cannot be read. */
+void expiry_replace_lost(struct sim *sim);
+/** After a lapse (losses.h): any earlier write may be lost, and any earlier value may be back. */
+void expiry_begin_anew(struct sim *sim);
+/** Without faults: write all keys of the first pool. */
+void expiry_put_all(struct sim *sim, uint64_t ttl_ms);
+/** Without faults: leave all keys alone until they must be gone, and check that they are (E3). */
 void expiry_await(struct sim *sim);
 
 #endif

@@ -16,11 +16,12 @@ bool losses_excuse(const struct sim *sim, const char *name)
         const char *name;
         enum lapse from;
     } checks[] = {
-        {"I4", LAPSE_VALUES},      {"I5", LAPSE_VALUES},   {"I7", LAPSE_VALUES},      {"I11", LAPSE_VALUES},
-        {"D1", LAPSE_VALUES},      {"D2", LAPSE_VALUES},   {"D3", LAPSE_VALUES},      {"turn", LAPSE_VALUES},
-        {"outcome", LAPSE_VALUES}, {"base", LAPSE_VALUES}, {"listing", LAPSE_VALUES}, {"I1", LAPSE_ALL},
-        {"I2", LAPSE_ALL},         {"I3", LAPSE_ALL},      {"I9", LAPSE_ALL},         {"pending", LAPSE_ALL},
-        {"P1", LAPSE_ALL},         {"P3", LAPSE_ALL},      {"wanted", LAPSE_ALL},
+        {"I4", LAPSE_VALUES},      {"I5", LAPSE_VALUES},      {"I7", LAPSE_VALUES},      {"I11", LAPSE_VALUES},
+        {"D1", LAPSE_VALUES},      {"D2", LAPSE_VALUES},      {"D3", LAPSE_VALUES},      {"turn", LAPSE_VALUES},
+        {"outcome", LAPSE_VALUES}, {"base", LAPSE_VALUES},    {"listing", LAPSE_VALUES}, {"I1", LAPSE_ALL},
+        {"I2", LAPSE_ALL},         {"I3", LAPSE_ALL},         {"I9", LAPSE_ALL},         {"pending", LAPSE_ALL},
+        {"P1", LAPSE_ALL},         {"P3", LAPSE_ALL},         {"wanted", LAPSE_ALL},     {"E1", LAPSE_VALUES},
+        {"E2", LAPSE_VALUES},      {"renewal", LAPSE_VALUES},
     };
     for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
         if (strcmp(name, checks[i].name) == 0)
@@ -335,6 +336,7 @@ void losses_end(struct sim *sim)
     if (losses->lapse == LAPSE_NONE || sim->is_broken)
         return;
     losses->lapse = LAPSE_NONE;
+    expiry_begin_anew(sim);
     losses->first_op = sim->op_count - sim->options.key_count;
     for (uint32_t i = 0; i < sim->options.key_count; i++) {
         struct sim_op *put = &sim->ops[losses->first_op + i];

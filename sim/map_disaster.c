@@ -13,6 +13,9 @@
 #define LOOK_NS (2 * SECOND)
 #define TIMEOUT_NS (10 * SECOND)
 
+/* Keys expire during the rescue or after it, but not during the strike. */
+enum { TTL_MS = 30000 };
+
 /* The first commands may die at any step. One of the later ones must succeed. */
 enum { DOOMED_COUNT_MAX = 2, COMMAND_COUNT_MAX = 8 };
 
@@ -365,6 +368,7 @@ void map_disaster_run(struct sim *sim)
     static struct sim_rescue rescue;
     rescue = (struct sim_rescue){0};
     repairs_await(sim);
+    expiry_put_all(sim, TTL_MS);
     if (sim->is_broken)
         return;
     strike(sim, &rescue);
@@ -382,5 +386,6 @@ void map_disaster_run(struct sim *sim)
     for (uint32_t i = 0; i < sim->key_count && !sim->is_broken; i++)
         if (maps_is_ready(sim, sim->keys[i].sequence->shard) && !tag_is_zero(sim->keys[i].completed))
             check_register(sim, &rescue, i, sim->keys[i].completed);
+    expiry_await(sim);
     sim->report->disasters.without_lapse = sim->losses.lapse == LAPSE_NONE;
 }

@@ -118,7 +118,8 @@ bool pools_try_next(struct sim *sim, uint32_t client_index)
     const struct sim_maps *maps = &sim->maps;
     if (maps->pool_count == 0 || client_index == 0)
         return false;
-    if (client->outstanding_count == 0 && random_below(&sim->random, client->binding.record ? 40 : 5) == 0) {
+    if (client->outstanding_count == 0 && !expiry_is_running(sim, client_index) &&
+        random_below(&sim->random, client->binding.record ? 40 : 5) == 0) {
         const uint64_t which = random_below(&sim->random, maps->pool_count + 1);
         pools_use(sim, client_index, which < maps->pool_count ? maps->pools[which].pool.name : NULL);
     }

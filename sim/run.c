@@ -206,6 +206,7 @@ static void check_emptiness(struct sim *sim)
 /* Returns false if the run ends here. */
 static bool recover(struct sim *sim)
 {
+    expiry_allow(sim);
     disaster_strike(sim);
     if (sim->is_broken || !admin_recover(sim))
         return false;
@@ -221,6 +222,7 @@ static bool recover(struct sim *sim)
     losses_end(sim);
     sim->disaster.resting_keys = 0;
     workload_allow(sim, sim->options.op_count / 4);
+    expiry_allow(sim);
     run_under_faults(sim);
     return true;
 }
@@ -287,8 +289,8 @@ static void run_without_faults(struct sim *sim)
     sim_await_ends(sim, "started during the faults");
     if (sim->options.reconfigurer_count == 0)
         watching_await(sim, 0);
-    finish_configurations(sim);
     expiry_await(sim);
+    finish_configurations(sim);
     repairs_await(sim);
     watching_await(sim, 0);
     watching_fini(sim);

@@ -108,6 +108,7 @@ struct sim_options {
     uint64_t seed;
     enum sim_pool pool;
     bool is_transactional; /* pools that are not plain are transactional, or become so by a further switch */
+    bool has_ttls;         /* in these, clients also use keys that expire (sim/expiry.h) */
     enum sim_roles roles;
     enum sim_repairs repairs;
     enum sim_restores restores;
@@ -284,6 +285,7 @@ struct plant_info {
     bool needs_disaster;        /* it shows only in a run with a disaster */
     bool needs_map;             /* it shows only in a run with many hosts and a map */
     bool needs_watchers;        /* it shows only to a watcher */
+    bool needs_ttls;            /* it shows only with keys that expire */
 };
 
 const struct plant_info *plant_info(enum plant plant);

@@ -430,7 +430,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     sim->maps.founding = CONFIG_NONE;
     report->maps.runs = sim_has_map(sim);
     report->roles.runs = sim->options.roles == SIM_ROLES_ON;
-    if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON ||
+    if (sim->options.reconfigurer_count > 0 || sim->options.roles == SIM_ROLES_ON || options->has_ttls ||
         sim->options.repairs == SIM_REPAIRS_ON || sim->options.faults >> FAULT_RESTORE & 1)
         sim->process_count += sim->options.reconfigurer_count + sim->host_count;
     sim->links = calloc(sim->process_count * (size_t)sim->host_count, sizeof *sim->links);
@@ -455,9 +455,7 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     if (options->calls != SIM_CALLS_OFF && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
         (random_below(&sim->random, 3) == 0 || options->calls == SIM_CALLS_ON))
         sim->calls = calls_create(sim);
-    /* Timers need the tasks of a serving host. With a map, clients change their pools. */
-    if (options->is_transactional && sim->options.repairs == SIM_REPAIRS_ON && !options->has_disaster &&
-        !sim_has_map(sim))
+    if (options->has_ttls)
         sim->expiry = expiry_create();
     watching_init(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)

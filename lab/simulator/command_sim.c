@@ -137,7 +137,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
         return false;
     }
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
-    options->is_transactional = flags->is_transactional;
+    options->is_transactional = options->has_ttls = flags->is_transactional;
     const bool is_narrowed = flags->is_decided || flags->code || flags->plant || flags->has_disaster;
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
@@ -324,6 +324,8 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
     if (plant_info(plant)->needs_calls)
         campaign.sim.calls = SIM_CALLS_ON;
+    if (plant_info(plant)->needs_ttls)
+        campaign.sim.is_transactional = campaign.sim.has_ttls = true;
     campaign.sim.has_disaster |= plant_info(plant)->needs_disaster;
     if (plant_info(plant)->needs_disaster && !flags->code) {
         /* Only some codes allow a rescue without force, and runs without other faults are short. */
@@ -470,6 +472,8 @@ static int settle_and_run(struct sim_flags *flags)
         options.calls = SIM_CALLS_ON;
     if (plant_info(plant)->needs_watchers)
         options.watchers = SIM_CALLS_ON;
+    if (plant_info(plant)->needs_ttls)
+        options.is_transactional = options.has_ttls = true;
     if (plant_info(plant)->needs_map)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
@@ -508,7 +512,7 @@ static enum exit_code run_sim(struct call *call)
         {"decided", 0, FLAG_SWITCH, &flags.is_decided, NULL, "use a decided pool, from the start or after a switch", 0,
          0},
         {"transactional", 0, FLAG_SWITCH, &flags.is_transactional, NULL,
-         "use a transactional pool, from the start or after a switch", 0, 0},
+         "like --decided, with transactional pools and keys that expire", 0, 0},
         {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL,
          "let clients watch keys in every run without a disaster", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,

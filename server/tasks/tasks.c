@@ -10,6 +10,7 @@ static const struct task_type *const TYPES[TASK_COUNT] = {TASKS(TASK_ROW)};
 struct tasks {
     struct task_host host;
     struct task *at[TASK_COUNT];
+    bool is_left_out[TASK_COUNT];
 };
 
 struct tasks *tasks_create(const struct task_host *host)
@@ -53,9 +54,14 @@ enum areg_error tasks_load(struct tasks *tasks, enum task_lane lane, const struc
         *failed = TYPES[i]->name;
         if (TYPES[i]->load)
             error = TYPES[i]->load(tasks->at[i], input, txn);
-        tasks->at[i]->is_loaded |= error == AREG_OK;
+        tasks->at[i]->is_loaded |= error == AREG_OK && !tasks->is_left_out[i];
     }
     return error;
+}
+
+void tasks_leave_out(struct tasks *tasks, enum task_id id)
+{
+    tasks->is_left_out[id] = true;
 }
 
 enum task_lane tasks_lane_of(enum task_id id)

@@ -21,6 +21,8 @@ void tasks_destroy(struct tasks *tasks);
 /** `txn` reads. After an error of the store or AREG_ENOMEM, `*failed` names a task; call it again later. */
 enum areg_error tasks_load(struct tasks *tasks, enum task_lane lane, const struct task_input *input,
                            struct store_txn *txn, const char **failed) MUST_USE;
+/** Before tasks_load(): the task never runs. So the simulator shows that the others do not rely on it. */
+void tasks_leave_out(struct tasks *tasks, enum task_id id);
 enum task_lane tasks_lane_of(enum task_id id);
 /** Let a task do its work now, without waiting for its schedule. */
 void tasks_ask(struct tasks *tasks, enum task_id id);

@@ -31,6 +31,7 @@ void calm_init(struct calm *calm, const struct calm_options *options)
         .seed = options->seed,
         .pool = options->pool,
         .is_transactional = options->is_transactional,
+        .has_ttls = options->is_transactional && options->has_repairs,
         .repairs = options->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF,
         .has_delta = true,
         .delta = options->has_delta ? options->delta : 8,

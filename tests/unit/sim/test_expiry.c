@@ -309,7 +309,8 @@ static void keys_expire_under_random_faults(void **state)
     const struct sim_options options = {.seed = search_seed(),
                                         .pool = SIM_POOL_DECIDED,
                                         .is_transactional = true,
-                                        .repairs = SIM_REPAIRS_ON,
+                                        .has_ttls = true,
+                                        .repairs = SIM_REPAIRS_ANY,
                                         .roles = SIM_ROLES_ANY,
                                         .op_count = 20};
     struct plant_finding finding = {0};
