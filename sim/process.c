@@ -347,12 +347,15 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     process_drain(sim, client_index);
 }
 
-/* Choose enough hosts of genesis that at least one of them is up. */
+/* Choose enough hosts of genesis that at least one of them is up. After the faults, those without a shard may be off.
+ */
 static unsigned seeds_of_genesis(struct sim *sim, const char *seeds[SIM_HOST_MAX])
 {
     const uint32_t first = (uint32_t)random_below(&sim->random, sim->options.host_count);
-    const unsigned seed_count = sim->cluster.pool_count > 1 ? sim->options.host_count
-                                                            : sim->options.code.n - code_quorum(sim->options.code) + 1u;
+    const bool needs_all =
+        sim->cluster.pool_count > 1 || (sim->nemesis.is_over && sim->options.host_count > sim->options.code.n);
+    const unsigned seed_count =
+        needs_all ? sim->options.host_count : sim->options.code.n - code_quorum(sim->options.code) + 1u;
     for (unsigned i = 0; i < seed_count; i++)
         seeds[i] = sim->hosts[(first + i) % sim->options.host_count].address;
     return seed_count;
