@@ -7,10 +7,11 @@
 #include <inttypes.h>
 #include <string.h>
 
-enum { JOB_MAX = 150, TOKEN_MAX = 4096 };
+enum { JOB_MAX = 150, TOKEN_MAX = 4096, JOB_BYTES_MAX = 1400 };
 
-/** A job's data is its index. Times are true ones, and 0 means "not yet". */
+/** A job's data begins with its index. Times are true ones, and 0 means "not yet". */
 struct sim_job {
+    uint64_t id; /* as its push has returned it */
     uint64_t pushed_ns;
     uint64_t finished_ns;
     uint64_t due_wall_ms;
@@ -30,6 +31,9 @@ struct holder {
     uint64_t overtaken_ns;            /* when another client got the lease; 0: never */
     /* Of its running call. */
     uint32_t pushed_job;
+    uint8_t data[JOB_BYTES_MAX];
+    uint8_t listed[JOB_MAX]; /* how often it has shown each job */
+    bool has_pages;
     uint64_t token_floor;
     uint64_t written_token; /* of the last lease that it may have written */
     bool is_stored;         /* that lease is in the last value that it has read or written */
@@ -37,6 +41,7 @@ struct holder {
 
 struct leases {
     bool is_queue;
+    uint32_t part_bytes; /* of a long queue's backlog; 0: the queue stays short */
     uint32_t attempt_max;
     uint64_t token_max;
     uint32_t token_count;
@@ -120,6 +125,8 @@ static void watch(struct sim *sim, const struct sim_call *call, enum client_op_k
 {
     (void)sim;
     struct holder *holder = &((struct leases *)call->state)->holders[call->client_index];
+    if (!slice_equal(call->machine.step.op.key, call->machine.key))
+        return; /* a register of the backlog */
     if (kind == CLIENT_PUT)
         holder->written_token = call->machine.token;
     holder->is_stored = stores_lease(value, holder->written_token);
@@ -127,17 +134,25 @@ static void watch(struct sim *sim, const struct sim_call *call, enum client_op_k
 
 /* ---------------------------------------------------------------- jobs */
 
+/* A few jobs fill the front of a long queue. Some are too large to be stored inside a part. */
+static size_t job_bytes(const struct leases *leases, uint32_t index)
+{
+    return leases->part_bytes ? JOB_BYTES_MAX - index % 4 * 300 : sizeof index;
+}
+
 /* The index of the job with this data. It was pushed, and was not finished when the call began. */
-static uint32_t check_job(struct sim *sim, const struct sim_call *call, struct slice data)
+static uint32_t check_job(struct sim *sim, const struct sim_call *call, uint64_t id, struct slice data)
 {
     const struct leases *leases = call->state;
     uint32_t index = UINT32_MAX;
-    if (data.bytes == sizeof index)
+    if (data.bytes >= sizeof index)
         memcpy(&index, data.at, sizeof index);
-    if (index >= leases->job_count || leases->jobs[index].has_failed) {
+    if (index >= leases->job_count || leases->jobs[index].has_failed || data.bytes != job_bytes(leases, index)) {
         broken(sim, "job", "the queue has a job that was never pushed");
         return 0;
     }
+    if (leases->jobs[index].pushed_ns && leases->jobs[index].id != id)
+        broken(sim, "job", "job %u has another id than its push has returned", index);
     if (leases->jobs[index].finished_ns && leases->jobs[index].finished_ns < call->begin_ns)
         broken(sim, "job", "job %u is in the queue after it was finished", index);
     return index;
@@ -147,7 +162,7 @@ static uint32_t check_take(struct sim *sim, const struct sim_call *call)
 {
     struct leases *leases = call->state;
     const struct areg_call *result = &call->machine.result;
-    const uint32_t index = check_job(sim, call, slice_borrow(result->data, result->data_bytes));
+    const uint32_t index = check_job(sim, call, result->id, slice_borrow(result->data, result->data_bytes));
     struct sim_job *job = &leases->jobs[index];
     if (has_true_clocks(sim) && calls_now(sim, call->client_index).wall_ms < job->due_wall_ms)
         broken(sim, "job", "job %u was taken before its delay was over", index);
@@ -156,17 +171,21 @@ static uint32_t check_take(struct sim *sim, const struct sim_call *call)
     return index;
 }
 
-static void check_jobs(struct sim *sim, const struct sim_call *call)
+/* A listing with several pages misses the jobs that workers move to the front meanwhile. */
+static void check_jobs(struct sim *sim, const struct sim_call *call, struct holder *holder)
 {
     const struct leases *leases = call->state;
     const struct areg_call *result = &call->machine.result;
-    unsigned counts[JOB_MAX] = {0};
+    uint8_t *counts = holder->listed;
     for (size_t i = 0; i < result->count; i++)
-        counts[check_job(sim, call, slice_borrow(result->jobs[i].data, result->jobs[i].data_bytes))]++;
+        counts[check_job(sim, call, result->jobs[i].id,
+                         slice_borrow(result->jobs[i].data, result->jobs[i].data_bytes))]++;
+    holder->has_pages |= result->state != AREG_CALL_ENDED;
+    const bool is_whole = result->state == AREG_CALL_ENDED && (call->is_final || !holder->has_pages);
     for (uint32_t i = 0; i < leases->job_count; i++) {
         const struct sim_job *job = &leases->jobs[i];
         const bool is_certain = job->pushed_ns && job->pushed_ns < call->begin_ns && job->finish_count == 0;
-        if (counts[i] > 1 || (is_certain && counts[i] == 0))
+        if (counts[i] > 1 || (is_whole && is_certain && counts[i] == 0))
             broken(sim, "job", "job %u is in the queue %u times", i, counts[i]);
     }
 }
@@ -214,6 +233,7 @@ static void check(struct sim *sim, struct sim_call *call)
         holder->end = call->machine.lease;
         holder->kept_end = NULL;
     } else if (kind == AREG_CALL_QUEUE_PUSH) {
+        leases->jobs[holder->pushed_job].id = call->machine.result.id;
         leases->jobs[holder->pushed_job].pushed_ns = error ? 0 : sim->now_ns;
         leases->jobs[holder->pushed_job].has_failed = error && error != AREG_EMAYBE;
     } else if (kind == AREG_CALL_QUEUE_FINISH) {
@@ -221,7 +241,7 @@ static void check(struct sim *sim, struct sim_call *call)
     } else if (kind == AREG_CALL_QUEUE_RELEASE && !error) {
         leases->jobs[holder->job].due_wall_ms = call->begin.wall_ms + call->machine.request.delay_ms;
     } else if (kind == AREG_CALL_QUEUE_LIST && !error) {
-        check_jobs(sim, call);
+        check_jobs(sim, call, holder);
     }
 }
 
@@ -237,10 +257,11 @@ static void draw_push(struct sim *sim, const struct sim_call *call, struct areg_
     struct leases *leases = call->state;
     struct holder *holder = &leases->holders[call->client_index];
     holder->pushed_job = leases->job_count++;
-    request->kind = AREG_CALL_QUEUE_PUSH;
-    request->data = &holder->pushed_job;
-    request->data_bytes = sizeof holder->pushed_job;
-    request->delay_ms = draw_delay_ms(sim);
+    const bool makes_long = leases->part_bytes && random_below(&sim->random, 2);
+    request->kind = makes_long ? AREG_CALL_QUEUE_PUSH_LONG : AREG_CALL_QUEUE_PUSH;
+    request->data = memcpy(holder->data, &holder->pushed_job, sizeof holder->pushed_job);
+    request->data_bytes = job_bytes(leases, holder->pushed_job);
+    request->delay_ms = makes_long ? 0 : draw_delay_ms(sim);
     leases->jobs[holder->pushed_job].due_wall_ms = call->begin.wall_ms + request->delay_ms;
 }
 
@@ -271,7 +292,6 @@ static void draw_for_holder(struct sim *sim, const struct sim_call *call, struct
 static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, struct areg_call_request *request,
                  struct machine_options *options)
 {
-    (void)options;
     struct leases *leases = call->state;
     struct holder *holder = &leases->holders[call->client_index];
     const uint32_t life = sim->clients[call->client_index].life;
@@ -280,15 +300,19 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
         *holder = (struct holder){.life = life};
     holder->token_floor = leases->token_max;
     holder->written_token = holder->overtaken_ns = 0;
-    holder->is_stored = false;
+    holder->is_stored = holder->has_pages = false;
+    memset(holder->listed, 0, sizeof holder->listed);
+    options->log = (struct log_sizes){leases->part_bytes, JOB_BYTES_MAX - 400};
     request->key = leases->is_queue ? "queue" : "lock";
     if (reads_only || (leases->is_queue && dice == 0)) {
         request->kind = AREG_CALL_QUEUE_LIST;
         return leases->is_queue;
     }
+    /* A backlog grows and shrinks by turns. */
+    const unsigned push_dice = !leases->part_bytes ? 4 : leases->job_count % 16 < 13 ? 7 : 2;
     if (holder->token) {
         draw_for_holder(sim, call, request);
-    } else if (leases->is_queue && dice < 4 && leases->job_count < JOB_MAX) {
+    } else if (leases->is_queue && dice < push_dice && leases->job_count < JOB_MAX) {
         draw_push(sim, call, request);
     } else {
         request->kind = leases->is_queue ? AREG_CALL_QUEUE_TAKE : AREG_CALL_LOCK_ACQUIRE;
@@ -310,7 +334,9 @@ static void *create_queue(struct sim *sim)
     struct leases *leases = calls_allocate(sizeof *leases);
     leases->is_queue = true;
     leases->attempt_max = (uint32_t)random_below(&sim->random, 4);
-    calls_expect_value(sim, QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + sizeof(uint32_t)));
+    leases->part_bytes = random_below(&sim->random, 2) ? (uint32_t)draw_between(sim, 1024, 4096) : 0;
+    calls_expect_value(sim, QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + job_bytes(leases, 0)) +
+                                4 * leases->part_bytes);
     return leases;
 }
 
