@@ -208,11 +208,13 @@ static bool recover(struct sim *sim)
 {
     expiry_allow(sim);
     disaster_strike(sim);
+    watching_outage(sim);
     if (sim->is_broken || !admin_recover(sim))
         return false;
     workload_allow(sim, 0);
     sim_await_ends(sim, "started during the disaster");
     read_all(sim);
+    watching_await(sim, 0);
     admin_bring_back(sim);
     if (sim->losses.lapse != LAPSE_NONE && !sim->is_broken) {
         write_all(sim);

@@ -10,6 +10,9 @@
 
 enum { TIMEOUT_MS = 10000, ROUND_COUNT_MAX = 18 };
 
+/* The 7 s of W3, or the longest pause of a slow watcher, with a clock at half speed. */
+#define OUTAGE_NS (18 * SECOND)
+
 /* ---------------------------------------------------------------- beginning and end */
 
 void watching_begin(struct sim *sim, uint32_t client_index, const struct watching_plan *plan)
@@ -23,7 +26,7 @@ void watching_begin(struct sim *sim, uint32_t client_index, const struct watchin
 void watching_init(struct sim *sim)
 {
     struct random_source random = {.state = sim->options.seed ^ UINT64_C(0x7761746368)};
-    if (sim->options.watchers == SIM_CALLS_OFF || sim->options.has_disaster ||
+    if (sim->options.watchers == SIM_CALLS_OFF ||
         (sim->options.watchers == SIM_CALLS_ANY && random_below(&random, 3) > 0))
         return;
     /* With a map, the other clients change their pools. */
@@ -39,16 +42,28 @@ void watching_init(struct sim *sim)
     }
 }
 
+/* After a restore or a forced rescue, keys may go back. All watchers are restarted before that ends. */
+static bool keeps_order(const struct sim *sim)
+{
+    return sim->losses.lapse == LAPSE_NONE;
+}
+
+/* A watch of one key goes on after the last value that its client has seen, also in an earlier life. */
 static void start(struct sim *sim, uint32_t client_index, struct sim_watcher *watcher)
 {
     const struct watching_plan plan = watcher->plan;
-    const struct areg_tag after = {plan.after.z, plan.after.w};
+    const bool resumes = plan.key_index != UINT32_MAX && watcher->keys[plan.key_index].is_present;
+    const struct tag told = resumes ? watcher->keys[plan.key_index].told : plan.after;
+    const struct areg_tag after = {told.z, told.w};
     struct areg_call_request request = {
         .kind = AREG_CALL_WATCH, .flags = AREG_CALL_PREFIX, .count_max = plan.count_max};
     memset(watcher, 0, sizeof *watcher);
     watcher->plan = plan;
     watcher->is_running = true;
-    for (uint32_t i = 0; i < sim->options.key_count; i++)
+    if (resumes)
+        watcher->keys[plan.key_index] =
+            (struct watcher_key){.told = told, .told_max = keeps_order(sim) ? told : TAG_ZERO, .is_present = true};
+    for (uint32_t i = 0; i < sim->options.key_count && keeps_order(sim); i++)
         watcher->keys[i].floor = sim->keys[i].completed;
     if (plan.key_index != UINT32_MAX) {
         request.flags = 0;
@@ -97,19 +112,22 @@ static void check_change(struct sim *sim, struct watcher_key *key, const char *n
     if (!tag_equal(tag, key->read) ||
         (is_put && checksum_value(slice_borrow(event->data, event->data_bytes)) != key->digest))
         broken(sim, "W1", "%s: an event with tag " TAG_FORMAT " is not the result of a read", name, TAG_ARGUMENTS(tag));
-    if ((!is_put && !key->is_present) || (!tag_is_floor(tag) && tag_compare(tag, key->told_max) <= 0))
+    const bool is_repeated = is_put ? key->is_present && tag_equal(tag, key->told) : !key->is_present;
+    const bool is_older = !tag_is_floor(tag) && tag_compare(tag, key->told_max) < (key->has_failed ? 0 : 1);
+    if ((is_repeated && !key->has_failed) || (is_older && keeps_order(sim)))
         broken(sim, "W1", "%s: an event with tag " TAG_FORMAT " follows one with tag " TAG_FORMAT, name,
                TAG_ARGUMENTS(tag), TAG_ARGUMENTS(key->told));
     key->told = tag;
     key->told_max = tag_is_floor(tag) ? key->told_max : tag;
     key->is_present = is_put;
+    key->has_failed = false;
 }
 
 static void check_current(struct sim *sim, const struct sim_watcher *watcher)
 {
-    for (uint32_t i = 0; i < sim->options.key_count; i++) {
+    for (uint32_t i = 0; i < sim->options.key_count && keeps_order(sim); i++) {
         const struct watcher_key *key = &watcher->keys[i];
-        const bool may_be_absent = !key->is_present && sim->keys[i].was_deleted;
+        const bool may_be_absent = key->has_failed || (!key->is_present && sim->keys[i].was_deleted);
         if (covers(watcher, i) && !may_be_absent && tag_compare(tag_max(key->told, key->read), key->floor) < 0)
             broken(sim, "W3", "%s: a watch is current without tag " TAG_FORMAT ", which had completed before it began",
                    sim->keys[i].text, TAG_ARGUMENTS(key->floor));
@@ -129,6 +147,9 @@ static void check_event(struct sim *sim, uint32_t client_index, const struct are
         if (event->kind == AREG_EVENT_CURRENT)
             check_current(sim, watcher);
         watcher->state = event->kind;
+        watcher->outage_count += event->kind == AREG_EVENT_UNAVAILABLE;
+    } else if (event->error == AREG_ECORRUPT && key_index != UINT32_MAX && watcher->keys[key_index].is_lost) {
+        watcher->keys[key_index].has_failed = true;
     } else if (event->kind == AREG_EVENT_UNAVAILABLE) {
         if (!sim->clients[client_index].access.was_refused)
             broken(sim, "W3", "a watch cannot read a key: %s", event->detail);
@@ -162,6 +183,9 @@ void watching_done(struct sim *sim, uint32_t client_index, struct client_done *d
         return;
     struct watcher_read *read = &watcher->reads[slot];
     read->engine_id = 0;
+    if (read->key_index != UINT32_MAX)
+        watcher->keys[read->key_index].is_lost =
+            done->error == AREG_ECORRUPT && (losses_may_be_lost(sim, read->key_index) || !keeps_order(sim));
     if (read->key_index != UINT32_MAX && (!done->error || done->error == AREG_ENOTFOUND)) {
         const struct sim_op op = {.kind = done->kind,
                                   .key_index = read->key_index,
@@ -171,6 +195,7 @@ void watching_done(struct sim *sim, uint32_t client_index, struct client_done *d
                                   .value_digest = checksum_value_pieces(done->pieces, done->piece_count),
                                   .value_bytes = done->value_bytes};
         decisions_ended(sim, &op);
+        losses_watch_read(sim, &op);
         watch_end(sim, &op);
         watcher->keys[op.key_index].read = op.tag;
         watcher->keys[op.key_index].digest = op.value_digest;
@@ -232,10 +257,39 @@ uint64_t watching_wake_ns(const struct sim *sim, uint32_t client_index)
 
 /* ---------------------------------------------------------------- after the faults */
 
+/* Whether any configuration in use has a read quorum of hosts that run, and are not fenced. */
+static bool has_quorum(const struct sim *sim)
+{
+    for (uint32_t number = 0; number < sim->config_count; number++) {
+        const struct sim_config *config = sim->configs[number];
+        struct voters serving = {0};
+        for (unsigned i = 0; i < config->config.member_count; i++)
+            if (host_is_up(sim, config->hosts[i]) && !heartbeats_is_fenced(sim, config->hosts[i]))
+                voters_add(&serving, i);
+        if (sequence_is_live(sim, number) && code_is_quorum(config->config.code, QUORUM_READ, serving))
+            return true;
+    }
+    return false;
+}
+
+void watching_outage(struct sim *sim)
+{
+    if (!sim->clients[0].watcher || sim->is_broken || random_below(&sim->random, 2))
+        return;
+    disaster_calm(sim);
+    sim_pass(sim, 3 * SECOND);
+    if (has_quorum(sim))
+        return;
+    sim_pass(sim, OUTAGE_NS);
+    for (uint32_t i = 0; i < sim->options.client_count && !has_quorum(sim); i++)
+        if (sim->clients[i].watcher && sim->clients[i].watcher->state == AREG_EVENT_CURRENT)
+            broken(sim, "W3", "the watch of c%u is current without a quorum", i + 1);
+}
+
 static bool agrees(const struct sim_watcher *watcher, const struct sim_op *read)
 {
     const struct watcher_key *key = &watcher->keys[read->key_index];
-    return key->is_present ? tag_equal(key->told, read->tag) : read->error == AREG_ENOTFOUND;
+    return !key->has_failed && (key->is_present ? tag_equal(key->told, read->tag) : read->error == AREG_ENOTFOUND);
 }
 
 /* The first client whose watch disagrees with this read, or is not current; PROCESS_NONE: there is none. */

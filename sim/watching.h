@@ -23,6 +23,7 @@ struct sim_watcher {
     bool is_running;
     uint64_t paused_until_ns;   /* by its client's clock; it leaves its batch alone until then */
     enum areg_event_kind state; /* its last CURRENT or UNAVAILABLE; 0: none */
+    unsigned outage_count;      /* its UNAVAILABLE events without a key */
     struct watcher_read {
         uint64_t engine_id; /* 0: the slot is free */
         uint32_t key_index;
@@ -35,6 +36,8 @@ struct sim_watcher {
         struct tag told;  /* by its last event */
         struct tag told_max;
         bool is_present;
+        bool is_lost;    /* a disaster explains that a read has found it lost */
+        bool has_failed; /* its last event was UNAVAILABLE, so the next one may repeat the one before */
     } keys[SIM_KEY_MAX];
 };
 
@@ -52,6 +55,8 @@ void watching_step(struct sim *sim, uint32_t client_index);
 uint64_t watching_wake_ns(const struct sim *sim, uint32_t client_index);
 /** Take the outcome of an operation whose context is the client's watcher. */
 void watching_done(struct sim *sim, uint32_t client_index, struct client_done *done);
+/** After a disaster, perhaps end the other faults, and check that no watcher stays current without a quorum (W3). */
+void watching_outage(struct sim *sim);
 /** While no key changes: check that all watchers become current, with the values that this client reads (W2, W3). */
 void watching_await(struct sim *sim, uint32_t reader_index);
 

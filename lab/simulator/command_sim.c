@@ -148,7 +148,8 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->map = flags->has_map ? SIM_MAP_ON : is_narrowed ? SIM_MAP_OFF : SIM_MAP_ANY;
     options->has_disaster = flags->has_disaster;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
-    options->watchers = flags->has_watchers ? SIM_CALLS_ON : is_narrowed ? SIM_CALLS_OFF : SIM_CALLS_ANY;
+    const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
+    options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
     return true;
 }
 
@@ -513,8 +514,7 @@ static enum exit_code run_sim(struct call *call)
          0},
         {"transactional", 0, FLAG_SWITCH, &flags.is_transactional, NULL,
          "like --decided, with transactional pools and keys that expire", 0, 0},
-        {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL,
-         "let clients watch keys in every run without a disaster", 0, 0},
+        {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},
         {"restores", 0, FLAG_SWITCH, &flags.has_restores, NULL, "add the class restore to the faults", 0, 0},
