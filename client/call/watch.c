@@ -17,6 +17,7 @@ enum { READ_COUNT_MAX = 16, EVENT_BYTES_MAX = 1 << 20 };
 struct read_slot {
     enum { SLOT_FREE, SLOT_CHOSEN, SLOT_READING, SLOT_READ, SLOT_SHOWN } state;
     struct watch_read read;
+    uint64_t deadline_ns;
     struct slice key; /* counted, like the next two */
     struct slice value;
     struct slice detail; /* with its NUL */
@@ -63,9 +64,10 @@ static void free_slot(struct read_slot *slot)
     slot->state = SLOT_FREE;
 }
 
-static void keep_outcome(struct read_slot *slot, const struct machine_outcome *outcome)
+static void keep_outcome(struct read_slot *slot, uint64_t now_ns, const struct machine_outcome *outcome)
 {
     slot->state = SLOT_READ;
+    slot->read.is_late = now_ns - u64_min(now_ns, slot->deadline_ns) > WATCH_LATE_NS;
     slot->read.error = outcome->error;
     slot->read.tag = outcome->tag;
     slot->value = slice_ref(outcome->value);
@@ -77,11 +79,12 @@ static void keep_outcome(struct read_slot *slot, const struct machine_outcome *o
 static bool submit_read(struct machine *machine)
 {
     for (unsigned i = 0; i < machine->watcher->slot_count; i++) {
-        const struct read_slot *slot = &machine->watcher->slots[i];
+        struct read_slot *slot = &machine->watcher->slots[i];
         if (slot->state != SLOT_CHOSEN)
             continue;
         machine->step.slot = i;
         machine_restart_timeout(machine);
+        slot->deadline_ns = machine->deadline_ns;
         machine_submit(machine,
                        (struct client_op){.kind = slot->read.needs_value ? CLIENT_GET : CLIENT_STAT, .key = slot->key},
                        after_step);
@@ -196,7 +199,7 @@ static void after_step(struct machine *machine, const struct machine_outcome *ou
         return;
     }
     if (outcome->done || (kind == MACHINE_SUBMIT && !machine->is_canceled))
-        keep_outcome(&watcher->slots[outcome->slot], outcome);
+        keep_outcome(&watcher->slots[outcome->slot], machine->time.now_ns, outcome);
     if (outcome->done && (kind == MACHINE_PAUSE || kind == MACHINE_SUBMIT))
         return;
     for (unsigned i = 0; i < watcher->slot_count; i++)

@@ -189,6 +189,20 @@ static uint64_t silence_ns(const struct watch_feed *feed)
     return feed->is_silent || feed->is_withheld ? UINT64_MAX : feed->heard_ns + WATCH_SILENCE_NS;
 }
 
+/* Each event begins with this. Hosts are not to blame for the time in which the engine has not run. */
+static void excuse_absence(struct watch *watch, uint64_t now_ns)
+{
+    const uint64_t since_ns = u64_max(watch->wake_ns, watch->run_ns);
+    watch->run_ns = now_ns;
+    if (now_ns - u64_min(now_ns, since_ns) <= WATCH_LATE_NS)
+        return;
+    const uint64_t absent_ns = now_ns - since_ns - WATCH_LATE_NS;
+    for (uint32_t i = 0; i < watch->feed_count; i++)
+        watch->feeds[i].heard_ns += absent_ns;
+    watch->lacks_ns += watch->lacks_ns ? absent_ns : 0;
+    watch->refused_ns += watch->refused_ns ? absent_ns : 0;
+}
+
 static void set_timers(struct client_watches *watches, struct watch *watch)
 {
     uint64_t check_ns = watch->check_ns;
@@ -197,12 +211,14 @@ static void set_timers(struct client_watches *watches, struct watch *watch)
         check_ns = u64_min(check_ns, silence_ns(&watch->feeds[i]));
         send_ns = u64_min(send_ns, watch->feeds[i].due_ns);
     }
+    watch->wake_ns = u64_min(check_ns, send_ns);
     enter(&watches->checks, &watch->timer_place, watch, watch->status.error ? UINT64_MAX : check_ns);
     enter(&watches->sends, &watch->sender_place, watch, watch->status.error ? UINT64_MAX : send_ns);
 }
 
 static void settle(struct client *client, struct watch *watch, uint64_t now_ns)
 {
+    excuse_absence(watch, now_ns);
     for (struct watch_feed *feed = watch->feeds; feed < watch->feeds + watch->feed_count; feed++) {
         if (feed->is_withheld && watch->unread_count < WATCH_UNREAD_COUNT_MAX / 2) {
             feed->is_withheld = false;
@@ -242,6 +258,7 @@ void watches_take_reply(struct client *client, unsigned peer_index, const struct
     if (!watch || watch->status.error)
         return;
     const uint64_t due_ns = client_watch_due_ns(watch);
+    excuse_absence(watch, now_ns);
     watch_feeds_take_reply(client, watch, peer_index, reply, now_ns);
     settle_and_tell(client, watch, due_ns, now_ns);
 }
@@ -254,6 +271,7 @@ void watches_take_connection(struct client *client, unsigned peer_index, uint64_
             struct watch_feed *feed = &watch->feeds[j];
             if (feed->peer_index != peer_index)
                 continue;
+            excuse_absence(watch, now_ns);
             feed->is_awaited = feed->is_caught_up = false;
             feed->denial = DENIAL_NONE;
             feed->due_ns = watch->check_ns = now_ns;
@@ -275,6 +293,7 @@ void watches_take_config(struct client *client, const struct config *config, uin
     for (uint32_t i = 0; i < client->watches.slot_count; i++) {
         struct watch *watch = client->watches.slots[i];
         if (watch && watch->lacks_ns && is_behind(watch, config)) {
+            excuse_absence(watch, now_ns);
             watch->check_ns = now_ns;
             set_timers(&client->watches, watch);
         }
@@ -294,6 +313,7 @@ bool watches_next_send(struct client *client, uint64_t now_ns, struct client_sen
     bool has_request = false;
     while (!has_request && timer_heap_due_ns(&client->watches.sends) <= now_ns) {
         struct watch *watch = client->watches.sends.at[0].subject;
+        excuse_absence(watch, now_ns);
         has_request = watch_feeds_next_send(client, watch, now_ns, send);
         set_timers(&client->watches, watch);
     }
@@ -316,7 +336,7 @@ const struct watch_status *client_watch_status(const struct watch *watch)
 enum areg_event_kind client_watch_end_read(struct client *client, struct watch *watch, uint64_t now_ns,
                                            struct watch_read *read, const char *detail)
 {
-    if (read->error == AREG_EUNAVAIL) {
+    if (read->error == AREG_EUNAVAIL && (!read->is_late || read->is_repeated)) {
         fall_behind(watch, detail);
         watch->check_ns = u64_min(watch->check_ns, now_ns + HINT_NS_AGAIN);
     }

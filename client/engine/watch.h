@@ -14,6 +14,9 @@
 struct watch;
 struct watched_key;
 
+/* If a timer fires later than this, the application was outside the library, and replies may be waiting. */
+#define WATCH_LATE_NS UINT64_C(250000000)
+
 struct watch_options {
     struct slice key; /* copied */
     bool is_prefix;
@@ -43,7 +46,9 @@ struct watch_read {
     struct watched_key *subject;
     struct slice key; /* lent until client_watch_end_read() */
     bool needs_value; /* otherwise a stat is enough */
+    bool is_repeated; /* the last read has settled nothing */
     /* The outcome. */
+    bool is_late; /* it came more than WATCH_LATE_NS after the deadline */
     enum areg_error error;
     struct tag tag;
 };

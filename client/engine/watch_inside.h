@@ -68,6 +68,8 @@ struct watch {
     size_t feed_room;
     struct watch_feed *feeds;
 
+    uint64_t wake_ns;      /* of its earliest timer */
+    uint64_t run_ns;       /* of its last event */
     uint64_t check_ns;     /* when to look at the quorums */
     uint64_t lacks_ns;     /* since when a quorum is missing; 0: none is */
     uint64_t refused_ns;   /* since when too many members deny access or are too old; 0: they do not */

@@ -218,7 +218,10 @@ bool client_watch_begin_read(struct watch *watch, uint64_t now_ns, struct watch_
     if (client_watch_due_ns(watch) > now_ns || !timer_heap_pop(&watch->due, &timer))
         return false;
     struct watched_key *key = timer.subject;
-    *read = (struct watch_read){.subject = key, .key = key_of(key), .needs_value = key->is_unread || key->is_doubtful};
+    *read = (struct watch_read){.subject = key,
+                                .key = key_of(key),
+                                .needs_value = key->is_unread || key->is_doubtful,
+                                .is_repeated = key->is_doubtful};
     key->is_being_read = true;
     set_unread(watch, key, false);
     return true;

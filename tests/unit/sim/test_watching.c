@@ -1,5 +1,6 @@
 /* Watchers keep W1 to W3, under random faults and in the schedules that their planted bugs need. */
 #include "calm.h"
+#include "client/engine/engine.h"
 #include "plant_find.h"
 #include "tests/unit/sim/history/search.h"
 
@@ -323,6 +324,67 @@ static void an_outage_is_reported_within_7_s_and_so_is_its_end(void **state)
     calm_fini(&world.calm);
 }
 
+/* Its application is outside the library, while replies wait in the sockets. */
+static void stay_away(struct world *world, uint64_t time_ns)
+{
+    world->calm.sim->clients[WATCHER].paused_until_ns = world->calm.sim->now_ns + time_ns;
+    calm_idle(&world->calm, time_ns);
+}
+
+static void a_slow_consumer_is_told_only_of_real_outages(void **state)
+{
+    (void)state;
+    struct world world = {0};
+    struct sim *sim = begin(&world, (struct calm_options){0});
+    watch(&world, (struct watching_plan){0});
+    const struct sim_watcher *watcher = sim->clients[WATCHER].watcher;
+    for (uint64_t away_ns = 5 * SECOND; away_ns < 30 * SECOND; away_ns += 700 * MS) {
+        write_to(&world, CLIENT_PUT, 0, ALL);
+        stay_away(&world, away_ns);
+        calm_idle(&world.calm, 10 * MS);
+    }
+    assert_int_equal(watcher->outage_count, 0);
+
+    world.reads = ALL; /* The deadline of a read passes meanwhile. */
+    write_to(&world, CLIENT_PUT, 0, ALL);
+    world.reads = 0;
+    stay_away(&world, 15 * SECOND);
+    watching_await(sim, WRITER);
+    assert_int_equal(watcher->outage_count, 0);
+
+    world.watches = ALL;
+    for (unsigned i = 0; i < 8; i++) {
+        stay_away(&world, 10 * SECOND);
+        calm_idle(&world.calm, 10 * MS);
+    }
+    assert_int_equal(watcher->state, AREG_EVENT_UNAVAILABLE);
+    calm_fini(&world.calm);
+}
+
+/* Such a host greets like a release without watches. */
+static void hosts_with_damaged_stores_do_not_end_a_watch(void **state)
+{
+    (void)state;
+    struct world world = {0};
+    struct sim *sim = begin(&world, (struct calm_options){0});
+    watch(&world, (struct watching_plan){0});
+    struct client *engine = sim->clients[WATCHER].engine;
+    for (uint32_t i = 0; i < 3; i++)
+        calm_crash_host(&world.calm, i);
+    calm_idle(&world.calm, 10 * MS);
+    for (unsigned i = 0; i < engine->peer_count; i++) {
+        engine->peers[i].watches = WATCHES_NO;
+        engine->peers[i].fence = FENCE_DAMAGED;
+    }
+    calm_idle(&world.calm, 20 * SECOND);
+    assert_int_equal(sim->clients[WATCHER].watcher->state, AREG_EVENT_UNAVAILABLE);
+    for (uint32_t i = 0; i < 3; i++)
+        calm_start_host(&world.calm, i);
+    write_to(&world, CLIENT_PUT, 0, ALL);
+    watching_await(sim, WRITER);
+    calm_fini(&world.calm);
+}
+
 static void an_event_costs_one_read_and_an_idle_watch_one_request_in_5_s(void **state)
 {
     (void)state;
@@ -362,6 +424,8 @@ int main(void)
         cmocka_unit_test(every_planted_bug_is_found_by_its_schedule),
         cmocka_unit_test(the_schedules_pass_without_their_bugs),
         cmocka_unit_test(an_outage_is_reported_within_7_s_and_so_is_its_end),
+        cmocka_unit_test(a_slow_consumer_is_told_only_of_real_outages),
+        cmocka_unit_test(hosts_with_damaged_stores_do_not_end_a_watch),
         cmocka_unit_test(an_event_costs_one_read_and_an_idle_watch_one_request_in_5_s),
         cmocka_unit_test(nothing_is_found_under_random_faults),
     };
