@@ -9,6 +9,7 @@
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/plant.h"
+#include "core/switch_command.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -405,16 +406,18 @@ static void end_reading(struct client *client, struct operation *operation, uint
     complete(client, operation, operation->carried.unconfirmed, now_ns);
 }
 
-enum { SHOWN_PREFIX_BYTES_MAX = 48 };
+/* With a longer prefix, the detail could lose the end of its command. */
+enum { SHOWN_PREFIX_BYTES_MAX = 32 };
 
-/* The prefix of a decided pool, if it is short and safe to print; otherwise NULL. */
-static const char *decided_prefix(const struct cluster *cluster)
+/* The prefix of a pool in which the operation would work, if it is short and safe to print; otherwise NULL. */
+static const char *fitting_prefix(const struct cluster *cluster, const struct operation *operation)
 {
     for (const struct pool *pool = cluster->pools; pool < cluster->pools + cluster->pool_count; pool++) {
         unsigned bytes = 0;
         while (pool->prefix[bytes] > ' ' && pool->prefix[bytes] <= '~')
             bytes++;
-        if (pool->is_decided && bytes > 0 && bytes <= SHOWN_PREFIX_BYTES_MAX && !pool->prefix[bytes])
+        const bool fits = operation->needs_transactional ? pool->is_transactional : pool->is_decided;
+        if (fits && bytes > 0 && bytes <= SHOWN_PREFIX_BYTES_MAX && !pool->prefix[bytes])
             return pool->prefix;
     }
     return NULL;
@@ -424,21 +427,15 @@ void phase_refuse_pool(struct client *client, struct operation *operation)
 {
     const struct pool *first = cluster_pool_of_shard(client->cluster, operation->shard);
     const char *name = first ? first->name : client->pool.name;
-    if (operation->needs_transactional) {
-        snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-                 "pool %s is not transactional, so its keys cannot expire; to change that, run: areg-reconfig pool set "
-                 "%s --transactional",
-                 name, name);
-        operation_end(client, operation, AREG_EINVAL);
-        return;
-    }
-    const char *prefix = client_pool(client) ? NULL : decided_prefix(client->cluster);
+    const char *prefix = client_pool(client) ? NULL : fitting_prefix(client->cluster, operation);
+    char command[SWITCH_COMMAND_BYTES];
     char advice[SHOWN_PREFIX_BYTES_MAX + 48] = "to change that";
     if (prefix)
         snprintf(advice, sizeof advice, "use a key under %.*s or, to change the pool", SHOWN_PREFIX_BYTES_MAX, prefix);
     snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-             "pool %s is not decided, so it has no compare-and-set; %s, run: areg-reconfig apply --pool %s decided",
-             name, advice, name);
+             "pool %s is not transactional, so %s; %s, run: %s", name,
+             operation->needs_transactional ? "its keys cannot expire" : "it has no compare-and-set", advice,
+             switch_command_print(name, operation->view->config.code, command));
     operation_end(client, operation, AREG_EINVAL);
 }
 

@@ -16,10 +16,10 @@
  */
 enum { DELTA_DEFAULT = 8 };
 
-/** The usual layout: a plain pool for all keys, and a decided pool for those with a prefix. */
+/** The usual layout: a plain pool for all keys, and a transactional one for those with a prefix. */
 #define PLAIN_POOL_NAME "default"
-#define DECIDED_POOL_NAME "meta"
-#define DECIDED_POOL_PREFIX "meta/"
+#define META_POOL_NAME "meta"
+#define META_POOL_PREFIX "meta/"
 
 /** Append a copy of `pool`, with the cluster's first hosts as its members. The cluster has room for it. */
 void cluster_add_pool(struct cluster *cluster, const struct pool *pool);

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/cli/cluster_file.h"
+#include "core/switch_command.h"
 #include "core/text/json.h"
 #include "lab/cluster/local_keys.h"
 
@@ -107,11 +108,12 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
             "there is a cluster of %u hosts, %s, in %.300s already: start it without flags, or give another --dir",
             local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
     }
+    char command[SWITCH_COMMAND_BYTES];
     if (!error && up->is_transactional && !cluster->is_transactional)
         error = why_fail(why, AREG_EINVAL,
                          "the cluster in %.300s was created without --transactional: start it without that flag, then "
-                         "run: areg-reconfig pool set " PLAIN_POOL_NAME " --transactional",
-                         dir);
+                         "run: %s",
+                         dir, switch_command_print(PLAIN_POOL_NAME, cluster->code, command));
     if (!error && up->is_decided && !cluster->is_decided)
         error = why_fail(why, AREG_EINVAL,
                          "the cluster in %.300s was created without --decided: start it without that flag, then run: "
@@ -147,7 +149,7 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         return program_fail_usage("--sync must be batch or none, not \"%s\"", up->sync);
     if ((up->is_decided || up->is_transactional) && up->has_pools)
         return program_fail_usage(
-            "give --%s or --pools: the first makes all keys decided, the second those under " DECIDED_POOL_PREFIX,
+            "give --%s or --pools: the first is for all keys, the second only for those under " META_POOL_PREFIX,
             pool_kind_name(true, up->is_transactional));
     const bool is_new = !local_cluster_exists(dir);
     const enum areg_error error =
@@ -161,8 +163,8 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
                 cluster->is_transactional ? ", transactional"
                 : cluster->is_decided     ? ", decided"
                                           : "",
-                cluster->has_pools ? ", decided under " DECIDED_POOL_PREFIX : "", cluster->is_secure ? ", secure" : "",
-                cluster->dir);
+                cluster->has_pools ? ", transactional under " META_POOL_PREFIX : "",
+                cluster->is_secure ? ", secure" : "", cluster->dir);
         if (cluster->has_metrics)
             fprintf(stderr,
                     "areg-lab: metrics of %s: http://127.0.0.1:%u/metrics; of all hosts: %s/" LOCAL_TARGETS_NAME "\n",
@@ -273,14 +275,15 @@ const struct command command_up = {
         "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n\n"
         "With more hosts than the code takes, the pools are spread over all hosts by areg-reconfig, unless --spare\n"
         "is given. A cluster that is to grow later needs --shards 64.\n\n"
-        "With --pools, keys that begin with meta/ are in the decided pool \"meta\", for compare-and-set, locks,\n"
-        "queues and logs. All others are in the plain pool \"default\", to which --shards applies. Both pools\n"
-        "have the same hosts and code; beside a grid or ldr code, the decided pool has repl.\n\n"
+        "The pool is plain, unless you give --transactional: compare-and-set, locks, queues, logs, TTLs and leases\n"
+        "need that. With --pools, only the keys that begin with meta/ are in a transactional pool, \"meta\". All\n"
+        "others are in the plain pool \"default\", to which --shards applies. Both pools have the same hosts and\n"
+        "code; beside a grid or ldr code, \"meta\" has repl.\n\n"
         "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
         "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
         "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
         "finds them all through DIR/targets.json, in its file_sd_configs.",
-    .examples = "  export AREG_SEEDS=$(areg-lab up)\n"
+    .examples = "  export AREG_SEEDS=$(areg-lab up --transactional)\n"
                 "  export AREG_SEEDS=$(areg-lab up --pools --secure)\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n"
                 "  areg-lab up -n 12 --code rs:5,3 --racks 6 --dir /tmp/twelve\n",

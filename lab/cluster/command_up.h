@@ -41,8 +41,8 @@ struct up_flags {
          "a pool with compare-and-set and expiry",                                                                      \
          0,                                                                                                             \
          0},                                                                                                            \
-        {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "the same without expiry, for older clients", 0, 0},       \
-        {"pools", 0, FLAG_SWITCH, &(up)->has_pools, NULL, "a plain pool, and a decided one for meta/", 0, 0},           \
+        {"decided", 0, FLAG_SWITCH, &(up)->is_decided, NULL, "only compare-and-set, for clients of 0.1.0", 0, 0},       \
+        {"pools", 0, FLAG_SWITCH, &(up)->has_pools, NULL, "a plain pool, and a transactional one for meta/", 0, 0},     \
         {"secure", 0, FLAG_SWITCH, &(up)->is_secure, NULL, "make keys, and admit only listed ones", 0, 0},              \
         {"metrics", 0, FLAG_SWITCH, &(up)->has_metrics, NULL, "serve metrics, at the ports in DIR/targets.json", 0, 0}, \
         {"delta", 0, FLAG_COUNT, &(up)->delta, "D", "superseded values kept under load (default: 8)", 0, DELTA_MAX},    \

@@ -172,11 +172,12 @@ static void describe(const struct local_cluster *cluster, const struct local_opt
     if (!cluster->has_pools)
         return;
     const struct code code = code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1);
-    cluster_add_pool(map, &(struct pool){.name = DECIDED_POOL_NAME,
-                                         .prefix = DECIDED_POOL_PREFIX,
+    cluster_add_pool(map, &(struct pool){.name = META_POOL_NAME,
+                                         .prefix = META_POOL_PREFIX,
                                          .code = code,
                                          .delta = (uint16_t)options->delta,
                                          .is_decided = true,
+                                         .is_transactional = true,
                                          .shard_count = 1});
 }
 

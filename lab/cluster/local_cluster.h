@@ -49,7 +49,7 @@ struct local_cluster {
     struct code code;
     bool is_decided;       /* in genesis.conf */
     bool is_transactional; /* likewise */
-    bool has_pools;        /* a decided pool beside the plain one */
+    bool has_pools;        /* a transactional pool beside the plain one */
     bool is_secure;
     bool has_metrics;
     unsigned host_count;

@@ -222,7 +222,7 @@ enum areg_error local_hosts_spread(struct local_cluster *cluster, int interrupt_
     bool is_started[HOST_COUNT_MAX];
     enum areg_error error = spread_pool(cluster, (char[]){PLAIN_POOL_NAME}, interrupt_fd, why);
     if (!error && cluster->has_pools)
-        error = spread_pool(cluster, (char[]){DECIDED_POOL_NAME}, interrupt_fd, why);
+        error = spread_pool(cluster, (char[]){META_POOL_NAME}, interrupt_fd, why);
     if (!error)
         return AREG_OK;
     memset(is_started, true, sizeof is_started);

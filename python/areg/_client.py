@@ -317,7 +317,7 @@ class Client(BaseClient[Lock, Lease, Queue, Log]):
     begin_delete = _beginning(registers.delete)
     begin_stat = _beginning(registers.stat)
 
-    # These, and locks, queues and logs, need a decided pool. In a plain pool, they raise InvalidArgument.
+    # These, and locks, queues and logs, need a transactional pool. In a plain one, they raise InvalidArgument.
 
     create = _blocking(registers.create)
     renew = _blocking(registers.renew)

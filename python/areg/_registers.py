@@ -154,7 +154,7 @@ def scan(
 def create(
     self: object, key: str | bytes, data: Data, *, ttl: float | None = None, timeout: float | None = None
 ) -> Call[Tag]:
-    """Write only if the register holds no value, also after a delete; else raise Stale. Needs a decided pool."""
+    """Write only if the register holds no value, also after a delete; else raise Stale. Not for plain pools."""
     return Call(Kind.CREATE, key, timeout, _tag_of, ttl_ms=c.ttl_milliseconds(ttl), **with_data(data))
 
 

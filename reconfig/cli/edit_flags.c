@@ -33,7 +33,7 @@ static struct rows rows_of(struct edit_flags *to)
          {"transactional", 0, FLAG_SWITCH, &to->is_transactional, NULL,
           "with compare-and-set and expiry (the default of create); this cannot be undone", 0, 0}},
         {EDIT_POOL_CREATE | EDIT_POOL_SET,
-         {"decided", 0, FLAG_SWITCH, &to->is_decided, NULL, "the earlier kind with only compare-and-set", 0, 0}},
+         {"decided", 0, FLAG_SWITCH, &to->is_decided, NULL, "only compare-and-set, for clients of 0.1.0", 0, 0}},
         {EDIT_POOL_DELETE, {"yes", 0, FLAG_SWITCH, &to->is_confirmed, NULL, "really delete the pool's values", 0, 0}},
         {EDIT_HOST | EDIT_POOL,
          {"message", 'm', FLAG_TEXT, &to->reason, "WHY", "a note for areg-reconfig history", 0, 0}},

@@ -1,6 +1,7 @@
 #include "reconfig/cli/map_apply.h"
 
 #include "core/map_pools.h"
+#include "core/switch_command.h"
 #include "reconfig/cli/map_history.h"
 #include "reconfig/plan/map_change.h"
 
@@ -9,18 +10,16 @@
 /* Only a transactional pool can be compacted. */
 static enum exit_code check_kinds(const struct admin *admin, const struct shards *shards, const struct change *change)
 {
-    char code[CODE_TEXT_BYTES];
+    char command[SWITCH_COMMAND_BYTES];
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         const struct config *config = &shard->current;
         if (!change->compacts || change->is_transactional || !shard->is_selected || !shard->has_current ||
             shard->shard == MAP_SHARD || config->is_transactional)
             continue;
-        const bool needs_code = !code_can_decide(config->code);
-        return call_fail(admin->call, EXIT_CODE_REFUSED,
-                         "pool %s is not transactional, so it keeps its tombstones; to switch it and drop them, run: "
-                         "areg-reconfig pool set %s --transactional%s%s",
-                         shard->pool->name, shard->pool->name, needs_code ? " --code " : "",
-                         needs_code ? code_print(code_plain(config->code.n, 1), code) : "");
+        return call_fail(
+            admin->call, EXIT_CODE_REFUSED,
+            "pool %s is not transactional, so it keeps its tombstones; to switch it and drop them, run: %s",
+            shard->pool->name, switch_command_print(shard->pool->name, config->code, command));
     }
     return EXIT_CODE_OK;
 }

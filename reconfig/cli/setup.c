@@ -2,6 +2,7 @@
 
 #include "core/address.h"
 #include "core/cli/cluster_file.h"
+#include "core/switch_command.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -144,24 +145,26 @@ static enum areg_error choose_code(const char *text, unsigned host_count, struct
 static enum areg_error add_pools(struct cluster *cluster, const struct setup_wish *wish, struct code code,
                                  char why[WHY_TEXT_BYTES])
 {
-    const char *prefix = wish->decided_prefix ? wish->decided_prefix : DECIDED_POOL_PREFIX;
+    const char *prefix = wish->meta_prefix ? wish->meta_prefix : META_POOL_PREFIX;
+    char command[SWITCH_COMMAND_BYTES];
     if (!prefix[0] || strlen(prefix) > POOL_PREFIX_BYTES_MAX)
         return why_fail(why, AREG_EINVAL,
-                        "--decided-prefix must have 1 to %d bytes; to make all keys decided, run on the started "
-                        "cluster: areg-reconfig apply decided",
-                        POOL_PREFIX_BYTES_MAX);
+                        "--meta-prefix must have 1 to %d bytes; to make all keys transactional, start the cluster, "
+                        "then run: %s",
+                        POOL_PREFIX_BYTES_MAX, switch_command_print(PLAIN_POOL_NAME, code, command));
     const unsigned shard_count =
         wish->shard_count ? wish->shard_count : cluster_advised_shard_count(cluster->host_count, code);
     const struct pool plain = {
         .name = PLAIN_POOL_NAME, .code = code, .delta = DELTA_DEFAULT, .shard_count = (uint16_t)shard_count};
-    struct pool decided = {.name = DECIDED_POOL_NAME,
-                           .code = code_can_decide(code) ? code : default_code(code.n),
-                           .delta = DELTA_DEFAULT,
-                           .is_decided = true,
-                           .shard_count = 1};
-    snprintf(decided.prefix, sizeof decided.prefix, "%s", prefix);
+    struct pool meta = {.name = META_POOL_NAME,
+                        .code = code_can_decide(code) ? code : default_code(code.n),
+                        .delta = DELTA_DEFAULT,
+                        .is_decided = true,
+                        .is_transactional = true,
+                        .shard_count = 1};
+    snprintf(meta.prefix, sizeof meta.prefix, "%s", prefix);
     cluster_add_pool(cluster, &plain);
-    cluster_add_pool(cluster, &decided);
+    cluster_add_pool(cluster, &meta);
     return AREG_OK;
 }
 

@@ -18,7 +18,7 @@ struct setup_wish {
     const char *name;
     const char *code;
     unsigned shard_count; /* of the plain pool; 0: the default */
-    const char *decided_prefix;
+    const char *meta_prefix;
     const char *data;
     const char *metrics;
 };

@@ -4,6 +4,7 @@
 #include "client/health/findings.h"
 #include "core/compaction.h"
 #include "core/minmax.h"
+#include "core/switch_command.h"
 
 #include <inttypes.h>
 
@@ -95,7 +96,7 @@ static void print_pool(FILE *to, const struct shard *first, struct pile pile)
 {
     const struct config *config = &first->current;
     const char *name = first->pool->name;
-    char code[CODE_TEXT_BYTES];
+    char command[SWITCH_COMMAND_BYTES];
     fprintf(to, "%spool %s has %" PRIu64 " tombstone%s of deleted keys; ",
             pile.is_pressing && !config->is_transactional ? "warning: " : "", name, pile.count,
             pile.count == 1 ? "" : "s");
@@ -104,10 +105,7 @@ static void print_pool(FILE *to, const struct shard *first, struct pile pile)
                 name);
         return;
     }
-    fprintf(to, "only a transactional pool drops them: areg-reconfig pool set %s --transactional", name);
-    if (!code_can_decide(config->code))
-        fprintf(to, " --code %s", code_print(code_plain(config->code.n, 1), code));
-    fputc('\n', to);
+    fprintf(to, "only a transactional pool drops them: %s\n", switch_command_print(name, config->code, command));
 }
 
 void tombstones_print(FILE *to, const struct cluster_view *view, bool is_verbose)

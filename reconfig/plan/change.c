@@ -163,7 +163,8 @@ static enum areg_error refuse_verb(const struct reading *reading, const char *wo
         return bad(reading, "%s: did you mean add %s? Each new host needs its own \"add\"", word, word);
     if (near)
         return bad(reading, "unknown change \"%s\" (did you mean %s?)", word, near);
-    return bad(reading, "unknown change \"%s\"; available changes: add, remove, replace, recode, delta, decided", word);
+    return bad(reading, "unknown change \"%s\"; available changes: add, remove, replace, recode, delta, transactional",
+               word);
 }
 
 static enum areg_error read_verb(struct reading *reading, const char *word)
@@ -202,7 +203,7 @@ enum areg_error change_parse(const char *const *words, unsigned word_count, stru
     why[0] = 0;
     struct reading reading = {.words = words, .left_count = word_count, .change = change, .why = why};
     if (word_count == 0)
-        return bad(&reading, "no change given; available changes: add, remove, replace, recode, delta, decided");
+        return bad(&reading, "no change given; available changes: add, remove, replace, recode, delta, transactional");
     enum areg_error error = AREG_OK;
     while (reading.left_count > 0 && !error)
         error = read_verb(&reading, next_word(&reading, "", ""));

@@ -45,7 +45,7 @@ class Init(unittest.TestCase):
     def test_the_folders_start_a_cluster_that_is_closed_as_soon_as_it_serves(self) -> None:
         addresses = [f"127.0.0.1:{harness.free_port()}" for _ in range(3)]
         prefix = 'l"o\\cks\n/é'
-        flags = ["-q", "--metrics", "none", "--shards", "2", "--decided-prefix", prefix]
+        flags = ["-q", "--metrics", "none", "--shards", "2", "--meta-prefix", prefix]
         printed = self.init(*flags, *addresses).stdout.decode()
         self.assertEqual(printed, f"{self.setup.resolve()}/admin/client.conf\n")
         moved = self.setup.rename(self.dir / "elsewhere")
@@ -85,7 +85,8 @@ class Init(unittest.TestCase):
             self.assertEqual([(pool["code"], pool["tolerance"]) for pool in pools], [(code, tolerance)] * 2)
         self.assertEqual([pool["code"] for pool in self.describe("repl:5", *FIVE)["pools"]], ["repl:5"] * 2)
         pools = self.describe("--code", "grid:2x2", *FIVE[:4])["pools"]
-        self.assertEqual([(pool["code"], pool["decided"]) for pool in pools], [("grid:2x2", False), ("rs:4,2", True)])
+        kinds = [(pool["code"], pool["transactional"]) for pool in pools]
+        self.assertEqual(kinds, [("grid:2x2", False), ("rs:4,2", True)])
 
     def test_more_hosts_than_the_code_takes_get_their_racks_and_enough_shards(self) -> None:
         described = self.describe(*(f"r{i % 5}=db{i}" for i in range(40)))
@@ -114,7 +115,7 @@ class Init(unittest.TestCase):
             (["--metrics", "65535", "db1:1", "db1:2"], "lower"), (["--metrics", 'a"', "db1"], "--metrics"),
             (["--metrics", "7601", "db1", "db1:7602"], "where a host listens"),
             (["--metrics", "db1:9600", "db1", "db2"], "0.0.0.0:9600"), (["--data", "//etc/x", "db1"], "cannot write"),
-            (["--decided-prefix", "", "db1"], "apply decided"), (["--pool", "x", "db1"], "pool create"),
+            (["--meta-prefix", "", "db1"], "default --transactional"), (["--pool", "x", "db1"], "pool create"),
         ):  # fmt: skip
             self.assertIn(message, self.init(*words, exit_code=2).stderr.decode())
         self.assertEqual(os.listdir(self.dir), [])

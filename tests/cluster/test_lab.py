@@ -46,7 +46,7 @@ class LocalClusters(unittest.TestCase):
                 self.assertEqual(result.returncode, 2, flags)
                 self.assertIn(b"there is a cluster of 3 hosts, rs:3,1", result.stderr)
 
-    def test_a_plain_pool_stays_beside_a_decided_one_through_changes_and_a_restart(self) -> None:
+    def test_a_plain_pool_stays_beside_a_transactional_one_through_changes_and_a_restart(self) -> None:
         with harness.Cluster(hosts=3, code="repl:3", name="pools", secure=True, pools=True, shards=2) as cluster:
             harness.must(cluster.areg("put", "meta/owner", "ann", "--if-absent"))
             harness.must(cluster.reconfig("apply", "replace", "s3", *cluster.add_hosts("s4")))
@@ -59,9 +59,9 @@ class LocalClusters(unittest.TestCase):
             self.assertEqual([shard["pool"] for shard in shards], ["default", "default", "meta"])
             self.assertIn(b"apply --pool default decided", lab("up", "--decided", "--dir", cluster.dir).stderr)
 
-    def test_the_decided_pool_is_replicated_beside_a_code_that_cannot_decide(self) -> None:
+    def test_the_transactional_pool_is_replicated_beside_a_code_that_cannot_decide(self) -> None:
         flags = ["-q", "--pools", "--code", "grid:2x2", "--sync", "none"]
-        harness.must(lab("shell", *flags, "--", "areg", "put", "meta/owner", "ann", "--if-absent"))
+        harness.must(lab("shell", *flags, "--", "areg", "put", "meta/owner", "ann", "--if-absent", "--ttl", "9s"))
 
     def test_pools_are_refused_where_they_cannot_be(self) -> None:
         for flags, message in ((["--decided"], b"--decided or --pools"), (["--shards", 1024], b"at most 1023")):

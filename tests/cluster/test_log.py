@@ -288,7 +288,7 @@ class Log(unittest.TestCase):
 
     def test_a_plain_pool_is_refused_with_the_command_that_changes_it(self):
         self.cluster = self.enterContext(harness.Cluster(3, "repl:3", sync="none"))
-        self.check_all_commands_refuse(b"areg-reconfig apply --pool default decided")
+        self.check_all_commands_refuse(b"areg-reconfig pool set default --transactional")
         self.assertEqual(self.cluster.areg("ls").stdout, b"")
 
 

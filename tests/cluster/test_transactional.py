@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import shutil
 import time
 import unittest
@@ -95,6 +96,23 @@ class Switch(Case):
         must(cluster.reconfig(*SWITCH.split()[1:], "--code", "repl:4"))
         self.assertIn(b"repl:4, transactional", must(cluster.reconfig("status")).stdout)
         self.assertEqual(must(cluster.areg("get", "kept")).stdout, b"value")
+
+    def test_the_command_that_a_refusal_names_works_with_each_code_and_with_a_map(self) -> None:
+        source = self.enterContext(harness.Cluster(1, "repl:1", "advice", sync="none", transactional=True))
+        must(source.areg("queue", "push", "jobs", "first"))
+        must(source.areg("export", "-o", source.dir / "export"))
+        for code, change, refused in (
+            ("rs:4,2", [], ["put", "key", "value", "--if-absent"]),
+            ("ldr:3,1", [], ["lease", "run", "key", "value", "--", "true"]),
+            ("repl:4", ["apply", "recode", "grid:2x2"], ["import", source.dir / "export"]),
+            ("repl:4", ["pool", "set", "default", "--code", "grid:2x2"], ["log", "append", "key", "value"]),
+        ):
+            with self.subTest(refused), harness.Cluster(4, code, "advice", sync="none") as cluster:
+                if change:
+                    must(cluster.reconfig(*change))
+                advice = cluster.areg(*refused).stderr.decode().partition("run: areg-reconfig ")[2]
+                must(cluster.reconfig(*re.split("[;\n]", advice)[0].split()))
+                self.assertNotIn(b"transactional", must(cluster.areg(*refused)).stderr)
 
     def test_a_new_pool_is_transactional_and_an_import_asks_for_that_kind(self) -> None:
         cluster = self.start("create")

@@ -280,7 +280,7 @@ static enum exit_code run_log(struct call *call)
         .help_begin =
             "usage: areg log COMMAND [FLAG...] LOG [WORD...]\n\n"
             "A log is a sequence of records, in the same order for all readers. Positions begin at 1 and rise, with\n"
-            "gaps. The name LOG is a key in a decided pool; the first append creates the log.\n\ncommands:\n",
+            "gaps. The name LOG is a key in a transactional pool; the first append creates the log.\n\ncommands:\n",
         .help_end = "\nFor the flags of a command: areg log COMMAND --help. For exit codes: areg --help.\n\n"
                     "examples:\n"
                     "  areg log append orders \"2 apples\"\n"

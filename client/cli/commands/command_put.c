@@ -118,7 +118,7 @@ const struct command command_put = {
     .text = "Write VALUE, the content of FILE, or stdin (with -, or without VALUE) to the register KEY, and print\n"
             "the new value's tag. A value has up to 16 MiB. Exit code 6 means that the outcome is unknown: the write\n"
             "may take effect now, later, or never. Put -- before a key or value that begins with -.\n\n"
-            "In a decided pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
+            "In a transactional pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
             "--if-absent creates a register, also after a delete. In a plain pool, several concurrent writes\n"
             "with the same --base may all succeed, and the last one stays; --if-absent is refused there.\n\n"
             "--ttl needs a transactional pool. A put without --ttl removes the key's TTL.\n\n"

@@ -261,7 +261,7 @@ static enum exit_code run_queue(struct call *call)
         .name = "areg queue",
         .help_begin = "usage: areg queue COMMAND [FLAG...] QUEUE [WORD]\n\n"
                       "A queue gives each job to one worker at a time; workers use the library or Python. The name\n"
-                      "QUEUE is a key in a decided pool; the first push creates the queue.\n\ncommands:\n",
+                      "QUEUE is a key in a transactional pool; the first push creates the queue.\n\ncommands:\n",
         .help_end = "\nFor the flags of a command: areg queue COMMAND --help. For exit codes: areg --help.\n\n"
                     "examples:\n"
                     "  areg queue push thumbnails cat.jpg\n"

@@ -134,12 +134,17 @@ static void warn_of_plain_pool(struct writes *writes, struct slice key)
     const struct pool *pool = first ? first : &backup->pool;
     _Static_assert(POOL_COUNT_MAX <= 64, "one bit for each pool");
     const uint64_t bit = first ? UINT64_C(1) << (first - cluster->pools) : 1;
-    if (!(writes->warned_pools & bit))
+    if (writes->warned_pools & bit)
+        return;
+    /* The engine's refusal names the command that fits the pool's current code. */
+    struct access probe = {0};
+    const struct client_op stat = {.kind = CLIENT_STAT, .key = key, .needs_decided = true};
+    if (access_run(backup, &probe, stat) && probe.error == AREG_EINVAL)
         backup_problem(backup, problem_of_key(AREG_PROBLEM_PLAIN_POOL, key),
-                       "keys of a decided pool land in the plain pool %s, where locks, queues, counters and logs do "
-                       "not work; run: areg-reconfig apply --pool %s decided",
-                       pool->name, pool->name);
-    writes->warned_pools |= bit;
+                       "locks, queues, counters and logs of the export do not work in the plain pool %s: %s",
+                       pool->name, probe.detail);
+    writes->warned_pools |= probe.error == AREG_EINVAL ? bit : 0;
+    access_clear(&probe);
 }
 
 static bool end_write(struct writes *writes, struct write *write)

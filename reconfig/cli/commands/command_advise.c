@@ -242,7 +242,7 @@ static void print_question(const struct consultation *it)
     if (workload->register_count > 0)
         printf(" in %" PRIu64 " register%s", workload->register_count, workload->register_count == 1 ? "" : "s");
     if (workload->is_decided)
-        fputs(", in a decided pool", stdout);
+        fputs(", in a pool with compare-and-set", stdout);
     printf("\nmachines: round trip %s to %s", print_ns(2.0 * (double)machines->delay_min_ns, text[0]),
            print_ns(2.0 * (double)machines->delay_max_ns, text[1]));
     printf(", commit %s to %s", print_ns((double)machines->commit_min_ns, text[0]),

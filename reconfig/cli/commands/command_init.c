@@ -28,7 +28,7 @@ static void print_pool(const struct pool *pool)
 {
     char code[CODE_TEXT_BYTES];
     const unsigned tolerance = code_tolerance(pool->code);
-    printf("  pool %s (%s", pool->name, pool->is_decided ? "decided, for keys that begin with " : "plain");
+    printf("  pool %s (%s", pool->name, pool->is_transactional ? "transactional, for keys that begin with " : "plain");
     escape_print_bytes(stdout, pool->prefix, strlen(pool->prefix));
     printf("): %s tolerates the loss of %u host%s", code_print(pool->code, code), tolerance, tolerance == 1 ? "" : "s");
     printf(pool->shard_count > 1 ? "; %u shards\n" : "\n", pool->shard_count);
@@ -180,8 +180,9 @@ static void print_document(const struct setup *setup, const char *dir, const cha
         char code[CODE_TEXT_BYTES];
         printf("%s{\"name\":\"%s\",", i ? "," : "", pool->name);
         json_print_member(stdout, "prefix", pool->prefix, strlen(pool->prefix));
-        printf(",\"code\":\"%s\",\"decided\":%s,\"shards\":%u,\"tolerance\":%u}", code_print(pool->code, code),
-               pool->is_decided ? "true" : "false", pool->shard_count, code_tolerance(pool->code));
+        printf(",\"code\":\"%s\",\"decided\":%s,\"transactional\":%s,\"shards\":%u,\"tolerance\":%u}",
+               code_print(pool->code, code), pool->is_decided ? "true" : "false",
+               pool->is_transactional ? "true" : "false", pool->shard_count, code_tolerance(pool->code));
     }
     fputs("],\"after_start\":[", stdout);
     for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)
@@ -229,8 +230,8 @@ static enum exit_code run_init(struct call *call)
         {"name", 0, FLAG_TEXT, &wish.name, "NAME", "the cluster's name (default: areg- and a random number)", 0, 0},
         {"shards", 0, FLAG_COUNT, &shard_count, "N", "shards of the plain pool (default: 64, or more for many hosts)",
          1, SHARD_COUNT_MAX - 1},
-        {"decided-prefix", 0, FLAG_TEXT, &wish.decided_prefix, "PREFIX",
-         "the keys of the decided pool (default: " DECIDED_POOL_PREFIX ")", 0, 0},
+        {"meta-prefix", 0, FLAG_TEXT, &wish.meta_prefix, "PREFIX",
+         "the keys of the transactional pool (default: " META_POOL_PREFIX ")", 0, 0},
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
         {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
          "where hosts serve metrics: 0.0.0.0:9600 for other machines, or none (default: 127.0.0.1:9600)", 0, 0},
@@ -266,9 +267,9 @@ const struct command command_init = {
             "print the commands that copy them and start the cluster. With -q, print only the path of the admin's\n"
             "settings. Only these keys are admitted. No machine is contacted, and no file is overwritten.\n\n"
             "A HOST is [RACK=][ID@]ADDRESS[:PORT]. The ids default to s1, s2, ..., and the port to 7600. The cluster\n"
-            "gets a plain and a decided pool. The default code is the cheapest that tolerates the loss of one host;\n"
-            "from 7 hosts on, of two; from 9 on, it is rs:9,5. With more hosts than the code takes, the last commands\n"
-            "that are printed spread the pools over all hosts and racks.\n\n"
+            "gets a plain pool, and the transactional pool \"meta\". The default code is the cheapest that tolerates\n"
+            "the loss of one host; from 7 hosts on, of two; from 9 on, it is rs:9,5. With more hosts than the code\n"
+            "takes, the last commands that are printed spread the pools over all hosts and racks.\n\n"
             "Hosts on a loopback address or on a shared machine run without the service. They keep their data in\n"
             "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
     .examples = "  areg-reconfig init 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"

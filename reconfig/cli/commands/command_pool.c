@@ -89,7 +89,7 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
     if (creates && !flags->code)
         return call_fail_usage(call, "pool create needs a --code, such as rs:5,3 or repl:3");
     if (flags->is_plain + flags->is_decided + flags->is_transactional > 1)
-        return call_fail_usage(call, "a pool has one kind: give either --plain or --transactional or --decided");
+        return call_fail_usage(call, "a pool has one kind: give only one of --plain, --transactional and --decided");
     if (creates && words->pool.is_transactional && !code_can_decide(words->pool.code))
         return call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain", flags->code);
     if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)

@@ -280,7 +280,7 @@ static void foreign_content_is_refused_and_kept(void **state)
 
 static void a_plain_pool_is_refused_with_the_command_that_changes_it(void **state)
 {
-    static const char command[] = "areg-reconfig apply --pool default decided";
+    static const char command[] = "areg-reconfig pool set default --transactional";
     stop(state);
     hosts = local_hosts_start("repl:3", 1);
     assert_ok(areg_open(&client, local_hosts_seeds(hosts), NULL));

@@ -132,11 +132,11 @@ static void a_wrong_word_is_named_and_the_right_one_suggested(void **state)
         const char *line;
         const char *why;
     } cases[] = {
-        {"", "no change given; available changes: add, remove, replace, recode, delta, decided"},
+        {"", "no change given; available changes: add, remove, replace, recode, delta, transactional"},
         {"ad s6@tcp://h:1", "unknown change \"ad\" (did you mean add?)"},
         {"repalce s1 s2", "unknown change \"repalce\" (did you mean replace?)"},
         {"frobnicate",
-         "unknown change \"frobnicate\"; available changes: add, remove, replace, recode, delta, decided"},
+         "unknown change \"frobnicate\"; available changes: add, remove, replace, recode, delta, transactional"},
         {"rs:5,3", "rs:5,3: did you mean recode rs:5,3?"},
         {"add s6@tcp://h:1 s7@tcp://h:2",
          "s7@tcp://h:2: did you mean add s7@tcp://h:2? Each new host needs its own \"add\""},
