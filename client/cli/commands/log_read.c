@@ -147,21 +147,21 @@ static enum exit_code fail(const struct reader *reader, enum areg_error error)
 
 /* ---------------------------------------------------------------- read */
 
-/* areg_log_prev() neither takes nor gives the log's id. */
-static enum areg_error print_backward(struct reader *reader)
+/* Print the records of a call on the log, one at a time, and keep the cursor up to date. */
+static enum areg_error print_call(struct reader *reader, struct areg_call_request request)
 {
-    const struct areg_call_request request = {.kind = AREG_CALL_LOG_PREV,
-                                              .key = reader->call->words[0],
-                                              .key_bytes = strlen(reader->call->words[0]),
-                                              .id = reader->cursor.log_id,
-                                              .position = reader->cursor.position,
-                                              .tag = reader->options.tag,
-                                              .count_max = 1};
+    request.key = reader->call->words[0];
+    request.key_bytes = strlen(reader->call->words[0]);
+    request.id = reader->cursor.log_id;
+    request.tag = reader->options.tag;
+    request.count_max = 1;
     struct areg_call *running;
     enum areg_error error = areg_call_begin(reader->client, &request, &running);
     snprintf(reader->detail, sizeof reader->detail, "%s", areg_detail(reader->client));
     while (!error) {
-        error = cli_log_await(reader->client, running, reader->detail);
+        error = (reader->is_following ? cli_log_await_news : cli_log_await)(reader->client, running, reader->detail);
+        if (reader->is_following && running->state != AREG_CALL_RUNNING)
+            reader->cursor = (struct areg_log_cursor){running->id, running->position};
         if (error || running->state == AREG_CALL_ENDED)
             break;
         reader->cursor.log_id = running->id;
@@ -171,6 +171,13 @@ static enum areg_error print_backward(struct reader *reader)
     }
     areg_call_free(running);
     return error;
+}
+
+/* areg_log_prev() neither takes nor gives the log's id. */
+static enum areg_error print_backward(struct reader *reader)
+{
+    return print_call(reader,
+                      (struct areg_call_request){.kind = AREG_CALL_LOG_PREV, .position = reader->cursor.position});
 }
 
 static enum exit_code run_read(struct call *call)
@@ -270,33 +277,15 @@ static enum areg_error skip_trimmed(struct reader *reader)
     return AREG_OK;
 }
 
-/* One call waits for as long as the log is idle. After an outage it only reads, so that its end reports the recovery.
- */
+/* Waits for as long as the log is idle. After an outage it does not wait, so that the recovery is reported at once. */
 static enum areg_error print_next(struct reader *reader)
 {
+    const uint64_t position = reader->cursor.position;
     const struct areg_call_request request = {.kind = AREG_CALL_LOG_NEXT,
                                               .flags = AREG_CALL_FAIL_FAST,
-                                              .key = reader->call->words[0],
-                                              .key_bytes = strlen(reader->call->words[0]),
                                               .wait_ms = reader->is_unavailable ? AREG_NO_WAIT : AREG_FOREVER,
-                                              .id = reader->cursor.log_id,
-                                              .position =
-                                                  reader->cursor.position == AREG_LOG_END ? 0 : reader->cursor.position,
-                                              .tag = reader->options.tag,
-                                              .count_max = 1};
-    struct areg_call *running;
-    enum areg_error error = areg_call_begin(reader->client, &request, &running);
-    snprintf(reader->detail, sizeof reader->detail, "%s", areg_detail(reader->client));
-    while (!error) {
-        error = cli_log_await_news(reader->client, running, reader->detail);
-        if (running->state != AREG_CALL_RUNNING)
-            reader->cursor = (struct areg_log_cursor){running->id, running->position};
-        if (error || running->state == AREG_CALL_ENDED || !print_record(running->records, reader))
-            break;
-        error = areg_call_resume(reader->client, running, AREG_LEAVE, NULL, 0);
-    }
-    areg_call_free(running);
-    return error;
+                                              .position = position == AREG_LOG_END ? 0 : position};
+    return print_call(reader, request);
 }
 
 static enum areg_error follow(struct reader *reader)
