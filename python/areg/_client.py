@@ -71,16 +71,16 @@ class Watch(Iterator[watches.Event]):
         self._call: watches.Watching | None = call
 
     def __next__(self) -> watches.Event:
-        if not (call := self._call):
-            raise StopIteration
-        end = time.monotonic() + call.wait_seconds
-        while not call.has_event():
+        end = time.monotonic() + (self._call.wait_seconds if self._call else 0)
+        while (call := self._call) and not call.has_event():  # A signal handler may close the watch.
             self._client._use(call.proceed)
             wait_ms = c.wait_milliseconds(min(max(end - time.monotonic(), 0), SIGNAL_WAIT_MS / 1000))
             if (code := self._client._use(lib.areg_call_wait, call.at, wait_ms)) != c.BUSY:
                 check(code, self._client._handle.at)
             elif wait_ms == c.NO_WAIT:
                 raise StopIteration
+        if not call:
+            raise StopIteration
         return call.pop()
 
     def close(self) -> None:

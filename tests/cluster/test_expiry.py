@@ -10,6 +10,7 @@ import json
 import math
 import os
 import pathlib
+import pty
 import re
 import signal
 import sys
@@ -25,6 +26,8 @@ SOURCE_DIR = pathlib.Path(__file__).parents[2]
 os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
 sys.path.insert(0, str(SOURCE_DIR / "python"))
 areg = importlib.import_module("areg")
+PYTHON_VARIABLES = [f"PYTHONPATH={SOURCE_DIR}/python", f"AREG_LIBRARY={os.environ['AREG_LIBRARY']}"]
+DATE_LAYER = harness.BIN_DIR.parent / "tests/cluster/libdate_layer.so"
 
 cluster = harness.Cluster(3, "repl:3", name="expiry", sync="none", transactional=True)
 
@@ -50,8 +53,7 @@ class Keys(unittest.TestCase):
 
     def test_a_key_lives_for_its_ttl_across_a_change_and_a_jump_of_the_date(self):
         jump = self.enterContext(harness.Workspace("date")).dir / "jump"
-        layer = harness.BIN_DIR.parent / "tests/cluster/libdate_layer.so"
-        self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=str(layer), DATE_JUMP=str(jump)))
+        self.enterContext(mock.patch.dict(os.environ, LD_PRELOAD=str(DATE_LAYER), DATE_JUMP=str(jump)))
         moving = self.enterContext(harness.Cluster(4, "repl:3", name="expiry-move", sync="none", transactional=True))
         client = self.enterContext(areg.Client(moving.seeds, timeout=30))
         lease = self.enterContext(client.lease("stays", b"", ttl=2))
@@ -178,6 +180,57 @@ class Leases(unittest.TestCase):
         self.assertEqual(harness.finish(holder, 30).returncode, 7)
         self.assertNotIn("signal", self.client)
 
+    def test_killing_the_whole_job_or_all_its_areg_processes_ends_the_commands_children(self):
+        script = "setsid sleep 600 & echo $PPID $!; wait"
+        command = ["setsid", harness.program("areg"), "lease", "run", "job", "me", "--", "sh", "-c", script]
+        holder = self.enterContext(harness.start(command, cluster.seeds))
+        self.addCleanup(holder.kill)
+        guard, child = map(int, holder.stdout.readline().split())
+        self.addCleanup(lambda: is_running(child) and os.kill(child, signal.SIGKILL))
+        for name in ("comm", "cmdline"):  # what killall and pkill look at
+            self.assertNotIn(b"areg", pathlib.Path(f"/proc/{guard}/{name}").read_bytes())
+        harness.wait_until(lambda: os.getpgid(guard) != holder.pid != os.getpgid(child), 30, "both leave the job")
+        os.killpg(holder.pid, signal.SIGKILL)
+        harness.wait_until(lambda: not is_running(child), 30, "the child is killed")
+
+    def test_a_command_reads_the_terminal_and_ctrl_c_ends_the_shells_loop(self):
+        keyboard, terminal = pty.openpty()
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        run = f"{harness.program('areg')} lease run typed me --ttl 60s -- cat"
+        loop = f"exec <{os.ttyname(terminal)}; for i in 1 2; do {run}; echo next; done"
+        shell = harness.start(["env", "--default-signal=INT", "setsid", "bash", "-c", loop], cluster.seeds)
+        self.addCleanup(shell.kill)
+        os.write(keyboard, b"a line\n")
+        self.assertEqual(shell.stdout.readline(), b"a line\n")
+        os.write(keyboard, b"\x03")
+        result = harness.finish(shell, 30)
+        self.assertEqual((result.returncode, result.stdout), (-signal.SIGINT, b""))
+        self.assertNotIn("typed", self.client)
+
+    def test_a_candidate_reports_a_long_wait_and_a_signal_ends_it(self):
+        with self.client.lease("busy", b"first"):
+            candidate = cluster.areg_begin("lease", "run", "busy", "second", "--", "echo", "ran")
+            self.assertIn(b"waiting for busy", candidate.stderr.readline())
+            candidate.terminate()
+            result = harness.finish(candidate, 30)
+        self.assertEqual((result.returncode, result.stdout), (-signal.SIGTERM, b""))
+
+    def test_a_client_that_waits_for_a_long_lease_notices_a_jump_of_its_date_within_5_s(self):
+        self.client.lock("lasting", lease=3600).acquire()
+        script = """if True:
+            import areg, os, pathlib
+            with areg.Client() as client:
+                waiting = client.lock("lasting")._acquire(wait=20)
+                client._use(waiting.proceed)
+                client.lock("lapsing", lease=0.5).acquire()
+                client.lock("lapsing").acquire()  # The first waiter has stopped polling by now.
+                pathlib.Path(os.environ["DATE_JUMP"]).touch()
+                client._run(waiting)"""
+        variables = [f"LD_PRELOAD={DATE_LAYER}", f"DATE_JUMP={cluster.dir}/jump", *PYTHON_VARIABLES]
+        harness.must(harness.run(["env", *variables, sys.executable, "-Bc", script], cluster.seeds))
+        self.assertLess(time.time() - (cluster.dir / "jump").stat().st_mtime, 5 + 3)
+
 
 class Election(unittest.TestCase):
     TTL = 1.5
@@ -240,10 +293,9 @@ class Election(unittest.TestCase):
     def test_the_manuals_servers_find_each_other_and_replace_their_leader(self):
         (example,) = re.findall(r"(?ms)^```python\n(.*?)^```", (SOURCE_DIR / "docs/use/expiry.md").read_text())
         self.assertLessEqual(len(example.splitlines()), 40)
-        variables = [f"PYTHONPATH={SOURCE_DIR}/python", f"AREG_LIBRARY={os.environ['AREG_LIBRARY']}"]
 
         def begin(name):
-            command = ["env", *variables, sys.executable, "-Bc", example, name, f"{name}:80"]
+            command = ["env", *PYTHON_VARIABLES, sys.executable, "-Bc", example, name, f"{name}:80"]
             server = self.enterContext(harness.start(command, cluster.seeds))
             self.addCleanup(server.kill)
             os.set_blocking(server.stdout.fileno(), False)

@@ -17,11 +17,13 @@
 enum {
     NS_PER_MS = 1000000,
     TTL_MS_MIN = 100,
-    /* With this share of the TTL left, the command gets SIGTERM, and then SIGKILL. The rest covers fast host clocks. */
+    /* The command gets SIGTERM when 1/5 of the TTL is left, and SIGKILL at 1/20, since a host's clock may be fast. */
     STOP_SHARE = 5,
     KILL_SHARE = 20,
     /* The longest time until a suspend of the machine is noticed. */
     LOOK_MS = 200,
+    /* A wait that takes longer is reported. */
+    SILENT_MS = 1000,
     CODE_SIGNALS = 128,
 };
 
@@ -32,6 +34,7 @@ struct holder {
     struct areg_tag tag;
     struct guard guard;
     int signals_fd;
+    int last_signal; /* that this process has got; or 0 */
     bool has_guard_ended;
 };
 
@@ -54,14 +57,16 @@ static int take_signals(sigset_t *former)
 /* Run the handle until something happens. Returns the signal that has arrived; its number is 0 if there is none. */
 static struct signalfd_siginfo await_event(struct holder *holder)
 {
-    struct signalfd_siginfo info;
+    struct signalfd_siginfo info = {0};
     struct pollfd events[] = {{.fd = holder->guard.fd, .events = POLLIN},
                               {.fd = holder->signals_fd, .events = POLLIN},
                               {.fd = areg_fd(holder->client), .events = POLLIN}};
     poll(events, sizeof events / sizeof events[0], LOOK_MS);
     holder->has_guard_ended = events[0].revents != 0;
     areg_run(holder->client, AREG_NO_WAIT);
-    return read(holder->signals_fd, &info, sizeof info) > 0 ? info : (struct signalfd_siginfo){0};
+    if (read(holder->signals_fd, &info, sizeof info) > 0)
+        holder->last_signal = (int)info.ssi_signo;
+    return info;
 }
 
 /* On EXIT_CODE_OK, `*left_ms` is what is left of the lease. */
@@ -78,14 +83,20 @@ static int acquire(struct holder *holder, struct areg_value *value, uint32_t wai
     const enum areg_error error = areg_call_begin(holder->client, &request, &acquiring);
     if (error)
         return (int)cli_fail_why(call, error, areg_detail(holder->client));
-    uint32_t signal = 0;
-    while (acquiring->state == AREG_CALL_RUNNING && !signal && !holder->has_guard_ended)
-        signal = await_event(holder).ssi_signo;
+    uint64_t report_ns = clock_now_ns() + (uint64_t)SILENT_MS * NS_PER_MS;
+    while (acquiring->state == AREG_CALL_RUNNING && !holder->last_signal && !holder->has_guard_ended) {
+        if (clock_now_ns() >= report_ns) {
+            report_ns = UINT64_MAX;
+            call_say(call, "waiting for %s: it has another holder, or the hosts do not answer", call->words[0]);
+        }
+        await_event(holder);
+    }
     int code = EXIT_CODE_OK;
-    if (signal || holder->has_guard_ended) {
+    if (holder->last_signal || holder->has_guard_ended) {
         areg_call_cancel(holder->client, acquiring); /* Closing the handle completes that. */
-        code = signal ? CODE_SIGNALS + (int)signal
-                      : (int)call_fail(call, EXIT_CODE_ERROR, "the helper process has ended; the command has not run");
+        code = holder->last_signal ? CODE_SIGNALS + holder->last_signal
+                                   : (int)call_fail(call, EXIT_CODE_ERROR,
+                                                    "the process lease-guard has ended; the command has not run");
     } else if (acquiring->error == AREG_EBUSY) {
         code = (int)call_fail(call, EXIT_CODE_CONFLICT, "%s: %s", call->words[0], acquiring->detail);
     } else if (acquiring->error) {
@@ -128,7 +139,7 @@ static void release(struct holder *holder, uint32_t left_ms)
                  cli_why(error, areg_detail(holder->client), why));
 }
 
-/* Closes the guard. */
+/* Run the command, renew the lease meanwhile, and release it. Closes the guard, and returns the exit code. */
 static int lead(struct holder *holder, uint32_t left_ms)
 {
     struct areg_call_request request = holder->request;
@@ -145,15 +156,25 @@ static int lead(struct holder *holder, uint32_t left_ms)
     if (error)
         code = (int)cli_fail_why(holder->call, error, areg_detail(holder->client));
     else if (was_stopped)
-        code = (int)call_fail(holder->call, EXIT_CODE_CONFLICT,
-                              "the lease is lost, so the command was stopped: %s. Run this again to wait for the key",
-                              keeping->error ? cli_why(keeping->error, keeping->detail, why)
-                                             : "it could not be renewed in time");
+        code = (int)call_fail(
+            holder->call, EXIT_CODE_CONFLICT,
+            "the lease is lost, so the command was stopped: %s. Run this again to wait for the key",
+            keeping->error ? cli_why(keeping->error, keeping->detail, why)
+                           : "no renewal succeeded in time (hosts were unavailable, or this process was paused)");
     left_ms = error ? left_ms : areg_call_lease_left_ms(keeping);
     areg_call_cancel(holder->client, keeping);
     areg_call_free(keeping);
     release(holder, left_ms);
     return code;
+}
+
+/* A shell leaves its loop after Ctrl-C only if the signal itself ends this process. For systemd, 143 is a failure. */
+static void end_by_signal(int number, const sigset_t *mask)
+{
+    fflush(stdout);
+    raise(number);
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
+    sigprocmask(SIG_SETMASK, mask, NULL);
 }
 
 static int run_holder(const struct call *call, struct areg_value *value, uint32_t ttl_ms, uint32_t wait_ms)
@@ -177,6 +198,8 @@ static int run_holder(const struct call *call, struct areg_value *value, uint32_
     if (holder.client)
         cli_close(call, holder.client);
     close(holder.signals_fd);
+    if (code == CODE_SIGNALS + holder.last_signal && holder.last_signal && holder.last_signal != SIGQUIT)
+        end_by_signal(holder.last_signal, &mask);
     return code;
 }
 
@@ -214,8 +237,10 @@ static const struct command command_lease_run = {
             "signals of this process, the key's tag in AREG_LEASE_TAG, and a fencing token in AREG_LEASE_TOKEN.\n\n"
             "If renewals fail, COMMAND gets SIGTERM when a fifth of the TTL is left, and SIGKILL before the key can\n"
             "expire. It gets SIGKILL at once if a renewal finds the key gone or changed, or if this process is\n"
-            "killed. All processes that COMMAND has started are killed when it ends.\n\n"
-            "The exit code is that of COMMAND; 5 if the lease was lost, or is still held by another after --wait.",
+            "killed. All processes that COMMAND has started are killed when it ends. Processes of other users, as\n"
+            "under sudo, cannot be killed. After Ctrl-Z, nothing renews the lease.\n\n"
+            "The exit code is that of COMMAND, or 128 plus its signal; 126 if it cannot be run, and 127 if it is not\n"
+            "found. It is 5 if the lease was lost, or if the key still has another holder after --wait.",
     .examples = "  areg lease run svc/web1 10.0.0.7:80 -- ./server\n"
                 "  areg lease run leader \"$(hostname)\" --ttl 5s -- ./scheduler\n"
                 "  areg lease run cron/report \"$(hostname)\" --wait 0 -- ./report\n",

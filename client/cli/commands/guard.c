@@ -32,33 +32,62 @@ static bool is_own_child(pid_t pid)
     return pid > 0 && waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0;
 }
 
-/* A subreaper inherits the children of each child that dies, so this reaches all descendants, also daemons. */
-static void kill_descendants(void)
+/* Returns whether a child belongs to another user, as under sudo, and so has not got the signal. */
+static bool kill_children(DIR *processes)
 {
-    while (waitpid(-1, NULL, WNOHANG) >= 0) {
-        DIR *processes = opendir("/proc");
-        if (!processes)
-            return;
-        for (const struct dirent *entry; (entry = readdir(processes));) {
-            const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-            if (is_own_child(pid))
-                kill(pid, SIGKILL);
+    bool is_denied = false;
+    rewinddir(processes);
+    for (const struct dirent *entry; (entry = readdir(processes));) {
+        const pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+        is_denied |= is_own_child(pid) && kill(pid, SIGKILL) != 0 && errno == EPERM;
+    }
+    return is_denied;
+}
+
+/* A subreaper inherits the children of each child that dies, so this reaches all descendants, also daemons. */
+static void kill_descendants(const struct call *call)
+{
+    DIR *processes = opendir("/proc");
+    if (!processes)
+        return;
+    bool has_warned = false;
+    for (unsigned pause_ms = 1; waitpid(-1, NULL, WNOHANG) >= 0; pause_ms += pause_ms < WAIT_MS_MAX) {
+        if (kill_children(processes) && !has_warned) {
+            has_warned = true;
+            call_warn(call, "cannot kill a process of another user, so it may outlast the lease; waiting for its end. "
+                            "Next time, run areg as that user");
         }
-        closedir(processes);
+        poll(NULL, 0, (int)pause_ms);
         while (waitpid(-1, NULL, WNOHANG) > 0)
             continue;
-        poll(NULL, 0, 1);
     }
+    closedir(processes);
 }
 
 /* ---------------------------------------------------------------- the guard's process */
+
+/* "killall -9 areg" and "pkill -9 -f 'areg lease'" must miss the guard, or the command's children would survive. */
+static void rename_process(const struct call *call)
+{
+    static const char name[] = "lease-guard";
+    const uintptr_t begin = (uintptr_t)program_invocation_name;
+    const uintptr_t end = (uintptr_t)call->rest[0];
+    prctl(PR_SET_NAME, name);
+    if (begin + sizeof name > end)
+        return;
+    memset(program_invocation_name, 0, end - begin);
+    memcpy(program_invocation_name, name, sizeof name);
+}
 
 static pid_t start_command(const struct call *call, const sigset_t *mask, struct areg_tag tag)
 {
     const pid_t guard = getpid();
     const pid_t pid = fork();
-    if (pid > 0)
+    if (pid > 0) {
+        setsid(); /* The command stays in the owner's job and terminal. Killing or stopping that job misses the guard.
+                   */
         return pid;
+    }
     char text[AREG_TAG_TEXT_BYTES];
     char token[AREG_TAG_TEXT_BYTES];
     snprintf(token, sizeof token, "%" PRIu64, tag.z);
@@ -71,7 +100,7 @@ static pid_t start_command(const struct call *call, const sigset_t *mask, struct
     _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_NOT_RUNNABLE);
 }
 
-/* False: the owner is gone. */
+/* Pass signals on, and keep the newest order. Returns false if the owner is gone. */
 static bool take_orders(int fd, pid_t command, struct guard_order *order, bool is_stopping)
 {
     struct guard_order next;
@@ -119,7 +148,7 @@ static int supervise(int fd, int children_fd, pid_t command, struct guard_order 
     return is_stopping ? -1 : code_of(status);
 }
 
-/* Signals for the whole process group, such as Ctrl-C, are for the owner and the command. */
+/* Returns the guard's exit code. It blocks all signals, since only its owner may end it. */
 static int run_guard(const struct call *call, const sigset_t *mask, int fd)
 {
     sigset_t signals;
@@ -132,13 +161,14 @@ static int run_guard(const struct call *call, const sigset_t *mask, int fd)
         call_warn(call, "cannot supervise %s: %s", call->rest[0], strerror(errno));
         return CODE_NOT_RUNNABLE;
     }
+    rename_process(call);
     struct guard_order order;
     if (recv(fd, &order, sizeof order, 0) != (ssize_t)sizeof order)
         return 0;
     const bool is_late = clock_now_ns() >= order.stop_ns;
     const int code = is_late ? -1 : supervise(fd, children_fd, start_command(call, mask, order.tag), order);
-    kill_descendants();
-    if (code < 0)
+    kill_descendants(call);
+    if (code < 0) /* One byte tells the owner that the command was stopped. */
         send(fd, "", 1, MSG_NOSIGNAL);
     return code < 0 ? CODE_SIGNALS + SIGKILL : code;
 }
@@ -150,12 +180,11 @@ bool guard_open(struct guard *guard, const struct call *call, const sigset_t *ma
     int ends[2];
     if (signal(SIGCHLD, SIG_DFL) == SIG_ERR || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0)
         return false;
-    /* The owner cleans up after a guard that is killed, unless it has inherited children, which are not its business.
-     */
+    /* If the guard is killed, the owner kills all children that it has. So it must not have had any before. */
     siginfo_t info;
     const bool is_reaper =
         waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 && prctl(PR_SET_CHILD_SUBREAPER, 1) == 0;
-    *guard = (struct guard){.pid = fork(), .fd = ends[0], .is_reaper = is_reaper};
+    *guard = (struct guard){.call = call, .pid = fork(), .fd = ends[0], .is_reaper = is_reaper};
     if (guard->pid == 0) {
         close(ends[0]);
         _exit(run_guard(call, mask, ends[1]));
@@ -166,7 +195,7 @@ bool guard_open(struct guard *guard, const struct call *call, const sigset_t *ma
     return guard->pid > 0;
 }
 
-/* An order is dropped only if the guard has stopped reading; it then keeps an earlier deadline. */
+/* An order is dropped only if the guard is paused. That is safe: the guard then has an earlier deadline. */
 void guard_send(const struct guard *guard, const struct guard_order *order)
 {
     send(guard->fd, order, sizeof *order, MSG_NOSIGNAL | MSG_DONTWAIT);
@@ -179,7 +208,7 @@ int guard_close(struct guard *guard, bool *was_stopped)
     shutdown(guard->fd, SHUT_WR);
     waitpid(guard->pid, &status, 0);
     if (guard->is_reaper && WIFSIGNALED(status))
-        kill_descendants();
+        kill_descendants(guard->call);
     ssize_t got = recv(guard->fd, &mark, 1, MSG_DONTWAIT);
     if (got < 0 && errno == ECONNRESET) /* Orders were left unread. */
         got = recv(guard->fd, &mark, 1, MSG_DONTWAIT);
