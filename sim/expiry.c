@@ -90,7 +90,7 @@ static const struct expiry_op *submit(struct sim *sim, uint32_t client_index, st
                              .pool = pool,
                              .begin_ns = sim->now_ns,
                              .end_ns = UINT64_MAX,
-                             .jump_count = sim->report->fault_counts[FAULT_CLOCK],
+                             .jumped_ns = sim->nemesis.jumped_ns,
                              .value = renewed ? renewed->value : expiry->op_count,
                              .known_ns = UINT64_MAX,
                              .gone_ns = UINT64_MAX};
@@ -172,7 +172,7 @@ static bool may_be_over(const struct sim *sim, const struct expiry_op *write)
     const uint64_t strike_count = sim->report->fault_counts[FAULT_CLOCK];
     const uint64_t elapsed_ns = (sim->now_ns - write->begin_ns) * (strike_count > 0 ? 3 : 2) / 2;
     return write->request.ttl_ms > 0 &&
-           elapsed_ns + (strike_count - write->jump_count) * SECOND >= write->request.ttl_ms * MS;
+           elapsed_ns + sim->nemesis.jumped_ns - write->jumped_ns >= write->request.ttl_ms * MS;
 }
 
 /* The key had no value at some time during the read. So one of the writes that may have been the last has expired. */

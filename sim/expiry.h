@@ -22,8 +22,8 @@ struct expiry_op {
     struct expiry_request request;
     uint32_t pool; /* as `record` in struct sim_binding */
     uint64_t begin_ns;
-    uint64_t end_ns;     /* UINT64_MAX: it runs */
-    uint64_t jump_count; /* faults of clocks before it began */
+    uint64_t end_ns;    /* UINT64_MAX: it runs */
+    uint64_t jumped_ns; /* that of the nemesis when it began */
     enum areg_error error;
     uint64_t ttl_left_ms;
     uint32_t value; /* that it writes: the index of the put that has made it */

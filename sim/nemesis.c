@@ -393,6 +393,7 @@ static void strike_clock(struct sim *sim)
     if (random_below(&sim->random, 2))
         clock->rate = draw_between(sim, CLOCK_RATE_ONE / 2, CLOCK_RATE_ONE * 3 / 2);
     const uint64_t jump_ns = random_below(&sim->random, 2) ? draw_scale(sim, 1 * MS, 30 * SECOND) : 0;
+    sim->nemesis.jumped_ns += whom < sim->host_count ? u64_min(jump_ns, SECOND) : 0;
     /* Like the kernel's monotonic clock, this clock never goes back. */
     clock->offset_ns = 0;
     clock->offset_ns = (int64_t)(was_ns + jump_ns - clock_local(clock, sim->now_ns));

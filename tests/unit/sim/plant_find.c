@@ -20,6 +20,14 @@ void plant_run_seeds(struct plant_finding *finding, const struct sim_options *op
     }
 }
 
+void plant_assert_none_found(const struct sim_options *options, uint64_t seed_count)
+{
+    struct plant_finding finding = {0};
+    plant_run_seeds(&finding, options, seed_count);
+    if (finding.report.broken[0])
+        fail_msg("seed %llu: %s: %s", (unsigned long long)finding.seed, finding.report.broken, finding.report.why);
+}
+
 /* Runs in a child process, because the bug may trigger an assertion. Returns false if no seed found the bug. */
 static bool find(enum plant plant, const struct sim_options *options, unsigned seeds_needed, uint64_t *seed,
                  char how[SIM_NAME_BYTES])

@@ -15,6 +15,8 @@ struct plant_finding {
 
 /** Run consecutive seeds, starting with that of the options, until a check fails. */
 void plant_run_seeds(struct plant_finding *finding, const struct sim_options *options, uint64_t seed_count);
+/** The same, and fail the test if one does. */
+void plant_assert_none_found(const struct sim_options *options, uint64_t seed_count);
 /** Search for each bug with a nonzero `seeds_needed`, and print the results. Returns the number of bugs not found. */
 unsigned plant_find_all(const struct sim_options *options, const unsigned seeds_needed[PLANT_COUNT]);
 

@@ -161,7 +161,8 @@ static void every_planted_bug_is_found(void **state)
     (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_decided && !plant_info(plant)->scenario &&
-                                                      !plant_info(plant)->needs_calls);
+                                                      !plant_info(plant)->needs_calls &&
+                                                      !plant_info(plant)->needs_ttls);
     const struct sim_options options = {
         .seed = search_seed(), .pool = SIM_POOL_NOT_PLAIN, .client_count = 6, .key_count = 1, .op_count = 150};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);

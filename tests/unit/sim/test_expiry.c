@@ -64,7 +64,7 @@ static uint64_t timer_count(const struct calm *calm)
 {
     uint64_t count = 0;
     for (uint32_t i = 0; i < calm->sim->host_count; i++)
-        count += host_stats(&calm->sim->hosts[i]).timer_count;
+        count += host_is_up(calm->sim, i) ? host_stats(&calm->sim->hosts[i]).timer_count : 0;
     return count;
 }
 
@@ -155,7 +155,7 @@ static void clocks_jump(struct calm *calm)
 {
     put(calm, 0, 5000);
     pass_ms(calm, 500);
-    calm->report.fault_counts[FAULT_CLOCK]++;
+    calm->sim->nemesis.jumped_ns += SECOND;
     for (uint32_t i = 0; i < calm->sim->host_count; i++) {
         calm->sim->hosts[i].date_s = YEAR_S;
         calm->sim->hosts[i].clock.offset_ns += (int64_t)(3600 * SECOND);
@@ -241,6 +241,34 @@ static void first_register_is_lost(struct calm *calm)
     expect(calm, timer_count(calm) == 1 && status.expiry.late_s >= 3 && status.expiry.failed_count < 10, "timers");
 }
 
+/* The rescue gives the value a new version. */
+static void rescue_uses_force(struct calm *calm)
+{
+    struct sim *sim = calm->sim;
+    struct rescue rescue = {.host_count = 2, .may_force = true, .must_force = true};
+    struct wish wish = reconfigurer_wish_of(sim, 0);
+    put(calm, 0, 20000);
+    pass_ms(calm, 5000);
+    for (unsigned i = 0; i < rescue.host_count; i++) {
+        rescue.hosts[i] = sim->hosts[wish.hosts[--wish.count]].id;
+        calm_crash_host(calm, wish.hosts[wish.count]);
+    }
+    reconfigurer_fit_code(&wish);
+    const uint64_t begin_ns = sim->now_ns;
+    const uint32_t change_index = reconfigurer_submit(
+        sim, RECONFIGURER,
+        &(struct change_request){
+            .goal = RECONFIGURE_CHANGE, .wish = &wish, .timeout_ns = 10 * SECOND, .rescue = &rescue});
+    sim_await_ends(sim, "a rescue");
+    expect(calm, sim->changes.items[change_index]->error == AREG_OK, "rescue");
+    process_crash(sim, 0);
+    const struct expiry_op *read = run(calm, (struct expiry_request){.kind = CLIENT_GET});
+    const uint64_t left_ms = 15000 - (sim->now_ns - begin_ns) / MS;
+    expect(calm, read->error == AREG_OK && read->ttl_left_ms + 10 > left_ms && read->ttl_left_ms < left_ms + 500,
+           "left");
+    expect_end(calm, left_ms + 1500);
+}
+
 static const struct schedule {
     void (*play)(struct calm *calm);
     const char *name;
@@ -262,6 +290,7 @@ static const struct schedule {
     SCHEDULE(transfer_stands_still, PLANT_TIMER_WAITS_FOR_REPLACE),
     SCHEDULE(all_hosts_restart, PLANT_NONE),
     SCHEDULE(hosts_are_full, PLANT_NONE),
+    SCHEDULE(rescue_uses_force, PLANT_NONE),
     SCHEDULE(first_register_is_lost, PLANT_NONE),
 };
 enum { SCHEDULE_COUNT = sizeof schedules / sizeof schedules[0] };
@@ -302,22 +331,46 @@ static void every_planted_bug_fails_its_schedule(void **state)
     assert_int_equal(found_count, PLANT_MOVE_DROPS_ATTRIBUTES - PLANT_EXPIRY_WITHOUT_BASE + 1);
 }
 
-static void keys_expire_under_random_faults(void **state)
+static struct sim_options random_options(void)
+{
+    return (struct sim_options){.seed = search_seed(),
+                                .pool = SIM_POOL_DECIDED,
+                                .is_transactional = true,
+                                .has_ttls = true,
+                                .client_count = 3,
+                                .op_count = 20};
+}
+
+static void keys_and_leases_expire_under_random_faults(void **state)
 {
     (void)state;
-    enum { SEED_COUNT = 8 };
-    const struct sim_options options = {.seed = search_seed(),
-                                        .pool = SIM_POOL_DECIDED,
-                                        .is_transactional = true,
-                                        .has_ttls = true,
-                                        .repairs = SIM_REPAIRS_ANY,
-                                        .roles = SIM_ROLES_ANY,
-                                        .op_count = 20};
-    struct plant_finding finding = {0};
-    plant_run_seeds(&finding, &options, SEED_COUNT);
-    if (finding.report.broken[0])
-        printf("seed %llu: %s: %s\n", (unsigned long long)finding.seed, finding.report.broken, finding.report.why);
-    assert_string_equal(finding.report.broken, "");
+    struct sim_options options = random_options();
+    options.repairs = SIM_REPAIRS_ANY;
+    options.roles = SIM_ROLES_ANY;
+    options.map = SIM_MAP_ANY;
+    options.calls = SIM_CALLS_ON;
+    plant_assert_none_found(&options, 8);
+}
+
+static void keys_expire_after_disasters(void **state)
+{
+    (void)state;
+    struct sim_options options = random_options();
+    options.has_disaster = true;
+    plant_assert_none_found(&options, 2);
+}
+
+static void random_runs_find_the_bugs_that_need_no_schedule(void **state)
+{
+    (void)state;
+    static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_EXPIRY_WITHOUT_BASE] = 5,
+                                                       [PLANT_EXPIRY_ON_READ] = 30,
+                                                       [PLANT_EXPIRY_WALL_CLOCK] = 5,
+                                                       [PLANT_MOVE_DROPS_ATTRIBUTES] = 4};
+    for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
+        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_ttls && !plant_info(plant)->scenario);
+    const struct sim_options options = random_options();
+    assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
 int main(void)
@@ -325,7 +378,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_expire_on_time_in_all_schedules),
         cmocka_unit_test(every_planted_bug_fails_its_schedule),
-        cmocka_unit_test(keys_expire_under_random_faults),
+        cmocka_unit_test(keys_and_leases_expire_under_random_faults),
+        cmocka_unit_test(keys_expire_after_disasters),
+        cmocka_unit_test(random_runs_find_the_bugs_that_need_no_schedule),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,11 +41,7 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         most_needed = seeds_needed[plant] > most_needed ? seeds_needed[plant] : most_needed;
     const struct sim_options options = {.seed = search_seed()};
-    struct plant_finding finding = {0};
-    plant_run_seeds(&finding, &options, (uint64_t)PLANT_SAFETY * most_needed);
-    if (finding.report.broken[0])
-        printf("seed %llu: %s: %s\n", (unsigned long long)finding.seed, finding.report.broken, finding.report.why);
-    assert_string_equal(finding.report.broken, "");
+    plant_assert_none_found(&options, (uint64_t)PLANT_SAFETY * most_needed);
 }
 
 static void planted_bugs_have_names(void **state)

@@ -61,11 +61,7 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     (void)state;
     enum { SEED_COUNT = 60 };
     const struct sim_options options = {.seed = search_seed(), .reconfigurer_count = 3, .op_count = 400};
-    struct plant_finding finding = {0};
-    plant_run_seeds(&finding, &options, SEED_COUNT);
-    if (finding.report.broken[0])
-        printf("seed %llu: %s: %s\n", (unsigned long long)finding.seed, finding.report.broken, finding.report.why);
-    assert_string_equal(finding.report.broken, "");
+    plant_assert_none_found(&options, SEED_COUNT);
 }
 
 int main(void)

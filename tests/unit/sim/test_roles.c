@@ -32,11 +32,7 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     (void)state;
     const struct sim_options options = {
         .seed = search_seed(), .pool = SIM_POOL_ANY, .roles = SIM_ROLES_ON, .calls = SIM_CALLS_ANY, .op_count = 400};
-    struct plant_finding finding = {0};
-    plant_run_seeds(&finding, &options, 40);
-    if (finding.report.broken[0])
-        printf("seed %llu: %s: %s\n", (unsigned long long)finding.seed, finding.report.broken, finding.report.why);
-    assert_string_equal(finding.report.broken, "");
+    plant_assert_none_found(&options, 40);
 }
 
 /* Client 0 reads one register without pause, and three others write it. Returns how many reads were settled. */

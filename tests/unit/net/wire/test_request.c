@@ -3,6 +3,7 @@
  */
 #include "net/wire/request.h"
 
+#include "net/wire/entry.h"
 #include "tests/unit/net/wire/messages.h"
 #include "tests/unit/net/wire/notation.h"
 
@@ -95,6 +96,22 @@ static void numbers_of_one_body_are_told_apart_by_their_places(void **state)
         assert_int_equal(request.transfer.sets_pace, i);
         assert_int_equal(request.transfer.is_paused, !i);
     }
+}
+
+/* Another release may use this place of an entry for something else. */
+static void an_entry_without_attributes_has_no_time_left(void **state)
+{
+    struct message_fixture *fixture = *state;
+    struct bytes_writer writer = bytes_writer_on(fixture->room, MESSAGE_ROOM_BYTES);
+    notation_put(&writer, "[[1 0] 0 0 0 0 - 5]");
+    struct field_reader reader = field_reader_on(slice_borrow(writer.at, writer.used_bytes));
+    struct entry entry = {.ttl_left_ms = 5};
+    entry_get(&reader, &entry);
+    assert_null(reader.why);
+    assert_int_equal(entry.ttl_left_ms, 0);
+    assert_null(entry_problem(&entry));
+    entry.ttl_left_ms = 5;
+    assert_non_null(entry_problem(&entry));
 }
 
 static void read_request(struct field_reader *reader)
@@ -278,6 +295,7 @@ int main(void)
         cmocka_unit_test(every_kind_arrives_as_it_was_sent),
         cmocka_unit_test(the_layout_is_as_documented),
         cmocka_unit_test(numbers_of_one_body_are_told_apart_by_their_places),
+        cmocka_unit_test(an_entry_without_attributes_has_no_time_left),
         cmocka_unit_test(what_is_right_is_accepted_also_with_unknown_trailing_fields),
         cmocka_unit_test(a_head_that_is_not_right_is_refused),
         cmocka_unit_test(a_body_that_is_not_right_is_refused),
