@@ -45,6 +45,11 @@ struct sim_calls *calls_create(struct sim *sim)
     struct sim_calls *calls = calls_allocate(sizeof *calls);
     const unsigned count = SUBJECT_COUNT - !sim->options.has_ttls; /* The last one needs them. */
     const uint64_t chosen = draw_between(sim, 1, (1u << count) - 1);
+    if (sim->options.seed % 5 == 0) { /* A backlog needs all calls of a run to grow and to drain. */
+        calls->used[calls->used_count] = &subject_long_queue;
+        calls->states[calls->used_count++] = subject_long_queue.create(sim);
+        return calls;
+    }
     for (unsigned i = 0; i < SUBJECT_COUNT; i++) {
         if (!(chosen >> i & 1))
             continue;
@@ -292,7 +297,7 @@ static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_ind
     sim->clients[client_index].outstanding_count++;
     sim->open_op_count++;
     sim->report->op_count++;
-    trace(sim, TRACE_CALL_BEGIN, client_index, request.kind, request.token + request.position, 0);
+    trace(sim, TRACE_CALL_BEGIN, client_index, call->machine.request.kind, request.token + request.position, 0);
     process_drain(sim, client_index);
     return true;
 }

@@ -37,8 +37,8 @@ struct call_subject {
     void (*watch)(struct sim *sim, const struct sim_call *call, enum client_op_kind kind, struct slice value);
 };
 
-extern const struct call_subject subject_log, subject_lock, subject_queue, subject_counter, subject_names,
-    subject_election;
+extern const struct call_subject subject_log, subject_lock, subject_queue, subject_long_queue, subject_counter,
+    subject_names, subject_election;
 
 struct sim_calls *calls_create(struct sim *sim);
 /** NULL is allowed. */

@@ -257,7 +257,7 @@ static void draw_push(struct sim *sim, const struct sim_call *call, struct areg_
     struct leases *leases = call->state;
     struct holder *holder = &leases->holders[call->client_index];
     holder->pushed_job = leases->job_count++;
-    const bool makes_long = leases->part_bytes && random_below(&sim->random, 2);
+    const bool makes_long = leases->part_bytes && random_below(&sim->random, 3);
     request->kind = makes_long ? AREG_CALL_QUEUE_PUSH_LONG : AREG_CALL_QUEUE_PUSH;
     request->data = memcpy(holder->data, &holder->pushed_job, sizeof holder->pushed_job);
     request->data_bytes = job_bytes(leases, holder->pushed_job);
@@ -270,7 +270,7 @@ static void draw_for_holder(struct sim *sim, const struct sim_call *call, struct
 {
     struct leases *leases = call->state;
     struct holder *holder = &leases->holders[call->client_index];
-    const uint64_t dice = random_below(&sim->random, 6);
+    const uint64_t dice = random_below(&sim->random, leases->part_bytes ? 16 : 6);
     request->token = holder->token;
     request->left_ms = left_ms_of(sim, leases, call->client_index);
     if (dice == 0) {
@@ -308,8 +308,8 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
         request->kind = AREG_CALL_QUEUE_LIST;
         return leases->is_queue;
     }
-    /* A backlog grows and shrinks by turns. */
-    const unsigned push_dice = !leases->part_bytes ? 4 : leases->job_count % 16 < 13 ? 7 : 2;
+    /* A backlog grows and drains by turns. */
+    const unsigned push_dice = !leases->part_bytes ? 4 : leases->job_count % 16 < 12 ? 6 : 2;
     if (holder->token) {
         draw_for_holder(sim, call, request);
     } else if (leases->is_queue && dice < push_dice && leases->job_count < JOB_MAX) {
@@ -317,7 +317,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     } else {
         request->kind = leases->is_queue ? AREG_CALL_QUEUE_TAKE : AREG_CALL_LOCK_ACQUIRE;
         request->attempt_max = leases->attempt_max;
-        holder->lease_ms = calls_draw_ms(sim) / 4 + 1;
+        holder->lease_ms = calls_draw_ms(sim) / 4 + (leases->part_bytes ? 100 : 1);
     }
     request->lease_ms = holder->lease_ms;
     return true;
@@ -334,11 +334,18 @@ static void *create_queue(struct sim *sim)
     struct leases *leases = calls_allocate(sizeof *leases);
     leases->is_queue = true;
     leases->attempt_max = (uint32_t)random_below(&sim->random, 4);
-    leases->part_bytes = random_below(&sim->random, 2) ? (uint32_t)draw_between(sim, 1024, 4096) : 0;
-    calls_expect_value(sim, QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + job_bytes(leases, 0)) +
-                                4 * leases->part_bytes);
+    calls_expect_value(sim, QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + sizeof(uint32_t)));
+    return leases;
+}
+
+static void *create_long_queue(struct sim *sim)
+{
+    struct leases *leases = create_queue(sim);
+    leases->part_bytes = (uint32_t)draw_between(sim, 1024, 4096);
+    calls_expect_value(sim, QUEUE_HEADER_BYTES + JOB_MAX * (JOB_HEADER_BYTES + JOB_BYTES_MAX) + 4 * leases->part_bytes);
     return leases;
 }
 
 const struct call_subject subject_lock = {create_lock, draw, check, watch};
 const struct call_subject subject_queue = {create_queue, draw, check, watch};
+const struct call_subject subject_long_queue = {create_long_queue, draw, check, watch};
