@@ -8,8 +8,13 @@
 #include "core/config.h"
 #include "core/tag.h"
 
-/** Each change raises the floor by at least this. Writes to one key take about 10^8 turns to rise as far. */
-#define FLOOR_STEP_Z (UINT64_C(1) << 32)
+/** The floor after the first change. */
+#define FLOOR_Z_MIN (UINT64_C(1) << 32)
+/**
+ * Floors are multiples of this, and each change raises them. A change lasts a second, so tags rise by less than one in
+ * a microsecond. Imports rely on that (client/lib/backup/writes.c).
+ */
+#define FLOOR_STEP_Z (UINT64_C(1) << 18)
 
 /** The tag that an absent key shows; zero in other kinds of configuration. */
 static inline struct tag config_floor(const struct config *config)

@@ -2,16 +2,21 @@
  * Chooses the floor of a new configuration (docs/internals/protocol.md, "Compaction"). Any floor is safe that is not
  * below its predecessor's: the choice only decides which tombstones can be dropped.
  */
-#include "client/engine/reconfiguration.h"
+#include "client/engine/floor.h"
 
+#include "client/engine/reconfiguration.h"
 #include "core/floor.h"
+#include "core/journal_key.h"
 #include "core/minmax.h"
 
-/* A restore may have taken back this many changes, whose tokens must stay below the new ones. */
-enum { FORCED_STEP_COUNT = 1 << 12 };
-/* Writers can choose their versions. One key must not use up the ballots of all others, nor make tokens inexact in
- * JSON. */
-#define TOMBSTONE_Z_MAX (UINT64_C(1) << 52)
+/*
+ * The most that a change follows a tombstone, far below the gap of an import. A wrong base or a write over a lost
+ * register makes one key leap further, and must not take along the tokens of all others. A forced rescue leaps this
+ * far, because a restore may have taken back changes.
+ */
+#define LEAP_Z (UINT64_C(1) << 36)
+/* For the marks of an import, and for plain pools, which have no tokens yet: tokens must stay exact in JSON. */
+#define EXACT_Z_MAX (UINT64_C(1) << 52)
 
 /* A change that moves data is not held up. */
 bool floor_needs_scan(const struct reconfiguration *reconfiguration)
@@ -40,8 +45,9 @@ void floor_keep_scanned(struct operation *operation)
         return;
     struct bytes_reader reader = bytes_reader_on(merged.page.at, merged.page.bytes);
     struct listed_key listed;
+    const uint64_t reach_z = ask->config->is_decided ? ask->config->floor_z + LEAP_Z : EXACT_Z_MAX;
     while (key_page_get(&reader, &listed) == AREG_OK)
-        if (listed.is_tombstone && listed.tag.z < TOMBSTONE_Z_MAX)
+        if (listed.is_tombstone && listed.tag.z < (journal_owns(listed.key) ? EXACT_Z_MAX : reach_z))
             reconfiguration->tombstone_z = u64_max(reconfiguration->tombstone_z, listed.tag.z);
     slice_unref(&merged.page);
     slice_unref(&reconfiguration->scanned.after);
@@ -54,6 +60,17 @@ uint64_t floor_choose(const struct reconfiguration *reconfiguration)
     if (!reconfiguration->wanted.is_transactional)
         return 0;
     const uint64_t largest = u64_max(reconfiguration->current->config.floor_z, reconfiguration->tombstone_z);
-    const uint64_t step_count = reconfiguration->order.is_forced ? FORCED_STEP_COUNT : 1;
-    return u64_min((largest / FLOOR_STEP_Z + step_count) * FLOOR_STEP_Z, TAG_Z_MAX / 2);
+    const uint64_t above = largest + (reconfiguration->order.is_forced ? LEAP_Z : FLOOR_STEP_Z);
+    return u64_min(u64_max(above - above % FLOOR_STEP_Z, FLOOR_Z_MIN), TAG_Z_MAX / 2);
+}
+
+struct known_floor client_known_floor(const struct client *client, const struct pool *pool)
+{
+    struct known_floor known = {0};
+    for (uint32_t i = 0; i < pool->shard_count; i++) {
+        const struct view *view = sequence_known(client, pool->shard_first + i);
+        known.is_transactional |= view && view->config.is_transactional;
+        known.z = u64_max(known.z, view ? view->config.floor_z : 0);
+    }
+    return known;
 }

@@ -107,7 +107,7 @@ static bool same_value(const struct history_op *a, const struct history_op *b)
 /* Whether the version is zero, or the floor of a transactional pool. Histories of other stores may have any `w`. */
 static bool is_floor(struct tag version)
 {
-    return tag_is_floor(version) && version.z % FLOOR_STEP_Z == 0;
+    return tag_is_floor(version) && version.z % FLOOR_STEP_Z == 0 && (version.z == 0 || version.z >= FLOOR_Z_MIN);
 }
 
 /* ---------------------------------------------------------------- matching reads to writes */

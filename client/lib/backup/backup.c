@@ -1,6 +1,7 @@
 #include "client/lib/backup/backup.h"
 
 #include "core/check.h"
+#include "core/journal_key.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -125,7 +126,7 @@ void backup_count(struct backup *backup, const struct export_record *record)
     report->unchanged_count += record->kind == EXPORT_SAME;
     /* Every export repeats the tombstones that trims have left, so they are no news. */
     const bool is_inside_log = (record->flags & EXPORT_IN_LOG) && memchr(record->key.at, 0, record->key.bytes);
-    report->deleted_count += record->kind == EXPORT_DEL && !is_inside_log;
+    report->deleted_count += record->kind == EXPORT_DEL && !is_inside_log && !journal_owns(record->key);
 }
 
 /* ---------------------------------------------------------------- waiting */
@@ -259,6 +260,20 @@ bool backup_use_own_pool(struct backup *backup)
 const char *backup_new_pool(const struct backup *backup)
 {
     return shard_is_genesis(backup->pool.shard_first) ? "" : backup->pool.name;
+}
+
+const struct pool *backup_pools(const struct backup *backup, unsigned *count)
+{
+    *count = backup->pool.shard_count > 0 ? 1 : backup->cluster->pool_count;
+    return backup->pool.shard_count > 0 ? &backup->pool : backup->cluster->pools;
+}
+
+struct known_floor backup_known_floor(struct backup *backup, const struct pool *pool)
+{
+    hub_lock(backup->client);
+    const struct known_floor known = client_known_floor(backup->client->engine, pool);
+    hub_unlock(backup->client);
+    return known;
 }
 
 int64_t backup_shard_of_key(const struct backup *backup, struct slice key)

@@ -11,6 +11,7 @@
 #ifndef CLIENT_LIB_BACKUP_BACKUP_H
 #define CLIENT_LIB_BACKUP_BACKUP_H
 
+#include "client/engine/floor.h"
 #include "client/lib/backup/format.h"
 #include "client/lib/list.h"
 
@@ -87,6 +88,9 @@ const struct pool *backup_find_pool(struct backup *backup, const char *name);
 bool backup_use_own_pool(struct backup *backup);
 /** The name of the call's pool, or "" for the pools of the cluster file. */
 const char *backup_new_pool(const struct backup *backup);
+/** After backup_cluster(): the call's pool, or else all those of the cluster file. */
+const struct pool *backup_pools(const struct backup *backup, unsigned *count);
+struct known_floor backup_known_floor(struct backup *backup, const struct pool *pool);
 /** After backup_cluster(); -1: no pool matches the key. */
 int64_t backup_shard_of_key(const struct backup *backup, struct slice key);
 /** Fail with the error of a listing. Returns false. */

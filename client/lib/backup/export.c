@@ -11,6 +11,7 @@
 #include "codec/checksum.h"
 #include "core/floor.h"
 #include "core/key.h"
+#include "core/minmax.h"
 #include "core/os/clock.h"
 
 #include <stdio.h>
@@ -372,6 +373,27 @@ static bool describe_pools(struct exporter *exporter)
     return true;
 }
 
+/* The floors bound the tokens of keys whose tombstones were dropped. A listing's first key takes a reply of each shard.
+ */
+static bool find_floor(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    const struct listing_options options = {.prefix = exporter->prefix, .key_count_max = BACKUP_WINDOW_COUNT};
+    for (unsigned i = 0; i < exporter->pool_count && backup_cluster(backup); i++) {
+        backup->pool = exporter->pools[i];
+        if (is_deleted(&backup->pool))
+            continue;
+        if (!backup_list(backup, options, &exporter->listing) ||
+            (!backup_next_key(backup, exporter->listing, &exporter->listed) && backup->error))
+            return false;
+        unsigned count;
+        const struct pool *pools = backup_pools(backup, &count);
+        while (count-- > 0)
+            exporter->floor_z = u64_max(exporter->floor_z, backup_known_floor(backup, &pools[count]).z);
+    }
+    return !backup->error;
+}
+
 static bool begin_pool(struct exporter *exporter, unsigned index)
 {
     struct backup *backup = exporter->backup;
@@ -419,7 +441,10 @@ static bool write_header(struct exporter *exporter)
     struct export_record record = {
         .kind = EXPORT_HEADER,
         .key = exporter->prefix,
-        .header = {.version = EXPORT_VERSION, .since_id = report->since_id, .begin_ms = report->begin_ms},
+        .header = {.version = EXPORT_VERSION,
+                   .since_id = report->since_id,
+                   .begin_ms = report->begin_ms,
+                   .floor_z = exporter->floor_z},
     };
     snprintf(record.header.pool, sizeof record.header.pool, "%s", exporter->pools[0].name);
     snprintf(report->pool, sizeof report->pool, "%s", record.header.pool);
@@ -471,7 +496,8 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
     if ((options->since && !open_earlier(exporter, options->since, path)) ||
         !writer_open(writer, backup, path, options->fd) ||
         (writer->has_salvage && !reader_open(&exporter->salvage, backup, READER_SALVAGE, writer->salvage_path, -1)) ||
-        !choose_pools(exporter, options) || !fits_earlier(exporter) || !begin_pool(exporter, 0))
+        !choose_pools(exporter, options) || !fits_earlier(exporter) || !find_floor(exporter) ||
+        !begin_pool(exporter, 0))
         return false;
     bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)

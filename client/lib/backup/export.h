@@ -20,6 +20,7 @@ struct exporter {
 
     unsigned pool_count;
     struct pool pools[EXPORT_POOL_COUNT_MAX + 1]; /* to export, in the file's order, as in struct backup */
+    uint64_t floor_z;                             /* the highest of their shards */
 
     struct listing *listing;
     bool has_listed;

@@ -74,7 +74,7 @@ static bool has_tail(const struct export_record *record)
 static unsigned field_count_of(const struct export_record *record)
 {
     if (record->kind == EXPORT_HEADER)
-        return record->header.pool[0] ? 6 : 5;
+        return 7;
     if (record->ttl_ms > 0)
         return 8;
     return record->kind == EXPORT_END ? 1 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
@@ -92,6 +92,9 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_number(writer, record->header.begin_ms);
         if (record->header.pool[0])
             field_put_text(writer, record->header.pool);
+        else
+            field_put_nil(writer);
+        field_put_number(writer, record->header.floor_z);
     } else if (record->kind == EXPORT_POOL) {
         field_put_text(writer, record->pool.name);
         field_put_text(writer, code_print(record->pool.code, code));
@@ -168,6 +171,8 @@ static void get_header(struct field_reader *reader, struct export_record *record
     record->header.begin_ms = field_get_number(reader, UINT64_MAX, malformed);
     if (field_has_more(reader) && !field_take_nil(reader))
         get_pool_name(reader, record->header.pool);
+    if (field_has_more(reader))
+        record->header.floor_z = field_get_number(reader, EXPORT_Z_MAX - 1, malformed);
 }
 
 static void get_register(struct field_reader *reader, struct export_record *record)

@@ -42,6 +42,7 @@ struct export_header {
     uint64_t version;
     uint64_t since_id; /* 0: a full export */
     uint64_t begin_ms;
+    uint64_t floor_z;                   /* the highest floor of the exported shards */
     char pool[POOL_NAME_BYTES_MAX + 1]; /* empty: all pools */
 };
 

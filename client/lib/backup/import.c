@@ -181,6 +181,15 @@ static bool check_journal(struct importer *importer)
            check_order(importer);
 }
 
+static bool mark_shards(struct importer *importer)
+{
+    struct writes *writes = &importer->writes;
+    const struct tag tag = importer->reader.decided_tag;
+    return (writes->floor_z == 0 && tag_is_zero(tag)) ||
+           journal_mark_shards(writes, &importer->pool->journal, importer->finder.prefix,
+                               writes_above_tokens(writes, tag));
+}
+
 static bool note_completion(struct importer *importer)
 {
     return add_to_journal(importer, JOURNAL_COMPLETE);
@@ -212,6 +221,7 @@ static bool import_all(struct importer *importer)
     struct reader *reader = &importer->reader;
     const uint64_t now_ms = clock_wall_ns() / 1000000;
     importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
+    importer->writes.floor_z = reader->header.floor_z;
     importer->finder.prefix = key_copy_slice(&reader->prefix);
     importer->begin_ns = clock_now_ns();
     if (!import_choose_pools(importer) || !for_each_pool(importer, check_journal) ||
@@ -219,7 +229,8 @@ static bool import_all(struct importer *importer)
         return false;
     while (reader->has_more && import_pool(importer))
         continue;
-    return backup->report.damage_count == 0 && for_each_pool(importer, note_completion);
+    return for_each_pool(importer, mark_shards) && backup->report.damage_count == 0 &&
+           for_each_pool(importer, note_completion);
 }
 
 /* ---------------------------------------------------------------- the calls */

@@ -13,7 +13,9 @@
 #include "core/key.h"
 
 static const char has_later_parts[] =
-    "the cluster has later parts of this log, and an import never sets a log back; import it into another cluster";
+    "the cluster has later parts of this log or queue, and an import never sets one back; import it into another "
+    "pool, or, in a transactional pool, remove it with \"areg log del\" or \"areg queue del\", and run "
+    "\"areg-reconfig pool compact\" twice";
 static const char is_ahead[] = "the cluster has later records or trims of this log" SKIP_REMEDY;
 static const char has_encrypted_parts[] =
     "the cluster has other encrypted parts of this log; import with the value keys";

@@ -8,12 +8,23 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool try_prefix(struct journal *journal, const struct backup *backup, struct slice prefix)
+static void set_prefix(struct key_copy *own, struct slice prefix)
 {
-    struct key_copy *own = &journal->prefix;
     key_copy_set(own, slice_borrow(prefix.at, u64_min(prefix.bytes, AREG_LOG_NAME_BYTES_MAX)));
     memcpy(own->at + own->bytes, JOURNAL_MARK, JOURNAL_MARK_BYTES);
     own->bytes += JOURNAL_MARK_BYTES;
+}
+
+static void append_text(struct key_copy *key, uint64_t id, uint64_t offset, char mode)
+{
+    key->bytes += (size_t)snprintf((char *)key->at + key->bytes, JOURNAL_TEXT_BYTES + 1,
+                                   "%016" PRIx64 ".%016" PRIx64 ".%c", id, offset, mode);
+}
+
+static bool try_prefix(struct journal *journal, const struct backup *backup, struct slice prefix)
+{
+    struct key_copy *own = &journal->prefix;
+    set_prefix(own, prefix);
     if (backup_shard_of_key(backup, key_copy_slice(own)) < 0)
         own->bytes = 0;
     return own->bytes > 0;
@@ -62,6 +73,8 @@ static void note_entry(struct journal *journal, const struct listed_key *listed)
     char text[JOURNAL_TEXT_BYTES + 1] = "";
     memcpy(text, listed->key.at + journal->prefix.bytes, JOURNAL_TEXT_BYTES);
     const uint64_t id = strtoull(text, NULL, 16);
+    if (id == 0) /* a mark */
+        return;
     if (id == journal->id)
         note_writer(journal, listed->tag.w);
     if (tag_compare(listed->tag, journal->last_tag) <= 0)
@@ -93,9 +106,7 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
     if (journal->prefix.bytes == 0 || backup->error)
         return !backup->error;
     struct key_copy key = journal->prefix;
-    key.bytes +=
-        (size_t)snprintf((char *)key.at + key.bytes, JOURNAL_TEXT_BYTES + 1, "%016" PRIx64 ".%016" PRIx64 ".%c",
-                         entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
+    append_text(&key, entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
     __attribute__((cleanup(access_clear))) struct access access = {0};
     const struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .tag_floor = journal->last_tag};
     if (!access_run(backup, &access, op))
@@ -105,4 +116,43 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
     journal->last = entry;
     journal->last_tag = access.tag;
     return true;
+}
+
+/* ---------------------------------------------------------------- marks */
+
+/* Every import finds the same keys, so the marks do not pile up. */
+static bool mark_pool(struct writes *writes, const struct pool *pool, struct slice prefix, uint64_t z)
+{
+    const struct slice own = slice_borrow(pool->prefix, strlen(pool->prefix));
+    bool is_marked[MAP_SHARD_COUNT_MAX] = {false};
+    for (uint64_t number = 0, marked_count = 0; marked_count < pool->shard_count; number++) {
+        struct key_copy key;
+        set_prefix(&key, key_has_prefix(own, prefix) ? own : prefix);
+        append_text(&key, 0, number, 'm');
+        const struct export_record mark = {.kind = EXPORT_DEL, .key = key_copy_slice(&key), .tag = {z, 0}};
+        const int64_t index = backup_shard_of_key(writes->backup, mark.key) - pool->shard_first;
+        if (index < 0 || index >= pool->shard_count)
+            return true; /* The pool has no keys with this prefix. */
+        if (is_marked[index])
+            continue;
+        is_marked[index] = true;
+        marked_count++;
+        if (!writes_add(writes, &mark, 0, WRITE_ALWAYS, TAG_ZERO))
+            return false;
+    }
+    if (writes_finish(writes, UINT64_MAX) && backup_known_floor(writes->backup, pool).is_transactional)
+        backup_problem(writes->backup, (struct areg_problem){.kind = AREG_PROBLEM_POOL},
+                       "locks, leases and queues that are not in the export may repeat their tokens; after the last "
+                       "import, run: areg-reconfig pool compact %s",
+                       pool->name);
+    return !writes->backup->error;
+}
+
+bool journal_mark_shards(struct writes *writes, const struct journal *journal, struct slice prefix, uint64_t z)
+{
+    unsigned count = 0;
+    const struct pool *pools = journal->prefix.bytes > 0 ? backup_pools(writes->backup, &count) : NULL;
+    for (unsigned i = 0; i < count && mark_pool(writes, &pools[i], prefix, z); i++)
+        continue;
+    return !writes->backup->error;
 }

@@ -6,7 +6,7 @@
 #ifndef CLIENT_LIB_BACKUP_JOURNAL_H
 #define CLIENT_LIB_BACKUP_JOURNAL_H
 
-#include "client/lib/backup/backup.h"
+#include "client/lib/backup/writes.h"
 #include "core/journal_key.h"
 
 #define JOURNAL_COMPLETE UINT64_MAX
@@ -34,5 +34,10 @@ bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, s
 /** Whether an earlier import of this export has written the tag. May be false although it has. */
 bool journal_has_written(const struct journal *journal, struct tag tag);
 bool journal_add(struct backup *backup, struct journal *journal, struct journal_entry entry);
+/**
+ * Leave a *mark* in each shard that the export's prefix reaches: a tombstone above `z`. The shard's next compaction
+ * raises its floor above the mark, and so above the tokens of keys that the export has no record of.
+ */
+bool journal_mark_shards(struct writes *writes, const struct journal *journal, struct slice prefix, uint64_t z);
 
 #endif

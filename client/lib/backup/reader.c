@@ -168,6 +168,8 @@ static void take_record(struct reader *reader)
     }
     reader->has_more = reader->record.kind != EXPORT_END;
     reader->has_record = reader->has_more && strcmp(reader->record.pool.name, reader->pool) == 0;
+    if (reader->record.flags & EXPORT_DECIDED)
+        reader->decided_tag = tag_max(reader->decided_tag, reader->record.tag);
     if (reader->has_more) {
         key_copy_set(&reader->last_key, reader->record.key);
     } else if (need(reader, 1)) {

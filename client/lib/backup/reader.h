@@ -32,6 +32,7 @@ struct reader {
     struct export_header header;
     struct key_copy prefix;
     struct key_copy last_key; /* of the last intact record */
+    struct tag decided_tag;   /* the largest so far with EXPORT_DECIDED */
 
     unsigned pool_count;
     struct export_pool pools[EXPORT_POOL_COUNT_MAX];

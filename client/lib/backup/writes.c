@@ -9,11 +9,16 @@
 /*
  * A token is at most the tag of the write that gave it out, and above all earlier tags of its key. The source may have
  * given out more tokens after the export, and so may an earlier import of the same file. So the tags of decided
- * registers leap: by 2^44, which is 4,096 changes of the floor, and by one for each microsecond of the export's age,
- * which is faster than writes raise them.
+ * registers leap from the source's floor: by one for each microsecond of the export's age, which is faster than writes
+ * and changes raise them, and by a gap that covers 15 forced rescues.
  */
-#define TOKEN_GAP (UINT64_C(1) << 44)
+#define TOKEN_GAP (UINT64_C(1) << 40)
 #define AGE_US_MAX (UINT64_C(1) << 48)
+
+uint64_t writes_above_tokens(const struct writes *writes, struct tag tag)
+{
+    return u64_max(tag.z, writes->floor_z) + TOKEN_GAP + u64_min(writes->age_us, AGE_US_MAX);
+}
 
 static struct write *write_at(struct writes *writes, uint64_t number)
 {
@@ -43,7 +48,7 @@ static bool begin_write(struct writes *writes, struct write *write, const struct
         .needs_transactional = record->ttl_ms > 0,
     };
     if (record->flags & EXPORT_DECIDED)
-        op.tag_floor.z += TOKEN_GAP + u64_min(writes->age_us, AGE_US_MAX);
+        op.tag_floor.z = writes_above_tokens(writes, record->tag);
     return access_begin(writes->backup, &write->access, op);
 }
 

@@ -30,6 +30,7 @@ struct writes {
     struct backup *backup;
     bool changes_pool; /* the records are from a pool of another name */
     uint64_t age_us;   /* of the export */
+    uint64_t floor_z;  /* of the export */
     uint64_t first;    /* these three count all writes that were ever added */
     uint64_t begun;    /* the others wait for their first read */
     uint64_t end;
@@ -40,6 +41,8 @@ struct writes {
     struct write window[BACKUP_WINDOW_COUNT];
 };
 
+/** A z above all tokens that the source has given out for a key whose record has this tag. */
+uint64_t writes_above_tokens(const struct writes *writes, struct tag tag);
 /** Begin to write a record at this offset of the file. Waits for room. */
 bool writes_add(struct writes *writes, const struct export_record *record, uint64_t offset, enum write_rule rule,
                 struct tag base);

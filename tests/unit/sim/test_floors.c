@@ -48,12 +48,12 @@ static bool appends_twice(enum plant plant)
         .kind = LOG_APPEND, .name = slice_borrow("log", 3), .records = &record, .record_count = 1, .random_seed = 1};
     plant_set(plant);
     struct log_op *op = log_op_create(&request);
-    answer(op, LOG_STEP_GET, (struct log_outcome){.error = AREG_ENOTFOUND, .tag = {FLOOR_STEP_Z, 0}});
+    answer(op, LOG_STEP_GET, (struct log_outcome){.error = AREG_ENOTFOUND, .tag = {FLOOR_Z_MIN, 0}});
     struct slice head = slice_ref(log_op_step(op)->value);
     answer(op, LOG_STEP_PUT, (struct log_outcome){.error = AREG_EMAYBE});
-    answer(op, LOG_STEP_GET, (struct log_outcome){.error = AREG_ENOTFOUND, .tag = {2 * FLOOR_STEP_Z, 0}});
+    answer(op, LOG_STEP_GET, (struct log_outcome){.error = AREG_ENOTFOUND, .tag = {2 * FLOOR_Z_MIN, 0}});
     answer(op, LOG_STEP_PUT, (struct log_outcome){.error = AREG_ESTALE});
-    answer(op, LOG_STEP_GET, (struct log_outcome){.tag = {FLOOR_STEP_Z + 10, 7}, .value = head});
+    answer(op, LOG_STEP_GET, (struct log_outcome){.tag = {FLOOR_Z_MIN + 10, 7}, .value = head});
     const bool is_done = log_op_step(op)->kind == LOG_STEP_DONE && log_op_step(op)->error == AREG_OK;
     log_op_destroy(op);
     slice_unref(&head);
@@ -89,16 +89,16 @@ static bool is_accepted(uint64_t delete_z, struct history_op last)
 static void a_floor_tag_needs_a_delete_below_it(void **state)
 {
     (void)state;
-    const struct history_op read = {.kind = HISTORY_READ, .version = {FLOOR_STEP_Z, 0}};
+    const struct history_op read = {.kind = HISTORY_READ, .version = {FLOOR_Z_MIN, 0}};
     const struct history_op create = {
-        .kind = HISTORY_WRITE, .has_value = true, .has_base = true, .version = {FLOOR_STEP_Z + 9, 1}};
+        .kind = HISTORY_WRITE, .has_value = true, .has_base = true, .version = {FLOOR_Z_MIN + 9, 1}};
     struct history_op swap = create;
     swap.base = read.version;
     const struct history_op finders[] = {read, create, swap};
     for (size_t i = 0; i < sizeof finders / sizeof finders[0]; i++) {
         assert_true(is_accepted(2, finders[i]));
         assert_false(is_accepted(0, finders[i]));
-        assert_false(is_accepted(FLOOR_STEP_Z + 2, finders[i]));
+        assert_false(is_accepted(FLOOR_Z_MIN + 2, finders[i]));
     }
 }
 
