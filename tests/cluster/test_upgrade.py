@@ -1,5 +1,6 @@
 """A cluster that is upgraded host by host while old and new clients use it, and the directories of old hosts."""
 
+import concurrent.futures
 import contextlib
 import importlib
 import itertools
@@ -27,6 +28,18 @@ IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 START_CALL_COUNT = 30  # more than the writes and flushes of a first start
 
 KEYS = ["--keys", 50, "--value", "100..4MiB"]  # large ones travel in pieces, unless one of the two ends is old
+
+SWITCH = ["pool", "set", "default", "--transactional"]
+# Prints what each expression gives, or the name of its error.
+OLD_SCRIPT = """
+import areg, sys
+client = areg.Client(timeout=float(sys.argv[1]))
+for expression in sys.argv[2:]:
+    try:
+        print(eval(expression))
+    except areg.Error as error:
+        print(type(error).__name__)
+"""
 
 
 os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
@@ -345,6 +358,116 @@ class Upgrade(Upgrades, unittest.TestCase):
                 self.assertEqual(next(watch).kind, "current")
                 client["key"] = b"value"
                 self.assertEqual(next(watch).value, b"value")
+
+    def old_python(self, cluster: harness.Cluster, *expressions: str, timeout: float = 30) -> list[str]:
+        folder = self.old.parent
+        command = ["env", f"PYTHONPATH={folder}/source/python", f"AREG_LIBRARY={folder}/lib/libareg.so.0"]
+        command += [sys.executable, "-B", "-c", OLD_SCRIPT, str(timeout), *expressions]
+        return list(harness.must(harness.run(command, cluster.seeds)).stdout.decode().splitlines())
+
+    def test_locks_queues_and_logs_wake_their_waiters_with_any_number_of_old_hosts(self) -> None:
+        with self.old_cluster(3, "repl:3", "upgrade-wait", decided=True) as cluster:
+            client, other, worker = (self.enterContext(areg.Client(cluster.seeds, timeout=30)) for _ in range(3))
+            threads = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+
+            def lock_token() -> int:
+                with other.lock("lock", wait=30) as lock:
+                    return int(lock.token)
+
+            # The waiters begin before the upgrade of a host, and are woken after it.
+            for host in None, "s1", "s2", "s3":
+                name = f"after-{host}"
+                follower = harness.start([harness.program("areg"), "log", "follow", name, "-n", "1"], cluster.seeds)
+                with client.lock("lock", lease=60) as held:
+                    token, job = threads.submit(lock_token), threads.submit(worker.queue("jobs").take, wait=30)
+                    self.assertRaises(areg.Busy, client.wait_change, name, None, wait=0.2)
+                    if host:
+                        self.restart(cluster, harness.BIN_DIR, host)
+                    first = held.token
+                client.queue("jobs", long=True).push(name.encode())
+                client.log(name).append(b"record")
+                self.assertGreater(token.result(10), first)
+                self.assertEqual(job.result(10).data, name.encode())
+                job.result().finish()
+                self.assertIn(b"record", harness.must(harness.finish(follower, 10)).stdout)
+
+    def test_an_old_library_shares_short_queues_and_leaves_long_ones_intact(self) -> None:
+        with self.old_cluster(3, "repl:3", "upgrade-queue", decided=True) as cluster:
+            client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
+            client.queue("jobs").push(b"delayed", delay=600)
+            calls = ["client.queue('jobs').take()", "client.queue('jobs').push(b'old') > 0"]
+            self.assertEqual(self.old_python(cluster, *calls), ["None", "True"])
+            jobs = [b"%900d" % number for number in range(40)]
+            for job in jobs:
+                client.queue("jobs", long=True).push(job)
+            before = {key: client.stat(key).tag for key in client}
+            calls += ["client.queue('jobs').counts()", "client.lock('jobs').__enter__()"]
+            calls += ["client.fenced_put('jobs', b'', token=1)", "client.log('jobs').append(b'')"]
+            self.assertEqual(self.old_python(cluster, *calls), ["InvalidArgument"] * len(calls))
+            for command in ["del", "jobs"], ["trim", "jobs", 2]:
+                self.assertNotEqual(cluster.with_programs(self.old).areg("log", *command).returncode, 0)
+            self.assertEqual({key: client.stat(key).tag for key in client}, before)
+            self.assertEqual([job.data for job in client.queue("jobs").jobs()], [b"delayed", b"old", *jobs])
+
+    def test_a_transactional_pool_takes_no_old_host_admin_or_client(self) -> None:
+        with self.old_cluster(3, "repl:3", "upgrade-switch", decided=True) as cluster:
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+
+            def assert_refused(host: str, *command: Any) -> None:
+                before = new.shard()
+                result = new.reconfig(*command)
+                self.assertEqual(result.returncode, 9, result)
+                self.assertRegex(result.stderr.decode(), rf"\b{host}\b.*older release.*upgrade")
+                self.assertEqual([new.shard()[part] for part in ("config", "pending")], [before["config"], None])
+
+            harness.must(old.areg("put", "k", "before"))
+            (outdated,) = cluster.add_hosts("s4")
+            self.restart(cluster, harness.BIN_DIR, "s1", "s2")
+            assert_refused("s3", *SWITCH)
+            assert_refused("s3", "apply", "--force", "transactional", "remove", "s3")
+            cluster.stop("s3")
+            self.assertNotEqual(new.reconfig(*SWITCH, "--timeout", 1000).returncode, 0)
+            cluster.start_hosts("s3")
+            harness.must(new.reconfig(*SWITCH))
+            assert_refused("s4", "apply", "--force", "add", outdated)
+            assert_refused("s4", "host", "add", outdated)
+
+            before = new.shard()["config"]
+            commands = (["get", "k"], ["put", "k", "lost"], ["del", "k"], ["ls"], ["log", "append", "log", "lost"])
+            for client in [old.areg_begin(*command, "--timeout", 500) for command in commands]:
+                result = harness.finish(client, 30)
+                self.assertEqual((result.returncode, result.stdout), (4, b""), result)
+            self.assertEqual(self.old_python(cluster, "client.lock('k').__enter__()", timeout=0.5), ["Unavailable"])
+            for command in ["apply", "delta", 4], ["resume"]:
+                result = old.reconfig(*command, "--timeout", 500)
+                self.assertIn(result.returncode, (4, 8), result)
+            self.assertEqual(new.shard()["config"], before)
+            self.assert_values(cluster.seeds, {b"k": b"before"})
+
+    def test_old_clients_keep_their_pool_beside_transactional_ones(self) -> None:
+        with harness.Clients("upgrade-beside") as new, contextlib.ExitStack() as stack:
+            addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(3)}
+            meta = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; }'
+            harness.start_genesis(stack, new, addresses, "--sync", "none", code="repl:3", more_pools=[meta])
+            load = harness.Load(new, ["--keys", 10], clients=1, bin_dirs=(self.old,))
+            harness.must(new.reconfig("pool", "set", "meta", "--transactional"))
+            load.wait_for_progress()
+            harness.must(new.reconfig("pool", "create", "orders", "--code", "repl:3", "--shards", 2))
+            harness.must(new.reconfig("pool", "compact", "orders"))
+            harness.must(new.reconfig("apply", "--pool", "default", "delta", 4))
+            load.wait_for_progress()
+            load.end()
+            harness.must(new.with_programs(self.old).areg("put", "k", "value"))
+
+    def test_the_old_release_refuses_the_directory_of_a_transactional_pool(self) -> None:
+        with harness.Workspace("upgrade-transactional") as workspace:
+            host = LoneHost(workspace.dir)
+            with host.running(harness.BIN_DIR):
+                harness.must(harness.run([harness.program("areg-reconfig"), *SWITCH, "--force"], host.address))
+                harness.must(harness.run([harness.program("areg"), "put", "k", "value", "--ttl", "1h"], host.address))
+            self.assertTrue(self.is_refused(host))
+            with host.running(harness.BIN_DIR):
+                self.assert_values(host.address, {b"k": b"value"})
 
     def test_old_directories_of_a_decided_pool_open_whole(self) -> None:
         self.open_old_directories(decided=True)
