@@ -333,13 +333,13 @@ static uint64_t gone_ns(const struct sim *sim)
            LATE_DELAY_COUNT * sim->weather.delay_max_ns;
 }
 
-static void check_gone(struct sim *sim, uint64_t waited_ns)
+static void check_gone(struct sim *sim)
 {
     for (unsigned i = 0; i < EXPIRY_KEY_COUNT && expiry_is_possible(sim, 0); i++) {
         const struct expiry_op *read = run(sim, (struct expiry_request){CLIENT_GET, .key_index = i});
         if (read && read->error != AREG_ENOTFOUND && (read->error != AREG_OK || read->ttl_left_ms > 0))
             broken(sim, "E3", "ttl/%u of pool %s is not gone %llu ms after the faults: %s, with %llu ms left", i,
-                   pool_of(sim, read->pool)->name, (unsigned long long)(waited_ns / MS), error_name(read->error),
+                   pool_of(sim, read->pool)->name, (unsigned long long)(gone_ns(sim) / MS), error_name(read->error),
                    (unsigned long long)read->ttl_left_ms);
     }
 }
@@ -348,14 +348,17 @@ void expiry_await(struct sim *sim)
 {
     if (!sim->expiry || sim->expiry->op_count == 0)
         return;
-    const uint64_t wait_ns = gone_ns(sim);
-    sim_pass(sim, wait_ns);
-    check_gone(sim, wait_ns);
-    for (uint32_t i = 0; i < sim->maps.pool_count && !sim->is_broken; i++) {
+    sim_pass(sim, gone_ns(sim));
+    check_gone(sim);
+}
+
+void expiry_check_pools(struct sim *sim)
+{
+    for (uint32_t i = 0; sim->expiry && i < sim->maps.pool_count && !sim->is_broken; i++) {
         if (is_dropped(sim, i + 1) || sim->maps.pools[i].key_count == 0)
             continue;
         pools_turn_to(sim, 0, sim->maps.pools[i].key_first);
-        check_gone(sim, wait_ns);
+        check_gone(sim);
         pools_turn_to(sim, 0, 0);
     }
 }

@@ -59,5 +59,7 @@ void expiry_begin_anew(struct sim *sim);
 void expiry_put_all(struct sim *sim, uint64_t ttl_ms);
 /** Without faults: leave all keys alone until they must be gone, and check that they are (E3). */
 void expiry_await(struct sim *sim);
+/** Then the same check for the pools that were created during the run. The first client must not watch. */
+void expiry_check_pools(struct sim *sim);
 
 #endif

@@ -296,6 +296,7 @@ static void run_without_faults(struct sim *sim)
     repairs_await(sim);
     watching_await(sim, 0);
     watching_fini(sim);
+    expiry_check_pools(sim);
     if (sim_has_map(sim))
         pools_use_all(sim);
     if (!sim->is_broken)

@@ -363,10 +363,9 @@ static void keys_expire_after_disasters(void **state)
 static void random_runs_find_the_bugs_that_need_no_schedule(void **state)
 {
     (void)state;
-    static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_EXPIRY_WITHOUT_BASE] = 5,
-                                                       [PLANT_EXPIRY_ON_READ] = 30,
-                                                       [PLANT_EXPIRY_WALL_CLOCK] = 5,
-                                                       [PLANT_MOVE_DROPS_ATTRIBUTES] = 4};
+    static const unsigned seeds_needed[PLANT_COUNT] = {
+        [PLANT_EXPIRY_WITHOUT_BASE] = 5,  [PLANT_EXPIRY_ON_TAG] = 20,    [PLANT_EXPIRY_ON_READ] = 30,
+        [PLANT_EXPIRY_FOLLOWS_JUMP] = 15, [PLANT_EXPIRY_WALL_CLOCK] = 5, [PLANT_MOVE_DROPS_ATTRIBUTES] = 4};
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_ttls && !plant_info(plant)->scenario);
     const struct sim_options options = random_options();
