@@ -44,6 +44,8 @@ static enum areg_error parse_number(const struct flag *flag, const char *text, u
         return units_parse_bytes(text, number);
     case FLAG_DURATION:
         return units_parse_duration(text, number);
+    case FLAG_TIME:
+        return units_parse_duration(text, number) == AREG_OK ? parse_milliseconds(text, number) : AREG_EINVAL;
     case FLAG_MILLISECONDS:
         return parse_milliseconds(text, number);
     case FLAG_SWITCH:
@@ -72,6 +74,7 @@ static enum areg_error store_value(const struct flag *flag, const char *text, ch
         [FLAG_BYTES] = "a size like 64KiB or 1.5GiB",
         [FLAG_DURATION] = "a duration like 30s or 500ms",
         [FLAG_MILLISECONDS] = "a duration like 5s, or a whole number of milliseconds",
+        [FLAG_TIME] = "a time with one of the units ms, s, m, h and d, like 30s",
     };
     if (flag->kind == FLAG_TEXT) {
         *(const char **)flag->to = text;
@@ -85,7 +88,7 @@ static enum areg_error store_value(const struct flag *flag, const char *text, ch
     if (number < flag->min || (flag->max && number > flag->max)) {
         char min[UNITS_TEXT_BYTES];
         char max[UNITS_TEXT_BYTES];
-        if (flag->kind == FLAG_COUNT || flag->kind == FLAG_MILLISECONDS) {
+        if (flag->kind == FLAG_COUNT || flag->kind == FLAG_MILLISECONDS || flag->kind == FLAG_TIME) {
             const char *unit = flag->kind == FLAG_COUNT ? "" : " ms";
             snprintf(min, sizeof min, "%" PRIu64 "%s", flag->min, unit);
             snprintf(max, sizeof max, "%" PRIu64 "%s", flag->max, unit);

@@ -21,6 +21,7 @@ enum flag_kind {
     FLAG_DURATION = 4,     /* `to` is a uint64_t, in nanoseconds: "30s" */
     FLAG_TEXTS = 5,        /* `to` is a struct flag_texts; the flag may be repeated */
     FLAG_MILLISECONDS = 6, /* `to` is a uint64_t, in milliseconds: "5s" (rounded up), or "5000" */
+    FLAG_TIME = 7,         /* the same, but the unit is required */
 };
 
 /* How often a flag may be repeated, and how far its `max` can raise that. */

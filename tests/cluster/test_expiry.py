@@ -82,7 +82,10 @@ class Keys(unittest.TestCase):
             self.assertTrue(30_000 < json.loads(cluster.areg("stat", key, "--json").stdout)["ttl_ms"] <= 90_000)
         self.assertIn(b"\nttl ", cluster.areg("stat", "shell/a").stdout)
         self.assertEqual(cluster.areg("put", "shell/c", "4", "--if-absent", "--ttl", "1s").returncode, 5)
-        self.assertEqual(cluster.areg("put", "shell/c", "4", "--ttl", "0").returncode, 2)
+        for ttl in ("0", "3600", "1y"):
+            self.assertEqual(cluster.areg("put", "shell/c", "4", "--ttl", ttl).returncode, 2)
+        harness.must(cluster.areg("put", "shell/c", "4", "--ttl", "50.5d"))
+        self.assertIn(b" s (50 d)\n", cluster.areg("stat", "shell/c").stdout)
         harness.must(cluster.areg("put", "shell/a", "for ever"))
         self.assertNotIn(b"ttl", cluster.areg("stat", "shell/a").stdout)
 

@@ -101,6 +101,8 @@ static void print_stat(const struct call *call, struct areg_tag tag, uint64_t va
             printf(" (%s)", units_print_bytes(value_bytes, text));
         if (ttl_ms > 0)
             printf("\nttl    %s", units_print_duration(ttl_ms * 1000000, text));
+        if (ttl_ms >= UINT64_C(600) * 1000)
+            printf(" (%s)", units_print_age(ttl_ms / 1000, text));
         putchar('\n');
     }
 }

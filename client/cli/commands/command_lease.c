@@ -207,11 +207,11 @@ static enum exit_code run_run(struct call *call)
 {
     uint64_t ttl_ms = 10000;
     uint64_t wait_ms = AREG_FOREVER;
-    const struct flag flags[] = {{"ttl", 0, FLAG_MILLISECONDS, &ttl_ms, "TIME",
+    const struct flag flags[] = {{"ttl", 0, FLAG_TIME, &ttl_ms, "TIME",
                                   "the key outlives a dead holder by up to TIME (default: 10s)", TTL_MS_MIN,
                                   AREG_FOREVER - 1},
-                                 {"wait", 0, FLAG_MILLISECONDS, &wait_ms, "TIME",
-                                  "wait only so long for the key (default: no limit)", 0, AREG_FOREVER - 1},
+                                 {"wait", 0, FLAG_TIME, &wait_ms, "TIME",
+                                  "give up waiting for the key after TIME (default: no limit)", 0, AREG_FOREVER - 1},
                                  {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))

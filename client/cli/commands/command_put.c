@@ -100,13 +100,13 @@ static enum exit_code run_put(struct call *call)
 {
     struct condition condition = {0};
     struct batch_flags many = {0};
-    const struct flag flags[] = {BASE_FLAG(&condition.base_text),
-                                 {"if-absent", 0, FLAG_SWITCH, &condition.is_create, NULL,
-                                  "refuse the write (exit code 5) if the register has a value", 0, 0},
-                                 {"ttl", 0, FLAG_MILLISECONDS, &many.ttl_ms, "TIME",
-                                  "delete the key after TIME: 30s, or milliseconds (default: never)", 1, 0},
-                                 BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"),
-                                 {0}};
+    const struct flag flags[] = {
+        BASE_FLAG(&condition.base_text),
+        {"if-absent", 0, FLAG_SWITCH, &condition.is_create, NULL,
+         "refuse the write (exit code 5) if the register has a value", 0, 0},
+        {"ttl", 0, FLAG_TIME, &many.ttl_ms, "TIME", "delete the key after TIME, such as 30s (default: never)", 1, 0},
+        BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"),
+        {0}};
     enum exit_code code;
     return call_parse(call, flags, &code) ? run_write(call, AREG_PUT, &condition, &many) : code;
 }

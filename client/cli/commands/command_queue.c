@@ -67,8 +67,8 @@ static enum exit_code run_push(struct call *call)
     uint64_t delay_ms = 0;
     bool is_long = false;
     const struct flag flags[] = {
-        {"delay", 0, FLAG_MILLISECONDS, &delay_ms, "TIME",
-         "keep the job from workers for TIME: 30s, or milliseconds (default: 0)", 0, AREG_FOREVER - 1},
+        {"delay", 0, FLAG_TIME, &delay_ms, "TIME", "keep the job from workers for TIME, such as 30s (default: 0)", 0,
+         AREG_FOREVER - 1},
         {"long", 0, FLAG_SWITCH, &is_long, NULL, "make QUEUE long: its backlog may then exceed 1 MiB", 0, 0},
         {0}};
     enum exit_code code;
