@@ -21,6 +21,7 @@ from unittest import mock
 import harness
 import proxy
 from test_coordination import build
+from test_security import admit
 
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
 os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
@@ -210,6 +211,16 @@ class Leases(unittest.TestCase):
         result = harness.finish(shell, 30)
         self.assertEqual((result.returncode, result.stdout), (-signal.SIGINT, b""))
         self.assertNotIn("typed", self.client)
+
+    def test_a_holder_that_is_no_longer_admitted_stops_its_command_and_names_that_cause(self):
+        closed = self.enterContext(harness.Cluster(1, "repl:1", "closed", sync="none", transactional=True, secure=True))
+        web = admit(closed, "web", "write", "--prefix", "web/")
+        holder = web.areg_begin("lease", "run", "web/1", "me", "--ttl", "2s", "--", "sh", "-c", "echo; sleep 600")
+        self.assertEqual(holder.stdout.readline(), b"\n")
+        harness.must(closed.reconfig("allow", "del", "web"))
+        result = harness.finish(holder, 30)
+        self.assertEqual(result.returncode, 5)
+        self.assertRegex(result.stderr, rb"^[^\n]*lease is lost[^\n]*denied")
 
     def test_a_candidate_reports_a_long_wait_and_a_signal_ends_it(self):
         with self.client.lease("busy", b"first"):

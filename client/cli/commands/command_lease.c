@@ -127,16 +127,22 @@ static void hold(struct holder *holder, const struct areg_call *keeping)
 }
 
 /* Let the next candidate have the key at once. There is no use in trying for longer than the lease lasts. */
-static void release(struct holder *holder, uint32_t left_ms)
+static enum areg_error release(struct holder *holder, uint32_t left_ms)
 {
     const struct areg_op_options options = {.base = &holder->tag, .timeout_ms = (uint32_t)u64_min(left_ms, 2000)};
-    char why[CLI_WHY_BYTES];
+    if (left_ms == 0)
+        return AREG_OK;
     const enum areg_error error =
-        left_ms > 0 ? areg_del(holder->client, holder->request.key, holder->request.key_bytes, &options, NULL)
-                    : AREG_OK;
-    if (error && error != AREG_ESTALE)
-        call_say(holder->call, "the key may stay until it expires: %s",
-                 cli_why(error, areg_detail(holder->client), why));
+        areg_del(holder->client, holder->request.key, holder->request.key_bytes, &options, NULL);
+    return error == AREG_ESTALE ? AREG_OK : error;
+}
+
+static int fail_lost(const struct call *call, enum areg_error error, const char *detail)
+{
+    char why[CLI_WHY_BYTES];
+    return (int)call_fail(call, EXIT_CODE_CONFLICT, "the lease is lost, so the command was stopped: %s%s",
+                          error ? cli_why(error, detail, why) : "no renewal succeeded in time",
+                          error == AREG_EACCES ? "" : ". Run this again to wait for the key");
 }
 
 /* Run the command, renew the lease meanwhile, and release it. Closes the guard, and returns the exit code. */
@@ -155,16 +161,19 @@ static int lead(struct holder *holder, uint32_t left_ms)
     int code = guard_close(&holder->guard, &was_stopped);
     if (error)
         code = (int)cli_fail_why(holder->call, error, areg_detail(holder->client));
-    else if (was_stopped)
-        code = (int)call_fail(
-            holder->call, EXIT_CODE_CONFLICT,
-            "the lease is lost, so the command was stopped: %s. Run this again to wait for the key",
-            keeping->error ? cli_why(keeping->error, keeping->detail, why)
-                           : "no renewal succeeded in time (hosts were unavailable, or this process was paused)");
     left_ms = error ? left_ms : areg_call_lease_left_ms(keeping);
+    const enum areg_error keep_error = error ? AREG_OK : keeping->error;
     areg_call_cancel(holder->client, keeping);
+    /* Renewals are still being retried when the command is stopped. The release then shows why they fail. */
+    const enum areg_error release_error = release(holder, left_ms);
+    if (was_stopped && keep_error)
+        code = fail_lost(holder->call, keep_error, keeping->detail);
+    else if (was_stopped)
+        code = fail_lost(holder->call, release_error, areg_detail(holder->client));
+    else if (release_error)
+        call_say(holder->call, "the key may stay until it expires: %s",
+                 cli_why(release_error, areg_detail(holder->client), why));
     areg_call_free(keeping);
-    release(holder, left_ms);
     return code;
 }
 

@@ -84,8 +84,8 @@ static pid_t start_command(const struct call *call, const sigset_t *mask, struct
     const pid_t guard = getpid();
     const pid_t pid = fork();
     if (pid > 0) {
-        setsid(); /* The command stays in the owner's job and terminal. Killing or stopping that job misses the guard.
-                   */
+        /* The command stays in the owner's job. A signal to that job must not kill or stop the guard. */
+        setsid();
         return pid;
     }
     char text[AREG_TAG_TEXT_BYTES];
