@@ -496,15 +496,13 @@ AREG_API enum areg_error areg_wait_change(struct areg_client *client, const void
 /*
  * The calls of this section and the next are blocking calls built on compare-and-set. They share these rules:
  *
- * Pools      The pool must not be a plain one. Otherwise they return AREG_EINVAL, and areg_detail() names the command
- *            that changes the pool.
- * Content    A register without a value is a counter at 0, a free lock, an empty queue or an empty log. A register with
- *            content of another kind gives AREG_EINVAL, and stays as it is.
- * Conflicts  If another writer was faster, they pause for a random time and try again. The timeout covers all tries;
- *            AREG_EUNAVAIL if it ends first. `base` in struct areg_op_options must be NULL.
- * Errors     Those of areg_get() and areg_put(); AREG_ENOTFOUND and AREG_ESTALE only where stated.
- * Results    Zeroed after an error, unless stated otherwise. Pointers to numbers and tags may be NULL.
- * Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
+ * Pools      The pool must be transactional. In a plain one they return AREG_EINVAL, and areg_detail() names the
+ * command that changes the pool. Content    A register without a value is a counter at 0, a free lock, an empty queue
+ * or an empty log. A register with content of another kind gives AREG_EINVAL, and stays as it is. Conflicts  If another
+ * writer was faster, they pause for a random time and try again. The timeout covers all tries; AREG_EUNAVAIL if it ends
+ * first. `base` in struct areg_op_options must be NULL. Errors     Those of areg_get() and areg_put(); AREG_ENOTFOUND
+ * and AREG_ESTALE only where stated. Results    Zeroed after an error, unless stated otherwise. Pointers to numbers and
+ * tags may be NULL. Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
  */
 
 /**
@@ -537,6 +535,7 @@ typedef enum areg_change areg_update_fn(const void *data, size_t data_bytes, str
  *
  * Outcome   The change is applied at most once: the call never tries again after AREG_EMAYBE.
  * Cost      One get and one conditional write for each try.
+ * TTL       The write removes the key's TTL. To give the key a new one, use AREG_CALL_UPDATE with `ttl_ms`.
  */
 AREG_API enum areg_error areg_update(struct areg_client *client, const void *key, size_t key_bytes,
                                      const struct areg_op_options *options, areg_update_fn *change, void *arg,
@@ -545,6 +544,8 @@ AREG_API enum areg_error areg_update(struct areg_client *client, const void *key
 /**
  * Add `delta` to a counter, and give the new `sum`; a delta of 0 only reads. The counter is stored as decimal text,
  * such as "-42". AREG_EINVAL if the sum does not fit into 64 bits.
+ *
+ * The write removes the key's TTL. For a counter that expires, use AREG_CALL_INCREMENT with `ttl_ms`.
  */
 AREG_API enum areg_error areg_increment(struct areg_client *client, const void *key, size_t key_bytes, int64_t delta,
                                         const struct areg_op_options *options, int64_t *sum) AREG_MUST_USE;
@@ -857,8 +858,8 @@ enum areg_call_kind {
     AREG_CALL_STAT = 4,          /* -> data_bytes, tag, ttl_ms */
     AREG_CALL_LIST = 5,          /* key: the prefix; data: list the keys after this one; count_max -> keys */
     AREG_CALL_CREATE = 6,        /* data, ttl_ms -> tag */
-    AREG_CALL_UPDATE = 7,        /* -> tag. For each try, it pauses with the register's data, or with NULL */
-    AREG_CALL_INCREMENT = 8,     /* delta -> sum */
+    AREG_CALL_UPDATE = 7,        /* ttl_ms -> tag. For each try, it pauses with the register's data, or NULL */
+    AREG_CALL_INCREMENT = 8,     /* delta, ttl_ms -> sum */
     AREG_CALL_FENCED_GET = 9,    /* token -> data */
     AREG_CALL_FENCED_PUT = 10,   /* token, data */
     AREG_CALL_LOCK_ACQUIRE = 11, /* lease_ms, wait_ms -> token */
@@ -1117,8 +1118,9 @@ struct areg_import_options {
  *
  * Returns  AREG_ECORRUPT: the file is cut or damaged; its intact records were imported. AREG_EVERSION: it is of a later
  *          format. AREG_ESTALE: it is out of order, and nothing was written. AREG_EINVAL: the cluster lacks a pool. If
- *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_EINVAL (no pool, or a TTL in a
- * pool without expiry) or AREG_EACCES. The errors of areg_put(), with AREG_EUNAVAIL in place of AREG_EMAYBE.
+ *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_EINVAL (no pool, or a TTL in
+ *          a pool without expiry) or AREG_EACCES. The errors of areg_put(), with AREG_EUNAVAIL in place of
+ *          AREG_EMAYBE.
  */
 AREG_API enum areg_error areg_import(struct areg_client *client, const char *path,
                                      const struct areg_import_options *options,

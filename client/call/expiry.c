@@ -1,7 +1,7 @@
 /*
- * Leases on keys that expire (docs/use/expiry.md, "Leases"). The hosts end such a lease by deleting its key, so no edit
- * looks at a clock. Only the tag identifies the holder: two candidates may offer the same value, so a candidate whose
- * create has an unknown outcome never adopts the key. It waits for the key to expire, like all others.
+ * Leases on keys that expire (docs/use/expiry.md, "Leases"). The hosts end such a lease by deleting its key, so this
+ * file needs no clock. Two candidates may offer the same value, so only the tag identifies the holder. After a create
+ * with an unknown outcome, the candidate does not know its tag: it waits for the key to expire, like all others.
  */
 #include "client/call/inside.h"
 
@@ -14,11 +14,11 @@ bool expiry_has_lease(const struct machine *machine)
     return machine->request.kind >= AREG_CALL_LEASE_ACQUIRE && machine->request.kind <= AREG_CALL_LEASE_RELEASE;
 }
 
-const char *expiry_fault_of(const struct areg_call_request *request)
+const char *expiry_check_request(const struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
-    if (request->ttl_ms > 0 && kind != AREG_CALL_PUT && kind != AREG_CALL_CREATE)
-        return "only a put and a create take ttl_ms; a lease takes lease_ms";
+    if (request->ttl_ms > 0 && kind != AREG_CALL_PUT && (kind < AREG_CALL_CREATE || kind > AREG_CALL_INCREMENT))
+        return "only a put, a create, an update and an increment take ttl_ms; a lease takes lease_ms";
     if (request->ttl_ms > TTL_MS_MAX || request->ttl_ms == AREG_FOREVER)
         return "a TTL must be between 1 ms and 100 years; to keep a key for ever, write it without a TTL";
     if (kind < AREG_CALL_LEASE_ACQUIRE || kind > AREG_CALL_LEASE_RELEASE)

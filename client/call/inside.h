@@ -59,10 +59,10 @@ void watcher_fini(struct machine *machine);
 
 /* ---------------------------------------------------------------- waiting.c */
 
-/** Sleep until the next look at a key that had `tag`. After `left_ms`, time alone may have changed the outcome. */
+/** Sleep until the key may no longer have `tag`, or until a lease or a delay ends after `left_ms`. */
 void machine_wait_change(struct machine *machine, struct slice key, struct tag tag, uint32_t left_ms,
                          machine_then_fn *then);
-/** Whether the error is an outage through which the call goes on waiting. */
+/** Whether the error is an outage, and the call shall retry because it may still wait. */
 bool machine_outlasts(const struct machine *machine, enum areg_error error);
 void wait_change_begin(struct machine *machine);
 
@@ -112,10 +112,10 @@ void lease_give_back(struct machine *machine);
 
 /* ---------------------------------------------------------------- expiry.c */
 
-/** Whether the call is on the lease of a key that expires. */
+/** Whether the call is one of AREG_CALL_LEASE_*. Locks and jobs store their leases in the value instead. */
 bool expiry_has_lease(const struct machine *machine);
-/** What is wrong with the request's TTL or such a lease; NULL: nothing. */
-const char *expiry_fault_of(const struct areg_call_request *request);
+/** Check the request's TTL, and the fields of a call on a key's lease. Returns an error message, or NULL. */
+const char *expiry_check_request(const struct areg_call_request *request);
 enum areg_error edit_expiring(struct edit *edit) MUST_USE;
 
 /* ---------------------------------------------------------------- lock.c, queue.c, logs.c, listing.c */

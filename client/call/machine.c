@@ -309,7 +309,7 @@ static const char *fault_of(const struct areg_call_request *request)
         return "a job can be delayed by up to 49 days";
     if (kind == AREG_CALL_LOG_APPEND && request->tag != 0 && !request->after)
         return "the option `tag` needs `after`; to tag a record, set its `tags`";
-    return expiry_fault_of(request);
+    return expiry_check_request(request);
 }
 
 static void begin(struct machine *machine)

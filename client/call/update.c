@@ -111,10 +111,11 @@ static void after_write(struct machine *machine, const struct machine_outcome *o
 /* The write of a call that waits lasts through an outage, since the engine can find out its outcome afterwards. */
 static void write_next(struct machine *machine, enum client_op_kind kind)
 {
+    const uint64_t ttl_ms = expiry_has_lease(machine) ? machine->next_ttl_ms : machine->request.ttl_ms;
     const struct client_op op = {.kind = kind,
                                  .key = machine->key,
                                  .value = machine->next,
-                                 .ttl_ms = machine->next_ttl_ms,
+                                 .ttl_ms = kind == CLIENT_PUT ? ttl_ms : 0,
                                  .is_renewal = machine->next_ttl_ms > 0 && lease_action_of(machine) == LEASE_RENEW,
                                  .is_conditional = true,
                                  .expected_tag = machine->read_tag,

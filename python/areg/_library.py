@@ -49,6 +49,8 @@ class Tag(NamedTuple):
             tag = int(found[1]), int(found[2], 16)
         if isinstance(tag, str) and (found := re.fullmatch(r"\[\s*([0-9]{1,20}),\s*([0-9]{1,20})\s*\]", tag)):
             tag = int(found[1]), int(found[2])
+        if isinstance(tag, (Value, Size)):
+            raise InvalidArgument(f"give the field .tag of this {type(tag).__name__}")
         if not isinstance(tag, (tuple, list)) or len(tag) != 2:
             raise InvalidArgument(f'a tag looks like "12.9f3a", not {tag!r}')
         return cls(integer("a tag's number", tag[0]), integer("a tag's number", tag[1]))
@@ -356,6 +358,8 @@ def milliseconds(timeout: float | None, what: str = "a timeout") -> int:
     """Convert seconds to the library's milliseconds; None selects the default."""
     if timeout is None:
         return 0
+    if not hasattr(timeout, "__float__"):
+        raise TypeError(f"{what} is a number of seconds, not {timeout!r}")
     if not timeout > 0:
         raise ValueError(f"{what} must be above 0 seconds")
     return max(round(min(timeout * 1000, FOREVER)), 1)
@@ -365,8 +369,10 @@ def ttl_milliseconds(ttl: float | None) -> int:
     """Rounded up, since a key lives at least its TTL. The library refuses one that is too long."""
     if ttl is None:
         return 0
+    if not hasattr(ttl, "__float__"):
+        raise TypeError(f"ttl is a number of seconds, not {ttl!r}")
     if not ttl > 0:
-        raise ValueError("a TTL must be above 0 seconds")
+        raise InvalidArgument("a TTL must be above 0 seconds; to keep a key for ever, write it without a TTL")
     return math.ceil(min(ttl * 1000, 2**63))
 
 

@@ -178,24 +178,34 @@ class _Update(_Asking[Optional[bytes]]):
 
 
 def update(
-    self: object, key: str | bytes, change: Callable[[bytes | None], Answer], *, timeout: float | None = None
+    self: object,
+    key: str | bytes,
+    change: Callable[[bytes | None], Answer],
+    *,
+    ttl: float | None = None,
+    timeout: float | None = None,
 ) -> Call[bytes | None]:
     """
     Replace the value by change(value) in one atomic step, and return the new value. None stands for no value.
 
     `change` returns bytes, areg.DELETE or areg.LEAVE; with AsyncClient it may be a coroutine function. It runs again
     after each conflict, and never after MaybeApplied. If it raises, nothing is written. `timeout` covers the whole
-    call, including `change`.
+    call, including `change`. The key expires `ttl` seconds after this write; without `ttl`, it loses its TTL.
     """
-    call = _Update(Kind.UPDATE, key, timeout, nothing)
+    call = _Update(Kind.UPDATE, key, timeout, nothing, ttl_ms=c.ttl_milliseconds(ttl))
     call.change = change
     return call
 
 
-def increment(self: object, key: str | bytes, delta: int = 1, *, timeout: float | None = None) -> Call[int]:
-    """Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads."""
+def increment(
+    self: object, key: str | bytes, delta: int = 1, *, ttl: float | None = None, timeout: float | None = None
+) -> Call[int]:
+    """
+    Add to a counter, which begins at 0, and return the sum. A delta of 0 only reads.
+    The counter expires `ttl` seconds after this write; without `ttl`, it loses its TTL.
+    """
     delta = c.integer("delta", delta, -(2**63), 2**63 - 1)
-    return Call(Kind.INCREMENT, key, timeout, lambda state: int(state.sum), delta=delta)
+    return Call(Kind.INCREMENT, key, timeout, lambda state: int(state.sum), delta=delta, ttl_ms=c.ttl_milliseconds(ttl))
 
 
 def fenced_get(self: Any, key: str | bytes, *, token: int | None, timeout: float | None = None) -> Call[bytes | None]:

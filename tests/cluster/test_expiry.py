@@ -106,15 +106,30 @@ class Keys(unittest.TestCase):
             client.delete("renewed")
             self.assertRaises(areg.Stale, client.renew, "renewed", tag, ttl=60)
 
+    def test_an_update_and_an_increment_set_a_ttl_or_remove_it(self):
+        self.assertEqual(self.client.increment("rate", ttl=600), 1)
+        self.assertEqual(self.client.increment("rate", 0), 1)
+        self.assertTrue(500 < self.client.ttl("rate") <= 600)
+        self.client.increment("rate")
+        self.assertIsNone(self.client.ttl("rate"))
+        self.client.update("rate", lambda old: old + b"0", ttl=100 * 86400)
+        self.assertGreater(self.client.ttl("rate"), 99 * 86400)
+        self.assertIsNone(self.client.update("rate", lambda _: areg.DELETE, ttl=60))
+        self.client.increment("rate", ttl=0.1)
+        harness.wait_until(lambda: "rate" not in self.client, 30, "the counter expires")
+
     def test_the_functions_of_the_c_library_keep_their_promises(self):
         harness.must(harness.run([build(cluster.dir, "expiry.c", "cc", "-std=gnu11")], cluster.seeds))
 
     def test_a_ttl_out_of_range_is_refused(self):
         for ttl in (0, -1, math.nan, math.inf, 1e10):
-            self.assertRaises((ValueError, areg.InvalidArgument), self.client.put, "bad", b"", ttl=ttl)
+            self.assertRaises(areg.InvalidArgument, self.client.put, "bad", b"", ttl=ttl)
+        self.assertRaisesRegex(TypeError, "number of seconds", self.client.put, "bad", b"", ttl="30")
+        self.assertRaisesRegex(TypeError, "number of seconds", self.client.lease("bad", b"", ttl="30").acquire)
         self.assertRaises(areg.InvalidArgument, self.client.lease("bad", b"", ttl=math.inf).acquire)
         self.client.put("long", b"", ttl=400 * 86400)
         self.assertGreater(self.client.ttl("long"), 399 * 86400)
+        self.assertRaisesRegex(ValueError, r"\.tag", self.client.renew, "long", self.client.stat("long"), ttl=1)
 
     def test_an_import_keeps_the_time_left_or_names_the_way_forward(self):
         full, later = cluster.dir / "full.areg", cluster.dir / "later.areg"
