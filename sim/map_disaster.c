@@ -49,7 +49,8 @@ static bool survives(struct sim *sim, uint32_t number, uint32_t host_index)
             voters_add(&survivors, i);
     if (!code_counts(config->config.code))
         return code_spare_count(config->config.code, survivors) >= 0;
-    bool is_readable = survivors.bits != 0;
+    /* Keys with a TTL are also in shards that have no other registers. */
+    bool is_readable = voters_count(survivors) >= (sim->expiry ? config->config.code.k : 1u);
     for (uint32_t i = 0; i < config->sequence->key_count && config->is_finalized; i++)
         is_readable = is_readable && can_decode(sim, number, config->sequence->keys[i], survivors);
     return is_readable;
