@@ -246,9 +246,9 @@ echo
 heading
 
 event "5 hosts start: repl:5"
-AREG_SEEDS=$("$bin/areg-lab" up -q -n 5 --code repl:5 --shards "$shard_count")
+AREG_SEEDS=$("$bin/areg-lab" up -q -n 5 --code repl:5 --transactional --shards "$shard_count")
 export AREG_SEEDS
-note "on 127.0.0.1, data synced to disk"
+note "on 127.0.0.1, data synced to disk; a transactional pool: with locks, TTLs and leases"
 
 event "write 8 MiB and read them back"
 head -c 8M /dev/urandom >"$demo/large"
