@@ -9,8 +9,8 @@ enum step {
     STEP_EXCUSE,      /* tell them not to wait for the others */
     STEP_LOOK,        /* for the end of the sequence */
     STEP_LOOK_BEYOND, /* the goal is to look or to link, and something is pending: is it finalized by now? */
-    STEP_SCAN,        /* for the largest version of a tombstone */
     STEP_GREET,
+    STEP_SCAN, /* for the largest version of a tombstone */
     STEP_JOIN,
     STEP_PREPARE,
     STEP_ACCEPT,

@@ -12,7 +12,7 @@
  * A rescue has a ROLL_CALL and an EXCUSE before LOOK, and again after it has installed another admin's change
  * (docs/internals/protocol.md, "Rescue"). If that one has lost its quorum, it goes on with GREET, JOIN and TRANSFER.
  * A founding goes from LOOK to PREPARE, and ends after ACCEPT (docs/internals/map.md, "Founding").
- * A change that only compacts has a SCAN for each page of keys before GREET.
+ * A change that only compacts has a SCAN for each page of keys before JOIN.
  * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
  */
 #include "client/engine/reconfiguration.h"
@@ -27,7 +27,7 @@
 #include <string.h>
 
 typedef void step_fn(struct client *client, struct operation *operation, uint64_t now_ns);
-static step_fn after_look, join, after_join, propose, install_accepted, after_empty_vote;
+static step_fn after_look, after_greet, after_join, propose, install_accepted, after_empty_vote;
 static step_fn after_roll_call, read_next, after_pending_roll_call, scan, greet;
 static step_fn after_install, transfer, after_transfer, finalize_current, finalize_target, finish;
 
@@ -45,8 +45,8 @@ static const struct {
     [STEP_EXCUSE] = {ASK_ROLL_CALL, CURRENT, read_next, RECONFIGURE_LOOKING},
     [STEP_LOOK] = {ASK_READ_CONFIG, CURRENT, after_look, RECONFIGURE_LOOKING},
     [STEP_LOOK_BEYOND] = {ASK_READ_CONFIG, TARGET, after_look, RECONFIGURE_LOOKING},
-    [STEP_SCAN] = {ASK_LIST_KEYS, CURRENT, scan, RECONFIGURE_LOOKING},
-    [STEP_GREET] = {ASK_GREET, TARGET, join, RECONFIGURE_GREETING},
+    [STEP_GREET] = {ASK_GREET, TARGET, after_greet, RECONFIGURE_GREETING},
+    [STEP_SCAN] = {ASK_LIST_KEYS, CURRENT, scan, RECONFIGURE_GREETING},
     [STEP_JOIN] = {ASK_JOIN, TARGET, after_join, RECONFIGURE_JOINING},
     [STEP_PREPARE] = {ASK_PREPARE, CURRENT, propose, RECONFIGURE_PROPOSING},
     [STEP_ACCEPT] = {ASK_ACCEPT, CURRENT, install_accepted, RECONFIGURE_PROPOSING},
@@ -270,16 +270,20 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
     begin(client, operation, STEP_GREET, now_ns);
 }
 
+/* When the floor can be chosen, ask all new members to record their membership. */
 static void scan(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    if (floor_needs_scan(operation->reconfiguration))
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    if (floor_needs_scan(reconfiguration)) {
         begin(client, operation, STEP_SCAN, now_ns);
-    else
-        greet(client, operation, now_ns);
+        return;
+    }
+    view_set(&reconfiguration->target, make_target(client, operation, reconfiguration->question.incarnations));
+    view_set(&reconfiguration->own, view_ref(reconfiguration->target));
+    begin_with_target(client, operation, STEP_JOIN, now_ns);
 }
 
-/* Ask all new members to record their membership. */
-static void join(struct client *client, struct operation *operation, uint64_t now_ns)
+static void after_greet(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     /* Only an admin rebuilds a host. */
@@ -293,9 +297,7 @@ static void join(struct client *client, struct operation *operation, uint64_t no
         reconfigure_end(client, operation, AREG_EINVAL);
         return;
     }
-    view_set(&reconfiguration->target, make_target(client, operation, reconfiguration->question.incarnations));
-    view_set(&reconfiguration->own, view_ref(reconfiguration->target));
-    begin_with_target(client, operation, STEP_JOIN, now_ns);
+    scan(client, operation, now_ns);
 }
 
 /* ---------------------------------------------------------------- consensus */
@@ -605,7 +607,7 @@ static void after_look(struct client *client, struct operation *operation, uint6
     else if (reconfiguration->goal == RECONFIGURE_FINISH || reconfiguration->goal == RECONFIGURE_FOUND)
         prepare(client, operation, now_ns);
     else if (config_id_equal(current->id, reconfiguration->expected))
-        scan(client, operation, now_ns);
+        greet(client, operation, now_ns);
     else
         reconfigure_end_stale(client, operation);
 }
