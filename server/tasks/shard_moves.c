@@ -40,7 +40,8 @@ struct shard_work {
     enum shard_state state;
     bool is_running;
     bool goes_first;
-    bool is_stuck; /* its transfer stands still */
+    bool is_stuck;   /* its transfer stands still */
+    bool only_waits; /* its run has moved everything, and may not finalize yet */
     uint8_t failure_count;
     uint64_t again_ns;
     char failure[192];    /* why the last attempt has failed; "": it has not */
@@ -321,7 +322,7 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
     while (run->id != 0)
         run++;
     *run = (struct shard_run){id, work->shard, goal, is_change, .serial = map->serial, .check_ns = now_ns + STILL_NS};
-    wake_at(moves, run->check_ns);
+    wake_at(moves, is_change && wanted.is_transactional ? now_ns + RETRY_NS : run->check_ns);
     moves->run_counts[is_change]++;
     work->is_running = true;
     if (goal != RECONFIGURE_LOOK)
@@ -394,9 +395,15 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
 static void watch_run(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_run *run)
 {
     struct reconfigure_progress progress;
-    if ((run->is_outdated || now_ns >= run->check_ns) && client_reconfigure_progress(client, run->id, &progress)) {
+    struct shard_work *work = shard_table_find(&moves->shards, run->shard);
+    if (!client_reconfigure_progress(client, run->id, &progress))
+        return;
+    if (work && run->is_change && work->pool->is_transactional) {
+        work->only_waits = progress.parts_moved == UINT32_MAX;
+        wake_at(moves, moves->map->is_paused ? UINT64_MAX : now_ns + RETRY_NS); /* No event tells of that. */
+    }
+    if (run->is_outdated || now_ns >= run->check_ns) {
         const uint64_t sum = progress.parts_moved + progress.register_count + progress.bytes;
-        struct shard_work *work = shard_table_find(&moves->shards, run->shard);
         if (work && !run->is_outdated)
             work->is_stuck =
                 sum == run->progress && moves->map->bytes_per_s == 0; /* With a limit, shards take turns. */
@@ -426,7 +433,7 @@ static unsigned take_stock(struct shard_moves *moves)
             work->goes_first = work->state != SHARD_UNSWEPT && !is_retried;
         moves->status.left_count += work->state != SHARD_DONE;
         moves->status.moving_count += is_moving(work);
-        if (is_moving(work))
+        if (is_moving(work) && !(work->is_running && work->only_waits))
             add_load(moves, work);
     }
     return states;
