@@ -3,6 +3,7 @@
 #include "core/map_pools.h"
 #include "core/switch_command.h"
 #include "reconfig/cli/map_history.h"
+#include "reconfig/cli/tombstones.h"
 #include "reconfig/plan/map_change.h"
 
 #include <string.h>
@@ -14,7 +15,7 @@ static enum exit_code check_kinds(const struct admin *admin, const struct shards
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         const struct config *config = &shard->current;
         if (!change->compacts || change->is_transactional || !shard->is_selected || !shard->has_current ||
-            shard->shard == MAP_SHARD || config->is_transactional)
+            shard->shard == MAP_SHARD || config->is_transactional || shard_is_switching(shard))
             continue;
         return call_fail(
             admin->call, EXIT_CODE_REFUSED,

@@ -2,6 +2,7 @@
 
 #include "client/engine/moved.h"
 #include "client/lib/moved.h"
+#include "core/compaction.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/verdict.h"
@@ -206,7 +207,8 @@ enum exit_code moves_finish_pending(struct admin *admin, const struct change *ch
     struct runs runs;
     enum exit_code code = runs_init(&runs, admin, shards->count);
     for (struct shard *shard = shards->at; shard < shards->at + shards->count && !code; shard++)
-        if (change->move_count > 0 && shard->is_selected && shard->has_current && shard->has_pending)
+        if (shard->is_selected && shard->has_current && shard->has_pending &&
+            (change->move_count > 0 || config_is_compaction(&shard->pending)))
             runs_add(&runs, shard, NULL);
     if (runs.count > 0)
         code = admin->call->flags.json ? run_silently(&runs) : watch_runs(shards, &runs, NULL, 0);

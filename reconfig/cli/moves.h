@@ -12,7 +12,7 @@ bool moves_apply(const struct admin *admin, struct config *config);
 /** Add the problems of the addresses in the plans. `list` is the hosts' allow-list, or NULL. */
 void moves_check(const struct admin *admin, const struct shards *shards, const struct proposal *proposal,
                  const struct allow_list *list, struct problems *problems);
-/** If the change names new addresses, complete the pending changes of the selected shards: resume would lack them. */
+/** Complete the hosts' compactions in the selected shards. With new addresses, which resume would lack, any change. */
 enum exit_code moves_finish_pending(struct admin *admin, const struct change *change, struct shards *shards) MUST_USE;
 /** After a change with new addresses has ended with `code`, print the admin's next steps. */
 void moves_advise(const struct admin *admin, const struct change *change, enum exit_code code);

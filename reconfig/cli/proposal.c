@@ -1,6 +1,7 @@
 #include "reconfig/cli/proposal.h"
 
 #include "core/address.h"
+#include "core/compaction.h"
 #include "core/minmax.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
@@ -35,7 +36,8 @@ enum exit_code shards_check_settled(const struct admin *admin, const struct shar
 {
     enum exit_code code = EXIT_CODE_OK;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count && !code; shard++)
-        code = shard->is_selected ? shard_check_settled(admin, shard) : EXIT_CODE_OK;
+        if (shard->is_selected && (shard->error || !shard->has_pending || !config_is_compaction(&shard->pending)))
+            code = shard_check_settled(admin, shard);
     return code;
 }
 
@@ -572,6 +574,8 @@ static void estimate(const struct shards *shards, const struct host_asked *hosts
         proposal->register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
         plan->value_bytes = mean_bytes < AREG_VALUE_BYTES_MAX ? (uint64_t)mean_bytes : AREG_VALUE_BYTES_MAX;
         plan->holder_bytes = shard_share(shard, hosts, host_count, FIGURE_USED_BYTES);
+        if (plan->wanted.is_transactional)
+            plan->holder_bytes -= tombstones_bytes(shard, hosts, host_count);
     }
 }
 

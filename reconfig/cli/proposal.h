@@ -42,7 +42,7 @@ void proposal_fini(struct proposal *proposal);
 
 /** Fail unless the shard's configuration is known, and no change of it is pending. */
 enum exit_code shard_check_settled(const struct admin *admin, const struct shard *shard) MUST_USE;
-/** The same for the selected shards. */
+/** The same for the selected shards, but a host's compaction does not count. */
 enum exit_code shards_check_settled(const struct admin *admin, const struct shards *shards) MUST_USE;
 
 /** Record the author, the reason and the time in all new configurations. */

@@ -16,6 +16,12 @@ struct pile {
     uint64_t count;   /* each key once */
 };
 
+bool shard_is_switching(const struct shard *shard)
+{
+    return !shard->current.is_transactional &&
+           (shard->pool->is_transactional || (shard->has_pending && shard->pending.is_transactional));
+}
+
 static bool is_short(const struct host_asked *host)
 {
     return host_is_nearly_full(host) || host_says(host, FIGURE_IS_FULL, "true");
@@ -36,6 +42,15 @@ bool view_has_tombstone_pile(const struct cluster_view *view)
     return false;
 }
 
+double tombstones_bytes(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
+{
+    const double register_count = shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
+    const double record_bytes = shard_share(shard, hosts, host_count, FIGURE_USED_BYTES) -
+                                shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES);
+    const double tombstone_count = shard_share(shard, hosts, host_count, FIGURE_TOMBSTONE_COUNT);
+    return register_count > 0 && record_bytes > 0 ? record_bytes * tombstone_count / register_count : 0;
+}
+
 /* A compaction copies the records of the values. It may exceed the quota, and use half of the disk's reserve. */
 bool tombstones_can_drop(const struct proposal *proposal, const struct host_asked *host, double *needed_bytes,
                          uint64_t *room_bytes)
@@ -43,9 +58,11 @@ bool tombstones_can_drop(const struct proposal *proposal, const struct host_aske
     uint64_t register_count;
     uint64_t tombstone_count;
     uint64_t disk_bytes;
-    for (unsigned i = 0; i < proposal->plan_count; i++)
-        if (!plan_is_compaction(&proposal->plans[i]))
+    for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
+        const int position = config_member_index(&plan->wanted, &host->id);
+        if (position >= 0 && !(plan->wanted.is_transactional && voters_has(plan->keeping, (unsigned)position)))
             return false;
+    }
     if (!host_number(host, FIGURE_REGISTER_COUNT, &register_count) ||
         !host_number(host, FIGURE_TOMBSTONE_COUNT, &tombstone_count) ||
         !host_number(host, FIGURE_DISK_FREE_BYTES, &disk_bytes) || register_count == 0)
@@ -92,23 +109,42 @@ static struct pile pile_of(const struct cluster_view *view, const struct shard *
     return pile;
 }
 
-static void print_pool(FILE *to, const struct shard *first, struct pile pile)
+/* A change needs all members. NULL: they serve. */
+static const struct host_asked *missing_member(const struct cluster_view *view, const struct shard *first)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (findings_of_host(view, host).state == MEMBER_UP)
+            continue;
+        for (const struct shard *shard = first; shard < first + first->pool->shard_count; shard++)
+            if (shard->has_current && config_member_index(&shard->current, &host->id) >= 0)
+                return host;
+    }
+    return NULL;
+}
+
+static void print_pool(FILE *to, const struct cluster_view *view, const struct map *map, const struct shard *first,
+                       struct pile pile)
 {
     const struct config *config = &first->current;
     const char *name = first->pool->name;
+    const struct host_asked *missing = missing_member(view, first);
+    const bool is_kept = !config->is_transactional || missing || map->is_paused;
     char command[SWITCH_COMMAND_BYTES];
     fprintf(to, "%spool %s has %" PRIu64 " tombstone%s of deleted keys; ",
-            pile.is_pressing && !config->is_transactional ? "warning: " : "", name, pile.count,
-            pile.count == 1 ? "" : "s");
-    if (config->is_transactional) {
-        fprintf(to, "hosts drop them when they pile up and all members serve, or run: areg-reconfig pool compact %s\n",
-                name);
-        return;
-    }
-    fprintf(to, "only a transactional pool drops them: %s\n", switch_command_print(name, config->code, command));
+            pile.is_pressing && is_kept ? "warning: " : "", name, pile.count, pile.count == 1 ? "" : "s");
+    if (!is_kept)
+        fprintf(to, "hosts drop them when they pile up, or run: areg-reconfig pool compact %s\n", name);
+    else if (shard_is_switching(first))
+        fputs("the pending switch drops them; to complete it, run: areg-reconfig resume\n", to);
+    else if (!config->is_transactional)
+        fprintf(to, "only a transactional pool drops them: %s\n", switch_command_print(name, config->code, command));
+    else if (missing)
+        fprintf(to, "hosts cannot drop them while %s does not serve: bring it back, or replace it\n", missing->id.text);
+    else
+        fputs("hosts do not drop them while rebalancing is paused; to go on, run: areg-reconfig resume\n", to);
 }
 
-void tombstones_print(FILE *to, const struct cluster_view *view, bool is_verbose)
+void tombstones_print(FILE *to, const struct cluster_view *view, const struct map *map, bool is_verbose)
 {
     const struct shards *shards = &view->shards;
     for (const struct shard *first = shards->at; first < shards->at + shards->count;
@@ -117,7 +153,7 @@ void tombstones_print(FILE *to, const struct cluster_view *view, bool is_verbose
             continue;
         const struct pile pile = pile_of(view, first);
         if (pile.is_pressing || pile.count >= (is_verbose ? 1 : SHOWN_COUNT_MIN))
-            print_pool(to, first, pile);
+            print_pool(to, view, map, first, pile);
     }
 }
 

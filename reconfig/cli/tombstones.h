@@ -10,12 +10,15 @@
 bool host_has_tombstone_pile(const struct host_asked *host);
 /** The same for any host. */
 bool view_has_tombstone_pile(const struct cluster_view *view);
-/** Whether the proposal only compacts, and the host has room for that. If it only compacts, both figures are corrected.
- */
+/** Whether the shard is on its way to a transactional configuration. */
+bool shard_is_switching(const struct shard *shard);
+/** An estimate of what the shard's tombstones take on each member. */
+double tombstones_bytes(const struct shard *shard, const struct host_asked *hosts, unsigned host_count);
+/** Whether the host only compacts in this proposal, and has room for that. If it does, both figures are corrected. */
 bool tombstones_can_drop(const struct proposal *proposal, const struct host_asked *host, double *needed_bytes,
                          uint64_t *room_bytes);
 /** A line for each pool with many tombstones; with `is_verbose`, with any. */
-void tombstones_print(FILE *to, const struct cluster_view *view, bool is_verbose);
+void tombstones_print(FILE *to, const struct cluster_view *view, const struct map *map, bool is_verbose);
 /** The count of the pool that begins with this shard, or null if no member reports it. */
 void tombstones_print_json(FILE *to, const struct cluster_view *view, const struct shard *first);
 

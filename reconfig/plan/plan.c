@@ -51,11 +51,6 @@ bool plan_is_switch(const struct plan *plan)
            (plan->wanted.is_transactional && !plan->base.is_transactional);
 }
 
-bool plan_is_compaction(const struct plan *plan)
-{
-    return plan->wanted.is_transactional && code_equal(plan->wanted.code, plan->base.code) && !plan->receiving.bits;
-}
-
 bool plan_moves(const struct plan *plan, unsigned position)
 {
     const struct member *member = &plan->wanted.members[position];

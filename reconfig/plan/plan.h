@@ -35,8 +35,6 @@ bool plan_of_map(struct plan *plan, const struct map *before, const struct map *
 
 /** Whether the plan switches a plain pool to a decided one. */
 bool plan_is_switch(const struct plan *plan);
-/** Whether it drops tombstones, and all members keep their fragments. Full hosts take part in such a change. */
-bool plan_is_compaction(const struct plan *plan);
 
 /** Whether the member at this position in `wanted` is in `base`, with another address. */
 bool plan_moves(const struct plan *plan, unsigned position);

@@ -1,5 +1,6 @@
 #include "server/daemon/troubles.h"
 
+#include "core/compaction.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -44,12 +45,14 @@ void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct st
     const uint64_t refused_bytes = fragment_bytes > 0 ? fragment_bytes : 1;
     /* If the fragment seems to fit, then the file system has refused it. */
     const enum store_limit limit = stats.free_bytes >= refused_bytes ? STORE_LIMIT_DISK : stats.limit;
+    const char *advice = tombstones_weigh(stats.tombstone_count, stats.used_bytes)
+                             ? "Drop tombstones (see areg-reconfig status)"
+                             : "Delete values";
     atomic_store(&troubles->refused_bytes, refused_bytes);
     log_write(troubles->log, LOG_WARN,
               "no room for a fragment of %" PRIu64
-              " bytes: %s, with %s in use. This host refuses such writes; reads and deletes go on. Delete values, "
-              "or %s",
-              fragment_bytes, CAUSES[limit], units_print_bytes(stats.used_bytes, used), REMEDIES[limit]);
+              " bytes: %s, with %s in use. This host refuses such writes; reads and deletes go on. %s, or %s",
+              fragment_bytes, CAUSES[limit], units_print_bytes(stats.used_bytes, used), advice, REMEDIES[limit]);
 }
 
 void troubles_watch_room(struct troubles *troubles, struct store *store)

@@ -246,7 +246,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
     rebalancing_print(stdout, view);
     putchar('\n');
     findings_print_warnings(stdout, admin->inquiry->cluster, view);
-    tombstones_print(stdout, view, admin->call->flags.verbose);
+    tombstones_print(stdout, view, admin->inquiry->map, admin->call->flags.verbose);
     capacity_print_warning(stdout, view);
     print_older_hosts(view);
     print_late_expiry(view);
