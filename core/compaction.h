@@ -26,4 +26,10 @@ static inline bool tombstones_weigh(uint64_t tombstone_count, uint64_t used_byte
     return tombstone_count > used_bytes / 20 / TOMBSTONE_BYTES;
 }
 
+/** Whether they do so on a host that is 80 % full. It then compacts at once. */
+static inline bool tombstones_press(uint64_t tombstone_count, uint64_t used_bytes, uint64_t free_bytes)
+{
+    return used_bytes / 4 >= free_bytes && tombstones_weigh(tombstone_count, used_bytes);
+}
+
 #endif

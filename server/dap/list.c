@@ -5,6 +5,7 @@
 #include "codec/checksum.h"
 #include "codec/codec.h"
 #include "core/ablation.h"
+#include "core/compaction.h"
 #include "core/floor.h"
 #include "core/lineage.h"
 #include "server/dap/claim.h"
@@ -151,6 +152,18 @@ static bool is_compacting(const struct seat *seat)
            config_member_index(&parent, &seat->config->members[seat->member_index].id) >= 0;
 }
 
+bool list_expects_compaction(const struct seat *seat)
+{
+    struct store_stats stats;
+    return seat->config->is_transactional && store_stats_get(seat->txn, &stats) == AREG_OK &&
+           tombstones_press(stats.tombstone_count, stats.used_bytes, stats.free_bytes);
+}
+
+static bool has_open_claim(const struct stored_register *held)
+{
+    return tag_compare(held->promised, list_newest(held)) > 0;
+}
+
 enum store_room list_room_for_version(const struct seat *seat, struct slice key, const struct stored_register *held,
                                       struct tag version, uint64_t fragment_bytes)
 {
@@ -165,6 +178,10 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
     if (tag_compare(version, tag_max(has_former ? list_newest(&former) : TAG_ZERO, config_floor(seat->config))) <= 0)
         return is_compacting(seat) && store_has_room_to_compact(seat->txn, fragment_bytes) ? STORE_ROOM_TO_REPLACE
                                                                                            : room;
+    /* A write that was admitted must not wait for a whole compaction, which would make its outcome unknown. */
+    if ((has_open_claim(held) || (has_former && has_open_claim(&former))) && list_expects_compaction(seat) &&
+        store_has_room_to_compact(seat->txn, fragment_bytes))
+        return STORE_ROOM_TO_REPLACE;
     if (!has_former)
         return room;
     return store_room_for(seat->txn, &former, fragment_bytes) == STORE_ROOM_TO_REPLACE ? STORE_ROOM_TO_REPLACE : room;

@@ -88,6 +88,8 @@ struct replica {
     uint64_t tick_ns; /* of the last tick */
     struct recovery_scan recovery;
     struct deletion_scan deletion;
+    uint64_t held_since_ns; /* the first claim that found no room since retired registers were deleted; 0: none */
+    uint64_t held_last_ns;  /* the last one */
     bool worker_has_news;
     bool worker_gets_news;            /* becomes `worker_has_news` when the open transaction commits */
     struct config_snapshot *snapshot; /* the last one that replica_snapshot() has made */
@@ -151,6 +153,8 @@ void running_time_settle(struct running_time *time, bool is_committed);
 
 /* upkeep.c */
 
+/** Whether a claim that finds no room should be asked again, because a compaction is about to make some. */
+bool upkeep_holds_claim(struct replica *replica, const struct seat *seat, uint64_t now_ns);
 /** Queue a confirmed tag of this register, so that older entries are dropped after the grace time. */
 void upkeep_plan_sweep(struct replica *replica, const struct membership *membership, struct slice key,
                        struct tag confirmed, uint64_t now_ns);

@@ -315,11 +315,13 @@ static enum areg_error put_data(struct replica *replica, const struct membership
 }
 
 static enum areg_error claim(struct replica *replica, const struct membership *membership, struct store_txn *txn,
-                             const struct request *request, struct reply *reply)
+                             uint64_t now_ns, const struct request *request, struct reply *reply)
 {
     struct seat seat = seat_of(membership, txn);
     seat.may_exceed_quota |= request->may_exceed_quota;
     const enum areg_error error = claim_promise(&seat, request, reply);
+    if (reply->status == REPLY_FULL && upkeep_holds_claim(replica, &seat, now_ns))
+        reply->status = REPLY_BUSY;
     replica->counters->uncommitted.full += reply->status == REPLY_FULL;
     replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;
     if (error != AREG_OK || reply->status != REPLY_OK)
@@ -404,7 +406,7 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
         error = refuse_if_corrupt(put_data(replica, membership, txn, now_ns, request, reply), reply);
         break;
     case MESSAGE_CLAIM:
-        error = refuse_if_corrupt(claim(replica, membership, txn, request, reply), reply);
+        error = refuse_if_corrupt(claim(replica, membership, txn, now_ns, request, reply), reply);
         break;
     case MESSAGE_ADOPT:
         error = refuse_if_corrupt(adopt(replica, membership, txn, now_ns, request, reply), reply);

@@ -6,6 +6,7 @@
 #include "core/minmax.h"
 #include "core/plant.h"
 #include "server/dap/history.h"
+#include "server/dap/list.h"
 #include "server/replica/engine.h"
 #include "server/replica/keep.h"
 
@@ -22,6 +23,9 @@ enum { REMOVE_PER_TICK = 64 };
 enum { DELETE_PER_S = 25000, DELETE_PER_TICK_MIN = 64, DELETE_PER_TICK_MAX = 512 };
 #define DELETE_NS (UINT64_C(1000000000) / DELETE_PER_S)
 #define MISSED_REPEAT_NS UINT64_C(1000000000)
+/* A compaction gets so long to free space. If it does not, puts fail at once, until none has come for a while. */
+#define HOLD_NS UINT64_C(8000000000)
+#define HOLD_AGAIN_NS UINT64_C(60000000000)
 
 /* ---------------------------------------------------------------- planning */
 
@@ -45,6 +49,16 @@ void upkeep_plan_sweep(struct replica *replica, const struct membership *members
         begin_recovery(&replica->recovery);
     else
         replica->recovery.is_wanted_again = true;
+}
+
+bool upkeep_holds_claim(struct replica *replica, const struct seat *seat, uint64_t now_ns)
+{
+    if (!list_expects_compaction(seat))
+        return false;
+    if (replica->held_since_ns == 0 || now_ns >= replica->held_last_ns + HOLD_AGAIN_NS)
+        replica->held_since_ns = now_ns;
+    replica->held_last_ns = now_ns;
+    return now_ns < replica->held_since_ns + HOLD_NS;
 }
 
 void upkeep_count_trims(struct replica *replica, const struct answer_effect *effect)
@@ -235,6 +249,8 @@ static enum areg_error delete_some(struct replica *replica, struct store_txn *tx
             return error;
         deletion.entry_count++;
     }
+    if (deletion.deleted_count > 0)
+        replica->held_since_ns = 0;
     replica->counters->uncommitted.registers_deleted += deletion.deleted_count;
     scan->due_ns = now_ns + DELETE_PER_TICK_MIN * DELETE_NS;
     return AREG_OK;

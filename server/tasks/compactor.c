@@ -6,6 +6,7 @@
 #include "client/map/job.h"
 #include "core/compaction.h"
 #include "core/error.h"
+#include "server/store/record.h"
 #include "server/tasks/task.h"
 
 #include <inttypes.h>
@@ -14,18 +15,19 @@
 #define SECOND_NS UINT64_C(1000000000)
 /* A look reads one record. A host without a transactional shard never looks. */
 #define LOOK_NS (2 * SECOND_NS)
-#define LOOK_SOON_NS (SECOND_NS / 5) /* while a host that is half full gets further tombstones */
+#define LOOK_SOON_NS (SECOND_NS / 5) /* while tombstones press, or their number changes */
 #define REST_NS (3600 * SECOND_NS)   /* between two compactions of a shard, unless the host is short of space */
 #define TURN_NS (2 * SECOND_NS)      /* for each earlier member */
+#define TURN_FULL_NS (SECOND_NS / 4) /* the same while puts wait for room */
 #define TAKEOVER_NS (10 * SECOND_NS) /* the same for a compaction that is pending */
+#define RECOUNT_NS (60 * SECOND_NS)  /* while the attempts fail */
 #define PATIENCE_NS (5 * SECOND_NS)
 #define RETRY_NS SECOND_NS
 
 enum {
-    RETRY_DOUBLINGS_MAX = 6,
-    RUN_COUNT_MAX = 8,
-    SHORT_PERCENT = 80,      /* from here on, a host is short of space */
-    SHORT_COUNT_MIN = 16,    /* tombstones of a shard that are then worth a change, */
+    RETRY_DOUBLINGS_MAX = 2, /* A member that is down costs an attempt only its greetings. */
+    RUN_COUNT_MAX = 16,
+    SHORT_COUNT_MIN = 16,    /* tombstones of a shard that are worth a change on a host that is short of space, */
     SHORT_VALUES_FACTOR = 4, /* unless it has so many values for each */
     STEP_REGISTER_COUNT = 2048,
 };
@@ -61,6 +63,7 @@ struct compactor {
     /* The store does not count the values of a shard, so they are counted here, in steps. */
     struct watched *counting; /* NULL: none */
     struct watched *chosen;   /* for the next step(); NULL: none */
+    uint64_t copy_bytes;      /* of the second records of the counted values */
     unsigned step_count;
     size_t after_bytes;
     uint8_t after[AREG_KEY_BYTES_MAX];
@@ -141,9 +144,13 @@ static uint64_t value_count_max(const struct compactor *self, const struct watch
 static bool count_register(struct slice key, const struct stored_register *found, void *arg)
 {
     struct compactor *self = arg;
-    const bool is_value =
-        found && found->entry_count > 0 && !(found->entries[found->entry_count - 1].entry.flags & ENTRY_TOMBSTONE);
-    self->counting->value_count += is_value;
+    const struct stored_entry *newest =
+        found && found->entry_count > 0 ? &found->entries[found->entry_count - 1] : NULL;
+    if (newest && !(newest->entry.flags & ENTRY_TOMBSTONE)) {
+        self->counting->value_count++;
+        self->copy_bytes += TOMBSTONE_BYTES + key.bytes; /* A larger fragment is shared. */
+        self->copy_bytes += newest->fragment_bytes <= FRAGMENT_INLINE_BYTES_MAX ? newest->fragment_bytes : 0;
+    }
     self->after_bytes = key.bytes;
     memcpy(self->after, key.at, key.bytes);
     return ++self->step_count < STEP_REGISTER_COUNT;
@@ -162,8 +169,14 @@ static void count_values(struct compactor *self, struct store_txn *txn, uint64_t
         return;
     shard->counted_ns = now_ns;
     self->counting = NULL;
-    if (shard->value_count < value_count_max(self, shard))
+    /* Without room, the change would stay pending, and hold up the admin's. */
+    if (shard->value_count < value_count_max(self, shard) &&
+        (self->copy_bytes == 0 || store_has_room_to_compact(txn, self->copy_bytes))) {
         self->chosen = shard;
+    } else {
+        shard->again_ns = now_ns + RETRY_NS;
+        shard->failure_count = 0;
+    }
 }
 
 /* Whether a compaction is decided. Its proposer may have died. */
@@ -187,10 +200,17 @@ static bool has_pile(const struct compactor *self, const struct watched *shard, 
            now_ns >= shard->counted_ns + (self->is_short ? TAKEOVER_NS : REST_NS);
 }
 
-/* Take up the shard with the most tombstones among those for which it is this member's turn. */
-static void choose(struct compactor *self, struct store_txn *txn, uint64_t now_ns)
+/* Shards that keep failing must not use up the runs. */
+static bool goes_before(const struct watched *a, const struct watched *b)
+{
+    return a->again_ns != b->again_ns ? a->again_ns < b->again_ns : a->tombstone_count > b->tombstone_count;
+}
+
+/* Take up one of the shards for which it is this member's turn. */
+static void choose(struct compactor *self, struct store_txn *txn, const struct store_stats *stats, uint64_t now_ns)
 {
     struct watched *worst = NULL;
+    bool is_busy = self->run_count > 0;
     for (uint32_t i = 0; i < self->shards.count; i++) {
         struct watched *shard = watched_at(self, i);
         if (!shard->entry || shard->run_id != 0 ||
@@ -198,23 +218,30 @@ static void choose(struct compactor *self, struct store_txn *txn, uint64_t now_n
             continue;
         shard->seen_ns = shard->seen_ns ? shard->seen_ns : now_ns;
         const bool must_finish = is_under_way(shard, txn);
+        is_busy |= must_finish;
         const unsigned rank = shard->entry->member_index;
         if (!must_finish && !has_pile(self, shard, now_ns)) {
             shard->due_ns = 0;
             continue;
         }
         shard->due_ns = shard->due_ns ? shard->due_ns : now_ns;
-        if (now_ns < u64_max(shard->again_ns, shard->due_ns + rank * (must_finish ? TAKEOVER_NS : TURN_NS)))
+        const uint64_t turn_ns = must_finish ? TAKEOVER_NS : stats->is_full ? TURN_FULL_NS : TURN_NS;
+        if (now_ns < u64_max(shard->again_ns, shard->due_ns + rank * turn_ns))
             continue;
         if (must_finish)
             self->chosen = shard;
-        else if (!worst || shard->tombstone_count > worst->tombstone_count)
+        else if (!worst || goes_before(shard, worst))
             worst = shard;
     }
-    if (!worst || self->chosen)
+    /* Several changes could share the room so that none of them ends. */
+    if (!worst || self->chosen || (is_busy && !store_has_room_to_compact(txn, stats->index_bytes)))
         return;
+    if (worst->failure_count > 0 && now_ns < worst->counted_ns + RECOUNT_NS) {
+        self->chosen = worst;
+        return;
+    }
     self->counting = worst;
-    self->after_bytes = worst->value_count = 0;
+    self->after_bytes = self->copy_bytes = worst->value_count = 0;
 }
 
 static void look(struct task *task, const struct task_turn *turn, struct store_txn *txn)
@@ -226,18 +253,16 @@ static void look(struct task *task, const struct task_turn *turn, struct store_t
     task_wake_at(task, turn->now_ns + LOOK_NS);
     if (store_stats_get(txn, &stats) != AREG_OK)
         return;
-    const bool is_filling = stats.used_bytes >= stats.free_bytes && stats.tombstone_count != self->tombstone_count;
+    const bool is_filling = stats.tombstone_count != self->tombstone_count;
     self->tombstone_count = stats.tombstone_count;
     self->wall_s = turn->wall_s;
-    self->is_short =
-        self->is_eager || (stats.used_bytes >= (stats.used_bytes + stats.free_bytes) / 100 * SHORT_PERCENT &&
-                           tombstones_weigh(stats.tombstone_count, stats.used_bytes));
-    if (!self->counting && self->run_count < (stats.is_full ? 1 : RUN_COUNT_MAX) &&
+    self->is_short = self->is_eager || tombstones_press(stats.tombstone_count, stats.used_bytes, stats.free_bytes);
+    if (!self->counting && self->run_count < RUN_COUNT_MAX &&
         (self->is_short || self->has_pending || stats.tombstone_count >= TOMBSTONE_COUNT_MANY))
-        choose(self, txn, turn->now_ns);
+        choose(self, txn, &stats, turn->now_ns);
     if (self->counting || self->chosen)
         task_wake_at(task, turn->now_ns + SECOND_NS / 100);
-    else if (is_filling)
+    else if (is_filling || (self->is_short && !self->is_eager))
         task_wake_at(task, turn->now_ns + LOOK_SOON_NS);
     if (self->counting)
         count_values(self, txn, turn->now_ns);

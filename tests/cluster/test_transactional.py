@@ -12,6 +12,7 @@ from typing import Any
 
 import harness
 from harness import must
+from test_admin import Newcomer
 from test_backup import areg
 
 IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
@@ -19,6 +20,7 @@ USAGE, NOT_FOUND, REFUSED = 2, 3, 9
 SWITCH = "areg-reconfig pool set default --transactional"
 BATCH_COUNT = 100
 TOMBSTONE_BYTES = 300
+QUOTA_BYTES = 8 << 20 if IS_SLOW else 1 << 19
 
 
 def status(cluster: Any) -> Any:
@@ -59,7 +61,7 @@ class Case(unittest.TestCase):
         stack = self.enterContext(contextlib.ExitStack())
         addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in ("s1", "s2", "s3")}
         flags = ["--quota", str(quota_bytes), "--sync", "none"]
-        harness.start_genesis(stack, cluster, addresses, *flags, code="repl:3", **options)
+        cluster.daemons = harness.start_genesis(stack, cluster, addresses, *flags, code="repl:3", **options)
         return cluster
 
     def client(self, cluster: Any, **options: Any) -> Any:
@@ -138,7 +140,7 @@ class Tombstones(Case):
     def test_a_full_plain_pool_gets_its_space_back_by_the_command_that_status_names(self) -> None:
         for has_map in (False, True):
             with self.subTest(has_map=has_map):
-                cluster = self.start_small("full-plain", 1 << 20)
+                cluster = self.start_small("full-plain", 1 << 19)
                 if has_map:
                     must(cluster.reconfig("pool", "create", "other", "--code", "repl:3", "--shards", 1))
                 client = self.client(cluster)
@@ -152,27 +154,50 @@ class Tombstones(Case):
                 self.assertGreater(stores(cluster)[0]["kept_tombstone_count"], 1000)
                 self.assert_fails(cluster.reconfig("pool", "compact", "default"), REFUSED, SWITCH)
                 must(cluster.reconfig(*SWITCH.split()[1:]))
-                harness.wait_until(lambda: all(store["used_bytes"] < 1 << 19 for store in stores(cluster)), 30, "space")
+                harness.wait_until(lambda: all(store["used_bytes"] < 1 << 18 for store in stores(cluster)), 30, "space")
                 come_and_go(client, 1000)
                 self.assertEqual(client["kept"], b"value")
 
-    def test_keys_come_and_go_under_a_small_quota_and_tokens_rise(self) -> None:
-        """With AREG_TEST_SLOW, the quota holds a tenth of the tombstones. Otherwise it holds most of them."""
-        quota_bytes, batch_count = (60_000 * TOMBSTONE_BYTES, 6000) if IS_SLOW else (2 << 20, 90)
-        cluster = self.start_small("churn", quota_bytes, transactional=True)
-        client = self.client(cluster)
-        tokens = []
-        due = time.monotonic()
-        for batch in range(batch_count):
-            # A compaction takes about two seconds, so the load must not fill the last fifth faster.
-            if IS_SLOW or max(store["used_bytes"] for store in stores(cluster)) > 0.77 * quota_bytes:
-                time.sleep(max(0, due - time.monotonic()))
-            due = max(due, time.monotonic() - 1) + 0.1 if IS_SLOW else time.monotonic() + 0.6
-            come_and_go(client, batch)
+    def churn(self, cluster: Any, quota_bytes: int, **options: Any) -> None:
+        """At full speed. With AREG_TEST_SLOW, for ten minutes and at least ten quotas of tombstones; else for two."""
+        client = self.client(cluster, **options)
+        batch_count = (10 if IS_SLOW else 2) * quota_bytes // TOMBSTONE_BYTES // BATCH_COUNT
+        end = time.monotonic() + (600 if IS_SLOW else 0)
+        tokens: list[int] = []
+        while len(tokens) < batch_count or time.monotonic() < end:
+            come_and_go(client, len(tokens))
             with client.lock("lock") as lock:
                 tokens.append(lock.token)
         self.assertTrue(all(earlier < later for earlier, later in itertools.pairwise(tokens)))
+        if IS_SLOW:
+            print(f"{len(tokens) * BATCH_COUNT} keys came and went under a quota of {quota_bytes} bytes")
+
+    def test_keys_come_and_go_under_a_small_quota_and_tokens_rise(self) -> None:
+        cluster = self.start_small("churn", QUOTA_BYTES, transactional=True)
+        self.churn(cluster, QUOTA_BYTES)
         self.assertGreater(cluster.shard()["config"]["index"], 0)
+
+    def test_keys_come_and_go_in_a_pool_of_many_shards(self) -> None:
+        cluster = self.start_small("churn-shards", QUOTA_BYTES)
+        must(cluster.reconfig("pool", "create", "carts", "--code", "repl:3", "--shards", 64 if IS_SLOW else 8))
+        self.churn(cluster, QUOTA_BYTES, pool="carts")
+
+    def test_a_dead_member_is_named_and_can_be_replaced_despite_the_tombstones(self) -> None:
+        cluster = self.start_small("member-down", 1 << 19, transactional=True)
+        client = self.client(cluster)
+        harness.wait_until(lambda: b"3 of 3 members up" in cluster.reconfig("status").stdout, 30, "all members")
+        cluster.daemons["s1"].kill()
+        for batch in range(15):
+            come_and_go(client, batch)
+        self.assertIn(b"cannot drop them while s1 does not serve", cluster.reconfig("status").stdout)
+        if IS_SLOW:  # Hosts let puts wait for 8 s first.
+            with self.assertRaisesRegex(areg.Error, "is full"):
+                for batch in range(15, 1000):
+                    come_and_go(client, batch)
+        cluster.ids = ["s2", "s3"]
+        successor = self.enterContext(Newcomer(cluster, "s4", "--quota", str(1 << 18)))
+        must(cluster.reconfig("apply", "replace", "s1", successor.word))
+        come_and_go(client, 1000)
 
     def test_hosts_drop_a_pile_without_rebuilding_a_member_and_undo_passes_over_that(self) -> None:
         cluster = self.start("pile", transactional=True)
