@@ -180,6 +180,7 @@ static void check_jobs(struct sim *sim, const struct sim_call *call, struct hold
     for (size_t i = 0; i < result->count; i++)
         counts[check_job(sim, call, result->jobs[i].id,
                          slice_borrow(result->jobs[i].data, result->jobs[i].data_bytes))]++;
+    sim->report->decided.long_queue_runs |= leases->part_bytes > 0;
     holder->has_pages |= result->state != AREG_CALL_ENDED;
     const bool is_whole = result->state == AREG_CALL_ENDED && (call->is_final || !holder->has_pages);
     for (uint32_t i = 0; i < leases->job_count; i++) {

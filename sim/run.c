@@ -295,7 +295,7 @@ static void run_without_faults(struct sim *sim)
     finish_configurations(sim);
     repairs_await(sim);
     watching_await(sim, 0);
-    watching_fini(sim);
+    watching_end(sim);
     expiry_check_pools(sim);
     if (sim_has_map(sim))
         pools_use_all(sim);
@@ -326,6 +326,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
         sim_check_history(sim);
     if (sim->options.history)
         sim_print_history(sim);
+    report->decided.timed_runs = report->decided.timed.ok > 0;
     report->trace_digest = sim->digest;
     report->virtual_ns = sim->now_ns - SECOND;
     sim_destroy(sim);

@@ -3,6 +3,7 @@
  * "What is checked"). No engine is consulted. A configuration is a successor once a host has committed it as one,
  * decided once a quorum has accepted it, and finalized once a host has recorded that.
  */
+#include "core/compaction.h"
 #include "sim/inside.h"
 
 #include <stdlib.h>
@@ -223,6 +224,7 @@ static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
     if (config->config.index > config->sequence->base) /* After sequence_rewind(), disks are seen in any order. */
         config->sequence->base = config->config.index;
     sim->report->reconfigurations.finalized++;
+    sim->report->decided.compacted_runs |= strcmp(config->config.author, COMPACTION_AUTHOR) == 0;
     if (host->finalizer != PROCESS_NONE &&
         strcmp(reconfigurer_author(sim, host->finalizer, host->finalizer_life, author), config->config.author) != 0)
         sim->report->reconfigurations.taken_over++;

@@ -144,7 +144,7 @@ struct sim_options {
 
 enum { SIM_NAME_BYTES = 40, SIM_WHY_BYTES = 400 };
 
-/* A campaign adds up the next seven structs field by field, so they may contain only uint64_t counters. */
+/* A campaign adds up the following structs field by field, so they may contain only uint64_t counters. */
 struct sim_outcomes {
     uint64_t ok;
     uint64_t not_found;
@@ -176,10 +176,21 @@ struct sim_decided {
     struct sim_outcomes calls;
     uint64_t leases;           /* obtained or renewed */
     struct sim_outcomes timed; /* operations on keys with a TTL */
+    uint64_t timed_runs;
+    uint64_t long_queue_runs;
+    uint64_t compacted_runs; /* in which a host has compacted a shard by itself */
     struct sim_outcomes appends;
     uint64_t records_appended;
     uint64_t records_read;
     uint64_t trims;
+};
+
+/** Counts of runs with watchers. */
+struct sim_watch_counts {
+    uint64_t runs;
+    uint64_t changes;  /* PUT and DELETE events, each checked against W1 */
+    uint64_t outages;  /* UNAVAILABLE events */
+    uint64_t compared; /* keys whose last events were compared with a read (W2) */
 };
 
 /** Counts of runs with roles. */
@@ -259,6 +270,7 @@ struct sim_report {
     uint64_t rebuilt_count; /* fragments, by repairs */
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
+    struct sim_watch_counts watches;
     struct sim_role_counts roles;
     struct sim_copies copies;
     struct sim_disasters disasters;

@@ -20,6 +20,7 @@ void watching_begin(struct sim *sim, uint32_t client_index, const struct watchin
     CHECK(!sim->clients[client_index].watcher);
     sim->clients[client_index].watcher = calls_allocate(sizeof(struct sim_watcher));
     sim->clients[client_index].watcher->plan = *plan;
+    sim->report->watches.runs = 1;
 }
 
 /* It uses its own random numbers, so the other runs are the same as without watchers. */
@@ -89,6 +90,13 @@ void watching_stop(struct sim *sim, uint32_t client_index)
     watcher->is_running = false;
 }
 
+void watching_end(struct sim *sim)
+{
+    watching_fini(sim);
+    for (uint32_t i = 0; i < sim->options.client_count && sim->report->watches.runs > 0; i++)
+        process_drain(sim, i);
+}
+
 void watching_fini(struct sim *sim)
 {
     for (uint32_t i = 0; i < sim->options.client_count; i++) {
@@ -121,6 +129,7 @@ static void check_change(struct sim *sim, struct watcher_key *key, const char *n
     key->told_max = tag_is_floor(tag) ? key->told_max : tag;
     key->is_present = is_put;
     key->has_failed = false;
+    sim->report->watches.changes++;
 }
 
 static void check_current(struct sim *sim, const struct sim_watcher *watcher)
@@ -141,6 +150,7 @@ static void check_event(struct sim *sim, uint32_t client_index, const struct are
     trace_note(sim, "c%u sees event %d of \"%.*s\" " TAG_FORMAT, client_index + 1, (int)event->kind,
                (int)event->key_bytes, event->key ? (const char *)event->key : "", (unsigned long long)event->tag.z,
                (unsigned long long)event->tag.writer);
+    sim->report->watches.outages += event->kind == AREG_EVENT_UNAVAILABLE;
     if (!event->key) {
         if (event->kind == watcher->state)
             broken(sim, "W3", "a watch repeats its state");
@@ -310,6 +320,7 @@ static void await_key(struct sim *sim, uint32_t reader_index, uint32_t key_index
     for (unsigned round = 0; !sim->is_broken; round++) {
         const struct sim_op read = *sim_do(sim, reader_index, CLIENT_GET, key_index);
         const uint32_t behind = find_behind(sim, &read);
+        sim->report->watches.compared += behind == PROCESS_NONE;
         if (behind == PROCESS_NONE)
             return;
         const struct sim_watcher *watcher = sim->clients[behind].watcher;

@@ -79,6 +79,9 @@ static void print_decided(const struct sim_decided *counts, FILE *to)
         return;
     fprintf(to, "decided   pools %" PRIu64 " (%" PRIu64 " by a switch), operations %" PRIu64 "\n", counts->runs,
             counts->switches, counts->op_count);
+    if (counts->timed_runs + counts->compacted_runs + counts->long_queue_runs > 0)
+        fprintf(to, "runs      with TTLs %" PRIu64 ", with compactions %" PRIu64 ", with a long queue %" PRIu64 "\n",
+                counts->timed_runs, counts->compacted_runs, counts->long_queue_runs);
     print_outcomes("cas", &counts->conditional, to);
     if (counts->calls.ok > 0)
         print_outcomes("calls", &counts->calls, to);
@@ -91,6 +94,15 @@ static void print_decided(const struct sim_decided *counts, FILE *to)
     print_outcomes("appends", &counts->appends, to);
     fprintf(to, "records   appended %" PRIu64 ", read %" PRIu64 "; trims %" PRIu64 "\n", counts->records_appended,
             counts->records_read, counts->trims);
+}
+
+static void print_watches(const struct sim_watch_counts *counts, FILE *to)
+{
+    if (counts->runs > 0)
+        fprintf(to,
+                "watchers  runs %" PRIu64 "; changes delivered %" PRIu64 ", outages reported %" PRIu64
+                "; keys compared at rest %" PRIu64 "\n",
+                counts->runs, counts->changes, counts->outages, counts->compared);
 }
 
 static void print_roles(const struct sim_role_counts *counts, FILE *to)
@@ -146,6 +158,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_outcomes("writes", &report->writes, to);
     print_reconfigurations(&report->reconfigurations, to);
     print_decided(&report->decided, to);
+    print_watches(&report->watches, to);
     print_roles(&report->roles, to);
     print_maps(&report->maps, to);
     print_disasters(&report->disasters, to);
@@ -216,9 +229,19 @@ static void print_decided_json(const struct sim_decided *counts, FILE *to)
     print_outcomes_json("calls", &counts->calls, to);
     fprintf(to, ",\"leases\":%" PRIu64, counts->leases);
     print_outcomes_json("ttl", &counts->timed, to);
+    fprintf(to, ",\"ttl_runs\":%" PRIu64 ",\"compacted_runs\":%" PRIu64 ",\"long_queue_runs\":%" PRIu64,
+            counts->timed_runs, counts->compacted_runs, counts->long_queue_runs);
     print_outcomes_json("appends", &counts->appends, to);
     fprintf(to, ",\"records_appended\":%" PRIu64 ",\"records_read\":%" PRIu64 ",\"trims\":%" PRIu64 "}",
             counts->records_appended, counts->records_read, counts->trims);
+}
+
+static void print_watches_json(const struct sim_watch_counts *counts, FILE *to)
+{
+    fprintf(to,
+            ",\"watchers\":{\"runs\":%" PRIu64 ",\"changes\":%" PRIu64 ",\"outages\":%" PRIu64 ",\"compared\":%" PRIu64
+            "}",
+            counts->runs, counts->changes, counts->outages, counts->compared);
 }
 
 static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
@@ -263,6 +286,7 @@ static void print_counts_json(const struct sim_report *report, FILE *to)
     fprintf(to, "}");
     print_reconfigurations_json(&report->reconfigurations, to);
     print_decided_json(&report->decided, to);
+    print_watches_json(&report->watches, to);
     print_roles_json(&report->roles, to);
     print_disasters_json(&report->disasters, to);
     print_maps_json(&report->maps, to);
