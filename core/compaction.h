@@ -26,10 +26,14 @@ static inline bool tombstones_weigh(uint64_t tombstone_count, uint64_t used_byte
     return tombstone_count > used_bytes / 20 / TOMBSTONE_BYTES;
 }
 
-/** Whether they do so on a host that is 80 % full. It then compacts at once. */
+/**
+ * Whether they do so on a host that is short of space, and so compacts at once: it is 80 % full, or half full and
+ * without room for a largest value, which `status` calls full.
+ */
 static inline bool tombstones_press(uint64_t tombstone_count, uint64_t used_bytes, uint64_t free_bytes)
 {
-    return used_bytes / 4 >= free_bytes && tombstones_weigh(tombstone_count, used_bytes);
+    return free_bytes <= used_bytes / (free_bytes < AREG_VALUE_BYTES_MAX ? 1 : 4) &&
+           tombstones_weigh(tombstone_count, used_bytes);
 }
 
 #endif

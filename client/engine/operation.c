@@ -278,7 +278,7 @@ static void describe_search(const struct client *client, struct operation *opera
 }
 
 /* Write the error detail: "s2 tcp://...: no answer; s3 ...". */
-static void describe_missing(struct client *client, struct operation *operation)
+static void describe_missing(struct client *client, struct operation *operation, enum areg_error error)
 {
     char *text = operation->outcome.detail;
     const size_t room_bytes = sizeof operation->outcome.detail;
@@ -308,6 +308,8 @@ static void describe_missing(struct client *client, struct operation *operation)
         const enum reply_status status = is_full ? REPLY_FULL : ask->members[i].status;
         const struct member *member = &ask->config->members[i];
         const struct client_peer *peer = &client->peers[operation->view->peers[i]];
+        if (error == AREG_EFULL && status == REPLY_OK && peer->is_up)
+            continue; /* The operation has not waited for its answer. */
         const bool is_other = peer->is_up && peer_is_other(client, operation->view, i);
         used_bytes += (size_t)snprintf(text + used_bytes, room_bytes - used_bytes, "%s%s %s: %s%s",
                                        used_bytes ? "; " : "", member->id.text, member->address,
@@ -417,7 +419,7 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     if (error == AREG_ECORRUPT && operation->ask.config)
         describe_damaged(operation);
     else if (error != AREG_ECORRUPT && is_about_hosts(error) && outcome->detail[0] == 0)
-        describe_missing(client, operation);
+        describe_missing(client, operation, error);
     if (operation->ask.config)
         operation_close_ask(client, operation);
     change_state(operation, OP_ENDED);

@@ -1,6 +1,5 @@
 #include "reconfig/cli/tombstones.h"
 
-#include "client/health/balance.h"
 #include "client/health/findings.h"
 #include "core/compaction.h"
 #include "core/minmax.h"
@@ -22,16 +21,15 @@ bool shard_is_switching(const struct shard *shard)
            (shard->pool->is_transactional || (shard->has_pending && shard->pending.is_transactional));
 }
 
-static bool is_short(const struct host_asked *host)
+static bool presses(const struct host_asked *host, uint64_t count)
 {
-    return host_is_nearly_full(host) || host_says(host, FIGURE_IS_FULL, "true");
+    return host->facts.has_free_bytes && tombstones_press(count, host->facts.used_bytes, host->facts.free_bytes);
 }
 
 bool host_has_tombstone_pile(const struct host_asked *host)
 {
     uint64_t count;
-    return is_short(host) && host_number(host, FIGURE_TOMBSTONE_COUNT, &count) &&
-           tombstones_weigh(count, host->facts.used_bytes);
+    return host_number(host, FIGURE_TOMBSTONE_COUNT, &count) && presses(host, count);
 }
 
 bool view_has_tombstone_pile(const struct cluster_view *view)
@@ -100,8 +98,7 @@ static struct pile pile_of(const struct cluster_view *view, const struct shard *
         for (const struct shard *shard = first; shard < first + first->pool->shard_count; shard++)
             slot_count += shard->has_current && config_member_index(&shard->current, &host->id) >= 0;
         sum += (double)count;
-        pile.is_pressing |= is_short(host) ? tombstones_weigh(count, host->facts.used_bytes)
-                                           : count >= TOMBSTONE_COUNT_MANY && count > register_count / 2;
+        pile.is_pressing |= presses(host, count) || (count >= TOMBSTONE_COUNT_MANY && count > register_count / 2);
     }
     pile.is_known = slot_count > 0;
     const double count = pile.is_known ? sum * first->pool->shard_count / slot_count + 0.5 : 0;
@@ -144,15 +141,35 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct m
         fputs("hosts do not drop them while rebalancing is paused; to go on, run: areg-reconfig resume\n", to);
 }
 
+/* The pools' counts leave out retired configurations, which the host is deleting. */
+static bool is_freeing(const struct host_asked *host)
+{
+    struct json_field pools;
+    uint64_t all_count;
+    uint64_t count;
+    double sum = 0;
+    if (!host_has_tombstone_pile(host) || !host_number(host, FIGURE_TOMBSTONE_COUNT, &all_count) ||
+        !host_figure(host, FIGURE_POOL_TOMBSTONES, &pools) || pools.kind != JSON_NESTED)
+        return false;
+    struct json_reader reader = json_reader_on(pools.text, pools.text_bytes);
+    for (struct json_field field; json_next(&reader, &field);)
+        sum += json_get_count(&field, &count) ? (double)count : 0;
+    return 2 * sum < (double)all_count;
+}
+
 void tombstones_print(FILE *to, const struct cluster_view *view, const struct map *map, bool is_verbose)
 {
     const struct shards *shards = &view->shards;
+    const uint64_t shown_count_min = is_verbose || view_has_tombstone_pile(view) ? 1 : SHOWN_COUNT_MIN;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (is_freeing(host))
+            fprintf(to, "%s is freeing the space of dropped tombstones; no action is needed\n", host->id.text);
     for (const struct shard *first = shards->at; first < shards->at + shards->count;
          first += first->pool->shard_count) {
         if (!first->is_selected || !first->has_current || first->shard == MAP_SHARD)
             continue;
         const struct pile pile = pile_of(view, first);
-        if (pile.is_pressing || pile.count >= (is_verbose ? 1 : SHOWN_COUNT_MIN))
+        if (pile.is_pressing || pile.count >= shown_count_min)
             print_pool(to, view, map, first, pile);
     }
 }

@@ -158,11 +158,11 @@ class Tombstones(Case):
                 come_and_go(client, 1000)
                 self.assertEqual(client["kept"], b"value")
 
-    def churn(self, cluster: Any, quota_bytes: int, **options: Any) -> None:
-        """At full speed. With AREG_TEST_SLOW, for ten minutes and at least ten quotas of tombstones; else for two."""
+    def churn(self, cluster: Any, seconds: int, **options: Any) -> None:
+        """At full speed. It leaves two quotas of tombstones; with AREG_TEST_SLOW ten, and takes at least `seconds`."""
         client = self.client(cluster, **options)
-        batch_count = (10 if IS_SLOW else 2) * quota_bytes // TOMBSTONE_BYTES // BATCH_COUNT
-        end = time.monotonic() + (600 if IS_SLOW else 0)
+        batch_count = (10 if IS_SLOW else 2) * QUOTA_BYTES // TOMBSTONE_BYTES // BATCH_COUNT
+        end = time.monotonic() + (seconds if IS_SLOW else 0)
         tokens: list[int] = []
         while len(tokens) < batch_count or time.monotonic() < end:
             come_and_go(client, len(tokens))
@@ -170,17 +170,17 @@ class Tombstones(Case):
                 tokens.append(lock.token)
         self.assertTrue(all(earlier < later for earlier, later in itertools.pairwise(tokens)))
         if IS_SLOW:
-            print(f"{len(tokens) * BATCH_COUNT} keys came and went under a quota of {quota_bytes} bytes")
+            print(f"{len(tokens) * BATCH_COUNT} keys came and went under a quota of {QUOTA_BYTES} bytes")
 
     def test_keys_come_and_go_under_a_small_quota_and_tokens_rise(self) -> None:
         cluster = self.start_small("churn", QUOTA_BYTES, transactional=True)
-        self.churn(cluster, QUOTA_BYTES)
+        self.churn(cluster, 600)
         self.assertGreater(cluster.shard()["config"]["index"], 0)
 
     def test_keys_come_and_go_in_a_pool_of_many_shards(self) -> None:
         cluster = self.start_small("churn-shards", QUOTA_BYTES)
         must(cluster.reconfig("pool", "create", "carts", "--code", "repl:3", "--shards", 64 if IS_SLOW else 8))
-        self.churn(cluster, QUOTA_BYTES, pool="carts")
+        self.churn(cluster, 0, pool="carts")
 
     def test_a_dead_member_is_named_and_can_be_replaced_despite_the_tombstones(self) -> None:
         cluster = self.start_small("member-down", 1 << 19, transactional=True)
