@@ -35,6 +35,7 @@ struct holder {
     uint8_t listed[JOB_MAX]; /* how often it has shown each job */
     bool has_pages;
     uint64_t token_floor;
+    uint64_t found_token;   /* its own, in a value that it has read */
     uint64_t written_token; /* of the last lease that it may have written */
     bool is_stored;         /* that lease is in the last value that it has read or written */
 };
@@ -127,8 +128,12 @@ static void watch(struct sim *sim, const struct sim_call *call, enum client_op_k
     struct holder *holder = &((struct leases *)call->state)->holders[call->client_index];
     if (!slice_equal(call->machine.step.op.key, call->machine.key))
         return; /* a register of the backlog */
-    if (kind == CLIENT_PUT)
-        holder->written_token = call->machine.token;
+    /* After a lost race, the winner has the call's token, and a sweep of the backlog writes that lease again. */
+    const uint64_t token = call->machine.token;
+    if (kind == CLIENT_GET && stores_lease(value, token))
+        holder->found_token = token;
+    if (kind == CLIENT_PUT && token != holder->found_token)
+        holder->written_token = token;
     holder->is_stored = stores_lease(value, holder->written_token);
 }
 
@@ -300,7 +305,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     if (holder->life != life)
         *holder = (struct holder){.life = life};
     holder->token_floor = leases->token_max;
-    holder->written_token = holder->overtaken_ns = 0;
+    holder->found_token = holder->written_token = holder->overtaken_ns = 0;
     holder->is_stored = holder->has_pages = false;
     memset(holder->listed, 0, sizeof holder->listed);
     options->log = (struct log_sizes){leases->part_bytes, JOB_BYTES_MAX - 400};
