@@ -13,7 +13,7 @@ cases:
   beside     small operations of one thread while another thread puts or gets large values; also throttled
   slow       large puts over slow links, and small gets of the same process meanwhile
   python     small puts of the Python package with asyncio, beside the C library's; with --against, all kinds of call
-  decided    compare-and-set by 1 to 32 writers of one register, beside etcd; a decided pool beside a plain one
+  decided    compare-and-set by 1 to 32 writers of one register, beside etcd; a transactional pool beside a plain one
   sealed     sealed connections with each cipher library, beside open ones; only with the first mode of --sync
   scrub      puts while all hosts scrub, beside puts while none does; only with the first mode of --sync
 """

@@ -1,4 +1,4 @@
-"""Decided pools: writers that compete for one register, beside etcd's transactions; and costs beside a plain pool."""
+"""Transactional pools: writers that compete for one register, beside etcd; and costs beside a plain pool."""
 
 import argparse
 import contextlib
@@ -95,7 +95,7 @@ def measure_writers(options: argparse.Namespace) -> Iterator[Row]:
     with contextlib.ExitStack() as stack:
         commands = {}
         for i, code in enumerate(("repl:3", "rs:5,3")):
-            side = stack.enter_context(open_areg(options, f"writers-{i}", "--code", code, "--decided"))
+            side = stack.enter_context(open_areg(options, f"writers-{i}", "--code", code, "--transactional"))
             commands[code] = [f"{generators}/load_areg", "-x", f"seeds={side.seeds}"]
         if shutil.which("etcd"):
             port = stack.enter_context(open_etcd(os.path.join(options.dir, "etcd")))
@@ -116,7 +116,7 @@ def measure_writers(options: argparse.Namespace) -> Iterator[Row]:
             yield {"case": "decided", "writers": count, **runs}
 
 
-# ---------------------------------------------------------------- plain and decided pools
+# ---------------------------------------------------------------- plain and transactional pools
 
 
 def open_areg(options: argparse.Namespace, name: str, *pool: str) -> sides.Areg:
@@ -137,7 +137,7 @@ def measure_cost(side: sides.Areg, kind: str, flags: str) -> Figures:
 def measure_costs(options: argparse.Namespace) -> Iterator[Row]:
     key_count = 200 if options.quick else 5000
     with open_areg(options, "plain", "--code", "rs:5,3") as plain, \
-            open_areg(options, "decided", "--code", "rs:5,3", "--decided") as decided:
+            open_areg(options, "decided", "--code", "rs:5,3", "--transactional") as decided:
         pools = {"plain": plain, "decided": decided}
         for side in pools.values():
             measure_cost(side, "read", f"--mix c --clients 1 --depth 64 --keys {key_count} --ops 64")  # fills the keys
