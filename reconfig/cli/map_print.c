@@ -78,6 +78,12 @@ static void compare_hosts(struct list *list, const struct map_host *old, const s
         add(list, "gives %s the weight %" PRIu32 ", instead of %" PRIu32, id, new->weight, old->weight);
 }
 
+static bool is_compacted(const struct map_pool *before, const struct map_pool *after)
+{
+    return after->pool.is_transactional && before->shards && after->shards &&
+           after->shards[0].index_min > before->shards[0].index_min;
+}
+
 static void compare_pools(struct list *list, const struct map *before, const struct map *map,
                           const struct map_pool *new)
 {
@@ -102,8 +108,7 @@ static void compare_pools(struct list *list, const struct map *before, const str
     if (old->pool.is_decided != new->pool.is_decided || old->pool.is_transactional != new->pool.is_transactional)
         add(list, "switches pool %s to a %s pool, which cannot be undone", name,
             pool_kind_name(true, new->pool.is_transactional));
-    else if (new->pool.is_transactional &&
-             old->shards &&new->shards &&new->shards[0].index_min > old->shards[0].index_min)
+    else if (is_compacted(old, new))
         add(list, "drops the tombstones of pool %s", name);
     if (new->is_on_all && !old->is_on_all)
         add(list, "spreads pool %s over all hosts", name);
