@@ -1052,7 +1052,7 @@ enum areg_problem_kind {
     AREG_PROBLEM_SKIPPED = 3,    /* this register or log was not imported */
     AREG_PROBLEM_PLAIN_POOL = 4, /* this key of another kind of pool is now in a plain one; once for each pool */
     AREG_PROBLEM_FILE_KEPT = 5,  /* the replaced file was renamed: it may hold registers that this export lacks */
-    AREG_PROBLEM_POOL = 6,       /* export: this client may not read a pool; import: the cluster lacks a pool */
+    AREG_PROBLEM_POOL = 6,       /* export: a pool is forbidden; import: a pool is missing, or needs a compaction */
 };
 
 struct areg_problem {
