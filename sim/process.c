@@ -347,17 +347,28 @@ void process_open(struct sim *sim, uint32_t client_index, const char *const *see
     process_drain(sim, client_index);
 }
 
-/* Choose enough hosts of genesis that at least one of them is up. After the faults, those without a shard may be off.
- */
+/* The configurations of genesis have the numbers of their shards. */
+static bool is_founder(const struct sim *sim, uint32_t host_index)
+{
+    for (uint32_t shard = 0; shard < sim->cluster.shard_count; shard++)
+        if (sequence_member(sim->configs[shard], host_index) >= 0)
+            return true;
+    return false;
+}
+
+/* Choose enough hosts of genesis that at least one of them is up. One without a shard may go down for good. */
 static unsigned seeds_of_genesis(struct sim *sim, const char *seeds[SIM_HOST_MAX])
 {
-    const uint32_t first = (uint32_t)random_below(&sim->random, sim->options.host_count);
-    const bool needs_all =
-        sim->cluster.pool_count > 1 || (sim->nemesis.is_over && sim->options.host_count > sim->options.code.n);
-    const unsigned seed_count =
-        needs_all ? sim->options.host_count : sim->options.code.n - code_quorum(sim->options.code) + 1u;
-    for (unsigned i = 0; i < seed_count; i++)
-        seeds[i] = sim->hosts[(first + i) % sim->options.host_count].address;
+    const uint32_t host_count = sim->options.host_count;
+    const uint32_t first = (uint32_t)random_below(&sim->random, host_count);
+    unsigned wanted_count =
+        sim->cluster.pool_count > 1 ? host_count : sim->options.code.n - code_quorum(sim->options.code) + 1u;
+    unsigned seed_count = 0;
+    for (; wanted_count > 0 && seed_count < host_count; seed_count++) {
+        const uint32_t host_index = (first + seed_count) % host_count;
+        seeds[seed_count] = sim->hosts[host_index].address;
+        wanted_count -= is_founder(sim, host_index);
+    }
     return seed_count;
 }
 
