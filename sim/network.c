@@ -296,9 +296,7 @@ void network_send(struct sim *sim, struct packet *packet, const struct transit *
         drop(sim, transit);
         return;
     }
-    /* Two starting hosts that get no replies answer each greeting with a greeting. Duplicates would multiply these. */
-    const bool is_echoed = like->is_of_fence && link_of(sim, like->client_index, like->host_index)->cut[0] > 0;
-    if (draw_chance(sim, sim->weather.dup_permyriad) && !is_echoed) {
+    if (draw_chance(sim, sim->weather.dup_permyriad)) {
         sim->report->fault_counts[FAULT_DUP]++;
         launch(sim, transit_copy(transit));
     }

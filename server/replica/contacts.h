@@ -14,6 +14,7 @@ struct fence_contact {
     bool has_answered;     /* since this host's start */
     bool is_urgent;        /* its vote waits: greet it when its number is stored */
     bool has_urgent_run;   /* the same, once its reply has shown that number: see is_unproved() */
+    uint8_t claim_count;   /* its requests with an unproved run since its last reply, up to 2 */
     bool is_silent;        /* it has sent no reply since the last greeting */
     bool stores_numbers;   /* by its last reply: it serves, has `told_count`, and has stored `owed_count` */
     uint64_t first_op;     /* of the first greeting as a member; 0: none yet. Earlier ones had no numbers */

@@ -412,7 +412,9 @@ static bool is_unproved(struct fence *fence, const struct report_item *item, boo
     FOR_EACH_CONTACT (contact, fence->contacts) {
         if (item->number.count == 0 || !is_member_named(contact, &item->of.host))
             continue;
-        contact->is_due = true;
+        /* Further greetings wait for a reply. Two new runs that get none would otherwise ask each other without end. */
+        contact->is_due |= contact->fence.claim_count == 0;
+        contact->fence.claim_count += contact->fence.claim_count < 2;
         contact->fence.has_urgent_run |= is_urgent;
     }
     return true;
@@ -493,6 +495,8 @@ void fence_hear(struct fence *fence, uint64_t now_ns, struct contact *contact, c
     else
         take_report(fence, now_ns, reply->hello.numbers, contact, reply->fence == FENCE_WENT_BACK ? 0 : reply->op,
                     &head);
+    contact->is_due |= contact->fence.claim_count > 1;
+    contact->fence.claim_count = 0;
     contact->fence.is_silent = false;
     contact->fence.stores_numbers = reply->hello.numbers.bytes > 0 && reply->fence == FENCE_NONE &&
                                     !contact->fence.is_doubtful &&

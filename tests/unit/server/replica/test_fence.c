@@ -328,6 +328,22 @@ static void one_reply_is_enough_to_learn_a_third_run(void **state)
     assert_false(fence_awaits(&s1->heartbeat->contacts.at[0]));
 }
 
+static void a_host_asks_for_a_new_run_once_until_it_gets_a_reply(void **state)
+{
+    (void)state;
+    struct contact *contact;
+    restart(s1);
+    commit(s1, MESSAGE_PUT_DATA);
+    greet_as(s1, s2, ROLE_HOST);
+    const struct request question = greeting(s2, s1, &contact);
+    struct reply answer = hello_of(s1, &question);
+    greet_as(s1, s2, ROLE_HOST);
+    assert_false(contact->is_due);
+    fence_answer(s1->fence, now_ns, ROLE_HOST, &question, &answer);
+    fence_hear(s2->fence, now_ns, contact, &answer);
+    assert_true(contact->is_due); /* That reply may be older than the second greeting. */
+}
+
 static void a_fenced_host_does_not_ask_for_a_third_run(void **state)
 {
     (void)state;
@@ -522,6 +538,7 @@ int main(void)
         WITH_SITES(a_witness_keeps_its_number_when_it_hears_a_larger_one_of_another_run),
         WITH_SITES(a_witness_keeps_its_numbers_of_two_runs_when_it_hears_of_a_third),
         WITH_SITES(one_reply_is_enough_to_learn_a_third_run),
+        WITH_SITES(a_host_asks_for_a_new_run_once_until_it_gets_a_reply),
         WITH_SITES(a_fenced_host_does_not_ask_for_a_third_run),
         WITH_SITES(a_host_that_was_set_back_with_its_memory_is_fenced_after_more_commits),
         WITH_SITES(a_number_from_before_many_restarts_is_still_its_own),
