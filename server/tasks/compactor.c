@@ -36,13 +36,13 @@ struct watched {
     const struct config_entry *entry; /* in the snapshot; NULL: the host is no member any more */
     struct config_id id;
     bool is_compacted; /* its configuration is the result of this task */
-    bool is_pending;   /* the host has joined a compaction that is not finalized */
     uint8_t failure_count;
-    uint64_t seen_ns;  /* when the configuration was new */
-    uint64_t due_ns;   /* since when it needs a compaction; 0: it does not */
-    uint64_t again_ns; /* after a failure */
-    uint64_t run_id;   /* 0: none */
-    uint64_t time_s;   /* of the first attempt, so that later ones make the members join no further configuration */
+    uint32_t joined_index; /* of the latest compaction that the host has joined, and that is not finalized */
+    uint64_t seen_ns;      /* when the configuration was new */
+    uint64_t due_ns;       /* since when it needs a compaction; 0: it does not */
+    uint64_t again_ns;     /* after a failure */
+    uint64_t run_id;       /* 0: none */
+    uint64_t time_s;       /* of the first attempt, so that later ones make the members join no further configuration */
     uint64_t tombstone_count;
     uint64_t value_count; /* at least so many were there at the last count, */
     uint64_t counted_ns;  /* which was then */
@@ -81,6 +81,11 @@ static struct watched *watched_at(const struct compactor *self, uint32_t positio
     return self->shards.entries[position].slot;
 }
 
+static bool has_begun(const struct watched *shard)
+{
+    return shard->entry && shard->joined_index > shard->entry->index;
+}
+
 static void follow_entry(struct compactor *self, struct watched *shard, const struct config_entry *entry)
 {
     struct config config;
@@ -90,13 +95,14 @@ static void follow_entry(struct compactor *self, struct watched *shard, const st
     }
     config_entry_decode(entry, &config);
     if (!entry->is_final) {
-        shard->is_pending |= config_is_compaction(&config);
+        if (config_is_compaction(&config) && entry->index > shard->joined_index)
+            shard->joined_index = entry->index;
         return;
     }
     *shard = (struct watched){.entry = entry,
                               .id = entry->id,
                               .is_compacted = config_is_compaction(&config),
-                              .is_pending = shard->is_pending,
+                              .joined_index = shard->joined_index,
                               .run_id = shard->run_id};
     self->counting = self->counting == shard ? NULL : self->counting;
 }
@@ -115,7 +121,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     self->configs = config_snapshot_ref(input->configs);
     for (uint32_t i = 0; i < self->shards.count; i++) {
         watched_at(self, i)->entry = NULL;
-        watched_at(self, i)->is_pending = false;
+        watched_at(self, i)->joined_index = 0;
     }
     for (uint32_t i = 0; i < self->configs->joined_count; i++) {
         const struct config_entry *entry = &self->configs->joined[i];
@@ -125,7 +131,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     self->is_needed = self->has_pending = false;
     for (uint32_t i = 0; i < self->shards.count; i++) {
         self->is_needed |= watched_at(self, i)->entry != NULL;
-        self->has_pending |= watched_at(self, i)->is_pending;
+        self->has_pending |= has_begun(watched_at(self, i));
     }
     self->counting = self->counting && self->counting->entry ? self->counting : NULL;
     self->chosen = NULL;
@@ -179,12 +185,12 @@ static void count_values(struct compactor *self, struct store_txn *txn, uint64_t
     }
 }
 
-/* Whether a compaction is decided. Its proposer may have died. */
+/* Whether a compaction is installed. Its proposer may have died. */
 static bool is_under_way(const struct watched *shard, struct store_txn *txn)
 {
     struct link next;
     struct config config;
-    return shard->is_pending && store_link_get(txn, shard->entry->slot, &next) == AREG_OK &&
+    return has_begun(shard) && store_link_get(txn, shard->entry->slot, &next) == AREG_OK &&
            next.status == LINK_PENDING && config_decode(next.descriptor, &config) == AREG_OK &&
            config_is_compaction(&config);
 }
@@ -217,10 +223,14 @@ static void choose(struct compactor *self, struct store_txn *txn, const struct s
             store_tombstones_get(txn, shard->entry->slot, &shard->tombstone_count) != AREG_OK)
             continue;
         shard->seen_ns = shard->seen_ns ? shard->seen_ns : now_ns;
-        const bool must_finish = is_under_way(shard, txn);
-        is_busy |= must_finish;
-        const unsigned rank = shard->entry->member_index;
-        if (!must_finish && !has_pile(self, shard, now_ns)) {
+        const bool is_installed = is_under_way(shard, txn);
+        const bool is_piled = has_pile(self, shard, now_ns);
+        /* A quorum may have accepted a proposal that nobody has installed. Its proposer gets the first turn. */
+        const bool is_abandoned = !is_installed && !is_piled && has_begun(shard);
+        const bool must_finish = is_installed || is_abandoned;
+        const unsigned rank = shard->entry->member_index + is_abandoned;
+        is_busy |= is_installed;
+        if (!must_finish && !is_piled) {
             shard->due_ns = 0;
             continue;
         }
