@@ -15,7 +15,9 @@
  * far, because a restore may have taken back changes.
  */
 #define LEAP_Z (UINT64_C(1) << 36)
-/* For the marks of an import, and for plain pools, which have no tokens yet: tokens must stay exact in JSON. */
+/* So many tombstones beyond that are followed nevertheless, or they could fill the hosts. */
+enum { FAR_COUNT_MIN = 16 };
+/* For these, the marks of an import, and plain pools, which have no tokens yet: tokens must stay exact in JSON. */
 #define EXACT_Z_MAX (UINT64_C(1) << 52)
 
 /* A change that moves data is not held up. */
@@ -46,9 +48,16 @@ void floor_keep_scanned(struct operation *operation)
     struct bytes_reader reader = bytes_reader_on(merged.page.at, merged.page.bytes);
     struct listed_key listed;
     const uint64_t reach_z = ask->config->is_decided ? ask->config->floor_z + LEAP_Z : EXACT_Z_MAX;
-    while (key_page_get(&reader, &listed) == AREG_OK)
-        if (listed.is_tombstone && listed.tag.z < (journal_owns(listed.key) ? EXACT_Z_MAX : reach_z))
-            reconfiguration->tombstone_z = u64_max(reconfiguration->tombstone_z, listed.tag.z);
+    while (key_page_get(&reader, &listed) == AREG_OK) {
+        if (!listed.is_tombstone || listed.tag.z >= EXACT_Z_MAX)
+            continue;
+        const bool is_far = listed.tag.z >= reach_z && !journal_owns(listed.key);
+        uint64_t *largest_z = is_far ? &reconfiguration->far_z : &reconfiguration->tombstone_z;
+        *largest_z = u64_max(*largest_z, listed.tag.z);
+        reconfiguration->far_count += is_far;
+    }
+    if (reconfiguration->far_count >= FAR_COUNT_MIN)
+        reconfiguration->tombstone_z = u64_max(reconfiguration->tombstone_z, reconfiguration->far_z);
     slice_unref(&merged.page);
     slice_unref(&reconfiguration->scanned.after);
     reconfiguration->scanned.after = merged.more_after;

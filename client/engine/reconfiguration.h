@@ -47,7 +47,9 @@ struct reconfiguration {
 
     struct list_keys scanned; /* the next page; `after` is counted */
     bool is_scanned;
-    uint64_t tombstone_z; /* the largest that the scan has found */
+    uint64_t tombstone_z; /* the largest that the floor has to pass */
+    uint64_t far_z;       /* the largest of those far above the floor */
+    uint64_t far_count;
     uint64_t finalize_ns; /* the target is not finalized before this time */
 
     bool is_rescue;

@@ -44,8 +44,9 @@ struct watched {
     uint64_t run_id;       /* 0: none */
     uint64_t time_s;       /* of the first attempt, so that later ones make the members join no further configuration */
     uint64_t tombstone_count;
-    uint64_t value_count; /* at least so many were there at the last count, */
-    uint64_t counted_ns;  /* which was then */
+    uint64_t former_count; /* of tombstones, in the configuration before */
+    uint64_t value_count;  /* at least so many were there at the last count, */
+    uint64_t counted_ns;   /* which was then */
 };
 
 struct compactor {
@@ -103,7 +104,8 @@ static void follow_entry(struct compactor *self, struct watched *shard, const st
                               .id = entry->id,
                               .is_compacted = config_is_compaction(&config),
                               .joined_index = shard->joined_index,
-                              .run_id = shard->run_id};
+                              .run_id = shard->run_id,
+                              .former_count = shard->tombstone_count};
     self->counting = self->counting == shard ? NULL : self->counting;
 }
 
@@ -180,7 +182,7 @@ static void count_values(struct compactor *self, struct store_txn *txn, uint64_t
         (self->copy_bytes == 0 || store_has_room_to_compact(txn, self->copy_bytes))) {
         self->chosen = shard;
     } else {
-        shard->again_ns = now_ns + RETRY_NS;
+        shard->again_ns = now_ns + (shard->value_count < value_count_max(self, shard) ? TAKEOVER_NS : RETRY_NS);
         shard->failure_count = 0;
     }
 }
@@ -201,6 +203,9 @@ static bool has_pile(const struct compactor *self, const struct watched *shard, 
     const bool has_rested = !shard->is_compacted || now_ns >= shard->seen_ns + REST_NS;
     if (self->is_short ? shard->tombstone_count < (self->is_eager ? 1 : SHORT_COUNT_MIN)
                        : shard->tombstone_count < TOMBSTONE_COUNT_MANY || !has_rested)
+        return false;
+    if (shard->is_compacted && shard->tombstone_count == shard->former_count && !self->is_eager &&
+        now_ns < shard->seen_ns + TAKEOVER_NS) /* The last compaction has dropped none. */
         return false;
     return shard->value_count < value_count_max(self, shard) ||
            now_ns >= shard->counted_ns + (self->is_short ? TAKEOVER_NS : REST_NS);

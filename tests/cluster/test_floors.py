@@ -42,6 +42,16 @@ class Floors(Case):
         with client.lock("lock") as lock:
             self.assertGreater(lock.token, first)
 
+    def test_many_tombstones_far_above_the_floor_are_dropped(self) -> None:
+        cluster = self.start("far", transactional=True)
+        client = self.client(cluster)
+        for key in map(str, range(16)):
+            with contextlib.suppress(areg.Stale):
+                client.put(key, b"", base=areg.Tag(2**40, 1))
+            self.assertGreater(client.put(key, b"").z, 2**40)
+            del client[key]
+        self.compact(cluster, 16, 0)
+
     def test_a_chain_of_exports_and_its_imports_outlast_compactions(self) -> None:
         self.enterContext(warnings.catch_warnings(action="ignore"))
         source, target = self.start("source", transactional=True), self.start("target", transactional=True)
