@@ -152,11 +152,12 @@ static bool is_compacting(const struct seat *seat)
            config_member_index(&parent, &seat->config->members[seat->member_index].id) >= 0;
 }
 
-bool list_expects_compaction(const struct seat *seat)
+bool list_expects_compaction(const struct seat *seat, uint64_t kept_count)
 {
     struct store_stats stats;
     return seat->config->is_transactional && store_stats_get(seat->txn, &stats) == AREG_OK &&
-           tombstones_press(stats.tombstone_count, stats.used_bytes, stats.free_bytes);
+           stats.tombstone_count > kept_count &&
+           tombstones_press(stats.tombstone_count - kept_count, stats.used_bytes, stats.free_bytes);
 }
 
 static bool has_open_claim(const struct stored_register *held)
@@ -178,8 +179,10 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
     if (tag_compare(version, tag_max(has_former ? list_newest(&former) : TAG_ZERO, config_floor(seat->config))) <= 0)
         return is_compacting(seat) && store_has_room_to_compact(seat->txn, fragment_bytes) ? STORE_ROOM_TO_REPLACE
                                                                                            : room;
-    /* A write that was admitted must not wait for a whole compaction, which would make its outcome unknown. */
-    if ((has_open_claim(held) || (has_former && has_open_claim(&former))) && list_expects_compaction(seat) &&
+    /* A write that was admitted must not wait for a whole compaction, which would make its outcome unknown. Many are
+     * admitted against the same free space, so this holds only for small ones. */
+    if (fragment_bytes <= FRAGMENT_INLINE_BYTES_MAX &&
+        (has_open_claim(held) || (has_former && has_open_claim(&former))) && list_expects_compaction(seat, 0) &&
         store_has_room_to_compact(seat->txn, fragment_bytes))
         return STORE_ROOM_TO_REPLACE;
     if (!has_former)

@@ -27,8 +27,11 @@ struct stored_entry list_entry_for(const struct seat *seat, struct slice key, co
 /** The room for that entry. A delete is always accepted, because it eventually frees space. */
 enum store_room list_room_for(const struct seat *seat, struct slice key, const struct stored_register *held,
                               const struct stored_entry *added);
-/** Whether the configuration is transactional, and the host so full of tombstones that it compacts at once. */
-bool list_expects_compaction(const struct seat *seat);
+/**
+ * Whether the configuration is transactional, and the host so full of tombstones that it compacts at once. Of these,
+ * `kept_count` are in other kinds of pool.
+ */
+bool list_expects_compaction(const struct seat *seat, uint64_t kept_count);
 /** Whether a write with a fragment of this size must not begin. */
 bool list_is_full(const struct seat *seat, struct slice key, uint64_t fragment_bytes);
 /** Insert an entry, and trim the list as TREAS does. */

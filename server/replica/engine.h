@@ -89,7 +89,6 @@ struct replica {
     struct recovery_scan recovery;
     struct deletion_scan deletion;
     uint64_t held_since_ns; /* the first claim that found no room since retired registers were deleted; 0: none */
-    uint64_t held_last_ns;  /* the last one */
     bool worker_has_news;
     bool worker_gets_news;            /* becomes `worker_has_news` when the open transaction commits */
     struct config_snapshot *snapshot; /* the last one that replica_snapshot() has made */

@@ -23,9 +23,8 @@ enum { REMOVE_PER_TICK = 64 };
 enum { DELETE_PER_S = 25000, DELETE_PER_TICK_MIN = 64, DELETE_PER_TICK_MAX = 512 };
 #define DELETE_NS (UINT64_C(1000000000) / DELETE_PER_S)
 #define MISSED_REPEAT_NS UINT64_C(1000000000)
-/* A compaction gets so long to free space. If it does not, puts fail at once, until none has come for a while. */
+/* A compaction gets so long to free space. Afterwards puts fail at once, until one has done so. */
 #define HOLD_NS UINT64_C(8000000000)
-#define HOLD_AGAIN_NS UINT64_C(60000000000)
 
 /* ---------------------------------------------------------------- planning */
 
@@ -51,13 +50,26 @@ void upkeep_plan_sweep(struct replica *replica, const struct membership *members
         replica->recovery.is_wanted_again = true;
 }
 
+static uint64_t count_kept_tombstones(const struct config_snapshot *configs, struct store_txn *txn)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; configs && i < configs->joined_count; i++) {
+        const struct config_entry *entry = &configs->joined[i];
+        uint64_t count;
+        if (!entry->is_transactional && entry->next == LINK_NONE &&
+            store_tombstones_get(txn, entry->slot, &count) == AREG_OK)
+            sum += count;
+    }
+    return sum;
+}
+
 bool upkeep_holds_claim(struct replica *replica, const struct seat *seat, uint64_t now_ns)
 {
-    if (!list_expects_compaction(seat))
+    if (!list_expects_compaction(seat, 0) ||
+        !list_expects_compaction(seat, count_kept_tombstones(replica->snapshot, seat->txn)))
         return false;
-    if (replica->held_since_ns == 0 || now_ns >= replica->held_last_ns + HOLD_AGAIN_NS)
+    if (replica->held_since_ns == 0)
         replica->held_since_ns = now_ns;
-    replica->held_last_ns = now_ns;
     return now_ns < replica->held_since_ns + HOLD_NS;
 }
 

@@ -16,7 +16,7 @@ from test_admin import Newcomer
 from test_backup import areg
 
 IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
-USAGE, NOT_FOUND, REFUSED = 2, 3, 9
+ERROR, USAGE, NOT_FOUND, REFUSED = 1, 2, 3, 9
 SWITCH = "areg-reconfig pool set default --transactional"
 BATCH_COUNT = 100
 TOMBSTONE_BYTES = 300
@@ -157,6 +157,15 @@ class Tombstones(Case):
                 harness.wait_until(lambda: all(store["used_bytes"] < 1 << 18 for store in stores(cluster)), 30, "space")
                 come_and_go(client, 1000)
                 self.assertEqual(client["kept"], b"value")
+
+    def test_a_put_does_not_wait_for_the_tombstones_of_a_plain_pool(self) -> None:
+        cluster = self.start_small("kept", 1 << 18)
+        must(cluster.reconfig("pool", "create", "orders", "--code", "repl:3", "--shards", 1))
+        client = self.client(cluster)
+        with self.assertRaisesRegex(areg.Error, "full"):
+            for batch in range(1000):
+                come_and_go(client, batch)
+        self.assert_fails(cluster.areg("put", "--pool", "orders", "large", "x" * 100_000), ERROR, "is full")
 
     def churn(self, cluster: Any, seconds: int, **options: Any) -> None:
         """At full speed. It leaves two quotas of tombstones; with AREG_TEST_SLOW ten, and takes at least `seconds`."""
