@@ -74,10 +74,13 @@ static void check(struct sim *sim, struct sim_call *call)
     const struct areg_call *result = &call->machine.result;
     const enum areg_call_kind kind = call->machine.request.kind;
     const bool has_true_clocks = sim->report->fault_counts[FAULT_CLOCK] == 0;
+    /* A keep that has lost its lease clears only the end by the monotonic clock. */
+    if (candidate->kept_end)
+        candidate->end = (struct lease_end){UINT64_MAX - 1, candidate->kept_end->end_wall_ms};
+    candidate->kept_end = NULL;
     if (result->error == AREG_ESTALE && has_true_clocks && left_ms_of(sim, election, call->client_index) > 0)
         broken(sim, "election", "c%u has lost its lease before its time", call->client_index + 1);
     candidate->end = call->machine.lease;
-    candidate->kept_end = NULL;
     if (result->error || kind == AREG_CALL_LEASE_RELEASE)
         return;
     if (kind == AREG_CALL_LEASE_ACQUIRE && result->token <= candidate->token_floor)
