@@ -496,13 +496,15 @@ AREG_API enum areg_error areg_wait_change(struct areg_client *client, const void
 /*
  * The calls of this section and the next are blocking calls built on compare-and-set. They share these rules:
  *
- * Pools      The pool must be transactional. In a plain one they return AREG_EINVAL, and areg_detail() names the
- * command that changes the pool. Content    A register without a value is a counter at 0, a free lock, an empty queue
- * or an empty log. A register with content of another kind gives AREG_EINVAL, and stays as it is. Conflicts  If another
- * writer was faster, they pause for a random time and try again. The timeout covers all tries; AREG_EUNAVAIL if it ends
- * first. `base` in struct areg_op_options must be NULL. Errors     Those of areg_get() and areg_put(); AREG_ENOTFOUND
- * and AREG_ESTALE only where stated. Results    Zeroed after an error, unless stated otherwise. Pointers to numbers and
- * tags may be NULL. Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
+ * Pools      In a plain pool they return AREG_EINVAL, and areg_detail() names the command that makes the pool
+ *            transactional.
+ * Content    A register without a value is a counter at 0, a free lock, an empty queue or an empty log. A register with
+ *            content of another kind gives AREG_EINVAL, and stays as it is.
+ * Conflicts  If another writer was faster, they pause for a random time and try again. The timeout covers all tries;
+ *            AREG_EUNAVAIL if it ends first. `base` in struct areg_op_options must be NULL.
+ * Errors     Those of areg_get() and areg_put(); AREG_ENOTFOUND and AREG_ESTALE only where stated.
+ * Results    Zeroed after an error, unless stated otherwise. Pointers to numbers and tags may be NULL.
+ * Callbacks  They may make blocking calls on the same handle; areg_close() is ignored there.
  */
 
 /**

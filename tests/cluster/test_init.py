@@ -85,8 +85,8 @@ class Init(unittest.TestCase):
             self.assertEqual([(pool["code"], pool["tolerance"]) for pool in pools], [(code, tolerance)] * 2)
         self.assertEqual([pool["code"] for pool in self.describe("repl:5", *FIVE)["pools"]], ["repl:5"] * 2)
         pools = self.describe("--code", "grid:2x2", *FIVE[:4])["pools"]
-        kinds = [(pool["code"], pool["transactional"]) for pool in pools]
-        self.assertEqual(kinds, [("grid:2x2", False), ("rs:4,2", True)])
+        kinds = [(pool["code"], pool["decided"], pool["transactional"]) for pool in pools]
+        self.assertEqual(kinds, [("grid:2x2", False, False), ("rs:4,2", True, True)])
 
     def test_more_hosts_than_the_code_takes_get_their_racks_and_enough_shards(self) -> None:
         described = self.describe(*(f"r{i % 5}=db{i}" for i in range(40)))
