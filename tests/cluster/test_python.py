@@ -268,7 +268,7 @@ class Blocking(unittest.TestCase):
 
     def test_an_update_refuses_a_plain_pool(self):
         with harness.Cluster(3, "repl:3", sync="none") as plain, areg.Client(plain.seeds) as client:
-            self.assertRaisesRegex(areg.InvalidArgument, "areg-reconfig apply", client.update, "k", self.fail)
+            self.assertRaisesRegex(areg.InvalidArgument, "areg-reconfig pool set", client.update, "k", self.fail)
 
 
 class Async(unittest.IsolatedAsyncioTestCase):
