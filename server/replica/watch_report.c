@@ -24,11 +24,41 @@ bool watch_wants(const struct request *request, const struct hint *hint, struct 
            (key.bytes == 0 || (watch->is_exact ? slice_equal(key, watch->prefix) : key_has_prefix(key, watch->prefix)));
 }
 
+/* The newest membership of the shard whose slot is at most this one, and that the host serves. */
+static const struct membership *find_up_to(const struct watch_report *report, uint32_t shard, uint32_t slot)
+{
+    const struct membership *found = memberships_of_shard(&report->options->replica->memberships, shard);
+    while (found && (found->slot > slot || atomic_load(&found->is_silent)))
+        found = memberships_older(found);
+    return found;
+}
+
+/* After its start, a host may be judged in only some configurations. An abandoned proposal may stay closed for ever. */
+static bool is_closed(const struct watch_report *report, const struct membership *of)
+{
+    const struct request listing = {MESSAGE_WATCH, .shard = of->shard, .config = of->config.id};
+    struct reply refusal;
+    return report->options->refuses(&listing, &refusal, report->options->arg);
+}
+
+/* Whether a configuration that the listing has skipped is open now. */
+static bool has_opened(const struct watch_report *report)
+{
+    uint32_t closed_count = 0;
+    for (uint32_t shard = report->request->shard;
+         closed_count < report->skipped_count && watches_shard(report->request, shard); shard++)
+        for (const struct membership *of = find_up_to(report, shard, UINT32_MAX); of;
+             of = find_up_to(report, shard, of->slot - 1))
+            closed_count += is_closed(report, of);
+    return closed_count < report->skipped_count;
+}
+
 /* ---------------------------------------------------------------- cursors */
 
-static struct slice encode_cursor(const struct watch_cursor *cursor, uint8_t room[WATCH_CURSOR_BYTES_MAX])
+static struct slice encode_cursor(struct watch_report *report)
 {
-    struct bytes_writer writer = bytes_writer_on(room, WATCH_CURSOR_BYTES_MAX);
+    const struct watch_cursor *cursor = &report->cursor;
+    struct bytes_writer writer = bytes_writer_on(report->encoded_cursor, WATCH_CURSOR_BYTES_MAX);
     bytes_put_u64(&writer, cursor->run);
     bytes_put_u64(&writer, cursor->position);
     bytes_put_u8(&writer, (uint8_t)cursor->stage);
@@ -36,14 +66,17 @@ static struct slice encode_cursor(const struct watch_cursor *cursor, uint8_t roo
                                     (cursor->has_gap ? CURSOR_GAP : 0)));
     bytes_put_u32(&writer, cursor->shard);
     bytes_put_u32(&writer, cursor->slot);
+    bytes_put_u32(&writer, report->skipped_count);
     bytes_put_text(&writer, cursor->after.at, cursor->after.bytes);
     CHECK(!writer.failed);
-    return slice_borrow(room, writer.used_bytes);
+    return slice_borrow(report->encoded_cursor, writer.used_bytes);
 }
 
 /* The sender may have made it up, so it must not lead to other shards than those that the guard has seen. */
-static bool decode_cursor(const struct request *request, struct watch_cursor *cursor)
+static bool decode_cursor(struct watch_report *report)
 {
+    const struct request *request = report->request;
+    struct watch_cursor *cursor = &report->cursor;
     struct bytes_reader reader = bytes_reader_on(request->watch.cursor.at, request->watch.cursor.bytes);
     cursor->run = bytes_get_u64(&reader);
     cursor->position = bytes_get_u64(&reader);
@@ -54,6 +87,7 @@ static bool decode_cursor(const struct request *request, struct watch_cursor *cu
     cursor->has_gap = flags & CURSOR_GAP;
     cursor->shard = bytes_get_u32(&reader);
     cursor->slot = bytes_get_u32(&reader);
+    report->skipped_count = bytes_get_u32(&reader);
     cursor->after = bytes_get_text(&reader);
     return bytes_reader_is_done(&reader) && cursor->after.bytes <= AREG_KEY_BYTES_MAX &&
            (cursor->stage == LISTING_NONE || watches_shard(request, cursor->shard));
@@ -64,8 +98,8 @@ static void resume(struct watch_report *report, uint64_t quiet_end)
 {
     struct watch_cursor *cursor = &report->cursor;
     const struct hint_ring *ring = report->ring;
-    const bool is_known = report->request->watch.cursor.bytes > 0 && decode_cursor(report->request, cursor) &&
-                          cursor->run == report->options->run && cursor->position <= ring->end;
+    const bool is_known = report->request->watch.cursor.bytes > 0 && decode_cursor(report) &&
+                          cursor->run == report->options->run && cursor->position <= ring->end && !has_opened(report);
     if (is_known && cursor->position < quiet_end)
         cursor->position = quiet_end;
     if (is_known && cursor->stage != LISTING_NONE && PLANTED(PLANT_WATCH_LIST_FIRST))
@@ -74,6 +108,7 @@ static void resume(struct watch_report *report, uint64_t quiet_end)
     if (is_known && !report->is_overrun)
         return;
     *cursor = (struct watch_cursor){.run = report->options->run, .position = ring->end};
+    report->skipped_count = 0;
     if (report->request->watch.cursor.bytes > 0 && PLANTED(PLANT_WATCH_OLD_CURSOR))
         return;
     cursor->stage = LISTING_SHARD;
@@ -99,15 +134,6 @@ static void put(struct watch_report *report, const struct membership *of, struct
         hint.config_index = of->config.index;
     }
     CHECK(watch_page_put(&report->page, &hint));
-}
-
-/* The newest membership of the shard whose slot is at most this one, and that the host serves. */
-static const struct membership *find_up_to(const struct watch_report *report, uint32_t shard, uint32_t slot)
-{
-    const struct membership *found = memberships_of_shard(&report->options->replica->memberships, shard);
-    while (found && (found->slot > slot || atomic_load(&found->is_silent)))
-        found = memberships_older(found);
-    return found;
 }
 
 static enum areg_error put_successor(struct watch_report *report, const struct membership *of, bool *is_retired)
@@ -186,19 +212,16 @@ static enum areg_error begin_config(struct watch_report *report, const struct me
     struct watch_cursor *cursor = &report->cursor;
     struct link final;
     struct config config;
-    /* A host that has just started may be judged in only some of its configurations. */
-    const struct request listing = {MESSAGE_WATCH, report->request->op, report->request->phase, .shard = of->shard,
-                                    .config = of->config.id};
-    if (report->options->refuses(&listing, report->reply, report->options->arg))
-        return AREG_OK;
-    bool is_retired;
-    enum areg_error error = put_successor(report, of, &is_retired);
+    const bool is_skipped = is_closed(report, of);
+    bool is_retired = false;
+    report->skipped_count += is_skipped;
+    enum areg_error error = is_skipped ? AREG_OK : put_successor(report, of, &is_retired);
     if (error == AREG_OK)
         error = config_final_get(report->txn, of->shard, &final);
     if (error != AREG_OK)
         return error;
     cursor->slot = of->slot;
-    if (is_retired) {
+    if (is_skipped || is_retired) {
         end_config(report);
         return AREG_OK;
     }
@@ -299,8 +322,7 @@ static enum areg_error fill_page(struct watch_report *report)
     enum areg_error error = report_ring(report);
     report->step_count = 0;
     report->has_listed = report->cursor.stage != LISTING_NONE;
-    while (error == AREG_OK && report->reply->status == REPLY_OK && report->cursor.stage != LISTING_NONE &&
-           has_room(report, WATCH_PAGE_BYTES_MAX)) {
+    while (error == AREG_OK && report->cursor.stage != LISTING_NONE && has_room(report, WATCH_PAGE_BYTES_MAX)) {
         report->step_count++;
         error = take_listing_step(report);
     }
@@ -317,13 +339,13 @@ enum areg_error watch_report_write(struct watch_report *report, struct store_txn
     report->request = request;
     report->reply = reply;
     report->page = bytes_writer_on(report->page_room, sizeof report->page_room);
-    resume(report, quiet_end);
     memberships_enter(memberships);
+    resume(report, quiet_end);
     const enum areg_error error = fill_page(report);
     memberships_leave(memberships);
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
-    reply->watch.cursor = encode_cursor(&report->cursor, report->encoded_cursor);
+    reply->watch.cursor = encode_cursor(report);
     reply->watch.has_more = report->cursor.stage != LISTING_NONE || report->cursor.position < report->ring->end;
     if (report->page.used_bytes == 0)
         return AREG_OK;

@@ -36,6 +36,7 @@ struct watch_report {
     const struct request *request;
     struct reply *reply;
     struct watch_cursor cursor;
+    uint32_t skipped_count; /* configurations that the fence has kept from the listing; it travels with the cursor */
     struct bytes_writer page;
     uint32_t step_count;
     bool has_more_keys;

@@ -368,15 +368,26 @@ static void a_crowded_host_replies_at_once(void **state)
     assert_string_equal(ask(&watches[HELD_COUNT]), "a=1");
 }
 
-static void the_fence_refuses_a_held_request_and_a_configuration_that_is_not_judged(void **state)
+static void a_configuration_that_is_not_judged_is_listed_only_when_it_opens(void **state)
+{
+    (void)state;
+    struct watch watch = watch_of("", 2);
+    put(&genesis[0], "a", 1);
+    put(&genesis[1], "b", 2);
+    refused = &genesis[1].config.id;
+    assert_string_equal(ask(&watch), "final0 list0* a=1 listed0* final0");
+    catch_up_and_wait(&watch);
+    refused = NULL;
+    host.now_ns += HOLD_NS;
+    assert_string_equal(heard(&watch), "final0 list0* a=1 listed0* final0 list0* b=2 listed0*");
+    catch_up_and_wait(&watch);
+}
+
+static void the_fence_refuses_a_held_request(void **state)
 {
     (void)state;
     static const struct config_id all;
     struct watch watch = watch_of("", 2);
-    refused = &genesis[1].config.id;
-    assert_string_equal(ask(&watch), "");
-    assert_int_equal(watch.last.status, REPLY_BUSY);
-    refused = NULL;
     catch_up_and_wait(&watch);
     refused = &all;
     host.now_ns += HOLD_NS;
@@ -400,7 +411,8 @@ int main(void)
         TEST(the_ring_keeps_the_latest_keys_of_any_size_intact),
         TEST(a_hold_ends_after_five_seconds_with_a_fresh_cursor),
         TEST(a_crowded_host_replies_at_once),
-        TEST(the_fence_refuses_a_held_request_and_a_configuration_that_is_not_judged),
+        TEST(a_configuration_that_is_not_judged_is_listed_only_when_it_opens),
+        TEST(the_fence_refuses_a_held_request),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
