@@ -48,6 +48,12 @@ const struct history_op *atomicity_op(const struct atomicity *atomicity, uint32_
     return &atomicity->ops[op_index];
 }
 
+struct slice atomicity_key(const struct atomicity *atomicity, uint32_t op_index)
+{
+    CHECK(op_index < atomicity->op_count);
+    return atomicity->keys[atomicity->key_indices[op_index]];
+}
+
 const struct atomicity_counts *atomicity_counts(const struct atomicity *atomicity)
 {
     return &atomicity->counts;
@@ -116,6 +122,7 @@ enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_
     if (counts->ops == 0 || op->start_ns < counts->start_ns)
         counts->start_ns = op->start_ns;
     counts->ops++;
+    counts->txn_ops += op->txn != 0;
     counts->registers = atomicity->key_count;
     counts->by_kind[op->kind]++;
     counts->by_status[op->status]++;

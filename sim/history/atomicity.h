@@ -1,13 +1,14 @@
 /*
  * Checks whether every register in a history was atomic. Groups the recorded operations by register and runs two
  * checkers: one by versions (sim/history/version_order.h) and one by values alone (sim/history/value_order.h). The
- * checkers are independent of each other and of the protocol.
+ * checkers are independent of each other and of the protocol. A history with transactions is also checked as a whole
+ * (sim/history/serial_order.h).
  */
 #ifndef SIM_HISTORY_ATOMICITY_H
 #define SIM_HISTORY_ATOMICITY_H
 
 #include "core/buffer.h"
-#include "sim/history/register_history.h"
+#include "sim/history/serial_order.h"
 
 struct atomicity;
 
@@ -22,9 +23,12 @@ void atomicity_destroy(struct atomicity *atomicity);
 enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_op *op, struct slice key) MUST_USE;
 /** The operation with this number; lent until the next atomicity_add(). */
 const struct history_op *atomicity_op(const struct atomicity *atomicity, uint32_t op_index);
+/** Its key; lent by the history. */
+struct slice atomicity_key(const struct atomicity *atomicity, uint32_t op_index);
 
 struct atomicity_counts {
     uint64_t ops;
+    uint64_t txn_ops; /* those of `ops` that belong to transactions */
     uint64_t registers;
     uint64_t by_kind[3];   /* indexed by enum history_kind */
     uint64_t by_status[3]; /* indexed by enum history_status */
@@ -61,6 +65,7 @@ struct verdict {
     struct opinion opinions[CHECKER_COUNT]; /* all zero for a checker that did not run */
     uint64_t registers_violated;            /* by any checker */
     uint64_t registers_open;                /* no violation was found, but no checker could check them in full */
+    struct serial_finding serial;           /* all zero without transactions, or without ATOMICITY_BY_VERSIONS */
 };
 
 /** Check all operations added so far. `flags` must select at least one checker. May return AREG_ENOMEM. */

@@ -1,6 +1,7 @@
 #include "sim/history/history.h"
 
 #include "core/check.h"
+#include "core/floor.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
 
@@ -11,6 +12,11 @@
 static const char *const kind_names[] = {
     [HISTORY_READ] = "read", [HISTORY_WRITE] = "write", [HISTORY_DELETE] = "delete"};
 static const char *const status_names[] = {[HISTORY_OK] = "ok", [HISTORY_FAIL] = "fail", [HISTORY_INFO] = "info"};
+
+bool history_is_floor(struct tag version)
+{
+    return tag_is_floor(version) && version.z % FLOOR_STEP_Z == 0 && (version.z == 0 || version.z >= FLOOR_Z_MIN);
+}
 
 const char *history_kind_name(enum history_kind kind)
 {
@@ -80,6 +86,7 @@ enum seen {
     SEEN_STATUS = 1 << 7,
     SEEN_BASE = 1 << 8,
     SEEN_FOUND = 1 << 9,
+    SEEN_TXN = 1 << 10,
     SEEN_REQUIRED = ((1 << 8) - 1) & ~SEEN_VERSION,
 };
 
@@ -94,6 +101,10 @@ static bool parse_field(const struct json_field *field, struct history_op *op, c
     if (json_name_is(field, "client")) {
         *seen = SEEN_CLIENT;
         return json_get_count(field, &op->client);
+    }
+    if (json_name_is(field, "txn")) {
+        *seen = SEEN_TXN;
+        return field->kind == JSON_NULL || (json_get_count(field, &op->txn) && op->txn > 0);
     }
     if (json_name_is(field, "op")) {
         *seen = SEEN_OP;
@@ -197,7 +208,10 @@ enum areg_error history_parse(const char *line, size_t line_bytes, struct histor
 void history_print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes)
 {
     CHECK(problem_of(op) == NULL);
-    fprintf(to, "{\"client\":%" PRIu64 ",\"op\":\"%s\",\"key\":", op->client, kind_names[op->kind]);
+    fprintf(to, "{\"client\":%" PRIu64, op->client);
+    if (op->txn)
+        fprintf(to, ",\"txn\":%" PRIu64, op->txn);
+    fprintf(to, ",\"op\":\"%s\",\"key\":", kind_names[op->kind]);
     json_print_string(to, key, key_bytes);
     if (op->has_value)
         fprintf(to, ",\"value_hash\":\"%016" PRIx64 "\"", op->value_hash);

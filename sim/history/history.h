@@ -41,6 +41,12 @@ struct history_op {
     struct tag base;
     uint64_t start_ns;
     uint64_t end_ns; /* UINT64_MAX for INFO */
+    /*
+     * Operations with the same `client` and `txn` are one try of a transaction; 0 for a single operation. A read that
+     * returned a result is OK, also if the try failed later. Writes have the status of the commit. Reads of the
+     * transaction's own writes are not recorded.
+     */
+    uint64_t txn;
 };
 
 enum {
@@ -62,6 +68,9 @@ enum areg_error history_parse(const char *line, size_t line_bytes, struct histor
 void history_print(FILE *to, const struct history_op *op, const char *key, size_t key_bytes);
 /** Write the object without a newline, for use in a larger document. */
 void history_print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes);
+
+/** Whether the version is zero, or the floor of a transactional pool. Histories of other stores may have any `w`. */
+bool history_is_floor(struct tag version);
 
 /** "read", "write", "delete". */
 const char *history_kind_name(enum history_kind kind);

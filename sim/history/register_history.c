@@ -47,6 +47,8 @@ const char *violation_sentence(enum violation_kind kind)
         [VIOLATION_BASE_MISSED] = "a compare-and-set took effect, but not directly after its base",
         [VIOLATION_BASE_UNKNOWN] = "a compare-and-set found a version that nobody wrote",
         [VIOLATION_BASE_REFUSED] = "a compare-and-set was refused, although it found its base",
+        [VIOLATION_HALF_FAILED] = "one write of a transaction took effect, and another one failed",
+        [VIOLATION_CYCLE] = "the order of transactions has a cycle",
     };
     return sentences[kind];
 }

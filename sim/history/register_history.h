@@ -1,5 +1,5 @@
 /*
- * The input and the result of checking one register. This is all that the two checkers share
+ * The input and the result of checking one register. This is all that its two checkers share
  * (sim/history/version_order.h, sim/history/value_order.h).
  *
  * An operation precedes another one if its end is smaller than the other's start. If the two times are equal, the
@@ -34,6 +34,8 @@ enum violation_kind {
     VIOLATION_BASE_MISSED,     /* a compare-and-set took effect, but not directly after its base */
     VIOLATION_BASE_UNKNOWN,    /* a compare-and-set found a version that nobody wrote */
     VIOLATION_BASE_REFUSED,    /* a compare-and-set was refused, but found its base */
+    VIOLATION_HALF_FAILED,     /* one write of a transaction took effect, and another one failed */
+    VIOLATION_CYCLE,           /* each of several transactions must come before the next one */
 };
 
 enum { VIOLATION_OPS_MAX = 4 };

@@ -27,4 +27,10 @@ const char *checker_name(enum checker checker);
 void timeline_print(FILE *to, const struct atomicity *atomicity, const struct verdict *verdict, enum checker checker,
                     const char *const *places);
 
+/** The operations that timeline_print_serial() names, in the order of its `places`. Returns their number. */
+unsigned timeline_serial_ops(const struct serial_finding *finding, uint32_t op_indices[2 * SERIAL_CYCLE_MAX]);
+/** Print the violation of a history with transactions. For a cycle, each line gives the reason for one dependency. */
+void timeline_print_serial(FILE *to, const struct atomicity *atomicity, const struct serial_finding *finding,
+                           const char *const *places);
+
 #endif

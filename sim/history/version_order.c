@@ -104,12 +104,6 @@ static bool same_value(const struct history_op *a, const struct history_op *b)
     return a->has_value == b->has_value && (!a->has_value || a->value_hash == b->value_hash);
 }
 
-/* Whether the version is zero, or the floor of a transactional pool. Histories of other stores may have any `w`. */
-static bool is_floor(struct tag version)
-{
-    return tag_is_floor(version) && version.z % FLOOR_STEP_Z == 0 && (version.z == 0 || version.z >= FLOOR_Z_MIN);
-}
-
 /* ---------------------------------------------------------------- matching reads to writes */
 
 /*
@@ -189,7 +183,7 @@ static bool check_reads(struct version_order *order, const struct version_group 
         const struct history_op *read = op_at(order, read_index);
         if (read->kind != HISTORY_READ)
             continue;
-        if (is_floor(read->version)) {
+        if (history_is_floor(read->version)) {
             if (read->has_value)
                 return accuse(order, VIOLATION_UNKNOWN_VERSION, read_index, read_index);
         } else {
@@ -288,7 +282,7 @@ static bool find_delete(const struct version_order *order, const struct history_
 static bool may_follow(const struct version_order *order, const struct versioned *write, struct tag before)
 {
     const struct history_op *op = op_at(order, write->op_index);
-    if (!is_floor(op->base))
+    if (!history_is_floor(op->base))
         return tag_compare(before, op->base) <= 0;
     const struct tag floor = {write->version.z - write->version.z % FLOOR_STEP_Z, 0};
     return find_delete(order, op, tag_is_zero(op->base) ? floor : op->base, &before);
@@ -297,7 +291,7 @@ static bool may_follow(const struct version_order *order, const struct versioned
 /* A compare-and-set has found this version, so its write has taken effect. */
 static bool require_version(struct version_order *order, struct tag version, uint32_t finder_index)
 {
-    if (is_floor(version))
+    if (history_is_floor(version))
         return true;
     struct versioned *first = order->versioned + find_version(order->versioned, order->versioned_count, version);
     const struct versioned *at = first;
@@ -351,7 +345,7 @@ static bool check_bases(struct version_order *order)
         if (tag_compare(op->base, write->version) >= 0)
             return accuse(order, VIOLATION_BASE_MISSED, write->op_index, write->op_index);
         size_t first = find_version(order->effective, i, write->version);
-        while (first > 0 && is_floor(order->effective[first - 1].version))
+        while (first > 0 && history_is_floor(order->effective[first - 1].version))
             first--;
         if (first > 0 && !may_follow(order, write, order->effective[first - 1].version))
             return accuse(order, VIOLATION_BASE_MISSED, order->effective[first - 1].op_index, write->op_index);
@@ -379,7 +373,7 @@ static bool check_time(struct version_order *order)
             if (!newest || tag_compare(order->effective[end->position].version, newest->version) > 0)
                 newest = &order->effective[end->position];
         const struct history_op *op = op_at(order, later->op_index);
-        if (is_floor(later->version)) { /* It is no point in time, but stands for a delete below it. */
+        if (history_is_floor(later->version)) { /* It is no point in time, but stands for a delete below it. */
             struct tag version = newest ? newest->version : TAG_ZERO;
             later->version = find_delete(order, op, later->version, &version) ? version : TAG_ZERO;
         }
