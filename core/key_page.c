@@ -4,7 +4,14 @@
 #include "core/key.h"
 #include "core/lineage.h"
 
-enum { FLAG_TOMBSTONE = 1, FLAG_STORED_TAG = 2, FLAG_SIZE = 4, FLAG_CONTENT = 8, FLAG_CONFIRMED = 128 };
+enum {
+    FLAG_TOMBSTONE = 1,
+    FLAG_STORED_TAG = 2,
+    FLAG_SIZE = 4,
+    FLAG_CONTENT = 8,
+    FLAG_INTENT = 16,
+    FLAG_CONFIRMED = 128
+};
 
 bool key_page_put(struct bytes_writer *writer, const struct listed_key *listed)
 {
@@ -21,7 +28,7 @@ bool key_page_put(struct bytes_writer *writer, const struct listed_key *listed)
     bytes_put_u8(writer,
                  (uint8_t)((listed->is_tombstone ? FLAG_TOMBSTONE : 0) | (listed->is_confirmed ? FLAG_CONFIRMED : 0) |
                            (has_stored_tag ? FLAG_STORED_TAG : 0) | (listed->has_size ? FLAG_SIZE : 0) |
-                           (listed->has_content ? FLAG_CONTENT : 0)));
+                           (listed->has_content ? FLAG_CONTENT : 0) | (listed->is_intent ? FLAG_INTENT : 0)));
     if (has_stored_tag) {
         bytes_put_u64(writer, listed->stored_tag.z);
         bytes_put_u64(writer, listed->stored_tag.w);
@@ -58,6 +65,7 @@ enum areg_error key_page_get(struct bytes_reader *reader, struct listed_key *lis
     const uint8_t flags = bytes_get_u8(reader);
     listed->is_tombstone = flags & FLAG_TOMBSTONE;
     listed->is_confirmed = listed->is_tombstone && flags & FLAG_CONFIRMED;
+    listed->is_intent = flags & FLAG_INTENT && flags & FLAG_STORED_TAG && !listed->is_tombstone;
     listed->stored_tag.z = flags & FLAG_STORED_TAG ? bytes_get_u64(reader) : 0;
     listed->stored_tag.w = flags & FLAG_STORED_TAG ? bytes_get_u64(reader) : 0;
     listed->has_size = flags & FLAG_SIZE;
@@ -68,8 +76,8 @@ enum areg_error key_page_get(struct bytes_reader *reader, struct listed_key *lis
     listed->content = listed->has_content ? bytes_get_text(reader) : (struct slice){0};
     if (listed->has_content && !is_entry(listed))
         return AREG_EINVAL;
-    const bool is_canonical =
-        (flags & ~(FLAG_TOMBSTONE | FLAG_SIZE | FLAG_CONTENT)) ==
-        ((tag_is_zero(listed->stored_tag) ? 0 : FLAG_STORED_TAG) | (listed->is_confirmed ? FLAG_CONFIRMED : 0));
+    const bool is_canonical = (flags & ~(FLAG_TOMBSTONE | FLAG_SIZE | FLAG_CONTENT)) ==
+                              ((tag_is_zero(listed->stored_tag) ? 0 : FLAG_STORED_TAG) |
+                               (listed->is_confirmed ? FLAG_CONFIRMED : 0) | (listed->is_intent ? FLAG_INTENT : 0));
     return !reader->failed && is_canonical && key_is_valid(listed->key) ? AREG_OK : AREG_EINVAL;
 }

@@ -1,6 +1,6 @@
 /*
  * One page of a key listing: keys in the order of core/key.h, each with its newest tag on the host, or (0,0) if its
- * record is corrupt.
+ * record is corrupt. That is the visible tag of a value, and the version of a tombstone or an intent.
  */
 #ifndef CORE_KEY_PAGE_H
 #define CORE_KEY_PAGE_H
@@ -13,6 +13,7 @@ struct listed_key {
     struct slice key; /* borrowed from the page */
     struct tag tag;
     bool is_tombstone;
+    bool is_intent;        /* a transaction has locked the key, so only a read shows whether it has a value */
     bool is_confirmed;     /* exactly this tombstone; only for the workers of a transactional successor */
     struct tag stored_tag; /* decided registers: the entry's tag, while `tag` is its version; else zero */
     bool has_size;         /* only if the request asks for sizes, and never from hosts before release 0.2.0 */
