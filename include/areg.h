@@ -749,6 +749,87 @@ AREG_API enum areg_error areg_lease_acquire(struct areg_client *client, const vo
 AREG_API enum areg_error areg_renew(struct areg_client *client, const void *key, size_t key_bytes, struct areg_tag tag,
                                     const struct areg_lease_options *options) AREG_MUST_USE;
 
+/* ---------------------------------------------------------------- transactions */
+
+/*
+ * A transaction reads and writes several keys at one instant. It keeps its writes until the
+ * commit, and its reads see them. All keys are in transactional pools, and the written ones in the same pool; otherwise
+ * AREG_EINVAL. AREG_ESTALE is a *conflict*: a key that was read has changed, and the transaction cannot commit.
+ * Only one thread at a time may use a transaction.
+ */
+
+#define AREG_TXN_KEYS_MAX 128u        /* read or written, with the request key; more give AREG_ETOOBIG */
+#define AREG_TXN_BYTES_MAX (4u << 20) /* the old and new values of the written keys, as they are stored; likewise */
+
+struct areg_txn;
+
+struct areg_key {
+    const void *key;
+    size_t key_bytes;
+    struct areg_tag tag;
+};
+
+/** Options of a commit; NULL or zeroed for the defaults. */
+struct areg_txn_options {
+    size_t struct_bytes; /* its size, since later releases add fields; 0 = its size in 0.2.0 */
+    /* A key that identifies the request, or NULL; borrowed. The commit stores the reply there. While that key has a
+     * value, a repeated request has no effect, and gives AREG_OK with the first reply. So repeat after AREG_EMAYBE. */
+    const void *request;
+    size_t request_bytes;
+    uint64_t keep_ms;    /* the TTL of the request key; 0 = 24 hours */
+    uint32_t timeout_ms; /* for all tries together */
+    uint32_t reserved;   /* must be 0 */
+};
+
+/** May run several times in one call; only the last run counts. `txn` is lent until it returns. */
+typedef enum areg_error areg_txn_fn(struct areg_txn *txn, void *arg);
+
+/**
+ * Run `function` in a transaction, and commit it. After a conflict, repeat both, like areg_update().
+ *
+ * @reply    On AREG_OK the caller frees `*reply`, which is empty without areg_txn_reply(); or NULL.
+ * Returns   An error of `function`, which then has no effect; the errors of areg_update(); AREG_ETOOBIG.
+ */
+AREG_API enum areg_error areg_transact(struct areg_client *client, const struct areg_txn_options *options,
+                                       areg_txn_fn *function, void *arg, struct areg_value **reply) AREG_MUST_USE;
+
+/** Like areg_get(). All reads of a transaction are of one instant, also if it fails later. */
+AREG_API enum areg_error areg_txn_get(struct areg_txn *txn, const void *key, size_t key_bytes,
+                                      struct areg_value **value, struct areg_tag *tag) AREG_MUST_USE;
+/** Read keys at once, and set their tags. The caller frees `count` values; a key without a value gives NULL. */
+AREG_API enum areg_error areg_txn_get_many(struct areg_txn *txn, struct areg_key *keys, size_t count,
+                                           struct areg_value **values) AREG_MUST_USE;
+/**
+ * Require that the key has this tag, like a `base`; NULL: that it has no value. Own writes do not count. A failed
+ * condition gives AREG_ESTALE, too, and so does the commit, but areg_transact() does not try again.
+ */
+AREG_API enum areg_error areg_txn_expect(struct areg_txn *txn, const void *key, size_t key_bytes,
+                                         const struct areg_tag *tag) AREG_MUST_USE;
+/** Write the bytes at `data` (copied) in the commit; `ttl_ms` is 0 for no TTL. It never blocks. */
+AREG_API enum areg_error areg_txn_put(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                      size_t data_bytes, uint64_t ttl_ms) AREG_MUST_USE;
+/** Delete the key in the commit. It never blocks. */
+AREG_API enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, size_t key_bytes) AREG_MUST_USE;
+/** Set the reply (copied). It never blocks. */
+AREG_API enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t data_bytes) AREG_MUST_USE;
+/** Explains the last error of a function on this transaction; never NULL; lent until the next one. */
+AREG_API const char *areg_txn_detail(const struct areg_txn *txn);
+
+/** Begin a transaction without the loop. Its blocking functions use `client`, which may be NULL if it has none. */
+AREG_API enum areg_error areg_txn_begin(struct areg_client *client, struct areg_txn **txn) AREG_MUST_USE;
+/** Like one try of areg_transact(). Whatever the outcome, only areg_txn_detail() and areg_txn_free() may follow. */
+AREG_API enum areg_error areg_txn_commit(struct areg_txn *txn, const struct areg_txn_options *options,
+                                         struct areg_value **reply) AREG_MUST_USE;
+/** The tags that were read, the writes and the reply, for areg_txn_load(). Never encrypted. The caller frees it. */
+AREG_API enum areg_error areg_txn_save(struct areg_txn *txn, struct areg_value **saved) AREG_MUST_USE;
+/** Like areg_txn_begin(), but continue a saved transaction (copied), in any process. AREG_EINVAL if it is damaged. */
+AREG_API enum areg_error areg_txn_load(struct areg_client *client, const void *saved, size_t saved_bytes,
+                                       struct areg_txn **txn) AREG_MUST_USE;
+/** Add a reference, for example to keep a lent transaction; returns `txn`. */
+AREG_API struct areg_txn *areg_txn_ref(struct areg_txn *txn);
+/** Release one reference: on any thread, also after areg_close() and while calls use it. NULL is allowed. */
+AREG_API void areg_txn_free(struct areg_txn *txn);
+
 /* ---------------------------------------------------------------- logs */
 
 /*
@@ -895,6 +976,14 @@ enum areg_call_kind {
     AREG_CALL_SCAN_KEYS = 41,     /* the same without values */
     AREG_CALL_QUEUE_PUSH_LONG = 42, /* as AREG_CALL_QUEUE_PUSH */
     AREG_CALL_QUEUE_DELETE = 43,
+    /* key: the request key, or none; ttl_ms: as `keep_ms` -> data: the reply; is_repeat; keys: the written ones, with
+     * their new tags. For each try, it pauses with a new `txn`, and counts `attempt`. Resume it with AREG_WRITE to
+     * commit, or with AREG_LEAVE to end it without effect. After a conflict, both lead to the next try. */
+    AREG_CALL_TRANSACT = 44,
+    /* A transaction has one of the next three calls at a time; until that has ended, all else gives AREG_EBUSY. */
+    AREG_CALL_TXN_GET = 45,    /* txn, keys -> entries, in their order; AREG_ENOTFOUND is the `error` of an entry */
+    AREG_CALL_TXN_EXPECT = 46, /* txn, key, base -> tag */
+    AREG_CALL_TXN_COMMIT = 47, /* txn; all else as for AREG_CALL_TRANSACT, without a pause */
 };
 
 #define AREG_CALL_REPORT 1u     /* areg_call_next() returns the call whenever it has paused or ended */
@@ -933,18 +1022,16 @@ struct areg_call_request {
     uint32_t count_max; /* in one batch; 0 = AREG_CALL_BATCH_MAX */
     uint32_t reserved;  /* must be 0 */
     uint64_t ttl_ms;    /* 0 = the key does not expire */
+    /* The transaction is referenced, not copied. It may be used with any handle of the same pool. */
+    struct areg_txn *txn;
+    const struct areg_key *keys;
+    size_t key_count;
 };
 
 enum areg_call_state {
     AREG_CALL_RUNNING = 0,
     AREG_CALL_PAUSED = 1,
     AREG_CALL_ENDED = 2,
-};
-
-struct areg_key {
-    const void *key;
-    size_t key_bytes;
-    struct areg_tag tag;
 };
 
 /**
@@ -974,6 +1061,8 @@ struct areg_call {
     const struct areg_event *events;
     const struct areg_entry *entries;
     uint64_t ttl_ms; /* as from areg_ttl() */
+    struct areg_txn *txn;
+    bool is_repeat; /* the request had been committed before */
 };
 
 /**
@@ -999,8 +1088,9 @@ AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct are
                                           const void *data, size_t data_bytes) AREG_MUST_USE;
 /**
  * Make a call end: with AREG_ECANCELED, or with its own outcome if it was done or writing. No lease is left behind: a
- * release or a finish goes on, and an acquire or a take gives back its lock or job, even if it has ended. In an outage,
- * these take up to their time limit. NULL is allowed. Returns AREG_ENOMEM, or AREG_EINVAL in a forked child.
+ * release or a finish goes on, and an acquire or a take gives back its lock or job, even if it has ended. A commit
+ * frees its keys. In an outage, these take up to their time limit. NULL is allowed. Returns AREG_ENOMEM, or AREG_EINVAL
+ * in a forked child.
  */
 AREG_API enum areg_error areg_call_cancel(struct areg_client *client, struct areg_call *call);
 /** What is left now of the lease that the call has obtained, renewed or kept; else 0. On any thread. */

@@ -37,12 +37,13 @@ enum machine_step_kind {
 struct machine_step {
     enum machine_step_kind kind;
     struct client_op op; /* SUBMIT; its slices are lent until the next step */
-    unsigned slot;       /* SUBMIT: to be passed with the outcome. It is 0 unless the call is a listing or a watch */
+    unsigned slot;       /* SUBMIT: to be passed with the outcome. It is 0 except in listings, watches, transactions */
     uint64_t until_ns;   /* SUBMIT, SLEEP, GET_CLUSTER; for a PAUSE, the end of its turn */
     /* Calls of one handle that write the same key would only conflict, so the driver lets one of them have the turn. */
     bool needs_turn;
     bool takes_news; /* SLEEP: it ends with news of the watch */
     bool is_urgent;  /* a lease depends on the step, so it goes before those of other calls */
+    bool has_locks;  /* of a transaction: other operations may be waiting for this call, so it must not wait for them */
 };
 
 /** Options of a listing that areg.h does not offer. */
@@ -59,6 +60,16 @@ struct log_sizes {
     uint32_t inline_bytes_max;
 };
 
+/**
+ * The encryption of a handle. Operations of transactions carry stored bytes, so their calls use it themselves. Both
+ * functions turn a counted value of the register `key` into another one, or explain their error in `detail`.
+ */
+struct value_cipher {
+    enum areg_error (*seal)(void *arg, struct slice key, struct slice plain, struct slice *stored, char detail[256]);
+    enum areg_error (*reveal)(void *arg, struct slice key, struct slice stored, struct slice *plain, char detail[256]);
+    void *arg; /* NULL: values are stored as they are */
+};
+
 struct machine_options {
     uint32_t timeout_ms; /* if the request has none */
     uint64_t random_seed;
@@ -66,6 +77,7 @@ struct machine_options {
     bool may_watch; /* the driver knows MACHINE_CONSULT; otherwise waiting calls poll */
     struct list_options listing;
     struct log_sizes log;
+    struct value_cipher cipher;
 };
 
 /** The end of a lease by both clocks, since the monotonic one stands still while the machine is suspended. */
@@ -145,6 +157,8 @@ struct machine {
     struct key_merge *merge;
     struct scan *scan;
     struct backlog *backlog;
+    struct transact *transact;
+    struct value_cipher cipher;
     bool makes_long; /* an AREG_CALL_QUEUE_PUSH_LONG; `request` has the kind of a usual push */
     char detail[256];
 };
@@ -153,6 +167,16 @@ struct machine {
 static inline bool call_is_listing(enum areg_call_kind kind)
 {
     return kind == AREG_CALL_LIST || kind == AREG_CALL_SCAN || kind == AREG_CALL_SCAN_KEYS;
+}
+
+/**
+ * Whether such a call is part of a transaction. It runs up to MACHINE_SLOT_COUNT operations at once, and may ask for
+ * the cluster. A driver fills the paused `result.txn` with areg_txn_put() and its like, which are pure, and with other
+ * calls.
+ */
+static inline bool call_is_txn(enum areg_call_kind kind)
+{
+    return kind >= AREG_CALL_TRANSACT && kind <= AREG_CALL_TXN_COMMIT;
 }
 
 /** AREG_EINVAL, AREG_ETOOBIG or AREG_ENOMEM, with `detail`; call machine_fini() in any case. `machine` must not move.
@@ -175,7 +199,7 @@ bool machine_take_news(struct machine *machine, struct machine_time time);
 void machine_close_watch(struct machine *machine, struct client *engine);
 /** End a sleep, or a step that was not carried out. AREG_ESTALE: a conditional write had to wait for its turn. */
 void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail);
-/** `change` and `value` (counted) answer an AREG_CALL_UPDATE; other calls ignore them. */
+/** `change` and `value` (counted) answer an AREG_CALL_UPDATE, and `change` an AREG_CALL_TRANSACT. */
 void machine_continue(struct machine *machine, struct machine_time time, enum areg_change change, struct slice value);
 /** The operation to submit waits behind others, one of which has succeeded at `progress_ns`: restart the timeout. */
 void machine_extend(struct machine *machine, uint64_t progress_ns);
@@ -191,5 +215,10 @@ void machine_abort(struct machine *machine, struct machine_time time);
 uint32_t lease_left_ms(const struct lease_end *lease, struct machine_time time);
 /** The keys of a listing's batch, with all that the hosts tell of them; lent like `result.keys`. */
 const struct listed_key *machine_listed_keys(const struct machine *machine);
+
+/** areg_txn_load() without a handle's detail; with `saved.at` NULL, areg_txn_begin(). `client` is only stored. */
+enum areg_error transaction_create(struct areg_client *client, struct slice saved, struct areg_txn **txn) MUST_USE;
+/** areg_txn_save(); `saved` is counted. */
+enum areg_error transaction_save(struct areg_txn *txn, struct slice *saved) MUST_USE;
 
 #endif
