@@ -4,8 +4,8 @@
 #include "core/check.h"
 
 /* The numbers are those on the wire and on disk. */
-enum { TYPE_VISIBLE_TAG = 1, TYPE_TTL = 2 };
-enum { VISIBLE_TAG_BYTES = 16, TTL_BYTES = 8 };
+enum { TYPE_VISIBLE_TAG = 1, TYPE_TTL = 2, TYPE_INTENT = 3 };
+enum { VISIBLE_TAG_BYTES = 16, TTL_BYTES = 8, INTENT_BYTES = 4 };
 
 static bool decode_one(unsigned type, struct slice bytes, struct attributes *attributes)
 {
@@ -13,11 +13,17 @@ static bool decode_one(unsigned type, struct slice bytes, struct attributes *att
     if (type == TYPE_VISIBLE_TAG) {
         attributes->visible_tag.z = bytes_get_u64(&reader);
         attributes->visible_tag.w = bytes_get_u64(&reader);
-        return bytes_reader_is_done(&reader) && !tag_is_zero(attributes->visible_tag);
+        attributes->has_visible_tag = true;
+        return bytes_reader_is_done(&reader);
     }
     if (type == TYPE_TTL) {
         attributes->ttl_ms = bytes_get_u64(&reader);
         return bytes_reader_is_done(&reader) && attributes->ttl_ms > 0 && attributes->ttl_ms <= TTL_MS_MAX;
+    }
+    if (type == TYPE_INTENT) {
+        const uint32_t word = bytes_get_u32(&reader);
+        attributes->intent = (struct intent_mark){.timer_ms = word >> 1, .was_absent = word & 1};
+        return bytes_reader_is_done(&reader) && word >> 1 > 0 && word >> 1 <= INTENT_TIMER_MS_MAX;
     }
     attributes->has_unknown = true;
     return true;
@@ -40,7 +46,7 @@ bool attributes_decode(struct slice encoded, struct attributes *attributes)
 size_t attributes_encode(const struct attributes *attributes, uint8_t encoded[ATTRIBUTES_BYTES_MAX])
 {
     struct bytes_writer writer = bytes_writer_on(encoded, ATTRIBUTES_BYTES_MAX);
-    if (!tag_is_zero(attributes->visible_tag)) {
+    if (attributes->has_visible_tag) {
         bytes_put_u8(&writer, TYPE_VISIBLE_TAG);
         bytes_put_u8(&writer, VISIBLE_TAG_BYTES);
         bytes_put_u64(&writer, attributes->visible_tag.z);
@@ -50,6 +56,11 @@ size_t attributes_encode(const struct attributes *attributes, uint8_t encoded[AT
         bytes_put_u8(&writer, TYPE_TTL);
         bytes_put_u8(&writer, TTL_BYTES);
         bytes_put_u64(&writer, attributes->ttl_ms);
+    }
+    if (attributes->intent.timer_ms > 0) {
+        bytes_put_u8(&writer, TYPE_INTENT);
+        bytes_put_u8(&writer, INTENT_BYTES);
+        bytes_put_u32(&writer, attributes->intent.timer_ms << 1 | attributes->intent.was_absent);
     }
     CHECK(!writer.failed && !attributes->has_unknown);
     return writer.used_bytes;

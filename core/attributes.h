@@ -12,10 +12,20 @@ enum { ATTRIBUTES_BYTES_MAX = 256 };
 /** 100 years. */
 #define TTL_MS_MAX UINT64_C(3155760000000)
 
+enum { INTENT_TIMER_MS_MAX = 60000 };
+
+/** Marks a value as the intent of a transaction. It holds only what hosts need; all else is in the value. */
+struct intent_mark {
+    uint32_t timer_ms; /* hosts clean up after this time, at most INTENT_TIMER_MS_MAX; 0: the value is no intent */
+    bool was_absent;   /* the key had no value before */
+};
+
 /** All zero: none. */
 struct attributes {
-    struct tag visible_tag; /* applications see it in place of the version */
+    bool has_visible_tag;
+    struct tag visible_tag; /* applications see it in place of the version; of an absent key, it may be zero */
     uint64_t ttl_ms;
+    struct intent_mark intent;
     bool has_unknown; /* a type of a later release, so the value may mean something else */
 };
 

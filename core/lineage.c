@@ -77,8 +77,8 @@ struct attributes lineage_attributes(struct slice lineage)
 
 struct tag lineage_visible_tag(struct slice lineage, struct tag tag)
 {
-    const struct tag visible_tag = lineage_attributes(lineage).visible_tag;
-    return tag_is_zero(visible_tag) ? lineage_version(lineage, tag) : visible_tag;
+    const struct attributes attributes = lineage_attributes(lineage);
+    return attributes.has_visible_tag ? attributes.visible_tag : lineage_version(lineage, tag);
 }
 
 struct tag lineage_root(struct slice lineage)

@@ -33,7 +33,7 @@ struct lineage {
 bool lineage_is_valid(struct slice lineage, struct tag tag);
 /** The tag under which the value of an entry with this tag was first put. */
 struct tag lineage_version(struct slice lineage, struct tag tag);
-/** The tag that applications see: the version, or that of the value before its renewals. */
+/** The tag that applications see: the version, unless the attributes name another. That one may be zero. */
 struct tag lineage_visible_tag(struct slice lineage, struct tag tag);
 struct attributes lineage_attributes(struct slice lineage);
 static inline bool lineage_has_attributes(struct slice lineage)

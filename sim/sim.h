@@ -298,6 +298,7 @@ struct plant_info {
     bool needs_map;             /* it shows only in a run with many hosts and a map */
     bool needs_watchers;        /* it shows only to a watcher */
     bool needs_ttls;            /* it shows only with keys that expire */
+    bool needs_transactions;    /* it shows only in a run with transactions */
 };
 
 const struct plant_info *plant_info(enum plant plant);

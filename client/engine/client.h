@@ -14,6 +14,7 @@
 #ifndef CLIENT_ENGINE_CLIENT_H
 #define CLIENT_ENGINE_CLIENT_H
 
+#include "core/attributes.h"
 #include "core/cluster.h"
 #include "core/key_page.h"
 #include "core/map.h"
@@ -123,6 +124,21 @@ struct client_op {
     uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
     bool lists_deleted;           /* LIST: include tombstones */
     void *context;                /* the driver's own; comes back with the outcome */
+    /*
+     * For transactions. Without `sees_intents` or `is_on_version`, an operation that finds an intent waits until it is
+     * gone. Writes with one of them run in order among themselves, but pass the handle's other writes.
+     *
+     * `sees_intents`: a GET or STAT returns the intent, and an unconditional DEL replaces it. A GET or STAT may also
+     * have a `tag_floor`: the tag of a host's entry. If its write was abandoned, it can take no effect afterwards.
+     */
+    bool sees_intents;
+    bool is_on_version;        /* conditional PUT, DEL: `expected_tag` is the `version` of a struct client_done */
+    bool has_visible_tag;      /* if `is_on_version`: the new version shows `visible_tag` instead of itself */
+    struct tag visible_tag;    /* a `tag` or `version` of this key, at most `expected_tag` */
+    struct intent_mark intent; /* PUT, if `is_on_version`: the value is an intent */
+    uint64_t ttl_left_ms;      /* PUT: only so much of `ttl_ms` is left; 0: all */
+    bool is_unlocking;         /* PUT: it decides or replaces an intent, so full hosts accept it like a delete */
+    bool is_stored;            /* GET, PUT: for the driver: the value bypasses the handle's encryption */
     /*
      * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
      * listing includes deleted registers. LIST by an application: both empty. REGISTER, REBUILD, and LIST by a mender:
@@ -275,9 +291,16 @@ struct client_done {
     enum areg_error error;
     struct tag tag;       /* as in struct areg_result */
     uint64_t ttl_left_ms; /* GET, STAT: at least 1 if the key has a TTL; else 0 */
-    uint64_t begin_ns;    /* when it was submitted */
-    uint32_t value_bytes; /* MOVE, LIST by a worker: of the fragments that have crossed the network */
-    unsigned piece_count; /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
+    uint64_t ttl_ms;      /* GET, STAT: its whole TTL */
+    /*
+     * GET, STAT and AREG_ESTALE in a decided pool: the version that was found, or the floor tag of an absent key. A
+     * client that may only read can get `tag` instead. A write with AREG_OK: its own version.
+     */
+    struct tag version;
+    struct intent_mark intent; /* of the version that was found. An intent is a value, so its read has AREG_OK */
+    uint64_t begin_ns;         /* when it was submitted */
+    uint32_t value_bytes;      /* MOVE, LIST by a worker: of the fragments that have crossed the network */
+    unsigned piece_count;      /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
     struct slice pieces[MEMBER_COUNT_MAX];
     uint32_t rounds;
     uint32_t configuration; /* index of the newest one that was asked */

@@ -363,7 +363,8 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
                            attempts->version);
     else
         lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
-    lineage_add_attributes(&value.lineage, &(struct attributes){.visible_tag = own_visible_tag(operation, TAG_ZERO),
+    lineage_add_attributes(&value.lineage, &(struct attributes){.has_visible_tag = operation->write.is_renewal,
+                                                                .visible_tag = own_visible_tag(operation, TAG_ZERO),
                                                                 .ttl_ms = operation->write.ttl_ms});
     carried_take(&operation->carried, decision->view, &value);
     put(client, operation, decision->ballot, (struct voters){0}, now_ns);

@@ -75,7 +75,8 @@ static void attributes_belong_to_one_version(void **state)
         const struct tag version = version_of(1 + i, i);
         extend(&lineage, version);
         assert_false(lineage_has_attributes(lineage_slice(&lineage)));
-        lineage_add_attributes(&lineage, &(struct attributes){.visible_tag = version_of(1, 0), .ttl_ms = i});
+        lineage_add_attributes(
+            &lineage, &(struct attributes){.has_visible_tag = true, .visible_tag = version_of(1, 0), .ttl_ms = i});
         const struct slice encoded = lineage_slice(&lineage);
         assert_true(lineage_is_valid(encoded, version));
         assert_true(tag_equal(lineage_version(encoded, TAG_ZERO), version));
@@ -91,7 +92,8 @@ static void damaged_attributes_are_invalid_or_can_be_read(void **state)
     for (unsigned i = 0; i < 20000; i++) {
         struct lineage lineage;
         lineage_init_root(&lineage, version_of(2, 0));
-        lineage_add_attributes(&lineage, &(struct attributes){.visible_tag = version_of(1, 0), .ttl_ms = 1});
+        lineage_add_attributes(
+            &lineage, &(struct attributes){.has_visible_tag = true, .visible_tag = version_of(1, 0), .ttl_ms = 1});
         lineage.at[random_below(&random, lineage.bytes)] = (uint8_t)random_next(&random);
         lineage.bytes -= (uint16_t)(i % 2 * random_below(&random, lineage.bytes));
         struct slice encoded = slice_copy(lineage_slice(&lineage));

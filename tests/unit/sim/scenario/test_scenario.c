@@ -117,7 +117,7 @@ static void every_planted_bug_has_a_scenario(void **state)
     for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
         if (!has_scenario[plant] && !plant_info((enum plant)plant)->needs_calls && /* Scenarios have no calls. */
             plant != PLANT_LOG_TRUSTS_FLOOR && !plant_info((enum plant)plant)->needs_map &&
-            !plant_info((enum plant)plant)->needs_watchers)
+            !plant_info((enum plant)plant)->needs_watchers && !plant_info((enum plant)plant)->needs_transactions)
             fail_msg("no scenario is about the planted bug %s", plant_info((enum plant)plant)->name);
 }
 
