@@ -4,6 +4,8 @@
  *
  * The keys of a shard form a sorted stream that arrives page by page. The smallest head of all streams goes first, so
  * no key can be delivered while any stream waits for its next page. The keys of a batch point into the pages.
+ *
+ * A head that is an intent waits for a stat, because its transaction may have been committed.
  */
 #include "client/call/inside.h"
 
@@ -12,6 +14,7 @@
 #include "core/minmax.h"
 #include "core/plant.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 /*
@@ -23,7 +26,7 @@ enum { LIST_KEY_COUNT_MAX = 32 * KEY_PAGE_COUNT_MAX, LIST_PAGE_KEY_COUNT_MIN = 6
 /* The keys of one shard. */
 struct key_stream {
     uint32_t shard;
-    bool is_asked; /* a page is on its way */
+    bool is_asked; /* a page or a stat is on its way */
     bool has_head;
     bool has_more;      /* there may be keys after this page */
     struct slice after; /* the key that the next page begins after */
@@ -36,7 +39,7 @@ struct key_merge {
     uint32_t page_key_count;
     unsigned stream_count;
     struct key_stream *streams;
-    unsigned next_stream; /* the streams before it need no page, or have asked for one */
+    unsigned next_stream; /* the streams before it are ready, or have asked */
     unsigned asked_count;
     struct key_stream *asked[MACHINE_SLOT_COUNT];
     unsigned heap_count;
@@ -54,6 +57,12 @@ static void stream_advance(struct key_stream *stream)
     stream->has_head = error == AREG_OK;
     /* The engine built this page, so it must be well-formed. */
     CHECK(error == AREG_OK || error == AREG_ENOTFOUND);
+}
+
+/* Whether the stream needs neither the next page nor a stat. */
+static bool is_ready(const struct key_stream *stream)
+{
+    return stream->has_head ? !stream->head.is_intent || PLANTED(PLANT_TXN_LIST_TRUSTS_PAGE) : !stream->has_more;
 }
 
 /* ---------------------------------------------------------------- merge */
@@ -85,12 +94,12 @@ static void heap_build(struct key_merge *merge)
         heap_sink(merge, i - 1);
 }
 
-/* Drop the smallest key. False: its stream needs the next page. */
+/* Drop the smallest key. False: its stream is no longer ready. */
 static bool pop_key(struct key_merge *merge)
 {
     struct key_stream *first = merge->heap[0];
     stream_advance(first);
-    if (!first->has_head && first->has_more) {
+    if (!is_ready(first)) {
         merge->next_stream = (unsigned)(first - merge->streams);
         return false;
     }
@@ -182,46 +191,87 @@ static void keep_page(const struct key_merge *merge, struct key_stream *stream, 
     stream_advance(stream);
 }
 
+/* A key whose intent is lost stays listed, like any other lost register. */
+static void keep_stat(const struct machine *machine, struct key_stream *stream, const struct machine_outcome *outcome)
+{
+    struct listed_key *head = &stream->head;
+    head->is_intent = false;
+    head->is_tombstone = outcome->error == AREG_ENOTFOUND;
+    if (head->is_tombstone && !machine->list_options.lists_deleted) {
+        stream_advance(stream);
+    } else if (head->is_tombstone || !outcome->error) {
+        head->tag = outcome->tag;
+        head->value_bytes = outcome->done->value_bytes;
+    }
+}
+
+static bool is_result_of_stat(const struct machine_outcome *outcome)
+{
+    return outcome->done && outcome->done->kind == CLIENT_STAT &&
+           (!outcome->error || outcome->error == AREG_ENOTFOUND || outcome->error == AREG_ECORRUPT);
+}
+
+static void fail(struct machine *machine, const struct machine_outcome *outcome)
+{
+    const char *why = outcome->detail[0] ? outcome->detail : error_sentence(outcome->error);
+    char key[KEY_TEXT_BYTES];
+    char detail[sizeof key + sizeof machine->detail];
+    const bool is_locked = outcome->done && outcome->done->kind == CLIENT_STAT && outcome->error == AREG_EUNAVAIL;
+    if (is_locked)
+        snprintf(detail, sizeof detail, "key %s: %s", key_print(machine->merge->asked[outcome->slot]->head.key, key),
+                 why);
+    machine_end(machine, outcome->error, is_locked ? detail : why);
+}
+
 static void after_page(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct key_merge *merge = machine->merge;
-    if (outcome->error) {
-        machine_end(machine, outcome->error, outcome->detail[0] ? outcome->detail : error_sentence(outcome->error));
+    if (outcome->error && !is_result_of_stat(outcome)) {
+        fail(machine, outcome);
         return;
     }
     struct key_stream *stream = merge->asked[outcome->slot];
     merge->asked[outcome->slot] = NULL;
     merge->asked_count--;
     stream->is_asked = false;
-    keep_page(merge, stream, outcome->done);
-    if (!stream->has_head) /* A page of deleted keys is empty. */
+    if (is_result_of_stat(outcome))
+        keep_stat(machine, stream, outcome);
+    else
+        keep_page(merge, stream, outcome->done);
+    if (!is_ready(stream)) /* A page of deleted keys is empty. */
         merge->next_stream = (unsigned)u64_min(merge->next_stream, (uint64_t)(stream - merge->streams));
     machine_restart_timeout(machine);
     fetch_pages(machine);
 }
 
-static bool needs_page(const struct key_stream *stream)
+static bool must_ask(const struct key_stream *stream)
 {
-    return !stream->has_head && stream->has_more && !stream->is_asked;
+    return !is_ready(stream) && !stream->is_asked;
 }
 
-/* Fetch the next page of each stream that has no head and has not ended, then go on merging. */
+static struct client_op op_for(const struct machine *machine, const struct key_stream *stream)
+{
+    if (stream->has_head)
+        return (struct client_op){
+            .kind = CLIENT_STAT, .key = stream->head.key, .is_in_shard = true, .shard = stream->shard};
+    return (struct client_op){.kind = CLIENT_LIST,
+                              .key = machine->key,
+                              .shard = stream->shard,
+                              .after = stream->after,
+                              .key_count_max = machine->merge->page_key_count,
+                              .lists_deleted = machine->list_options.lists_deleted};
+}
+
+/* Make all streams ready, then go on merging. */
 static void fetch_pages(struct machine *machine)
 {
     struct key_merge *merge = machine->merge;
-    while (merge->next_stream < merge->stream_count && !needs_page(&merge->streams[merge->next_stream]))
+    while (merge->next_stream < merge->stream_count && !must_ask(&merge->streams[merge->next_stream]))
         merge->next_stream++;
     if (merge->next_stream < merge->stream_count && merge->asked_count < MACHINE_SLOT_COUNT) {
-        const struct key_stream *stream = &merge->streams[merge->next_stream];
-        const struct client_op op = {.kind = CLIENT_LIST,
-                                     .key = machine->key,
-                                     .shard = stream->shard,
-                                     .after = stream->after,
-                                     .key_count_max = merge->page_key_count,
-                                     .lists_deleted = machine->list_options.lists_deleted};
         for (machine->step.slot = 0; merge->asked[machine->step.slot];)
             machine->step.slot++;
-        machine_submit(machine, op, after_page);
+        machine_submit(machine, op_for(machine, &merge->streams[merge->next_stream]), after_page);
     } else if (merge->asked_count > 0) {
         machine->step.kind = MACHINE_AWAIT;
     } else if (machine->scan) {

@@ -44,13 +44,18 @@ static void add(struct hint_feed *feed, struct hint hint, struct slice key)
     feed->open->used_bytes = end_bytes;
 }
 
+bool hint_shows_absence(const struct entry *entry)
+{
+    return entry->flags & ENTRY_TOMBSTONE || lineage_attributes(entry->lineage).intent.was_absent;
+}
+
 void hint_feed_add_entry(struct hint_feed *feed, uint32_t shard, uint32_t slot, struct slice key,
                          const struct entry *entry)
 {
     const struct hint hint = {.tag = lineage_visible_tag(entry->lineage, entry->tag),
                               .shard = shard,
                               .slot = slot,
-                              .kind = entry->flags & ENTRY_TOMBSTONE ? HINT_TOMBSTONE : HINT_VALUE};
+                              .kind = hint_shows_absence(entry) ? HINT_TOMBSTONE : HINT_VALUE};
     add(feed, hint, key);
 }
 

@@ -73,4 +73,7 @@ void hint_ring_add(struct hint_ring *ring, const struct hint *hint, struct slice
 /** The hint and its key are lent until the next hint_ring_add(). */
 const struct hint *hint_ring_at(const struct hint_ring *ring, uint64_t number, struct slice *key);
 
+/** Whether a hint shows this entry as a tombstone. An intent shows the state before its transaction. */
+bool hint_shows_absence(const struct entry *entry);
+
 #endif

@@ -246,8 +246,10 @@ static bool list_key(struct slice key, const struct stored_register *found, void
     if (found && found->entry_count > 0) {
         const struct entry *newest = &found->entries[found->entry_count - 1].entry;
         hint.tag = lineage_visible_tag(newest->lineage, newest->tag);
-        hint.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
-        hint.is_confirmed = tag_compare(found->confirmed, newest->tag) >= 0;
+        hint.is_tombstone = hint_shows_absence(newest);
+        /* The transaction of an intent may have been committed, so the watcher must read the key. */
+        hint.is_confirmed =
+            tag_compare(found->confirmed, newest->tag) >= 0 && lineage_attributes(newest->lineage).intent.timer_ms == 0;
     }
     if (!found || found->entry_count > 0 || !tag_is_zero(found->trimmed)) /* Otherwise it has only a promise. */
         put(report, scan->of, hint);
