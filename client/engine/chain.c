@@ -1,17 +1,23 @@
 /*
  * Writes of one handle to one key run one after the other, in the order of submission: each is in the chain of its key
- * until it has ended, and only the first one of a chain is under way.
+ * until it has ended, and only the first one of a chain is under way. Writes that see intents have chains of
+ * their own, because the others may be waiting for them.
  */
 #include "client/engine/engine.h"
 
 #include "core/check.h"
 #include "core/key.h"
 
+static bool share_chain(const struct operation *a, const struct operation *b)
+{
+    return a->sees_intents == b->sees_intents && slice_equal(a->key, b->key);
+}
+
 void chain_join(struct client *client, struct operation *operation)
 {
     struct operation **head = &client->chains[key_hash(operation->key) % CHAIN_BUCKET_COUNT];
     struct operation *same = *head;
-    while (same && !slice_equal(same->key, operation->key))
+    while (same && !share_chain(same, operation))
         same = same->write.chain_next;
     operation->write.behind = NULL;
     operation->is_queued = same != NULL;
@@ -28,7 +34,7 @@ void chain_join(struct client *client, struct operation *operation)
 struct operation *chain_leave(struct client *client, struct operation *operation)
 {
     struct operation **link = &client->chains[key_hash(operation->key) % CHAIN_BUCKET_COUNT];
-    while (*link && !slice_equal((*link)->key, operation->key))
+    while (*link && !share_chain(*link, operation))
         link = &(*link)->write.chain_next;
     struct operation *head = *link;
     CHECK(head != NULL);

@@ -1,11 +1,13 @@
 #include "client/engine/client.h"
 
 #include "client/engine/engine.h"
+#include "client/engine/follow_up.h"
 #include "client/engine/moved.h"
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/minmax.h"
+#include "core/plant.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -45,7 +47,9 @@ struct client *client_create(const struct client_options *options, uint64_t now_
         client_destroy(client);
         return NULL;
     }
-    tag_source_init(&client->tags, random_next(&client->random));
+    const uint64_t bits = random_next(&client->random);
+    tag_source_init(&client->tags, bits);
+    tag_source_init(&client->passing_tags, bits >> TAG_WRITE_COUNT_BITS);
     for (unsigned i = 0; i < options->seed_count; i++)
         client->peers[peer_add(client, options->seeds[i])].hello_ns = now_ns; /* There is room for all seeds. */
     client->seed_count = client->peer_count;
@@ -64,6 +68,7 @@ void client_destroy(struct client *client)
     if (!client)
         return;
     watches_fini(client);
+    follow_up_fini(client);
     for (uint32_t i = 0; i < client->slot_count; i++) {
         ask_destroy(&client->operations[i]->ask); /* First: the ask points into the operation's configuration. */
         release(client->operations[i]);
@@ -135,6 +140,16 @@ static struct operation *find(const struct client *client, uint64_t id)
 
 /* ---------------------------------------------------------------- submission */
 
+static bool has_valid_attributes(const struct client_op *op)
+{
+    const bool is_put = op->kind == CLIENT_PUT;
+    const bool needs_base = op->is_renewal || op->is_on_version || op->has_visible_tag || op->intent.timer_ms > 0;
+    return op->ttl_ms <= (is_put ? TTL_MS_MAX : 0) && op->ttl_left_ms <= op->ttl_ms &&
+           (op->ttl_ms || !op->is_renewal) && op->intent.timer_ms <= (is_put ? INTENT_TIMER_MS_MAX : 0) &&
+           (op->is_conditional || !needs_base) &&
+           (!op->has_visible_tag || tag_compare(op->visible_tag, op->expected_tag) <= 0);
+}
+
 static enum areg_error validate(const struct client *client, const struct client_op *op)
 {
     const bool is_list = op->kind == CLIENT_LIST;
@@ -152,8 +167,7 @@ static enum areg_error validate(const struct client *client, const struct client
         return AREG_ETOOBIG;
     if ((op->kind != CLIENT_PUT && op->value.bytes > 0) || op->tag_floor.z >= TAG_Z_MAX / 2)
         return AREG_EINVAL;
-    if (op->ttl_ms > (op->kind == CLIENT_PUT ? TTL_MS_MAX : 0) ||
-        (op->is_renewal && !(op->is_conditional && op->ttl_ms)))
+    if (!has_valid_attributes(op))
         return AREG_EINVAL;
     return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
 }
@@ -165,8 +179,9 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->context = op->context;
     outcome->kind = op->kind;
     outcome->error = AREG_OK;
-    outcome->tag = TAG_ZERO;
-    outcome->ttl_left_ms = 0;
+    outcome->tag = outcome->version = TAG_ZERO;
+    outcome->ttl_left_ms = outcome->ttl_ms = 0;
+    outcome->intent = (struct intent_mark){0};
     outcome->value_bytes = 0;
     outcome->piece_count = 0;
     outcome->rounds = 0;
@@ -198,16 +213,23 @@ static void submit_write(struct client *client, struct operation *operation, con
     } else {
         operation->write.cut.value_digest = checksum_value(op->value);
     }
-    operation->write.ttl_ms = op->ttl_ms;
-    operation->write.is_renewal = op->is_renewal;
-    operation->write.is_expiry = op->is_expiry;
+    operation->write.attributes =
+        (struct attributes){.has_visible_tag = op->has_visible_tag || op->is_renewal,
+                            .visible_tag = op->is_renewal ? op->expected_tag : op->visible_tag,
+                            .ttl_ms = op->ttl_ms,
+                            .intent = op->intent};
+    operation->write.ttl_left_ms = op->ttl_left_ms;
+    operation->write.needs_value = op->is_renewal || op->is_expiry;
+    operation->write.is_on_version = op->is_on_version || (op->is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG));
     operation->write.is_conditional = op->is_conditional;
     operation->write.expected_tag = op->expected_tag;
-    operation->write.is_zero_exact = op->is_zero_exact;
+    operation->write.is_zero_exact = op->is_zero_exact || op->is_on_version;
     operation->write.tag_floor = op->tag_floor;
     operation->write.newest = TAG_ZERO;
     operation->write.full = (struct voters){0};
-    operation->write.growth = op->kind == CLIENT_PUT ? GROWTH_UNKNOWN : GROWTH_IRRELEVANT;
+    operation->write.growth = op->is_unlocking ? GROWTH_NONE : GROWTH_UNKNOWN;
+    if (op->kind == CLIENT_DEL)
+        operation->write.growth = GROWTH_IRRELEVANT;
     operation->write.lacks_room = operation->write.is_measuring = false;
     operation->write.is_stale = operation->write.may_have_effect = false;
     chain_join(client, operation);
@@ -269,7 +291,12 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
     operation->needs_decided = op->needs_decided;
-    operation->needs_transactional = op->needs_transactional || op->ttl_ms > 0;
+    operation->needs_transactional = op->needs_transactional || op->ttl_ms > 0 || op->is_on_version ||
+                                     op->has_visible_tag || op->intent.timer_ms > 0;
+    operation->sees_intents = op->sees_intents || op->is_on_version || op->is_expiry;
+    operation->is_of_transaction = operation->sees_intents || op->is_stored;
+    operation->timer_tag =
+        op->is_expiry || (op->sees_intents && !operation_is_write(operation)) ? op->tag_floor : TAG_ZERO;
     reset_outcome(operation, op);
     operation->outcome.begin_ns = now_ns;
     return operation;

@@ -13,6 +13,9 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/excuse.h"
+#include "client/engine/follow_up.h"
+#include "client/engine/found.h"
+#include "codec/checksum.h"
 #include "core/check.h"
 #include "core/floor.h"
 #include "core/key.h"
@@ -25,6 +28,9 @@
 #define BASE_Z_MAX (UINT64_C(1) << 48)
 /* A round that took longer than this, and than a reply may take, has met an outage. It does not lengthen the pauses. */
 #define ROUND_NS_USUAL_MAX UINT64_C(20000000)
+/* Pauses of an operation that waits for an intent. */
+#define WAIT_NS_MIN UINT64_C(1000000)
+#define WAIT_NS_MAX UINT64_C(20000000)
 
 enum {
     /* Ballots rise by a random step of up to this, so that no handle wins all ties by its `w`. */
@@ -34,117 +40,18 @@ enum {
     BACKOFF_DOUBLINGS_MAX = 5,
     /* Pauses that an operation without a value to write leaves to a writer, before it takes the claim away. */
     POLITE_PAUSE_COUNT = 2,
+    /* A get does not fetch a larger intent again. It needs one more round when the intent is gone. */
+    REFETCHED_BYTES_MAX = 16 << 10,
 };
 
 /* ---------------------------------------------------------------- what is known */
 
-static struct tag found_tag(const struct operation *operation)
+/* Name a version of this write in its outcome. */
+static void report_own(struct operation *operation, struct tag version)
 {
-    return operation->carried.view ? operation->carried.value.entry.tag : TAG_ZERO;
-}
-
-static struct slice found_lineage(const struct operation *operation)
-{
-    return operation->carried.view ? lineage_slice(&operation->carried.value.lineage) : (struct slice){0};
-}
-
-static struct tag found_version(const struct operation *operation)
-{
-    return lineage_version(found_lineage(operation), found_tag(operation));
-}
-
-/* The tag that applications see. */
-static struct tag found_visible_tag(const struct operation *operation)
-{
-    const struct tag visible_tag = lineage_attributes(found_lineage(operation)).visible_tag;
-    return tag_is_zero(visible_tag) ? found_version(operation) : visible_tag;
-}
-
-static bool has_found_value(const struct operation *operation)
-{
-    return operation->carried.view && !(operation->carried.value.entry.flags & ENTRY_TOMBSTONE);
-}
-
-/*
- * Whether the entry of an expiry is above all that was found, and so belongs to an abandoned write. It could still take
- * effect, until a larger tag is complete (docs/internals/expiry.md, "Timers").
- */
-static bool is_below_timer(const struct operation *operation)
-{
-    return operation->kind == CLIENT_DEL && operation->write.is_expiry &&
-           tag_compare(tag_max(found_tag(operation), config_floor(&operation->decision.view->config)),
-                       operation->write.tag_floor) < 0;
-}
-
-/* Whether the found value is one that a renewal or an expiry may replace. */
-static bool meets_timed_base(const struct operation *operation)
-{
-    const struct tag base = operation->write.expected_tag;
-    if (!has_found_value(operation))
-        return is_below_timer(operation);
-    const bool is_on_version = operation->write.is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG);
-    return tag_equal(base, is_on_version ? found_version(operation) : found_visible_tag(operation));
-}
-
-/* The tag that applications see of a version of this write. */
-static struct tag own_visible_tag(const struct operation *operation, struct tag version)
-{
-    return operation->write.is_renewal ? operation->write.expected_tag : version;
-}
-
-/* Whether the register is empty, or could be: a change may drop its tombstone (protocol.md, "Compaction"). */
-static bool is_absent_below(const struct operation *operation, struct tag floor)
-{
-    return !operation->carried.view ||
-           (!has_found_value(operation) && tag_compare(found_version(operation), floor) < 0);
-}
-
-/* The floor of the configuration that the operation has reached. */
-static struct tag floor_here(const struct operation *operation)
-{
-    return config_floor(&operation->decision.view->config);
-}
-
-/* Any version below this may have been dropped. While a change is pending, its predecessor still has them all. */
-static struct tag floor_of_dropped(const struct operation *operation)
-{
-    const struct view *parent = operation->decision.parent;
-    return parent ? config_floor(&parent->config) : floor_here(operation);
-}
-
-/* The visible tag, or the floor tag of an absent key. */
-static struct tag shown_tag(const struct operation *operation)
-{
-    if (!is_absent_below(operation, floor_here(operation)))
-        return found_visible_tag(operation);
-    return PLANTED(PLANT_DROP_TAG_ZERO) ? TAG_ZERO : floor_here(operation);
-}
-
-static struct tag found_horizon(const struct operation *operation)
-{
-    if (operation->carried.view || PLANTED(PLANT_DROP_NO_HORIZON))
-        return lineage_horizon(found_lineage(operation));
-    return PLANTED(PLANT_DROP_HORIZON_EARLY) ? floor_here(operation) : floor_of_dropped(operation);
-}
-
-/* Whether the register has had no value since it showed this floor tag. */
-static bool matches_floor(const struct operation *operation, struct tag tag)
-{
-    const bool is_known = tag_equal(tag, floor_here(operation)) ||
-                          (tag_equal(tag, floor_of_dropped(operation)) && !PLANTED(PLANT_DROP_OLD_BASE));
-    return is_known && is_absent_below(operation, tag);
-}
-
-static bool matches_base(const struct operation *operation)
-{
-    const struct tag base = operation->write.expected_tag;
-    const struct tag base_floor = operation->decision.base_floor;
-    if (!operation->carried.view && !tag_is_zero(base_floor) && matches_floor(operation, base_floor))
-        return true;
-    if (!tag_is_floor(base))
-        return tag_equal(found_visible_tag(operation), base);
-    return matches_floor(operation,
-                         tag_is_zero(base) && !operation->write.is_zero_exact ? floor_here(operation) : base);
+    const struct attributes *attributes = &operation->write.attributes;
+    operation->outcome.tag = attributes->has_visible_tag ? attributes->visible_tag : version;
+    operation->outcome.version = version;
 }
 
 /* What the handle's last operation on this key has found; zero: unknown. */
@@ -246,16 +153,14 @@ static uint64_t patience_for(uint64_t put_ns)
 }
 
 /* The longer an operation has paused, the further the others have advanced, and the larger its step must be. */
-static void raise_ballot(struct client *client, struct decision *decision)
+static void raise_ballot(struct client *client, struct operation *operation)
 {
+    struct decision *decision = &operation->decision;
     const struct tag floor = PLANTED(PLANT_DROP_LOW_BALLOT) ? TAG_ZERO : config_floor(&decision->view->config);
     const struct tag largest = tag_max(tag_max(decision->promised, decision->newest), tag_max(decision->ballot, floor));
     const uint64_t step = 1 + random_below(&client->random, (uint64_t)BALLOT_STEP_MAX << 2 * doublings_of(decision));
-    if (decision->ballot.w == 0) {
-        if (tag_source_is_spent(&client->tags))
-            tag_source_init(&client->tags, random_next(&client->random));
-        decision->ballot = tag_source_next(&client->tags, TAG_ZERO);
-    }
+    if (decision->ballot.w == 0)
+        follow_up_choose_w(client, operation);
     decision->ballot.z = (largest.z / PATIENCE_COUNT + step) * PATIENCE_COUNT + patience_for(decision->put_ns);
 }
 
@@ -264,7 +169,7 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
 {
     struct decision *decision = &operation->decision;
     if (!holds_claim(operation))
-        raise_ballot(client, decision);
+        raise_ballot(client, operation);
     if (PLANTED(PLANT_CAS_PLAIN_MOVE) && operation->kind == CLIENT_MOVE)
         decision->ballot.w = PLANTED_MOVE_W;
     if (decision->ballot.z >= TAG_Z_MAX) {
@@ -292,6 +197,22 @@ static void pause_before(struct client *client, struct operation *operation, enu
     operation->again_ns = now_ns + 1 + round_ns + patience_ns + random_below(&client->random, 1 + spread_ns);
     decision->pause_count++;
     decision->step = step;
+    view_set(&operation->view, view_ref(decision->view));
+    operation_settle(client, operation);
+}
+
+/* Only look until the intent is gone: a claim would overtake the puts of its transaction. */
+static void wait_for_intent(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    const uint64_t spread_ns = u64_min(2 * WAIT_NS_MIN * decision->wait_count, WAIT_NS_MAX - WAIT_NS_MIN);
+    operation->again_ns = now_ns + WAIT_NS_MIN + random_below(&client->random, spread_ns);
+    decision->wants_value =
+        operation->kind == CLIENT_GET && operation->carried.value.entry.value_bytes <= REFETCHED_BYTES_MAX;
+    decision->step = DECISION_LOOK;
+    decision->is_inherited = false; /* The predecessor tells when the change has ended. */
+    decision->comparison = COMPARISON_NONE;
+    carried_fini(&operation->carried);
     view_set(&operation->view, view_ref(decision->view));
     operation_settle(client, operation);
 }
@@ -330,6 +251,30 @@ static void put(struct client *client, struct operation *operation, struct tag t
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
+static void init_first_lineage(const struct operation *operation, struct lineage *lineage, struct tag version)
+{
+    const struct tag horizon = found_horizon(operation);
+    lineage_init_first(lineage, tag_compare(horizon, version) < 0 ? horizon : TAG_ZERO, version);
+}
+
+/* Outvote an abandoned write in an empty register, with a tombstone that shows the same tag. */
+static void put_empty(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct decision *decision = &operation->decision;
+    const struct slice empty = {0};
+    struct coded_value value = {.entry = {.value_digest = checksum_value(empty), .flags = ENTRY_TOMBSTONE},
+                                .present = voters_all(decision->view->config.member_count)};
+    const enum areg_error error = codec_encode(decision->view->codec, empty, value.present, value.fragments);
+    if (error != AREG_OK) {
+        operation_give_up(client, operation, error);
+        return;
+    }
+    init_first_lineage(operation, &value.lineage, decision->ballot);
+    lineage_add_attributes(&value.lineage, &(struct attributes){.has_visible_tag = true});
+    carried_take(&operation->carried, decision->view, &value);
+    put(client, operation, decision->ballot, (struct voters){0}, now_ns);
+}
+
 /* Put the write's own value on top of the found one. Its version changes only with the value below it, or the floor. */
 static void put_own(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -341,14 +286,16 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
         operation_give_up(client, operation, error);
         return;
     }
-    const bool is_old = tag_compare(attempts->version, floor_here(operation)) < 0 && !PLANTED(PLANT_DROP_OLD_VERSION);
+    const bool is_old = tag_compare(attempts->version, found_floor(operation)) < 0 && !PLANTED(PLANT_DROP_OLD_VERSION);
     if (tag_is_zero(attempts->first) || decision->is_lost || is_old ||
         !tag_equal(attempts->parent, found_version(operation))) {
         attempts->version = decision->ballot;
         attempts->parent = found_version(operation);
         /* With two versions under way, AREG_EMAYBE can name neither. */
-        operation->outcome.tag =
-            operation->write.may_have_effect ? TAG_ZERO : own_visible_tag(operation, attempts->version);
+        if (operation->write.may_have_effect)
+            operation->outcome.tag = operation->outcome.version = TAG_ZERO;
+        else
+            report_own(operation, attempts->version);
     }
     if (tag_is_zero(attempts->first))
         attempts->first = attempts->version;
@@ -357,27 +304,16 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
     if (decision->is_lost)
         lineage_init_over_lost(&value.lineage, attempts->version);
     else if (!operation->carried.view)
-        lineage_init_first(&value.lineage,
-                           tag_compare(found_horizon(operation), attempts->version) < 0 ? found_horizon(operation)
-                                                                                        : TAG_ZERO,
-                           attempts->version);
+        init_first_lineage(operation, &value.lineage, attempts->version);
     else
         lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
-    lineage_add_attributes(&value.lineage, &(struct attributes){.has_visible_tag = operation->write.is_renewal,
-                                                                .visible_tag = own_visible_tag(operation, TAG_ZERO),
-                                                                .ttl_ms = operation->write.ttl_ms});
+    lineage_add_attributes(&value.lineage, &operation->write.attributes);
+    value.entry.ttl_left_ms = operation->write.ttl_left_ms;
     carried_take(&operation->carried, decision->view, &value);
     put(client, operation, decision->ballot, (struct voters){0}, now_ns);
 }
 
 /* ---------------------------------------------------------------- choosing the next step */
-
-static uint64_t found_ttl_left_ms(const struct operation *operation)
-{
-    const uint64_t ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms;
-    const uint64_t left_ms = operation->carried.value.entry.ttl_left_ms;
-    return ttl_ms && left_ms ? u64_min(left_ms, ttl_ms) : ttl_ms;
-}
 
 static void finish(struct client *client, struct operation *operation, struct tag applied, uint64_t now_ns)
 {
@@ -387,16 +323,22 @@ static void finish(struct client *client, struct operation *operation, struct ta
         (struct seen_tag){hash, found_tag(operation), found_visible_tag(operation)};
     if (carried->view && carried->is_complete)
         confirm_later(client, carried->view, operation->key, found_tag(operation), carried->unconfirmed, now_ns);
-    operation->outcome.tag = tag_is_zero(applied) ? shown_tag(operation) : own_visible_tag(operation, applied);
+    if (tag_is_zero(applied))
+        found_report(operation);
+    else
+        report_own(operation, applied);
+    if (!tag_is_zero(applied) && tag_equal(applied, found_version(operation)))
+        follow_up_remember(client, operation);
     if (operation_is_write(operation)) {
         operation_end(client, operation, tag_is_zero(applied) ? AREG_ESTALE : AREG_OK);
     } else if (operation->kind == CLIENT_MOVE) {
         operation->outcome.value_bytes = operation->move.bytes;
         operation_end(client, operation, carried->view || tag_is_zero(operation->lost_floor) ? AREG_OK : AREG_ECORRUPT);
     } else {
-        operation->outcome.ttl_left_ms = found_ttl_left_ms(operation);
-        const bool has_value =
-            has_found_value(operation) && !(PLANTED(PLANT_EXPIRY_ON_READ) && operation->outcome.ttl_left_ms == 1);
+        const bool is_hidden = (PLANTED(PLANT_EXPIRY_ON_READ) && operation->outcome.ttl_left_ms == 1) ||
+                               (PLANTED(PLANT_TXN_GET_OLD_WHILE_PENDING) && !operation->sees_intents &&
+                                operation->outcome.intent.was_absent);
+        const bool has_value = found_has_value(operation) && !is_hidden;
         operation->outcome.value_bytes = has_value ? carried->value.entry.value_bytes : 0;
         operation_end(client, operation, has_value ? AREG_OK : AREG_ENOTFOUND);
     }
@@ -404,20 +346,23 @@ static void finish(struct client *client, struct operation *operation, struct ta
 
 static void write_own(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    if (operation->write.is_measuring)
+    if (operation_is_measuring(operation))
         operation_note_growth(operation);
-    if (holds_claim(operation))
+    if (holds_claim(operation) && operation_is_write(operation))
         put_own(client, operation, now_ns);
+    else if (holds_claim(operation))
+        put_empty(client, operation, now_ns);
     else if (has_rival(&operation->decision) || operation->decision.denied_count > 1)
         pause_before(client, operation, DECISION_CLAIM, now_ns);
     else
         claim(client, operation, now_ns);
 }
 
-/* The tag that applications see must rise, too, so only the TTL stays. */
+/* The tag that applications see must rise, too, so only the other attributes stay. */
 static void give_new_version(struct operation *operation)
 {
-    const struct attributes kept = {.ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms};
+    const struct attributes kept = {.ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms,
+                                    .intent = found_intent(operation)};
     lineage_init_over_lost(&operation->carried.value.lineage, operation->decision.ballot);
     lineage_add_attributes(&operation->carried.value.lineage, &kept);
 }
@@ -429,13 +374,16 @@ static void complete_found(struct client *client, struct operation *operation, u
     const struct carried *carried = &operation->carried;
     if (operation_is_of_reader(client, operation)) {
         view_set(&operation->view, view_ref(decision->view));
-        operation->outcome.ttl_left_ms = found_ttl_left_ms(operation);
-        settle_read(client, operation, found_visible_tag(operation), now_ns);
+        const struct tag visible_tag = found_visible_tag(operation);
+        found_report(operation);
+        /* A floor tag names no value. For a version that it does not show, the worker sends its own result. */
+        settle_read(client, operation, tag_is_floor(visible_tag) ? found_version(operation) : visible_tag, now_ns);
         return;
     }
     /* Finishing another's put under its own tag needs no claim, and so disturbs no writer. */
     const bool can_help = !decision->is_inherited && !carried->is_complete && !is_below_floor(operation) &&
-                          !is_below_timer(operation) && tag_compare(found_tag(operation), decision->promised) >= 0;
+                          !found_is_below_timer(operation) &&
+                          tag_compare(found_tag(operation), decision->promised) >= 0;
     if (can_put_found(operation) && holds_claim(operation)) {
         if (is_below_floor(operation))
             give_new_version(operation);
@@ -458,28 +406,6 @@ static void complete_found(struct client *client, struct operation *operation, u
                      now_ns);
 }
 
-/* The version under which this write has led to the found value; zero: it has not, as far as the lineage shows. */
-static struct tag applied_version(const struct operation *operation)
-{
-    const struct attempts *attempts = &operation->decision.attempts;
-    /* A plain write takes effect just before the next larger plain tag, whether or not it has reached a host. */
-    if (!tag_is_zero(attempts->plain) && tag_compare(attempts->plain, lineage_root(found_lineage(operation))) <= 0)
-        return attempts->plain;
-    return tag_is_zero(attempts->first) ? TAG_ZERO : lineage_find(found_lineage(operation), attempts->first.w);
-}
-
-/* Whether the lineage may have dropped a version of this write. */
-static bool is_forgotten(const struct operation *operation)
-{
-    const struct attempts *attempts = &operation->decision.attempts;
-    /* A root that was dropped with its tombstone may have covered the plain write. */
-    const bool misses_root = !tag_is_zero(attempts->plain) && operation->decision.view->config.is_transactional &&
-                             tag_is_zero(lineage_root(found_lineage(operation)));
-    if (misses_root && tag_compare(attempts->plain, found_horizon(operation)) <= 0)
-        return true;
-    return !tag_is_zero(attempts->first) && tag_compare(attempts->first, found_horizon(operation)) <= 0;
-}
-
 /*
  * A move that full hosts have refused leaves a value that nobody can complete. That is not needed if the predecessor
  * has confirmed the same version.
@@ -489,7 +415,20 @@ static bool may_be_complete_before(const struct operation *operation)
     const struct decision *decision = &operation->decision;
     return decision->parent && !decision->is_inherited && decision->comparison == COMPARISON_NONE &&
            operation->kind != CLIENT_MOVE && !(operation_is_write(operation) && operation->write.may_have_effect) &&
-           !tag_equal(found_version(operation), found_tag(operation)) && !is_below_timer(operation);
+           !tag_equal(found_version(operation), found_tag(operation)) && !found_is_below_timer(operation);
+}
+
+static bool must_wait(const struct client *client, const struct operation *operation, struct tag applied)
+{
+    const struct intent_mark intent = found_intent(operation);
+    const bool is_complete = operation->carried.is_complete;
+    if (intent.timer_ms == 0 || operation->kind == CLIENT_MOVE)
+        return false;
+    if (operation->sees_intents) /* A SETTLE cannot return an intent. */
+        return !is_complete && operation_is_of_reader(client, operation);
+    if (operation_is_write(operation))
+        return (tag_is_zero(applied) || !is_complete) && !PLANTED(PLANT_TXN_PUT_OVER_INTENT);
+    return !PLANTED(PLANT_TXN_GET_OLD_WHILE_PENDING) || (operation->kind == CLIENT_GET && !intent.was_absent);
 }
 
 static void choose_step(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -497,29 +436,35 @@ static void choose_step(struct client *client, struct operation *operation, uint
     struct decision *decision = &operation->decision;
     const struct carried *carried = &operation->carried;
     const bool is_write = operation_is_write(operation);
-    const struct tag applied = applied_version(operation);
+    const struct tag applied = found_applied_version(operation);
     /* A put of this write that is not in the lineage could still be picked up, until a larger tag is complete. */
     const bool has_open_put = is_write && operation->write.may_have_effect && tag_is_zero(applied);
-    decision->will_write = is_write && tag_is_zero(applied) &&
-                           (!operation->write.is_conditional || PLANTED(PLANT_BASE_IGNORED) ||
-                            (operation->write.is_renewal || operation->write.is_expiry ? meets_timed_base(operation)
-                                                                                       : matches_base(operation)));
+    const bool waits = must_wait(client, operation, applied);
+    decision->will_write =
+        is_write && tag_is_zero(applied) && !waits &&
+        (!operation->write.is_conditional || PLANTED(PLANT_BASE_IGNORED) || found_matches_base(operation));
+    decision->wait_count = waits ? decision->wait_count + 1 : 0;
     /* The change may end, and drop what the base has matched, before the write does. */
-    if (decision->will_write && is_absent_below(operation, floor_here(operation)) &&
-        (!carried->view || carried->is_complete))
-        decision->base_floor = floor_here(operation);
+    if (decision->will_write && found_may_be_empty(operation) && (!carried->view || carried->is_complete))
+        decision->base_floor = found_floor(operation);
     const bool is_hasty = is_write ? PLANTED(PLANT_CAS_HASTY) && !tag_is_zero(applied)
                                    : PLANTED(PLANT_CAS_NO_FINISH) && operation->kind != CLIENT_MOVE;
     if (lineage_attributes(found_lineage(operation)).has_unknown) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "a later release has written this key with a feature that this one lacks; upgrade this program");
         operation_give_up(client, operation, AREG_EVERSION);
-    } else if (has_open_put && (is_forgotten(operation) || (!carried->view && !decision->will_write))) {
+    } else if (has_open_put && (found_may_lack_write(operation) || (!carried->view && !decision->will_write))) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
                  "other writers overtook this write, and the register does not show whether it took effect");
         operation_end(client, operation, AREG_EMAYBE);
-    } else if (decision->will_write) {
+    } else if (waits) {
+        wait_for_intent(client, operation, now_ns);
+    } else if (decision->will_write || (!is_write && !carried->view && found_is_below_timer(operation))) {
         write_own(client, operation, now_ns);
+    } else if (operation->kind == CLIENT_GET && !decision->wants_value) {
+        decision->wants_value = true;
+        decision->is_inherited = false;
+        look(client, operation, now_ns);
     } else if (!carried->view || is_hasty ||
                (carried->is_complete &&
                 (!has_open_put || tag_compare(found_tag(operation), decision->attempts.last_tag) > 0))) {
@@ -564,7 +509,7 @@ static void keep_found(struct operation *operation)
     const bool must_move =
         operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
     carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move) && !is_below_floor(operation) &&
-                           !decision->must_send && !is_below_timer(operation);
+                           !decision->must_send && !found_is_below_timer(operation);
     if (!operation->view->config.is_decided)
         lineage_init_root(&carried->value.lineage, found_tag(operation));
 }
@@ -585,7 +530,7 @@ static void keep_lost(struct operation *operation)
 {
     struct decision *decision = &operation->decision;
     const struct ask *ask = &operation->ask;
-    decision->newest = tag_max(tag_max(decision->newest, floor_here(operation)), ask_newest_known(ask));
+    decision->newest = tag_max(tag_max(decision->newest, found_floor(operation)), ask_newest_known(ask));
     if (!excuse_meets_all_writes(ask) && !decision->has_leapt) {
         decision->newest.z += BLIND_LEAP_Z;
         decision->has_leapt = true;
@@ -695,7 +640,7 @@ void decide_proceed(struct client *client, struct operation *operation, uint64_t
 static void init_decision(struct client *client, struct operation *operation)
 {
     struct decision *decision = &operation->decision;
-    *decision = (struct decision){.newest = last_seen(client, operation).tag};
+    *decision = (struct decision){.newest = tag_max(last_seen(client, operation).tag, operation->timer_tag)};
     if (!operation_is_write(operation))
         return;
     decision->newest = tag_max(decision->newest, operation->write.tag_floor);
@@ -707,7 +652,7 @@ static void init_decision(struct client *client, struct operation *operation)
 
 static bool has_old_base(const struct client *client, const struct operation *operation)
 {
-    return operation->write.is_conditional && !operation->write.is_expiry &&
+    return operation->write.is_conditional && tag_is_zero(operation->timer_tag) &&
            tag_compare(operation->write.expected_tag, last_seen(client, operation).version) < 0;
 }
 
@@ -756,8 +701,13 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     const bool is_denied = operation_is_write(operation) && client->role == ROLE_READ;
     decision->will_write = is_denied || (operation_is_write(operation) && !has_old_base(client, operation) &&
                                          !needs_other_kind(operation));
-    if (is_denied || (decision->will_write && !parent && !operation_is_measuring(operation)))
+    if (decision->will_write && follow_up_resume(client, operation)) {
+        if (PLANTED(PLANT_FOLLOW_WITH_GAP))
+            raise_ballot(client, operation);
+        put_own(client, operation, now_ns);
+    } else if (is_denied || (decision->will_write && !parent && !operation_is_measuring(operation))) {
         claim(client, operation, now_ns);
-    else
+    } else {
         look(client, operation, now_ns);
+    }
 }

@@ -13,6 +13,8 @@
  *   salvage.c      what a move takes from the survivors during a rescue, and what replaces a lost value
  *   rebuild.c      computes a member's fragment of the value that a repair has found
  *   decide.c       reads, writes and moves inside one decided configuration
+ *   follow_up.c    remembers the handle's own intents, whose next puts need no claim
+ *   found.c        what the value that decide.c has found means for the operation
  *   settle.c       asks a host for the helping steps that the client's role forbids
  *   operation.c    common parts of all operations: states, timers, completion
  *   denials.c      whether denied access ends an operation, and why
@@ -237,9 +239,11 @@ struct decision {
     enum { COMPARISON_NONE, COMPARISON_RUNS, COMPARISON_DONE } comparison; /* of a found value with the predecessor's */
     unsigned denied_count;
     unsigned pause_count;
-    uint64_t step_ns;  /* when the step began */
-    uint64_t put_ns;   /* how long the last put took, if it was overtaken */
-    uint64_t round_ns; /* the longest step so far */
+    unsigned wait_count;  /* of the latest looks in a row that have found an intent */
+    unsigned spare_count; /* values of `w` above the ballot's, reserved for follow-up puts */
+    uint64_t step_ns;     /* when the step began */
+    uint64_t put_ns;      /* how long the last put took, if it was overtaken */
+    uint64_t round_ns;    /* the longest step so far */
 };
 
 struct seen_tag {
@@ -266,7 +270,10 @@ struct operation {
     uint64_t deadline_ns;
     bool needs_decided;
     bool needs_transactional;
-    bool has_shard; /* otherwise its key has yet to choose it */
+    bool is_of_transaction;
+    bool sees_intents;    /* it does not wait for them */
+    struct tag timer_tag; /* of the host's entry whose timer is due; zero: none */
+    bool has_shard;       /* otherwise its key has yet to choose it */
 
     /* The question that is under way. */
     struct view *view; /* the configuration that is asked; one reference; NULL: it waits for one */
@@ -297,12 +304,13 @@ struct operation {
     union {
         /* PUT, DEL. */
         struct {
-            struct slice value;         /* counted */
-            struct slice genesis_value; /* counted; until the shard is known */
-            struct client_cut cut;      /* the value's digest, and its fragments if the caller encoded it */
-            uint64_t ttl_ms;            /* these three as in struct client_op */
-            bool is_renewal;
-            bool is_expiry;
+            struct slice value;           /* counted */
+            struct slice genesis_value;   /* counted; until the shard is known */
+            struct client_cut cut;        /* the value's digest, and its fragments if the caller encoded it */
+            struct attributes attributes; /* of the new version */
+            uint64_t ttl_left_ms;
+            bool needs_value; /* a renewal or an expiry: no absent key matches its base */
+            bool is_on_version;
             bool is_conditional;
             bool is_zero_exact;
             struct tag expected_tag; /* if it is conditional: the newest tag must be this one */
@@ -422,7 +430,8 @@ enum { KIB_SAMPLE_BYTES_MIN = 16 << 10 };
 struct client {
     struct random_source random;
     struct tag_source tags;
-    struct tag tag_floor; /* the largest tag of a write of unknown outcome: later writes get larger ones */
+    struct tag_source passing_tags; /* of operations that see intents: a lineage has one version for each source */
+    struct tag tag_floor;           /* the largest tag of a write of unknown outcome: later writes get larger ones */
     uint32_t inflight_max;
     uint32_t inflight_count;
 
@@ -467,6 +476,7 @@ struct client {
     struct client_watches watches;
     struct client_counters counters;
     struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
+    struct own_put **own_puts;                 /* likewise; NULL before the first intent */
 };
 
 /* chain.c */

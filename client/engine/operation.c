@@ -92,7 +92,8 @@ struct voters operation_absent(struct client *client, const struct operation *op
 static bool is_impatient(const struct operation *operation)
 {
     if (operation_is_write(operation))
-        return (!operation->write.is_conditional || operation->write.is_expiry) && !operation->write.may_have_effect;
+        return (!operation->write.is_conditional || !tag_is_zero(operation->timer_tag)) &&
+               !operation->write.may_have_effect;
     return operation->kind == CLIENT_REBUILD ||
            (operation->kind == CLIENT_MOVE && (!operation->has_order || operation->view == operation->target));
 }
@@ -277,6 +278,13 @@ static void describe_search(const struct client *client, struct operation *opera
                  client->pool.name);
 }
 
+/* Whether an intent is the cause, rather than hosts that have gone silent since it was found. */
+static bool is_held_by_intent(const struct operation *operation)
+{
+    return operation->state == OP_DECIDING && operation->decision.wait_count > 0 &&
+           (!operation->ask.config || operation->deadline_ns < operation->entered_ns + HINT_NS_AGAIN);
+}
+
 /* Write the error detail: "s2 tcp://...: no answer; s3 ...". */
 static void describe_missing(struct client *client, struct operation *operation, enum areg_error error)
 {
@@ -299,6 +307,12 @@ static void describe_missing(struct client *client, struct operation *operation,
         return;
     }
     const struct ask *ask = &operation->ask;
+    if (is_held_by_intent(operation)) {
+        snprintf(text, room_bytes,
+                 "a transaction has locked the key; hosts free it within seconds, so try again. If it stays locked, "
+                 "run: areg-reconfig status");
+        return;
+    }
     if (operation->state == OP_DECIDING && operation->decision.pause_count > 0)
         used_bytes = (size_t)snprintf(text, room_bytes, "other writers competed for the register");
     for (unsigned i = 0; ask->config && i < ask->config->member_count && used_bytes < room_bytes; i++) {

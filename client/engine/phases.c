@@ -428,13 +428,14 @@ void phase_refuse_pool(struct client *client, struct operation *operation)
     const struct pool *first = cluster_pool_of_shard(client->cluster, operation->shard);
     const char *name = first ? first->name : client->pool.name;
     const char *prefix = client_pool(client) ? NULL : fitting_prefix(client->cluster, operation);
+    const char *lack = operation->needs_transactional ? "its keys cannot expire" : "it has no compare-and-set";
     char command[SWITCH_COMMAND_BYTES];
     char advice[SHOWN_PREFIX_BYTES_MAX + 48] = "to change that";
     if (prefix)
         snprintf(advice, sizeof advice, "use a key under %.*s or, to change the pool", SHOWN_PREFIX_BYTES_MAX, prefix);
     snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
              "pool %s is not transactional, so %s; %s, run: %s", name,
-             operation->needs_transactional ? "its keys cannot expire" : "it has no compare-and-set", advice,
+             operation->is_of_transaction ? "it has no transactions" : lack, advice,
              switch_command_print(name, operation->view->config.code, command));
     operation_end(client, operation, AREG_EINVAL);
 }

@@ -46,9 +46,9 @@ void settle_end_read(struct client *client, struct operation *operation)
         end_with_carried(client, operation);
         return;
     }
-    operation->outcome.tag = settled->tag;
+    operation->outcome.tag = operation->outcome.version = settled->tag;
     operation->outcome.value_bytes = settled->value_bytes;
-    operation->outcome.ttl_left_ms = settled->ttl_left_ms;
+    operation->outcome.ttl_left_ms = operation->outcome.ttl_ms = settled->ttl_left_ms;
     carried_take_pieces(operation);
     operation_end(client, operation, settled->result == SETTLED_OTHER ? AREG_OK : AREG_ENOTFOUND);
 }

@@ -1,0 +1,18 @@
+/*
+ * Follow-up puts (docs/internals/protocol.md, "Intents"). No ballot lies between (z, w) and (z, w + 1), so one claim
+ * covers both. The handle remembers the intents that it has put, and its next write on such a version needs no claim.
+ */
+#ifndef CLIENT_ENGINE_FOLLOW_UP_H
+#define CLIENT_ENGINE_FOLLOW_UP_H
+
+#include "client/engine/engine.h"
+
+/** Choose the `w` of the operation's ballots. The put of an intent also reserves those of its follow-up puts. */
+void follow_up_choose_w(struct client *client, struct operation *operation);
+/** The write has found its own version complete. Remember it, if a put may follow and there is memory. */
+void follow_up_remember(struct client *client, const struct operation *operation);
+/** If the write can follow a remembered put, make that put its found value, and set its ballot. */
+bool follow_up_resume(struct client *client, struct operation *operation);
+void follow_up_fini(struct client *client);
+
+#endif
