@@ -14,7 +14,8 @@ set(AREG_FOLDERS
     core core/text core/os core/cli
     codec
     net/wire net/link net/crypto net/socket net/server
-    client/dap client/engine client/map client/log client/call client/lib client/health client/cli client/cli/commands
+    client/dap client/engine client/map client/log client/txn client/call client/lib client/health
+    client/cli client/cli/commands
     server/store server/dap server/replica server/tasks server/daemon
     reconfig/plan reconfig/cli reconfig/cli/commands
     sim/history sim sim/scenario

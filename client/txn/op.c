@@ -1,0 +1,282 @@
+/* Carries out the rounds of an operation: turns actions into operations of the engine, and notes their outcomes. */
+#include "client/txn/op.h"
+
+#include "core/check.h"
+#include "core/plant.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+struct txn_op *txn_op_create(struct txn *txn, unsigned item_count)
+{
+    struct txn_op *op = calloc(1, sizeof *op + item_count * sizeof op->items[0]);
+    if (op) {
+        op->txn = txn;
+        op->next_index = op->item_count = item_count;
+    }
+    return op;
+}
+
+void txn_op_destroy(struct txn_op *op)
+{
+    if (!op)
+        return;
+    for (struct txn_item *item = op->items; item < txn_items_end(op); item++) {
+        slice_unref(&item->found);
+        slice_unref(&item->sent);
+    }
+    slice_unref(&op->primary_name);
+    slice_unref(&op->others);
+    slice_unref(&op->due_key);
+    free(op);
+}
+
+void txn_op_fail(struct txn_op *op, enum areg_error error, const char *detail)
+{
+    if (op->result.error || op->is_settled)
+        return;
+    op->result.error = error;
+    snprintf(op->result.detail, sizeof op->result.detail, "%s", detail);
+}
+
+/* ---------------------------------------------------------------- rounds */
+
+/* The tag of the new value is the version of the lock. */
+static struct tag lock_version(const struct txn_item *item)
+{
+    return item->intent.state == INTENT_PENDING ? item->version : item->intent.lock_version;
+}
+
+static void begin_action(struct txn_op *op, struct txn_item *item)
+{
+    item->action = item->planned;
+    item->planned = TXN_NOTHING;
+    if (item->action == TXN_MARK) {
+        item->intent.lock_version = lock_version(item);
+        item->intent.state = item == op->primary ? INTENT_COMMITTED : INTENT_DOUBTED;
+    }
+    if (item->action != TXN_MARK && item->action != TXN_LOCK)
+        return;
+    item->sent = stored_intent_encode(&item->intent);
+    if (!item->sent.owner) {
+        item->action = TXN_NOTHING;
+        item->error = AREG_ENOMEM;
+        txn_op_fail(op, AREG_ENOMEM, "out of memory");
+    }
+}
+
+/* A clean-up goes on after a failure, so that a shard that is down does not keep the other keys locked. */
+static bool is_given_up(const struct txn_op *op)
+{
+    return !op->is_settled && (op->is_stopped || (op->txn && op->result.error));
+}
+
+/* Go to the next action to hand out, or to a round that has one. */
+static void advance(struct txn_op *op)
+{
+    while (op->then) {
+        for (; op->next_index < op->item_count; op->next_index++) {
+            struct txn_item *item = &op->items[op->next_index];
+            if (item->action != TXN_NOTHING && !is_given_up(op))
+                return;
+            if (item->action != TXN_NOTHING)
+                item->error = AREG_ECANCELED;
+            slice_unref(&item->sent);
+        }
+        if (op->running_count > 0)
+            return;
+        txn_then_fn *then = op->then;
+        op->then = NULL;
+        then(op);
+        op->next_index = 0;
+        for (struct txn_item *item = op->items; item < txn_items_end(op); item++)
+            begin_action(op, item);
+    }
+}
+
+struct txn_op *txn_op_begin(struct txn_op *op, txn_then_fn *first)
+{
+    op->then = first;
+    advance(op);
+    return op;
+}
+
+/* ---------------------------------------------------------------- handing out */
+
+static struct client_op write_of(const struct txn_value *value)
+{
+    return (struct client_op){
+        .kind = value->exists ? CLIENT_PUT : CLIENT_DEL, .value = value->bytes, .ttl_ms = value->ttl_ms};
+}
+
+static struct client_op write_on_version(const struct txn_item *item)
+{
+    const struct stored_intent *intent = &item->intent;
+    struct client_op write = {.kind = CLIENT_PUT,
+                              .value = item->sent,
+                              .intent = {.timer_ms = item->timer_ms, .was_absent = !intent->old.exists}};
+    if (item->action == TXN_APPLY || item->action == TXN_RESTORE)
+        write = write_of(item->action == TXN_APPLY ? &intent->next : &intent->old);
+    write.is_conditional = write.is_on_version = write.is_zero_exact = write.has_visible_tag = true;
+    write.expected_tag = item->version;
+    write.visible_tag = item->action == TXN_APPLY ? lock_version(item) : item->old_tag;
+    write.is_unlocking = write.kind == CLIENT_PUT && item->action != TXN_LOCK;
+    return write;
+}
+
+static struct client_op operation_of(const struct txn_item *item)
+{
+    if (item->action == TXN_GET || item->action == TXN_INSPECT)
+        return (struct client_op){.kind = CLIENT_GET, .sees_intents = item->action == TXN_INSPECT};
+    if (item->action == TXN_STAT || item->action == TXN_CHECK)
+        return (struct client_op){.kind = CLIENT_STAT, .sees_intents = item->action == TXN_CHECK};
+    if (item->action != TXN_WRITE)
+        return write_on_version(item);
+    struct client_op write = write_of(&item->key->next);
+    write.is_conditional = write.is_zero_exact = item->is_known;
+    write.expected_tag = item->known.tag;
+    return write;
+}
+
+bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot)
+{
+    if (!op->then || op->next_index == op->item_count || op->running_count == TXN_SLOT_COUNT)
+        return false;
+    struct txn_item *item = &op->items[op->next_index++];
+    for (*slot = 0; op->slots[*slot];)
+        ++*slot;
+    op->slots[*slot] = item;
+    op->running_count++;
+    *next = operation_of(item);
+    next->key = item->name;
+    next->needs_transactional = next->is_stored = true;
+    advance(op);
+    return true;
+}
+
+/* ---------------------------------------------------------------- outcomes */
+
+/* Keep the intent only if it is of this try. Any writer may have forged it, so the memory is limited. */
+static enum areg_error note_intent(struct txn_op *op, struct txn_item *item, const struct client_done *done)
+{
+    struct stored_intent *intent = &item->intent;
+    const bool takes_any = !op->has_id || (PLANTED(PLANT_TXN_APPLIES_ANY_INTENT) && item > op->items + 1 && !op->txn);
+    if (!stored_intent_decode(item->name, item->found, intent) ||
+        !(takes_any || (intent->id == op->id && slice_equal(intent->primary, op->primary_name)))) {
+        slice_unref(&item->found);
+        return AREG_OK;
+    }
+    op->inspected_bytes += intent->old.bytes.bytes + intent->next.bytes.bytes;
+    if (op->inspected_bytes > TXN_VALUE_BYTES_MAX) {
+        slice_unref(&item->found);
+        return AREG_ETOOBIG;
+    }
+    item->lock = TXN_LOCKED;
+    item->version = done->version;
+    item->old_tag = done->tag;
+    item->timer_ms = done->intent.timer_ms;
+    return AREG_OK;
+}
+
+static enum areg_error note_read(struct txn_op *op, struct txn_item *item, const struct client_done *done)
+{
+    if (item->action == TXN_INSPECT)
+        item->lock = TXN_UNLOCKED;
+    if (done->error && done->error != AREG_ENOTFOUND)
+        return done->error;
+    const bool is_intent = done->intent.timer_ms > 0;
+    item->seen = (struct txn_sighting){.exists = is_intent ? !done->intent.was_absent : !done->error,
+                                       .is_intent = is_intent,
+                                       .tag = done->tag,
+                                       .version = done->version,
+                                       .ttl_left_ms = done->error ? 0 : done->ttl_left_ms};
+    if (done->error || !(item->action == TXN_GET || (item->action == TXN_INSPECT && is_intent)))
+        return AREG_OK;
+    slice_unref(&item->found);
+    const enum areg_error error = client_join(done->pieces, done->piece_count, done->value_bytes, &item->found);
+    return error || item->action == TXN_GET ? error : note_intent(op, item, done);
+}
+
+static enum areg_error note_write(struct txn_item *item, const struct client_done *done)
+{
+    slice_unref(&item->sent);
+    if (item->action == TXN_WRITE && (!done->error || done->error == AREG_EMAYBE))
+        item->key->next_tag = done->tag;
+    if (item->action == TXN_LOCK && done->error == AREG_EMAYBE)
+        item->lock = TXN_MAYBE_LOCKED;
+    if (!done->error) {
+        item->lock = item->action == TXN_LOCK || item->action == TXN_MARK ? TXN_LOCKED : TXN_UNLOCKED;
+        item->version = done->version;
+    }
+    return done->error;
+}
+
+void txn_op_take(struct txn_op *op, unsigned slot, const struct client_done *done)
+{
+    CHECK(slot < TXN_SLOT_COUNT && op->slots[slot]);
+    struct txn_item *item = op->slots[slot];
+    op->slots[slot] = NULL;
+    op->running_count--;
+    const bool is_read =
+        item->action == TXN_GET || item->action == TXN_STAT || item->action == TXN_CHECK || item->action == TXN_INSPECT;
+    item->error = is_read ? note_read(op, item, done) : note_write(item, done);
+    /* A stop has come too late, unless it is the reason why the write had no effect. */
+    if (op->is_deciding && (!item->error || item->error == AREG_EMAYBE))
+        op->result = (struct txn_result){0};
+    if (item->error && !op->result.error && !op->is_settled) {
+        /* Only the deciding write has an effect that applications can see. */
+        txn_op_fail(op, item->error == AREG_EMAYBE && !op->is_deciding ? AREG_EUNAVAIL : item->error, done->detail);
+        op->result.denial = done->denial;
+    }
+    advance(op);
+}
+
+const struct txn_result *txn_op_result(const struct txn_op *op)
+{
+    return op->then ? NULL : &op->result;
+}
+
+void txn_op_stop(struct txn_op *op, enum areg_error error)
+{
+    if (!op->then)
+        return;
+    txn_op_fail(op, error, "");
+    op->is_stopped = true;
+    advance(op);
+}
+
+bool txn_op_is_freeing(const struct txn_op *op)
+{
+    return op->is_settled;
+}
+
+enum areg_error txn_op_verdict(const struct txn_op *op, enum areg_error error)
+{
+    if (op->is_settled || !op->then)
+        return op->result.error;
+    return op->is_deciding && op->running_count > 0 ? AREG_EMAYBE : error;
+}
+
+/* ---------------------------------------------------------------- rule 5 */
+
+/* The primary's intent is the only record of the commit, so it stays while another key may need it. */
+static void apply_primary(struct txn_op *op)
+{
+    op->then = op->after_apply;
+    for (const struct txn_item *item = op->items; item < txn_items_end(op); item++) {
+        const bool is_excused = (item->error == AREG_EMAYBE && PLANTED(PLANT_TXN_MAYBE_IS_APPLIED)) ||
+                                (item->error == AREG_ESTALE && PLANTED(PLANT_TXN_STALE_IS_APPLIED));
+        if (item->error && !is_excused)
+            return;
+    }
+    if (op->primary->lock == TXN_LOCKED)
+        op->primary->planned = TXN_APPLY;
+}
+
+void txn_op_apply(struct txn_op *op)
+{
+    for (struct txn_item *item = op->items; item < txn_items_end(op); item++)
+        if (item->lock == TXN_LOCKED && (item != op->primary || PLANTED(PLANT_TXN_RECORD_DROPPED_EARLY)))
+            item->planned = TXN_APPLY;
+    op->then = apply_primary;
+}
