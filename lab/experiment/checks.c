@@ -34,8 +34,12 @@ static void describe(const struct atomicity *atomicity, const struct verdict *ve
             snprintf(detail, DETAIL_BYTES, "%s", violation_sentence(verdict->opinions[i].violation.kind));
             return;
         }
+    if (verdict->serial.found.violation.kind) {
+        snprintf(detail, DETAIL_BYTES, "%s", violation_sentence(verdict->serial.found.violation.kind));
+        return;
+    }
     snprintf(detail, DETAIL_BYTES, "%" PRIu64 " operations on %" PRIu64 " registers%s", counts->ops, counts->registers,
-             verdict->registers_open ? "; not all of them can be checked" : "");
+             verdict->registers_open || verdict->serial.found.left_out_count ? "; not all of them can be checked" : "");
 }
 
 static void check_history(const struct finished_trial *finished, struct finding *finding)
@@ -57,8 +61,10 @@ static void check_history(const struct finished_trial *finished, struct finding 
     } else if (error) {
         snprintf(finding->detail, DETAIL_BYTES, "%s", error_sentence(error));
     } else {
-        finding->measured = (double)verdict.registers_violated;
-        finding->has_passed = verdict.registers_violated == 0 && verdict.registers_open == 0;
+        finding->measured =
+            (double)verdict.registers_violated + (verdict.serial.found.violation.kind != VIOLATION_NONE);
+        finding->has_passed =
+            finding->measured == 0 && verdict.registers_open == 0 && verdict.serial.found.left_out_count == 0;
         describe(atomicity, &verdict, finding->detail);
     }
     history_file_close(&file);

@@ -77,6 +77,18 @@ static bool has_checker(const struct check *check, enum checker checker)
     return check->checkers >> checker & 1;
 }
 
+/* Whether no part of the transactions was left out. Values alone do not give their order. */
+static bool is_serial_complete(const struct check *check)
+{
+    return atomicity_counts(check->atomicity)->txn_ops == 0 ||
+           (has_checker(check, CHECKER_VERSIONS) && check->verdict.serial.found.left_out_count == 0);
+}
+
+static uint64_t count_violations(const struct check *check)
+{
+    return check->verdict.registers_violated + (check->verdict.serial.found.violation.kind != VIOLATION_NONE);
+}
+
 /* ---------------------------------------------------------------- text */
 
 static void print_counts(const struct atomicity_counts *counts)
@@ -87,17 +99,45 @@ static void print_counts(const struct atomicity_counts *counts)
            counts->by_kind[HISTORY_DELETE], counts->by_status[HISTORY_FAIL], counts->by_status[HISTORY_INFO]);
 }
 
+struct place_names {
+    char texts[2 * SERIAL_CYCLE_MAX][512];
+    const char *places[2 * SERIAL_CYCLE_MAX];
+};
+
+static void name_places(const struct check *check, const uint32_t *op_indices, unsigned count,
+                        struct place_names *names)
+{
+    for (unsigned i = 0; i < count; i++) {
+        const struct line_place place = check->places[op_indices[i]];
+        snprintf(names->texts[i], sizeof names->texts[i], "%.400s:%u", place.path, place.line_number);
+        names->places[i] = names->texts[i];
+    }
+}
+
 static void print_violation(const struct check *check, enum checker checker)
 {
     const struct violation *violation = &check->verdict.opinions[checker].violation;
-    char texts[VIOLATION_OPS_MAX][512];
-    const char *places[VIOLATION_OPS_MAX];
-    for (unsigned i = 0; i < violation->op_count; i++) {
-        const struct line_place place = check->places[violation->op_indices[i]];
-        snprintf(texts[i], sizeof texts[i], "%.400s:%u", place.path, place.line_number);
-        places[i] = texts[i];
+    struct place_names names;
+    name_places(check, violation->op_indices, violation->op_count, &names);
+    timeline_print(stdout, check->atomicity, &check->verdict, checker, names.places);
+}
+
+static void print_serial(const struct check *check)
+{
+    const struct serial_finding *finding = &check->verdict.serial;
+    struct place_names names;
+    if (finding->found.violation.kind) {
+        uint32_t op_indices[2 * SERIAL_CYCLE_MAX];
+        name_places(check, op_indices, timeline_serial_ops(finding, op_indices), &names);
+        timeline_print_serial(stdout, check->atomicity, finding, names.places);
+    } else if (finding->found.left_out_count > 0) {
+        name_places(check, finding->found.left_out, 1, &names);
+        printf("the transactions have no cycle, but versions do not give the place of %" PRIu32
+               " operations, the first at %s\n",
+               finding->found.left_out_count, names.places[0]);
+    } else if (is_serial_complete(check) && !check->verdict.registers_violated) {
+        printf("strictly serializable\n");
     }
-    timeline_print(stdout, check->atomicity, &check->verdict, checker, places);
 }
 
 /* For a checker that found no violation, print which operations it could not check. */
@@ -153,13 +193,46 @@ static void print_text(const struct check *check)
         else if (check->verdict.opinions[i].registers_passed < register_count)
             print_reservations(check, i);
     }
+    if (atomicity_counts(check->atomicity)->txn_ops > 0)
+        print_serial(check);
 }
 
 /* ---------------------------------------------------------------- JSON */
 
-static const char *name_verdict(uint64_t registers_violated, bool is_complete)
+static const char *name_verdict(uint64_t violation_count, bool is_complete)
 {
-    return registers_violated ? "false" : is_complete ? "true" : "null";
+    return violation_count ? "false" : is_complete ? "true" : "null";
+}
+
+static void print_json_ops(const struct check *check, const uint32_t *op_indices, unsigned count)
+{
+    printf(",\"at\":[");
+    for (unsigned i = 0; i < count; i++) {
+        const struct line_place place = check->places[op_indices[i]];
+        const struct slice key = atomicity_key(check->atomicity, op_indices[i]);
+        printf("%s{\"file\":", i ? "," : "");
+        json_print_string(stdout, place.path, strlen(place.path));
+        printf(",\"line\":%u,\"operation\":", place.line_number);
+        history_print_object(stdout, atomicity_op(check->atomicity, op_indices[i]), (const char *)key.at, key.bytes);
+        printf("}");
+    }
+    printf("]");
+}
+
+/* For a cycle, "at" has two operations for each dependency. */
+static void print_json_serial(const struct check *check)
+{
+    const struct serial_finding *finding = &check->verdict.serial;
+    printf(",\"transactions\":{\"strictly_serializable\":%s,\"ops\":%" PRIu64 ",\"ops_left_out\":%" PRIu32,
+           name_verdict(count_violations(check), is_serial_complete(check)),
+           atomicity_counts(check->atomicity)->txn_ops, finding->found.left_out_count);
+    if (finding->found.violation.kind) {
+        uint32_t op_indices[2 * SERIAL_CYCLE_MAX];
+        printf(",\"violation\":\"%s\",\"cycle_length\":%" PRIu32, violation_sentence(finding->found.violation.kind),
+               finding->cycle_length);
+        print_json_ops(check, op_indices, timeline_serial_ops(finding, op_indices));
+    }
+    printf("}");
 }
 
 static void print_json_opinion(const struct check *check, enum checker checker)
@@ -174,17 +247,7 @@ static void print_json_opinion(const struct check *check, enum checker checker)
         const char *key = (const char *)opinion->violated_key.at;
         printf(",\"violation\":\"%s\",\"register\":", violation_sentence(opinion->violation.kind));
         json_print_string(stdout, key, opinion->violated_key.bytes);
-        printf(",\"at\":[");
-        for (unsigned i = 0; i < opinion->violation.op_count; i++) {
-            const uint32_t op_index = opinion->violation.op_indices[i];
-            const struct line_place place = check->places[op_index];
-            printf("%s{\"file\":", i ? "," : "");
-            json_print_string(stdout, place.path, strlen(place.path));
-            printf(",\"line\":%u,\"operation\":", place.line_number);
-            history_print_object(stdout, atomicity_op(check->atomicity, op_index), key, opinion->violated_key.bytes);
-            printf("}");
-        }
-        printf("]");
+        print_json_ops(check, opinion->violation.op_indices, opinion->violation.op_count);
     }
     printf("}");
 }
@@ -194,7 +257,8 @@ static void print_json(const struct check *check)
     const struct atomicity_counts *counts = atomicity_counts(check->atomicity);
     printf("{\"v\":1,\"linearizable\":%s,\"ops\":%" PRIu64 ",\"registers\":%" PRIu64 ",\"reads\":%" PRIu64
            ",\"writes\":%" PRIu64 ",\"deletes\":%" PRIu64 ",\"failed\":%" PRIu64 ",\"unknown\":%" PRIu64,
-           name_verdict(check->verdict.registers_violated, check->verdict.registers_open == 0 && counts->ops > 0),
+           name_verdict(count_violations(check),
+                        check->verdict.registers_open == 0 && is_serial_complete(check) && counts->ops > 0),
            counts->ops, counts->registers, counts->by_kind[HISTORY_READ], counts->by_kind[HISTORY_WRITE],
            counts->by_kind[HISTORY_DELETE], counts->by_status[HISTORY_FAIL], counts->by_status[HISTORY_INFO]);
     static const char *const names[] = {[CHECKER_VERSIONS] = "by_versions", [CHECKER_VALUES] = "by_values"};
@@ -204,6 +268,8 @@ static void print_json(const struct check *check)
         printf(",\"%s\":", names[i]);
         print_json_opinion(check, i);
     }
+    if (counts->txn_ops > 0)
+        print_json_serial(check);
     printf("}\n");
 }
 
@@ -225,13 +291,18 @@ static int check_histories(struct check *check, bool is_partial, bool expects_no
         print_counts(counts);
     if (!common->json && counts->ops > 0)
         print_text(check);
-    if (check->verdict.registers_violated)
+    if (count_violations(check) > 0)
         return EXIT_CODE_ERROR;
     if (check->verdict.registers_open || counts->ops == 0) {
         if (counts->ops == 0)
             program_fail(AREG_EIO, "there are no operations to check");
         else
             program_fail(AREG_EIO, "%" PRIu64 " registers could not be checked in full", check->verdict.registers_open);
+        return EXIT_CODE_INCOMPLETE;
+    }
+    if (!is_serial_complete(check)) {
+        program_fail(AREG_EIO, "the transactions could not be checked in full%s",
+                     has_checker(check, CHECKER_VERSIONS) ? "" : "; leave out --values");
         return EXIT_CODE_INCOMPLETE;
     }
     if (expects_no_failures && counts->by_status[HISTORY_FAIL] + counts->by_status[HISTORY_INFO] > 0)
@@ -281,6 +352,7 @@ const struct command command_check = {
     .text = "Check whether histories recorded by bench and sim are linearizable. Several files count as one\n"
             "history. There are two independent checkers: one compares versions, the other values alone. For a\n"
             "violation, the operations that contradict each other are printed. \"-\" is stdin.\n\n"
+            "A history with transactions must also be strictly serializable. This is checked by versions.\n\n"
             "Exit codes:\n"
             "   0  linearizable, and at least one checker checked every register in full\n"
             "   1  a violation\n"

@@ -218,5 +218,13 @@ enum areg_error atomicity_check(const struct atomicity *atomicity, unsigned flag
     }
     free(op_indices);
     free(ends);
-    return error;
+    if (error || atomicity->counts.txn_ops == 0 || !(flags & ATOMICITY_BY_VERSIONS))
+        return error;
+    const struct serial_history history = {
+        .ops = atomicity->ops,
+        .key_indices = atomicity->key_indices,
+        .op_count = atomicity->op_count,
+        .is_partial = flags & ATOMICITY_PARTIAL,
+    };
+    return serial_order_check(&history, &verdict->serial);
 }

@@ -7,7 +7,7 @@
  *
  * Versions order the writes of each key, so no search is needed. A must come before B if A ended before B began, or if
  * on some key B read A's write, or B overwrote a version that A wrote or read. A serial order exists if and only if
- * these dependencies have no cycle [Adya, "Weak Consistency", MIT 1999], and each read returned what a write that did
+ * these dependencies have no cycle, and each read returned what a write that did
  * not fail wrote under that version.
  *
  * A write without a version gets the version under which its value was read. If nobody read it, it directly follows the

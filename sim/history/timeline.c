@@ -175,3 +175,109 @@ void timeline_print(FILE *to, const struct atomicity *atomicity, const struct ve
     print_bars(to, &timeline);
     print_details(to, &timeline, atomicity_counts(atomicity)->start_ns);
 }
+
+/* ---------------------------------------------------------------- transactions */
+
+unsigned timeline_serial_ops(const struct serial_finding *finding, uint32_t op_indices[2 * SERIAL_CYCLE_MAX])
+{
+    unsigned count = finding->found.violation.op_count;
+    memcpy(op_indices, finding->found.violation.op_indices, count * sizeof *op_indices);
+    for (uint32_t i = 0; i < finding->cycle_length && i < SERIAL_CYCLE_MAX; i++) {
+        op_indices[count++] = finding->cycle[i].before_index;
+        op_indices[count++] = finding->cycle[i].after_index;
+    }
+    return count;
+}
+
+/* The operations of a violation, as timeline_serial_ops() lists them. */
+struct serial_rows {
+    const struct atomicity *atomicity;
+    const char *const *places;
+    uint32_t op_indices[2 * SERIAL_CYCLE_MAX];
+};
+
+static void print_place(FILE *to, const struct serial_rows *rows, unsigned row)
+{
+    if (rows->places)
+        fprintf(to, " (%s)", rows->places[row]);
+    else
+        fprintf(to, " (operation %" PRIu32 ")", rows->op_indices[row]);
+}
+
+static void print_txn(FILE *to, const struct serial_rows *rows, unsigned row)
+{
+    const struct history_op *op = atomicity_op(rows->atomicity, rows->op_indices[row]);
+    fprintf(to, "client %" PRIu64, op->client);
+    if (op->txn)
+        fprintf(to, ", txn %" PRIu64, op->txn);
+    else
+        fprintf(to, ", a single %s", history_kind_name(op->kind));
+}
+
+/* "read "x" at 1.5e (load.jsonl:7)". A NULL `key` is printed as "it". */
+static void print_access(FILE *to, const struct serial_rows *rows, unsigned row, const struct slice *key)
+{
+    static const char *const verbs[] = {
+        [HISTORY_READ] = "read", [HISTORY_WRITE] = "wrote", [HISTORY_DELETE] = "deleted"};
+    const struct history_op *op = atomicity_op(rows->atomicity, rows->op_indices[row]);
+    char version[HISTORY_VERSION_BYTES];
+    fprintf(to, " %s ", op->is_refused ? "found" : verbs[op->kind]);
+    if (key)
+        json_print_string(to, (const char *)key->at, key->bytes);
+    else
+        fprintf(to, "it");
+    if (op->has_version || op->is_refused)
+        fprintf(to, " at %s", history_print_version(op->version, version));
+    if (op->has_base && !op->is_refused)
+        fprintf(to, " on the base %s", history_print_version(op->base, version));
+    if (op->status != HISTORY_OK)
+        fprintf(to, op->status == HISTORY_FAIL ? " without effect" : " with an unknown outcome");
+    print_place(to, rows, row);
+}
+
+static void print_cycle(FILE *to, const struct serial_rows *rows, const struct serial_finding *finding)
+{
+    const unsigned count = finding->cycle_length <= SERIAL_CYCLE_MAX ? finding->cycle_length : SERIAL_CYCLE_MAX;
+    for (unsigned i = 0; i < count; i++) {
+        fprintf(to, "  %c  ", 'A' + (int)i);
+        print_txn(to, rows, 2 * i);
+        fputc('\n', to);
+    }
+    for (unsigned i = 0; i < count; i++) {
+        const int before = 'A' + (int)i;
+        const int after = i + 1 == finding->cycle_length ? 'A' : before + 1;
+        const struct slice key = atomicity_key(rows->atomicity, finding->cycle[i].before_index);
+        fprintf(to, "  %c before %c: %c", before, after, before);
+        if (finding->cycle[i].is_real_time) {
+            fprintf(to, " ended");
+            print_place(to, rows, 2 * i);
+            fprintf(to, ", and then %c began", after);
+            print_place(to, rows, 2 * i + 1);
+        } else {
+            print_access(to, rows, 2 * i, &key);
+            fprintf(to, ", and %c", after);
+            print_access(to, rows, 2 * i + 1, NULL);
+        }
+        fputc('\n', to);
+    }
+    if (count < finding->cycle_length)
+        fprintf(to, "  %" PRIu32 " more dependencies lead back to A\n", finding->cycle_length - count);
+}
+
+void timeline_print_serial(FILE *to, const struct atomicity *atomicity, const struct serial_finding *finding,
+                           const char *const *places)
+{
+    CHECK(finding->found.violation.kind != VIOLATION_NONE);
+    struct serial_rows rows = {.atomicity = atomicity, .places = places};
+    timeline_serial_ops(finding, rows.op_indices);
+    fprintf(to, "not strictly serializable: %s\n", violation_sentence(finding->found.violation.kind));
+    print_cycle(to, &rows, finding);
+    for (unsigned i = 0; i < finding->found.violation.op_count; i++) {
+        const struct slice key = atomicity_key(atomicity, rows.op_indices[i]);
+        fprintf(to, "  ");
+        print_txn(to, &rows, i);
+        fputc(':', to);
+        print_access(to, &rows, i, &key);
+        fputc('\n', to);
+    }
+}
