@@ -79,6 +79,7 @@ static bool can_follow(const struct operation *operation, const struct own_put *
 {
     /* A claim holds in one configuration. It is also the step in which hosts show that they have room. */
     return put->shard == operation->shard && operation->write.growth != GROWTH_UNKNOWN &&
+           tag_compare(operation->write.tag_floor, put->tag) <= 0 &&
            (put->config_index == operation->decision.view->config.index || PLANTED(PLANT_FOLLOW_IN_SUCCESSOR)) &&
            tag_equal(lineage_version(lineage_slice(&put->lineage), put->tag), operation->write.expected_tag);
 }

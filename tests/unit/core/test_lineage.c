@@ -92,13 +92,16 @@ static void damaged_attributes_are_invalid_or_can_be_read(void **state)
     for (unsigned i = 0; i < 20000; i++) {
         struct lineage lineage;
         lineage_init_root(&lineage, version_of(2, 0));
-        lineage_add_attributes(
-            &lineage, &(struct attributes){.has_visible_tag = true, .visible_tag = version_of(1, 0), .ttl_ms = 1});
+        lineage_add_attributes(&lineage, &(struct attributes){.has_visible_tag = true,
+                                                              .visible_tag = version_of(1, 0),
+                                                              .ttl_ms = 1,
+                                                              .intent.timer_ms = i % 3});
         lineage.at[random_below(&random, lineage.bytes)] = (uint8_t)random_next(&random);
         lineage.bytes -= (uint16_t)(i % 2 * random_below(&random, lineage.bytes));
         struct slice encoded = slice_copy(lineage_slice(&lineage));
         if (lineage_is_valid(encoded, TAG_ABOVE_ALL)) {
             assert_true(lineage_attributes(encoded).ttl_ms <= TTL_MS_MAX);
+            assert_true(lineage_attributes(encoded).intent.timer_ms <= INTENT_TIMER_MS_MAX);
             assert_true(tag_compare(lineage_visible_tag(encoded, TAG_ZERO), lineage_version(encoded, TAG_ZERO)) <= 0);
         }
         slice_unref(&encoded);
