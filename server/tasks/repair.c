@@ -81,7 +81,10 @@ bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns
                            .key = repair->key,
                            .deadline_ns = now_ns + PATIENCE_NS + transit_ns,
                            .context = repair->post->task};
-    if (repair->step != REPAIR_COMPLETE) {
+    if (repair->step == REPAIR_COMPLETE) {
+        op.is_in_shard = op.sees_intents = true;
+        op.shard = repair->post->shard;
+    } else {
         op.kind = CLIENT_REBUILD;
         op.source = repair->step == REPAIR_SUCCESSOR ? repair->successor : repair->post->descriptor;
         op.registration = repair->post->task->host->self;
