@@ -56,7 +56,7 @@ struct metrics {
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
     const char *metrics_address;
     const char *security_state, *key, *cipher, *list_digest;
-    const char *held_up;
+    const char *held_up, *stuck_intent;
     uint64_t map_serial, kept_tombstone_count;
     const char *pool_tombstones;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
@@ -254,11 +254,15 @@ static const struct metric METRICS[] = {
         "after the first 16"),
     JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
         "`key_base64`, and `state`; empty for the roles `read` and `write`"),
-    GAUGE("expiry.timers", "", store.timer_count, "stored values with a TTL"),
+    GAUGE("expiry.timers", "", store.timer_count, "stored values with a TTL, and intents of transactions"),
     GAUGE(FIGURE_EXPIRY_LATE_S, "s", repair.expiry.late_s,
         "for how long the oldest of them has been due; above a few seconds, expired keys are still readable"),
     COUNTER("expiry.deleted", "", repair.expiry.deleted_count, "expired keys that this host has deleted"),
-    COUNTER("expiry.failed", "", repair.expiry.failed_count, "such deletes that have failed, and are repeated"),
+    COUNTER("expiry.failed", "", repair.expiry.failed_count, "deletes and clean-ups that failed, and are repeated"),
+    COUNTER("expiry.completed", "", repair.expiry.applied_count, "commits that this host has completed"),
+    COUNTER("expiry.rolled_back", "", repair.expiry.rolled_back_count, "locked keys that this host has rolled back"),
+    TEXT(FIGURE_EXPIRY_STUCK, stuck_intent,
+        "a key that stays locked, with the next step; empty: none, and for the roles `read` and `write`"),
     GAUGE("rebalancer.is_active", "", repair.rebalancer.is_active,
         "`true`: this host brings the shards to the hosts that the map wants; since 0.2.0"),
     GAUGE("rebalancer.serial", "", repair.rebalancer.serial, "number of the map that it follows"),

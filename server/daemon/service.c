@@ -185,8 +185,10 @@ static void take_sample(struct service *service, struct store_txn *txn, bool sho
         sample->heard = heartbeat_driver_print_heard(service->heartbeat, heard, sizeof heard) ? heard : NULL;
         task_runner_status(service->runner, &sample->repair);
     }
-    if (!shows_keys)
+    if (!shows_keys) {
         sample->repair.examples = (struct examples){0};
+        sample->repair.expiry.stuck[0] = '\0';
+    }
     if (service->gate) {
         heartbeat_driver_allow_status(service->heartbeat, &sample->allow);
         gate_figures(service->gate, &sample->gate);

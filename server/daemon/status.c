@@ -239,6 +239,7 @@ static void derive_work(struct metrics *sample, struct status_text *texts)
     sample->service.malformed_count += sample->net.packets_malformed;
     sample->scrub_age_s = ended_s == 0 ? -1 : (int64_t)(wall_s > ended_s ? wall_s - ended_s : 0);
     sample->held_up = take(add(texts, "%s", sample->repair.rebalancer.held_up));
+    sample->stuck_intent = take(add(texts, "%s", sample->repair.expiry.stuck));
     sample->repair_shards = print_shards(texts, &sample->repair);
     sample->repair_keys = print_examples(texts, sample->repair.example_shard, &sample->repair.examples);
 }

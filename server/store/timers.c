@@ -51,7 +51,8 @@ bool store_has_timers(const struct store_txn *txn)
 /* The time is rounded down, so one more millisecond keeps the timer from being early. */
 uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added)
 {
-    const uint64_t ttl_ms = lineage_attributes(added->lineage).ttl_ms;
+    const struct attributes attributes = lineage_attributes(added->lineage);
+    const uint64_t ttl_ms = attributes.intent.timer_ms ? attributes.intent.timer_ms : attributes.ttl_ms;
     return ttl_ms ? txn->time_ms + 1 + (added->ttl_left_ms ? u64_min(added->ttl_left_ms, ttl_ms) : ttl_ms) : 0;
 }
 

@@ -7,7 +7,7 @@
 /** A key of TABLE_REGISTERS begins with the slot, big-endian. */
 enum { SLOT_BYTES = 4 };
 
-/** The due time of an entry that is stored now; 0: it has no TTL. */
+/** The due time of an entry that is stored now; 0: it has no TTL, and is no intent. */
 uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added);
 /** Fill in `ttl_left_ms` of the entries. */
 void timers_show_left(const struct store_txn *txn, struct stored_register *found);

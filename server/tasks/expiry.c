@@ -1,13 +1,18 @@
 /*
- * The task that deletes keys whose TTL is over (docs/internals/expiry.md, "Timers").
+ * The task that deletes keys whose TTL is over, and cleans up intents (docs/internals/expiry.md, "Timers").
  *
  * Four *walks* follow the index of due times. The first three see each timer once, at growing delays, and each takes
  * the timers for which this host has that turn among the members. So usually one member deletes a key. The last walk
  * begins anew after a pause, and takes whatever is left. No walk waits for a delete, so one that fails holds up no
- * other.
+ * other. A clean-up takes the place of a delete, and runs one operation at a time.
  */
+#include "client/txn/txn.h"
+#include "core/check.h"
+#include "core/key.h"
 #include "core/plant.h"
 #include "server/tasks/task.h"
+
+#include <stdio.h>
 
 #define MS UINT64_C(1000000)
 #define DELETE_TIMEOUT_NS (2000 * MS)
@@ -26,15 +31,28 @@ enum {
     REST_COUNT = 256,
 };
 
+struct cleanup {
+    struct txn_op *op; /* NULL: it has not begun */
+    bool has_read;     /* the timer's key */
+    bool has_noted;    /* why it fails */
+    /* The running operation. */
+    unsigned slot;
+    uint32_t shard;
+    struct slice key; /* lent by `op` */
+    char pool_name[POOL_NAME_BYTES_MAX + 1];
+};
+
 struct deletion {
     enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
     bool is_retry;
+    bool is_intent;
     uint64_t id; /* RUNNING: of the engine's operation */
     uint32_t shard;
     struct slice key; /* counted */
     struct tag tag;
     struct tag version;
     struct store_timer timer;
+    struct cleanup cleanup; /* of an intent */
 };
 
 /** One pass of the last walk. */
@@ -44,6 +62,7 @@ struct pass {
     uint64_t visit_count;
     uint64_t failed_count;
     uint64_t late_s; /* of the first timer that it has met */
+    bool has_met_intent;
 };
 
 struct expiry {
@@ -65,8 +84,10 @@ static void fini(struct task *task)
 {
     struct expiry *expiry = (struct expiry *)task;
     config_snapshot_unref(expiry->configs);
-    for (unsigned i = 0; i < DELETE_COUNT_MAX; i++)
+    for (unsigned i = 0; i < DELETE_COUNT_MAX; i++) {
         slice_unref(&expiry->deletions[i].key);
+        txn_op_destroy(expiry->deletions[i].cleanup.op);
+    }
 }
 
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
@@ -129,11 +150,14 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
         return;
     if (is_retry && expiry->pass.late_s == 0)
         expiry->status.late_s = expiry->pass.late_s = (expiry->time_ms - timer->due_ms) / 1000;
+    const bool is_intent = lineage_attributes(due->entry.lineage).intent.timer_ms > 0;
+    expiry->pass.has_met_intent |= is_retry && is_intent;
     const bool is_replaced = due != &held.entries[held.entry_count - 1]; /* unless that write was abandoned */
     if (expiry->time_ms < expiry->rests_ms[joined->shard % REST_COUNT] ||
         (!is_retry && (is_replaced || turn_of(joined, key) != walk)))
         return;
     plan(expiry, &(struct deletion){.is_retry = is_retry,
+                                    .is_intent = is_intent,
                                     .shard = joined->shard,
                                     .key = key,
                                     .tag = due->entry.tag,
@@ -182,6 +206,8 @@ static void retry(struct expiry *expiry, struct store_txn *txn)
         return;
     const uint64_t more_ms = pass->visit_count / VISITS_PER_PAUSE_MS + pass->failed_count * PAUSE_MS_PER_FAILURE;
     expiry->status.late_s = pass->late_s;
+    if (!pass->has_met_intent)
+        expiry->status.stuck[0] = '\0';
     *pass = (struct pass){.begin_ms = expiry->time_ms + u64_min(PAUSE_MS_MIN + more_ms, PAUSE_MS_MAX)};
     expiry->walks[RETRY_WALK] = store_timer_before(0);
 }
@@ -201,6 +227,7 @@ static void read_timers(struct task *task, const struct task_turn *turn, struct 
     struct store_stats stats;
     if (store_stats_get(txn, &stats) == AREG_OK && stats.timer_count == 0) {
         expiry->status.late_s = expiry->pass.late_s = 0;
+        expiry->status.stuck[0] = '\0';
         return;
     }
     for (unsigned walk = 0; walk < TURN_COUNT; walk++)
@@ -211,14 +238,16 @@ static void read_timers(struct task *task, const struct task_turn *turn, struct 
 
 /* ---------------------------------------------------------------- deleting */
 
+static bool is_timeout(enum areg_error error)
+{
+    return error == AREG_EUNAVAIL || error == AREG_EMAYBE;
+}
+
 static void end_deletion(struct expiry *expiry, struct deletion *deletion, enum areg_error error)
 {
-    const bool has_failed = error != AREG_OK && error != AREG_ESTALE;
+    const bool has_failed = error != AREG_OK && (error != AREG_ESTALE || deletion->is_intent);
     if (!has_failed)
         end_timer(expiry, &deletion->timer);
-    if (error == AREG_EUNAVAIL || error == AREG_EMAYBE)
-        expiry->rests_ms[deletion->shard % REST_COUNT] = expiry->time_ms + PAUSE_MS_MIN;
-    expiry->status.deleted_count += error == AREG_OK;
     expiry->status.failed_count += has_failed;
     expiry->pass.failed_count += has_failed && deletion->is_retry;
     expiry->used_count--;
@@ -227,30 +256,129 @@ static void end_deletion(struct expiry *expiry, struct deletion *deletion, enum 
     slice_unref(&deletion->key);
 }
 
+static void submit_delete(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
+{
+    const struct client_op op = {.kind = CLIENT_DEL,
+                                 .key = deletion->key,
+                                 .is_conditional = !PLANTED(PLANT_EXPIRY_WITHOUT_BASE),
+                                 .is_expiry = true,
+                                 .expected_tag = deletion->version,
+                                 .tag_floor = deletion->tag,
+                                 .is_in_shard = true,
+                                 .shard = deletion->shard,
+                                 .deadline_ns = now_ns + DELETE_TIMEOUT_NS,
+                                 .context = &expiry->task};
+    const enum areg_error error = client_submit(client, now_ns, &op, &deletion->id);
+    if (error == AREG_OK)
+        deletion->state = DELETION_RUNNING;
+    else
+        task_wake_at(&expiry->task, now_ns + TASK_RETRY_NS);
+    if (error == AREG_EINVAL) /* Its tag is too large. It must not keep the place from other keys. */
+        end_deletion(expiry, deletion, error);
+}
+
+/* ---------------------------------------------------------------- cleaning up */
+
+/* NULL: the client has no map with this pool yet. */
+static const struct pool *pool_of(struct client *client, uint32_t shard, uint64_t now_ns)
+{
+    const struct map *map = client_map(client);
+    const struct map_pool *found = map ? map_pool_of_shard(map, shard) : NULL;
+    if (!found)
+        client_refresh_map(client, now_ns);
+    return found ? &found->pool : NULL;
+}
+
+static void submit_for_cleanup(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
+{
+    struct cleanup *cleanup = &deletion->cleanup;
+    const struct pool *pool = pool_of(client, deletion->shard, now_ns);
+    struct client_op op;
+    CHECK(txn_op_next(cleanup->op, &op, &cleanup->slot));
+    snprintf(cleanup->pool_name, sizeof cleanup->pool_name, "%s", pool ? pool->name : "");
+    cleanup->key = op.key;
+    cleanup->shard = deletion->shard;
+    if (pool && !slice_equal(op.key, deletion->key))
+        cleanup->shard = pool->shard_first + (uint32_t)(key_hash(op.key) % pool->shard_count);
+    if (!cleanup->has_read)
+        op.tag_floor = deletion->tag;
+    cleanup->has_read = true;
+    op.is_in_shard = true;
+    op.shard = cleanup->shard;
+    op.deadline_ns = now_ns + DELETE_TIMEOUT_NS;
+    op.context = &expiry->task;
+    const bool is_placed = pool || slice_equal(op.key, deletion->key);
+    const enum areg_error error = is_placed ? client_submit(client, now_ns, &op, &deletion->id) : AREG_EUNAVAIL;
+    if (error)
+        txn_op_take(cleanup->op, cleanup->slot, &(struct client_done){.error = error});
+    else
+        deletion->state = DELETION_RUNNING;
+}
+
+/* `failed` is the key with the error, which may be another key of the transaction. */
+static void note_stuck(struct expiry *expiry, struct deletion *deletion, struct slice failed, enum areg_error error)
+{
+    char *text = expiry->status.stuck;
+    char key[KEY_TEXT_BYTES];
+    struct cleanup *cleanup = &deletion->cleanup;
+    if (!deletion->is_retry || (error != AREG_ECORRUPT && error != AREG_EFULL && !is_timeout(error)))
+        return;
+    cleanup->has_noted = true;
+    if (error == AREG_ECORRUPT)
+        snprintf(
+            text, sizeof expiry->status.stuck,
+            "key \"%s\" of a transaction is lost (pool %s), so its other keys stay locked. To give it up, which may "
+            "leave half of the transaction, run: areg del KEY --force",
+            key_print(failed, key), cleanup->pool_name);
+    else
+        snprintf(text, sizeof expiry->status.stuck,
+                 "a transaction has left key \"%s\" locked (pool %s). The hosts free it as soon as shard %u has %s",
+                 key_print(deletion->key, key), cleanup->pool_name, cleanup->shard,
+                 error == AREG_EFULL ? "free space" : "a quorum");
+}
+
+static void end_cleanup(struct expiry *expiry, struct deletion *deletion, const struct txn_result *result)
+{
+    struct cleanup *cleanup = &deletion->cleanup;
+    expiry->status.applied_count += result->has_applied;
+    expiry->status.rolled_back_count += result->has_rolled_back;
+    if (!cleanup->has_noted) /* The intent may be malformed. */
+        note_stuck(expiry, deletion, deletion->key, result->error);
+    end_deletion(expiry, deletion, result->error);
+    txn_op_destroy(cleanup->op);
+    cleanup->op = NULL;
+}
+
+static void clean_up(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
+{
+    struct cleanup *cleanup = &deletion->cleanup;
+    while (deletion->state == DELETION_WAITING) {
+        if (!cleanup->op)
+            cleanup->op = txn_op_clean(deletion->key, deletion->version);
+        if (!cleanup->op) {
+            end_deletion(expiry, deletion, AREG_ENOMEM);
+        } else if (txn_op_result(cleanup->op)) {
+            end_cleanup(expiry, deletion, txn_op_result(cleanup->op));
+        } else if (client_room(client) > 0) {
+            submit_for_cleanup(expiry, deletion, client, now_ns);
+        } else {
+            task_wake_at(&expiry->task, now_ns + TASK_RETRY_NS);
+            return;
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- the task */
+
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct expiry *expiry = (struct expiry *)task;
     for (unsigned i = 0; i < DELETE_COUNT_MAX && expiry->used_count > 0; i++) {
         struct deletion *deletion = &expiry->deletions[i];
-        if (deletion->state != DELETION_WAITING)
-            continue;
-        const struct client_op op = {.kind = CLIENT_DEL,
-                                     .key = deletion->key,
-                                     .is_conditional = !PLANTED(PLANT_EXPIRY_WITHOUT_BASE),
-                                     .is_expiry = true,
-                                     .expected_tag = deletion->version,
-                                     .tag_floor = deletion->tag,
-                                     .is_in_shard = true,
-                                     .shard = deletion->shard,
-                                     .deadline_ns = now_ns + DELETE_TIMEOUT_NS,
-                                     .context = task};
-        const enum areg_error error = client_submit(client, now_ns, &op, &deletion->id);
-        if (error == AREG_OK)
-            deletion->state = DELETION_RUNNING;
-        else
-            task_wake_at(task, now_ns + TASK_RETRY_NS);
-        if (error == AREG_EINVAL) /* Its tag is too large. It must not keep the place from other keys. */
-            end_deletion(expiry, deletion, error);
+        if (deletion->is_intent)
+            clean_up(expiry, deletion, client, now_ns);
+        else if (deletion->state == DELETION_WAITING)
+            submit_delete(expiry, deletion, client, now_ns);
     }
 }
 
@@ -261,7 +389,17 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     struct deletion *deletion = expiry->deletions;
     while (deletion->state != DELETION_RUNNING || deletion->id != done->id)
         deletion++;
-    end_deletion(expiry, deletion, done->error);
+    const uint32_t shard = deletion->is_intent ? deletion->cleanup.shard : deletion->shard;
+    if (is_timeout(done->error))
+        expiry->rests_ms[shard % REST_COUNT] = expiry->time_ms + PAUSE_MS_MIN;
+    if (!deletion->is_intent) {
+        expiry->status.deleted_count += done->error == AREG_OK;
+        end_deletion(expiry, deletion, done->error);
+        return;
+    }
+    note_stuck(expiry, deletion, deletion->cleanup.key, done->error);
+    txn_op_take(deletion->cleanup.op, deletion->cleanup.slot, done);
+    deletion->state = DELETION_WAITING;
 }
 
 static void show_status(const struct task *task, struct task_status *status)

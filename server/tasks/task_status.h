@@ -103,6 +103,9 @@ struct expiry_status {
     uint64_t deleted_count;
     uint64_t failed_count;
     uint64_t late_s; /* for how long the oldest timer has been due */
+    uint64_t applied_count;
+    uint64_t rolled_back_count;
+    char stuck[512]; /* a key whose intent stays, with the next step; empty: none */
 };
 
 /* ---------------------------------------------------------------- all tasks */

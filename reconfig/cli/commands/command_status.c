@@ -7,6 +7,7 @@
 #include "core/cli/table.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
@@ -218,6 +219,20 @@ static void print_older_hosts(const struct cluster_view *view)
     fputs(count > 0 ? "\n" : "", stdout);
 }
 
+/* Each member of the key's shard names it, so one line is enough. */
+static void print_stuck_intent(const struct cluster_view *view)
+{
+    char text[512];
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (!host_text(host, FIGURE_EXPIRY_STUCK, text, sizeof text) || !text[0])
+            continue;
+        fputs("warning: ", stdout);
+        escape_print_message(stdout, text);
+        putchar('\n');
+        return;
+    }
+}
+
 static void print_late_expiry(const struct cluster_view *view)
 {
     enum { LATE_S_MIN = 5 };
@@ -249,6 +264,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
     tombstones_print(stdout, view, admin->inquiry->map, admin->call->flags.verbose);
     capacity_print_warning(stdout, view);
     print_older_hosts(view);
+    print_stuck_intent(view);
     print_late_expiry(view);
     struct census census;
     census_take(view, &census);
