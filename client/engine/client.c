@@ -144,9 +144,8 @@ static bool has_valid_attributes(const struct client_op *op)
 {
     const bool is_put = op->kind == CLIENT_PUT;
     const bool needs_base = op->is_renewal || op->is_on_version || op->has_visible_tag || op->intent.timer_ms > 0;
-    return op->ttl_ms <= (is_put ? TTL_MS_MAX : 0) && op->ttl_left_ms <= op->ttl_ms &&
-           (op->ttl_ms || !op->is_renewal) && op->intent.timer_ms <= (is_put ? INTENT_TIMER_MS_MAX : 0) &&
-           (op->is_conditional || !needs_base) &&
+    return op->ttl_ms <= (is_put ? TTL_MS_MAX : 0) && (op->ttl_ms || !op->is_renewal) &&
+           op->intent.timer_ms <= (is_put ? INTENT_TIMER_MS_MAX : 0) && (op->is_conditional || !needs_base) &&
            (!op->has_visible_tag || tag_compare(op->visible_tag, op->expected_tag) <= 0);
 }
 
@@ -180,7 +179,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->kind = op->kind;
     outcome->error = AREG_OK;
     outcome->tag = outcome->version = TAG_ZERO;
-    outcome->ttl_left_ms = outcome->ttl_ms = 0;
+    outcome->ttl_left_ms = 0;
     outcome->intent = (struct intent_mark){0};
     outcome->value_bytes = 0;
     outcome->piece_count = 0;
@@ -218,7 +217,6 @@ static void submit_write(struct client *client, struct operation *operation, con
                             .visible_tag = op->is_renewal ? op->expected_tag : op->visible_tag,
                             .ttl_ms = op->ttl_ms,
                             .intent = op->intent};
-    operation->write.ttl_left_ms = op->ttl_left_ms;
     operation->write.needs_value = op->is_renewal || op->is_expiry;
     operation->write.is_on_version = op->is_on_version || (op->is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG));
     operation->write.is_conditional = op->is_conditional;

@@ -136,9 +136,8 @@ struct client_op {
     bool has_visible_tag;      /* if `is_on_version`: the new version shows `visible_tag` instead of itself */
     struct tag visible_tag;    /* a `tag` or `version` of this key, at most `expected_tag` */
     struct intent_mark intent; /* PUT, if `is_on_version`: the value is an intent */
-    uint64_t ttl_left_ms;      /* PUT: only so much of `ttl_ms` is left; 0: all */
     bool is_unlocking;         /* PUT: it decides or replaces an intent, so full hosts accept it like a delete */
-    bool is_stored;            /* GET, PUT: for the driver: the value bypasses the handle's encryption */
+    bool is_stored;            /* it belongs to a transaction, whose values bypass the handle's encryption */
     /*
      * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
      * listing includes deleted registers. LIST by an application: both empty. REGISTER, REBUILD, and LIST by a mender:
@@ -291,7 +290,6 @@ struct client_done {
     enum areg_error error;
     struct tag tag;       /* as in struct areg_result */
     uint64_t ttl_left_ms; /* GET, STAT: at least 1 if the key has a TTL; else 0 */
-    uint64_t ttl_ms;      /* GET, STAT: its whole TTL */
     /*
      * GET, STAT and AREG_ESTALE in a decided pool: the version that was found, or the floor tag of an absent key. A
      * client that may only read can get `tag` instead. A write with AREG_OK: its own version.

@@ -308,7 +308,6 @@ static void put_own(struct client *client, struct operation *operation, uint64_t
     else
         lineage_init_child(&value.lineage, found_lineage(operation), attempts->version);
     lineage_add_attributes(&value.lineage, &operation->write.attributes);
-    value.entry.ttl_left_ms = operation->write.ttl_left_ms;
     carried_take(&operation->carried, decision->view, &value);
     put(client, operation, decision->ballot, (struct voters){0}, now_ns);
 }

@@ -308,8 +308,7 @@ struct operation {
             struct slice genesis_value;   /* counted; until the shard is known */
             struct client_cut cut;        /* the value's digest, and its fragments if the caller encoded it */
             struct attributes attributes; /* of the new version */
-            uint64_t ttl_left_ms;
-            bool needs_value; /* a renewal or an expiry: no absent key matches its base */
+            bool needs_value;             /* a renewal or an expiry: no absent key matches its base */
             bool is_on_version;
             bool is_conditional;
             bool is_zero_exact;

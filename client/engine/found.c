@@ -136,6 +136,6 @@ void found_report(struct operation *operation)
     if (operation->kind != CLIENT_GET && operation->kind != CLIENT_STAT)
         return;
     const uint64_t left_ms = operation->carried.value.entry.ttl_left_ms;
-    outcome->ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms;
-    outcome->ttl_left_ms = left_ms ? u64_min(left_ms, outcome->ttl_ms) : outcome->ttl_ms;
+    const uint64_t ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms;
+    outcome->ttl_left_ms = left_ms ? u64_min(left_ms, ttl_ms) : ttl_ms;
 }

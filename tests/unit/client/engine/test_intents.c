@@ -121,7 +121,7 @@ static struct tag abandon(struct client_op op, bool (*on_request)(unsigned, cons
 
 /* ---------------------------------------------------------------- versions */
 
-static void a_rollback_restores_the_tag_and_the_time_left_but_not_the_version(void **state)
+static void a_rollback_restores_the_tag_but_not_the_version(void **state)
 {
     (void)state;
     const struct state before = put_old();
@@ -130,12 +130,10 @@ static void a_rollback_restores_the_tag_and_the_time_left_but_not_the_version(vo
     assert_true(world_has_read(intent_value) && tag_equal(world.done.version, locked.version));
     assert_int_equal(world.done.intent.timer_ms, 1000);
     struct client_op op = rollback_op(locked);
-    op.ttl_ms = 9000;
-    op.ttl_left_ms = 4000;
+    op.ttl_ms = 4000;
     assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_true(tag_equal(read_state().tag, before.tag));
     assert_true(world_has_read(old_value) && world.done.intent.timer_ms == 0);
-    assert_int_equal(world.done.ttl_ms, 9000);
     assert_in_range(world.done.ttl_left_ms, 3900, 4001);
     assert_int_equal(world_do(lock_op(before), "k"), AREG_ESTALE);
     assert_int_equal(world_do(rollback_op(locked), "k"), AREG_ESTALE);
@@ -162,7 +160,8 @@ static void attributes_that_hosts_would_refuse_are_invalid(void **state)
     ops[0].is_conditional = false;
     ops[1].visible_tag.z++;
     ops[2].intent.timer_ms = INTENT_TIMER_MS_MAX + 1;
-    ops[3].ttl_left_ms = 1;
+    ops[3].kind = CLIENT_DEL;
+    ops[3].value = (struct slice){0};
     for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++) {
         uint64_t id;
         ops[i].key = slice_borrow("k", 1);
@@ -374,7 +373,7 @@ static void the_read_for_a_timer_outvotes_an_abandoned_lock_and_keeps_the_tag(vo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_rollback_restores_the_tag_and_the_time_left_but_not_the_version),
+        TEST(a_rollback_restores_the_tag_but_not_the_version),
         TEST(a_second_lock_is_stale_at_once),
         TEST(attributes_that_hosts_would_refuse_are_invalid),
         TEST(full_hosts_refuse_a_lock_but_accept_its_commit),
