@@ -11,10 +11,11 @@ if(AREG_FUZZ AND NOT CMAKE_C_COMPILER_ID STREQUAL "Clang")
 endif()
 
 add_library(fuzz_packet STATIC packet.c)
-target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_net_link areg_net_socket areg_net_wire)
+target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_client_txn areg_net_link areg_net_socket
+                      areg_net_wire)
 
 foreach(decoder requests replies lines link status zmtp handshake config cluster map key_page allow stored history_page
-        index record wal report syntax batch_input export watch_page)
+        index record wal report syntax batch_input export watch_page txn)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     add_test(NAME fuzz.corpus.${decoder} COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
