@@ -752,7 +752,7 @@ AREG_API enum areg_error areg_renew(struct areg_client *client, const void *key,
 /* ---------------------------------------------------------------- transactions */
 
 /*
- * A transaction reads and writes several keys at one instant. It keeps its writes until the
+ * A transaction reads and writes several keys at one instant (docs/use/transactions.md). It keeps its writes until the
  * commit, and its reads see them. All keys are in transactional pools, and the written ones in the same pool; otherwise
  * AREG_EINVAL. AREG_ESTALE is a *conflict*: a key that was read has changed, and the transaction cannot commit.
  * Only one thread at a time may use a transaction.
@@ -793,14 +793,14 @@ typedef enum areg_error areg_txn_fn(struct areg_txn *txn, void *arg);
 AREG_API enum areg_error areg_transact(struct areg_client *client, const struct areg_txn_options *options,
                                        areg_txn_fn *function, void *arg, struct areg_value **reply) AREG_MUST_USE;
 
-/** Like areg_get(). All reads of a transaction are of one instant, also if it fails later. */
+/** Like areg_get(); an own write has the tag {0,0}. All reads are of one instant, also if the commit fails. */
 AREG_API enum areg_error areg_txn_get(struct areg_txn *txn, const void *key, size_t key_bytes,
                                       struct areg_value **value, struct areg_tag *tag) AREG_MUST_USE;
 /** Read keys at once, and set their tags. The caller frees `count` values; a key without a value gives NULL. */
 AREG_API enum areg_error areg_txn_get_many(struct areg_txn *txn, struct areg_key *keys, size_t count,
                                            struct areg_value **values) AREG_MUST_USE;
 /**
- * Require that the key has this tag, like a `base`; NULL: that it has no value. Own writes do not count. A failed
+ * Require that the key has this tag; NULL or {0,0}: that it has no value. Own writes do not count. A failed
  * condition gives AREG_ESTALE, too, and so does the commit, but areg_transact() does not try again.
  */
 AREG_API enum areg_error areg_txn_expect(struct areg_txn *txn, const void *key, size_t key_bytes,
@@ -930,7 +930,7 @@ AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *l
  *          or log take turns. The timeout of a call that waits so starts again while others on its shard succeed. Two
  *          puts or deletes of one key take effect in the order in which they began.
  * NULL     A NULL handle gives AREG_EINVAL, so that a binding can refuse a closed one without a race.
- * Pauses   A call pauses with a full batch of keys or records, events, or a value to update: see areg_call_resume().
+ * Pauses   A call pauses with a full batch of keys or records, events, a value to update, or a transaction to fill.
  */
 
 /** With the fields of the request that each kind uses, and after "->" those of its result. */
@@ -991,6 +991,7 @@ enum areg_call_kind {
 #define AREG_CALL_LIMIT 4u      /* AREG_EBUSY if `inflight_max` calls are running */
 #define AREG_CALL_PREFIX 8u     /* a watch covers all keys that begin with `key` */
 #define AREG_CALL_FAIL_FAST 16u /* an outage ends `wait_ms`: AREG_EUNAVAIL as soon as a read has timed out */
+#define AREG_CALL_FORCE 32u     /* a delete does not wait for a transaction, and so may leave half of it */
 
 #define AREG_CALL_BATCH_MAX 1024u /* keys, records or events; the last two also end a batch after 1 MiB */
 
@@ -1081,7 +1082,7 @@ AREG_API enum areg_error areg_call_wait(struct areg_client *client, struct areg_
 /** The next call with AREG_CALL_REPORT that has paused or ended. Waits like areg_run(); false if there is none. */
 AREG_API bool areg_call_next(struct areg_client *client, uint32_t wait_ms, struct areg_call **call);
 /**
- * Let a paused call go on. `change` and `data` (copied) tell an update what to write; other calls ignore them.
+ * Let a paused call go on. `change` and `data` (copied) tell an update what to write; AREG_CALL_TRANSACT uses `change`.
  * Returns AREG_EINVAL, AREG_ETOOBIG or AREG_ENOMEM: the call stays as it is.
  */
 AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct areg_call *call, enum areg_change change,

@@ -1,1 +1,1 @@
-areg_folder(PLANTED LIBRARIES areg_client_engine areg_client_log)
+areg_folder(PLANTED LIBRARIES areg_client_engine areg_client_log areg_client_txn)

@@ -153,4 +153,16 @@ void scan_deliver(struct machine *machine, machine_then_fn *then);
 void scan_submitted(struct machine *machine);
 void scan_fini(struct machine *machine);
 
+/* ---------------------------------------------------------------- transact.c */
+
+/** Returns an error message, or NULL. */
+const char *transact_check_request(const struct areg_call_request *request);
+void transact_begin(struct machine *machine);
+/** Whether the outcomes go to client/txn/, which joins the pieces of values itself. Allowed for any call. */
+bool transact_has_op(const struct machine *machine);
+void transact_submitted(struct machine *machine);
+/** A commit that has locks goes on, to free its keys. Allowed for any call. */
+void transact_cancel(struct machine *machine);
+void transact_fini(struct machine *machine);
+
 #endif

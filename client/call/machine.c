@@ -3,6 +3,7 @@
  */
 #include "client/call/inside.h"
 
+#include "client/call/transaction.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/minmax.h"
@@ -131,13 +132,18 @@ void machine_poll(struct machine *machine, enum areg_error error, machine_then_f
 
 /* ---------------------------------------------------------------- outcomes */
 
+static bool outlasts_cancel(const struct machine *machine)
+{
+    return machine->step.has_locks || lease_outlasts_cancel(machine);
+}
+
 /* The error with which the present step ends without being carried out. */
 static struct machine_outcome refusal_of(const struct machine *machine)
 {
     const struct machine_step *step = &machine->step;
     if (step->kind == MACHINE_AWAIT || step->kind == MACHINE_DONE)
         return (struct machine_outcome){0};
-    if (machine->is_aborted || (machine->is_canceled && !lease_outlasts_cancel(machine)))
+    if (machine->is_aborted || (machine->is_canceled && !outlasts_cancel(machine)))
         return (struct machine_outcome){.error = AREG_ECANCELED, .detail = ""};
     if (step->kind != MACHINE_SUBMIT || machine->time.now_ns < step->until_ns)
         return (struct machine_outcome){0};
@@ -171,13 +177,15 @@ void machine_submitted(struct machine *machine)
         key_merge_submitted(machine);
     else if (machine->watcher)
         watcher_submitted(machine);
+    else if (transact_has_op(machine))
+        transact_submitted(machine);
 }
 
 void machine_take_done(struct machine *machine, struct machine_time time, unsigned slot, struct client_done *done)
 {
     struct machine_outcome outcome = {
         .error = done->error, .detail = done->detail, .tag = done->tag, .slot = slot, .done = done};
-    if (!done->error && done->kind == CLIENT_GET)
+    if (!done->error && done->kind == CLIENT_GET && !transact_has_op(machine))
         outcome.error = client_join(done->pieces, done->piece_count, done->value_bytes, &outcome.value);
     take(machine, time, &outcome);
     slice_unref(&outcome.value);
@@ -211,16 +219,18 @@ bool machine_cancel(struct machine *machine, struct machine_time time)
 {
     machine->time = time;
     machine->is_canceled = true;
+    transact_cancel(machine);
     if (machine_has_lease(machine))
         lease_give_back(machine);
     settle(machine);
-    return machine->step.kind == MACHINE_AWAIT && !lease_outlasts_cancel(machine);
+    return machine->step.kind == MACHINE_AWAIT && !outlasts_cancel(machine);
 }
 
 void machine_abort(struct machine *machine, struct machine_time time)
 {
     machine->time = time;
     machine->is_canceled = machine->is_aborted = true;
+    transact_cancel(machine);
     settle(machine);
 }
 
@@ -247,6 +257,8 @@ static void access_begin(struct machine *machine)
                                  .key = machine->key,
                                  .value = machine->data,
                                  .ttl_ms = machine->request.ttl_ms,
+                                 .sees_intents = machine->request.kind == AREG_CALL_DEL &&
+                                                 (machine->request.flags & AREG_CALL_FORCE),
                                  .is_conditional = machine->request.base != NULL,
                                  .expected_tag = {machine->base.z, machine->base.writer}};
     machine_submit(machine, op, after_access);
@@ -261,6 +273,8 @@ static enum areg_error check_data(struct machine *machine)
         return machine_detail(machine, AREG_ETOOBIG, "a job can have at most 64 KiB; store the data, and push its key");
     if (request->kind == AREG_CALL_FENCED_PUT && request->data_bytes > AREG_FENCED_BYTES_MAX)
         return machine_detail(machine, AREG_ETOOBIG, "a fenced value can have at most 16 MiB minus 32 bytes");
+    if (request->kind == AREG_CALL_TXN_GET && request->key_count > AREG_TXN_KEYS_MAX)
+        return machine_detail(machine, AREG_ETOOBIG, "a transaction may use at most 128 keys; split it");
     if (request->data_bytes > AREG_VALUE_BYTES_MAX)
         return machine_detail(machine, AREG_ETOOBIG, "a value can have at most 16 MiB");
     if (!request->data && request->data_bytes > 0)
@@ -282,6 +296,8 @@ static const char *fault_of(const struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
     const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
+    if (call_is_txn(kind))
+        return transact_check_request(request);
     if (kind == AREG_CALL_WATCH)
         return fault_of_watch(request, has_key);
     if (kind == AREG_CALL_WAIT_CHANGE)
@@ -325,6 +341,8 @@ static void begin(struct machine *machine)
         watcher_begin(machine);
     else if (kind == AREG_CALL_WAIT_CHANGE)
         wait_change_begin(machine);
+    else if (call_is_txn(kind))
+        transact_begin(machine);
     else if (kind == AREG_CALL_CREATE)
         create_begin(machine);
     else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP || kind == AREG_CALL_LEASE_KEEP)
@@ -333,6 +351,12 @@ static void begin(struct machine *machine)
         logs_begin(machine);
     else
         update_begin(machine);
+}
+
+static uint32_t default_timeout_ms(const struct areg_call_request *request, const struct machine_options *options)
+{
+    const bool is_in_try = call_is_txn(request->kind) && request->txn && request->txn->timeout_ms > 0;
+    return is_in_try ? request->txn->timeout_ms : options->timeout_ms;
 }
 
 enum areg_error machine_init(struct machine *machine, const struct areg_call_request *request,
@@ -345,6 +369,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
                                 .uses_pool = options->uses_pool,
                                 .may_watch = options->may_watch,
                                 .log_sizes = options->log,
+                                .cipher = options->cipher,
                                 .time = time,
                                 .random = {options->random_seed},
                                 .token = request->token};
@@ -362,7 +387,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
         return machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
     machine->base = request->base ? *request->base : machine->base;
     machine->after = request->after ? *request->after : 0;
-    machine->request.timeout_ms = request->timeout_ms ? request->timeout_ms : options->timeout_ms;
+    machine->request.timeout_ms = request->timeout_ms ? request->timeout_ms : default_timeout_ms(request, options);
     const bool waits = request->kind == AREG_CALL_LOCK_ACQUIRE || request->kind == AREG_CALL_QUEUE_TAKE ||
                        request->kind == AREG_CALL_LOG_NEXT || request->kind == AREG_CALL_WAIT_CHANGE ||
                        request->kind == AREG_CALL_LEASE_ACQUIRE;
@@ -380,6 +405,7 @@ void machine_fini(struct machine *machine)
     scan_fini(machine);
     watcher_fini(machine);
     backlog_fini(machine);
+    transact_fini(machine);
     free(machine->jobs);
     slice_unref(&machine->next);
     slice_unref(&machine->value);

@@ -6,6 +6,9 @@
  * A handle has `inflight_max` tickets for any number of calls. A shard gets another ticket only while it has fewer than
  * are free, so a shard that is down holds at most half of them. Since many shards may be down together, a share of
  * their pool's tickets counts against each of them, too: a pool always leaves a fifth to the other pools.
+ *
+ * Operations that wait for an intent keep their tickets. So commits with locks have their own lane, and while there is
+ * such a commit, the other lanes leave the last ticket free.
  */
 #include "client/lib/calls.h"
 
@@ -87,6 +90,7 @@ static void lane_init(struct lane *lane)
 void admission_init(struct calls *calls)
 {
     lane_init(&calls->first_lane);
+    lane_init(&calls->lock_lane);
     ring_init(&calls->blocked, NULL);
 }
 
@@ -95,8 +99,11 @@ static uint32_t lane_count_of(const struct calls *calls)
     return calls->pool.shard_count > 0 ? calls->pool.shard_count : calls->cluster->shard_count;
 }
 
-static struct lane *lane_of(struct calls *calls, const struct client_op *op)
+static struct lane *lane_of(struct calls *calls, const struct machine_step *step)
 {
+    const struct client_op *op = &step->op;
+    if (step->has_locks)
+        return &calls->lock_lane;
     if (!calls->lanes)
         return &calls->first_lane;
     const struct pool *pool = calls->pool.shard_count > 0 ? &calls->pool : NULL;
@@ -110,7 +117,9 @@ static struct lane *lane_of(struct calls *calls, const struct client_op *op)
 static bool has_room(const struct areg_client *client, const struct lane *lane)
 {
     const uint32_t pool_count = lane->pool_ticket_count ? *lane->pool_ticket_count : 0;
-    return lane->ticket_count + (pool_count + POOL_SHARE - 1) / POOL_SHARE < client->ticket_max - client->ticket_count;
+    const uint32_t kept_count = client->calls->locking_count > 0 && lane != &client->calls->lock_lane;
+    return lane->ticket_count + kept_count + (pool_count + POOL_SHARE - 1) / POOL_SHARE <
+           client->ticket_max - client->ticket_count;
 }
 
 static void wait_in(struct lane *lane, struct handle_call *call)
@@ -123,7 +132,7 @@ static void wait_in(struct lane *lane, struct handle_call *call)
 
 struct lane *admission_enter(struct handle_call *call)
 {
-    struct lane *lane = lane_of(call->client->calls, &call->machine.step.op);
+    struct lane *lane = lane_of(call->client->calls, &call->machine.step);
     const bool is_first = call->is_admitted || is_urgent(call) || ring_is_empty(&lane->waiting);
     call->is_admitted = false;
     if (is_first && has_room(call->client, lane))
@@ -142,7 +151,7 @@ void admission_count(struct lane *lane, int change)
 void admission_extend(struct handle_call *call)
 {
     if (call->machine.step.kind == MACHINE_SUBMIT)
-        machine_extend(&call->machine, lane_of(call->client->calls, &call->machine.step.op)->progress_ns);
+        machine_extend(&call->machine, lane_of(call->client->calls, &call->machine.step)->progress_ns);
 }
 
 void admission_leave(struct handle_call *call)
@@ -172,7 +181,7 @@ void admission_take_cluster(struct calls *calls)
     ring_remove(&calls->first_lane.waiting);
     ring_remove(&calls->first_lane.blocked);
     for (struct handle_call *call; (call = ring_first(&waiting));)
-        wait_in(lane_of(calls, &call->machine.step.op), call);
+        wait_in(lane_of(calls, &call->machine.step), call);
 }
 
 void admission_forget_cluster(struct calls *calls)

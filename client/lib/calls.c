@@ -1,6 +1,8 @@
 #include "client/lib/calls.h"
 
+#include "client/call/transaction.h"
 #include "client/engine/watch.h"
+#include "client/lib/encryption.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 
@@ -12,7 +14,8 @@ enum { NS_PER_MS = 1000000 };
 enum { FREED_LOOK_NS = 100 * NS_PER_MS };
 /* The same for a watch, which would never end. */
 #define FREED_WATCH_LOOK_NS UINT64_C(5000000000)
-#define KNOWN_FLAGS (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT | AREG_CALL_PREFIX | AREG_CALL_FAIL_FAST)
+#define KNOWN_FLAGS                                                                                                    \
+    (AREG_CALL_REPORT | AREG_CALL_BORROW | AREG_CALL_LIMIT | AREG_CALL_PREFIX | AREG_CALL_FAIL_FAST | AREG_CALL_FORCE)
 
 struct machine_time calls_time(void)
 {
@@ -55,6 +58,12 @@ static void set_running(struct handle_call *call, bool is_running)
     call->is_running = is_running;
 }
 
+static void set_locking(struct handle_call *call, bool has_locks)
+{
+    call->client->calls->locking_count += (uint32_t)has_locks - (uint32_t)call->has_locks;
+    call->has_locks = has_locks;
+}
+
 static enum areg_error attach(struct areg_client *client, struct handle_call *call)
 {
     struct calls *calls = client->calls;
@@ -93,6 +102,7 @@ static void detach(struct handle_call *call)
     admission_leave_turn(call);
     timer_heap_remove(&client->calls->timers, &call->timer_place);
     set_running(call, false);
+    set_locking(call, false);
     ring_remove(&call->attached);
     client->calls->attached_count--;
     call->client = NULL;
@@ -143,8 +153,10 @@ static bool submit(struct handle_call *call)
         return false;
     struct call_slot *slot = &call->slots[machine->step.slot];
     *slot = (struct call_slot){.call = call, .lane = lane};
-    const struct ticket how = {
-        .outcome = take_outcome, .arg = slot, .is_stat = machine->request.kind == AREG_CALL_STAT};
+    const struct ticket how = {.outcome = take_outcome,
+                               .arg = slot,
+                               .is_stat = machine->request.kind == AREG_CALL_STAT,
+                               .is_as_stored = call_is_txn(machine->request.kind)};
     const char *detail;
     const enum areg_error error = ticket_try_register(call->client, machine->step.op, how, &slot->ticket_id, &detail);
     if (error) {
@@ -161,6 +173,7 @@ static bool carry_out(struct handle_call *call)
 {
     struct calls *calls = call->client->calls;
     const struct machine_step *step = &call->machine.step;
+    set_locking(call, step->has_locks);
     if (!step->needs_turn)
         admission_leave_turn(call);
     if (step->kind == MACHINE_SUBMIT)
@@ -199,6 +212,8 @@ void calls_advance(struct handle_call *call)
     while (carry_out(call))
         continue;
     set_running(call, call->machine.result.state == AREG_CALL_RUNNING);
+    if (call->machine.step.kind == MACHINE_PAUSE && call->machine.result.txn)
+        call->machine.result.txn->client = call->client;
     if (!call->is_running)
         report(call);
     if (call->is_running || call->has_turn || (call->machine.watcher && call->machine.step.kind == MACHINE_PAUSE))
@@ -385,13 +400,15 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
                                             .random_seed = random_next(&client->calls->random),
                                             .uses_pool = client->pool[0] != 0,
                                             .may_watch = true,
+                                            .cipher = encryption_cipher(client),
                                             .listing = listing ? *listing : (struct list_options){0}};
     call->reference_count = 1;
     ring_init(&call->attached, call);
     ring_init(&call->reported, call);
     ring_init(&call->queued, call);
     ring_init(&call->turn_waiters, NULL);
-    const bool has_slots = call_is_listing(request.kind) || (request.flags & AREG_CALL_PREFIX);
+    const bool has_slots =
+        call_is_listing(request.kind) || call_is_txn(request.kind) || (request.flags & AREG_CALL_PREFIX);
     call->slots = has_slots ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
     if (!call->slots || (copies && !copy_records(call, &request)))
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));

@@ -4,7 +4,7 @@
  *
  *   calls.c      their life: steps, timers, and the functions of areg.h
  *   admission.c  whose operation goes next
- *   wrappers.c   the blocking functions that are built on them
+ *   wrappers.c   the blocking functions that are built on them; those of transactions are in transactions.c
  */
 #ifndef CLIENT_LIB_CALLS_H
 #define CLIENT_LIB_CALLS_H
@@ -83,6 +83,7 @@ struct handle_call {
     size_t timer_place;
     bool is_admitted; /* its lane has chosen it */
     bool is_running;  /* it is part of `running_count` */
+    bool has_locks;   /* likewise, of `locking_count` */
 
     bool has_turn;
     bool has_waited_for_turn;
@@ -92,7 +93,7 @@ struct handle_call {
     struct ring turn_waiters;
 
     struct areg_record *records; /* a copy of the request's, with their tags and data */
-    struct call_slot *slots;     /* `slot`, or MACHINE_SLOT_COUNT for a listing and a watch of a prefix */
+    struct call_slot *slots;     /* `slot`, or MACHINE_SLOT_COUNT for a listing, a watch of a prefix, a transaction */
     struct call_slot slot;
 };
 
@@ -101,6 +102,7 @@ enum { TURN_BUCKET_COUNT = 1024 };
 struct calls {
     uint32_t attached_count;
     uint32_t running_count;
+    uint32_t locking_count;
     struct ring attached;
     struct ring reported;
     struct ring ready;
@@ -111,6 +113,7 @@ struct calls {
     struct pool pool;              /* the handle's, set with `cluster`; zeroed for pools of the cluster file */
     struct lane *lanes;            /* by shard, from the first one of `pool` on */
     struct lane first_lane;        /* for all shards while `lanes` is NULL */
+    struct lane lock_lane;         /* for the commits that have locks */
     uint32_t pool_ticket_counts[POOL_COUNT_MAX];
     struct ring blocked;
     struct handle_call *turns[TURN_BUCKET_COUNT];
@@ -184,5 +187,6 @@ enum areg_error blocking_run(struct blocking_call *blocking, struct areg_client 
 enum areg_error blocking_resume(struct blocking_call *blocking, enum areg_change change, struct slice value) MUST_USE;
 /** For the cleanup attribute of a zeroed struct. */
 void blocking_fini(struct blocking_call *blocking);
+#define BLOCKING __attribute__((cleanup(blocking_fini))) struct blocking_call
 
 #endif

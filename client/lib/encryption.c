@@ -221,3 +221,32 @@ void encryption_reveal(struct encryption *encryption, const char *pool, struct s
     if (done->error)
         done->value_bytes = 0;
 }
+
+/* ---------------------------------------------------------------- for transactions */
+
+static enum areg_error seal_for_call(void *arg, struct slice key, struct slice plain, struct slice *stored,
+                                     char detail[HANDLE_DETAIL_BYTES])
+{
+    struct areg_client *client = arg;
+    const enum areg_error error = encryption_seal(client->encryption, handle_new_pool(client), key, plain, stored);
+    snprintf(detail, HANDLE_DETAIL_BYTES, "%s", error ? encryption_sentence(error) : "");
+    return error;
+}
+
+static enum areg_error reveal_for_call(void *arg, struct slice key, struct slice stored, struct slice *plain,
+                                       char detail[HANDLE_DETAIL_BYTES])
+{
+    struct areg_client *client = arg;
+    struct client_done done = {
+        .kind = CLIENT_GET, .value_bytes = (uint32_t)stored.bytes, .piece_count = 1, .pieces = {slice_ref(stored)}};
+    encryption_reveal(client->encryption, handle_new_pool(client), key, &done);
+    *plain = done.error ? (struct slice){0} : slice_ref(done.pieces[0]);
+    outcome_drop(&done);
+    snprintf(detail, HANDLE_DETAIL_BYTES, "%s", done.detail);
+    return done.error;
+}
+
+struct value_cipher encryption_cipher(struct areg_client *client)
+{
+    return (struct value_cipher){seal_for_call, reveal_for_call, client->encryption ? client : NULL};
+}

@@ -9,7 +9,7 @@
 #ifndef CLIENT_LIB_ENCRYPTION_H
 #define CLIENT_LIB_ENCRYPTION_H
 
-#include "client/engine/client.h"
+#include "client/call/machine.h"
 #include "client/lib/value_keys.h"
 
 struct encryption;
@@ -37,5 +37,7 @@ bool encryption_accepts_plain(const struct encryption *encryption);
  * AREG_EACCES, AREG_ECORRUPT or AREG_ENOMEM with a detail. The caller drops pieces that are left after an error.
  */
 void encryption_reveal(struct encryption *encryption, const char *pool, struct slice key, struct client_done *done);
+/** The handle's encryption, for a call that runs on the handle and knows its pool. */
+struct value_cipher encryption_cipher(struct areg_client *client);
 
 #endif

@@ -5,9 +5,7 @@
 
 #include "client/lib/value.h"
 
-#define BLOCKING __attribute__((cleanup(blocking_fini))) struct blocking_call
-
-/* After areg_interrupt(), a call has this long to give back a lease. */
+/* After areg_interrupt(), a call has this long to give back a lease, or to free the keys of a commit. */
 enum { GIVE_BACK_MS = 100 };
 
 /* ---------------------------------------------------------------- waiting */

@@ -269,7 +269,7 @@ class Usage(unittest.TestCase):
         pages = [[], ["get"], ["put"], ["del"], ["stat"], ["ls"], ["watch"], ["ping"], ["log"]]
         pages += [["log", command] for command in ("append", "read", "tail", "trim", "follow", "del")]
         pages += [["queue"], *(["queue", command] for command in ("push", "ls", "retry", "drop"))]
-        pages += [["lease"], ["lease", "run"]]
+        pages += [["lease"], ["lease", "run"], ["txn"]]
         for page in pages:
             result = harness.must(harness.run([harness.program("areg"), *page, "--help"]))
             self.assertIn(b"examples:\n  ", result.stdout)

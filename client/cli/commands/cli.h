@@ -17,6 +17,7 @@ extern const struct command command_ping;
 extern const struct command command_put;
 extern const struct command command_queue;
 extern const struct command command_stat;
+extern const struct command command_txn;
 extern const struct command command_watch;
 
 enum { CLI_WHY_BYTES = 1024 };

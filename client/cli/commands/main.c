@@ -4,9 +4,8 @@
 #include "client/cli/commands/cli.h"
 
 static const struct command *const commands[] = {
-    &command_get,    &command_put,    &command_del, &command_stat,  &command_ls,
-    &command_watch,  &command_ping,   &command_log, &command_queue, &command_lease,
-    &command_export, &command_import, NULL};
+    &command_get, &command_put,   &command_del,   &command_stat, &command_ls,     &command_watch,  &command_ping,
+    &command_log, &command_queue, &command_lease, &command_txn,  &command_export, &command_import, NULL};
 static const char *const unsupported_commands[] = {"trace", NULL};
 
 static const struct program program = {

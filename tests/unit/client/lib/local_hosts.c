@@ -219,6 +219,16 @@ struct local_hosts *local_hosts_start_two_pools(const char *code, unsigned shard
     return start_pools(code, pools, NULL);
 }
 
+struct local_hosts *local_hosts_start_transactional(const char *code, unsigned shard_count)
+{
+    struct pool pools[3] = {{.name = "default"}, {.name = "b", .prefix = "b/"}};
+    for (unsigned i = 0; i < 2; i++) {
+        pools[i].shard_count = (uint16_t)shard_count;
+        pools[i].is_decided = pools[i].is_transactional = true;
+    }
+    return start_pools(code, pools, NULL);
+}
+
 struct local_hosts *local_hosts_start_sealed(const char *code, const char *secret_path)
 {
     return start_pools(code, (struct pool[2]){{.name = "default", .shard_count = 1, .is_decided = true}}, secret_path);

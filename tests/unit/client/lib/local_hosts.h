@@ -28,6 +28,8 @@ struct local_hosts *local_hosts_start(const char *code, unsigned shard_count);
 struct local_hosts *local_hosts_start_decided(const char *code, unsigned shard_count);
 /** Two such pools: the second has the keys that begin with "b/". */
 struct local_hosts *local_hosts_start_two_pools(const char *code, unsigned shard_count);
+/** The same, but both are transactional. The hosts run no timers. */
+struct local_hosts *local_hosts_start_transactional(const char *code, unsigned shard_count);
 /** A decided pool on hosts with keys. They admit the writer whose key file this function creates. */
 struct local_hosts *local_hosts_start_sealed(const char *code, const char *secret_path);
 void local_hosts_stop(struct local_hosts *hosts);

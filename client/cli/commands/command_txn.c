@@ -1,0 +1,280 @@
+/*
+ * areg txn: conditions, reads and writes of several keys, as one transaction.
+ */
+#include "client/cli/commands/cli.h"
+
+#include "client/cli/commands/content.h"
+#include "core/buffer.h"
+#include "core/text/escape.h"
+#include "core/text/suggest.h"
+#include "core/text/units.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum { NS_PER_MS = 1000000 };
+enum verb { VERB_IF, VERB_ABSENT, VERB_GET, VERB_PUT, VERB_DEL };
+static const char *const verbs[] = {"if", "absent", "get", "put", "del", NULL};
+
+struct step {
+    enum verb verb;
+    const char *key;
+    struct areg_tag tag;      /* of the condition, or of the result */
+    struct areg_value *value; /* to put, or that was read */
+    uint64_t ttl_ms;
+};
+
+struct plan {
+    const char *request;
+    uint64_t keep_ms;
+    unsigned count;
+    struct step *steps;
+    bool reads_stdin;
+};
+
+/* ---------------------------------------------------------------- words */
+
+static enum exit_code parse_put(const struct call *call, struct plan *plan, struct step *step, unsigned *at)
+{
+    char why[CONTENT_WHY_BYTES];
+    const char *word = call->words[(*at)++];
+    if (strcmp(word, "-") == 0 && plan->reads_stdin)
+        return call_fail_usage(call, "only one value can come from stdin");
+    plan->reads_stdin |= strcmp(word, "-") == 0;
+    if (*at < call->word_count && strcmp(call->words[*at], "ttl") == 0) {
+        uint64_t ttl_ns = 0;
+        if (*at + 1 == call->word_count || units_parse_duration(call->words[*at + 1], &ttl_ns) || ttl_ns == 0)
+            return call_fail_usage(call, "ttl takes a time above 0 with one of the units ms, s, m, h and d, like 30s");
+        step->ttl_ms = (ttl_ns - 1) / NS_PER_MS + 1;
+        *at += 2;
+    }
+    const enum areg_error error = content_read(word, &step->value, why);
+    return error ? call_fail_error(call, error, "%s", why) : EXIT_CODE_OK;
+}
+
+static enum exit_code parse_step(const struct call *call, struct plan *plan, unsigned *at)
+{
+    const char *word = call->words[(*at)++];
+    const int verb = text_find(word, verbs);
+    if (verb < 0)
+        return call_fail_usage(call, "expected if, absent, get, put or del, not \"%s\"", word);
+    const char *second = verb == VERB_IF ? " TAG" : verb == VERB_PUT ? " VALUE" : "";
+    if (*at + (second[0] ? 2 : 1) > call->word_count)
+        return call_fail_usage(call, "missing argument; usage: %s KEY%s", word, second);
+    struct step *step = &plan->steps[plan->count++];
+    *step = (struct step){.verb = (enum verb)verb, .key = call->words[(*at)++]};
+    if (verb == VERB_GET && plan->request)
+        return call_fail_usage(call,
+                               "a repeated --request reads nothing, so it takes no get; read the keys afterwards");
+    if (verb == VERB_IF && areg_tag_parse(call->words[(*at)++], &step->tag) != AREG_OK)
+        return call_fail_usage(call, "if takes a key and a tag as stat prints it, not \"%s\"", call->words[*at - 1]);
+    return verb == VERB_PUT ? parse_put(call, plan, step, at) : EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- the transaction */
+
+static enum areg_error apply(struct areg_txn *txn, struct step *step)
+{
+    const size_t key_bytes = strlen(step->key);
+    if (step->verb == VERB_IF || step->verb == VERB_ABSENT)
+        return areg_txn_expect(txn, step->key, key_bytes, step->verb == VERB_IF ? &step->tag : NULL);
+    if (step->verb == VERB_DEL)
+        return areg_txn_del(txn, step->key, key_bytes);
+    if (step->verb == VERB_PUT)
+        return areg_txn_put(txn, step->key, key_bytes, areg_value_data(step->value), areg_value_bytes(step->value),
+                            step->ttl_ms);
+    areg_value_free(step->value);
+    const enum areg_error error = areg_txn_get(txn, step->key, key_bytes, &step->value, &step->tag);
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
+/* One read of the first keys is cheaper than one for each, and meets fewer conflicts. */
+static enum areg_error read_ahead(struct areg_txn *txn, const struct plan *plan)
+{
+    struct areg_key keys[AREG_TXN_KEYS_MAX];
+    struct areg_value *values[AREG_TXN_KEYS_MAX];
+    size_t count = 0;
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count && count < AREG_TXN_KEYS_MAX; step++)
+        if (step->verb == VERB_GET)
+            keys[count++] = (struct areg_key){.key = step->key, .key_bytes = strlen(step->key)};
+    const enum areg_error error = areg_txn_get_many(txn, keys, count, values);
+    for (size_t i = 0; i < count; i++)
+        areg_value_free(values[i]);
+    return error;
+}
+
+/* One try. `*failed` is the step that has caused an error, or NULL. */
+static enum areg_error run_steps(struct areg_txn *txn, const struct plan *plan, const struct step **failed)
+{
+    enum areg_error error = read_ahead(txn, plan);
+    *failed = NULL;
+    for (struct step *step = plan->steps; !error && step < plan->steps + plan->count; step++) {
+        error = apply(txn, step);
+        *failed = step;
+    }
+    return error;
+}
+
+static enum exit_code fail(const struct call *call, const struct plan *plan, enum areg_error error, const char *detail)
+{
+    char why[CLI_WHY_BYTES];
+    if (error != AREG_EMAYBE)
+        return cli_fail_why(call, error, detail);
+    return call_fail_error(call, error, "outcome unknown: all writes may take effect now, later, or never; %s: %s",
+                           plan->request ? "repeat the command" : "with --request, it is safe to repeat",
+                           cli_why(error, detail, why));
+}
+
+/* Unlike areg_transact(), a call tells the new tags. */
+static enum exit_code transact(const struct call *call, struct areg_client *client, const struct plan *plan,
+                               struct areg_call **result)
+{
+    const struct areg_call_request request = {.kind = AREG_CALL_TRANSACT,
+                                              .key = plan->request,
+                                              .key_bytes = plan->request ? strlen(plan->request) : 0,
+                                              .ttl_ms = plan->keep_ms};
+    char detail[CLI_WHY_BYTES];
+    const struct step *failed = NULL;
+    enum areg_error failure = AREG_OK;
+    enum areg_error error = areg_call_begin(client, &request, result);
+    while (!error && !(error = areg_call_wait(client, *result, AREG_FOREVER)) && (*result)->state == AREG_CALL_PAUSED) {
+        failure = run_steps((*result)->txn, plan, &failed);
+        snprintf(detail, sizeof detail, "%s", areg_txn_detail((*result)->txn));
+        error = areg_call_resume(client, *result, failure ? AREG_LEAVE : AREG_WRITE, NULL, 0);
+    }
+    if (error)
+        return cli_fail(call, client, error);
+    if ((*result)->error)
+        return fail(call, plan, (*result)->error, (*result)->detail);
+    if (!failure || (*result)->is_repeat)
+        return EXIT_CODE_OK;
+    if (failure == AREG_ESTALE && failed)
+        return call_fail_error(call, failure, "conflict: %s: %s; nothing was written", failed->key, detail);
+    return fail(call, plan, failure, detail);
+}
+
+/* ---------------------------------------------------------------- results */
+
+static void take_new_tags(const struct plan *plan, const struct areg_call *result)
+{
+    for (struct step *step = plan->steps; step < plan->steps + plan->count; step++)
+        for (size_t i = 0; step->verb >= VERB_PUT && i < result->count; i++)
+            if (slice_equal(slice_borrow(result->keys[i].key, result->keys[i].key_bytes),
+                            slice_borrow(step->key, strlen(step->key))))
+                step->tag = result->keys[i].tag;
+}
+
+static void print_json(const struct plan *plan, bool is_repeat)
+{
+    char tag[AREG_TAG_TEXT_BYTES];
+    const char *comma = "";
+    printf("{\"v\":1,\"repeated\":%s,\"results\":[", is_repeat ? "true" : "false");
+    for (const struct step *step = plan->steps; !is_repeat && step < plan->steps + plan->count; step++) {
+        if (step->verb < VERB_GET)
+            continue;
+        printf("%s{\"op\":\"%s\",", comma, verbs[step->verb]);
+        cli_print_escaped_member("key", step->key, strlen(step->key));
+        printf(",\"tag\":\"%s\"%s", areg_tag_print(step->tag, tag), step->verb == VERB_GET ? "," : "");
+        if (step->verb == VERB_GET && step->value)
+            cli_print_escaped_member("value", areg_value_data(step->value), areg_value_bytes(step->value));
+        fputs(step->verb == VERB_GET && !step->value ? "\"value\":null}" : "}", stdout);
+        comma = ",";
+    }
+    puts("]}");
+}
+
+static enum exit_code print_line(const struct call *call, const struct step *step, bool is_terminal)
+{
+    char tag[AREG_TAG_TEXT_BYTES];
+    const char *text = step->verb == VERB_GET ? areg_value_data(step->value) : areg_tag_print(step->tag, tag);
+    const size_t text_bytes = step->verb == VERB_GET ? areg_value_bytes(step->value) : strlen(text);
+    if (is_terminal) {
+        escape_print_bytes(stdout, step->key, strlen(step->key));
+        putchar('\t');
+        escape_print_bytes(stdout, text, text_bytes);
+    } else if (strpbrk(step->key, "\t\n") || memchr(text, '\n', text_bytes)) {
+        return call_fail(call, EXIT_CODE_ERROR,
+                         "the transaction has succeeded, but the key or the value of %s contains a separator; the "
+                         "output stops here. Use --json",
+                         step->key);
+    } else {
+        printf("%s\t", step->key);
+        fwrite(text, 1, text_bytes, stdout);
+    }
+    putchar('\n');
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code run_plan(const struct call *call, const struct plan *plan)
+{
+    enum exit_code code;
+    struct areg_client *client;
+    struct areg_call *result = NULL;
+    if (!call_open(call, &client, &code))
+        return code;
+    code = transact(call, client, plan, &result);
+    if (!code)
+        take_new_tags(plan, result);
+    if (!code && call->flags.json)
+        print_json(plan, result->is_repeat);
+    else if (!code && result->is_repeat)
+        call_say(call, "the request was committed before; nothing was written");
+    for (unsigned i = 0; !code && !call->flags.json && !result->is_repeat && i < plan->count; i++) {
+        const struct step *step = &plan->steps[i];
+        if (step->verb == VERB_GET && !step->value)
+            call_say(call, "%s: not found", step->key);
+        else if (step->verb >= VERB_GET)
+            code = print_line(call, step, isatty(STDOUT_FILENO));
+    }
+    areg_call_free(result);
+    cli_close(call, client);
+    return code;
+}
+
+static enum exit_code run_txn(struct call *call)
+{
+    struct plan plan = {0};
+    const struct flag flags[] = {
+        {"request", 0, FLAG_TEXT, &plan.request, "KEY", "commit at most once while this key exists", 0, 0},
+        {"keep", 0, FLAG_TIME, &plan.keep_ms, "TIME", "delete the request key after TIME (default: 24h)", 1, 0},
+        {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (plan.request ? !plan.request[0] : plan.keep_ms > 0)
+        return call_fail_usage(call,
+                               plan.request ? "--request takes a key of 1..1024 bytes" : "--keep needs --request");
+    plan.steps = calloc(call->word_count, sizeof *plan.steps);
+    if (!plan.steps)
+        return call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
+    for (unsigned at = 0; !code && at < call->word_count;)
+        code = parse_step(call, &plan, &at);
+    code = code ? code : run_plan(call, &plan);
+    for (unsigned i = 0; i < plan.count; i++)
+        areg_value_free(plan.steps[i].value);
+    free(plan.steps);
+    return code;
+}
+
+const struct command command_txn = {
+    .name = "txn",
+    .synopsis = "txn [FLAG...] STEP...",
+    .summary = "read and write several keys at one instant",
+    .text = "Run the steps as one transaction, on up to 128 keys of a transactional pool. The steps are:\n\n"
+            "  if KEY TAG                require that the key has this tag\n"
+            "  absent KEY                require that the key has no value\n"
+            "  get KEY                   print KEY, a tab and the value; nothing if it has none\n"
+            "  put KEY VALUE [ttl TIME]  write VALUE, @FILE or stdin (-); print KEY, a tab and the tag\n"
+            "  del KEY                   delete the value; print the same\n\n"
+            "Exit code 5: a condition has failed, and nothing was written. Exit code 6: the outcome is unknown.\n"
+            "With --request, the command is then safe to repeat. Put -- before steps with a word that begins with -.",
+    .examples = "  areg txn get stock get order/7 --json\n"
+                "  areg txn if stock 12.9f3a7c52e1000000 absent order/7 put stock 41 put order/7 apple\n"
+                "  areg txn del cart/anna put login/7 anna ttl 30m --request req/4711\n",
+    .is_write = true,
+    .word_count_min = 1,
+    .word_count_max = UINT_MAX,
+    .run = run_txn,
+};
