@@ -35,6 +35,14 @@ static enum areg_error put(struct areg_client *client, const char *key, struct a
                                                                   options, tag);
 }
 
+static void print_tag(const struct call *call, struct areg_tag tag)
+{
+    char text[AREG_TAG_TEXT_BYTES];
+    if (call->flags.json)
+        cli_begin_json(call, tag);
+    puts(call->flags.json ? "}" : areg_tag_print(tag, text));
+}
+
 /* Write the value, or delete the register if it is NULL, and print the tag. */
 static enum exit_code write_register(const struct call *call, struct areg_value *value,
                                      const struct condition *condition, uint64_t ttl_ms)
@@ -56,12 +64,32 @@ static enum exit_code write_register(const struct call *call, struct areg_value 
                                areg_tag_print(tag, tag_text));
     } else if (error) {
         code = cli_fail_operation(call, client, error, tag);
-    } else if (call->flags.json) {
-        cli_begin_json(call, tag);
-        puts("}");
     } else {
-        puts(areg_tag_print(tag, tag_text));
+        print_tag(call, tag);
     }
+    cli_close(call, client);
+    return code;
+}
+
+static enum exit_code delete_by_force(const struct call *call)
+{
+    enum exit_code code = EXIT_CODE_OK;
+    struct areg_client *client;
+    if (!call_open(call, &client, &code))
+        return code;
+    const struct areg_call_request request = {
+        .kind = AREG_CALL_DEL, .flags = AREG_CALL_FORCE, .key = call->words[0], .key_bytes = strlen(call->words[0])};
+    struct areg_call *deletion;
+    enum areg_error error = areg_call_begin(client, &request, &deletion);
+    if (!error)
+        error = areg_call_wait(client, deletion, AREG_FOREVER);
+    if (error)
+        code = cli_fail(call, client, deletion ? AREG_EMAYBE : error);
+    else if (deletion->error)
+        code = cli_fail_why(call, deletion->error, deletion->detail);
+    else
+        print_tag(call, deletion->tag);
+    areg_call_free(deletion);
     cli_close(call, client);
     return code;
 }
@@ -201,15 +229,22 @@ static enum exit_code run_del(struct call *call)
     struct batch_flags many = {0};
     bool is_prefix = false;
     bool is_confirmed = false;
+    bool is_forced = false;
     const struct flag flags[] = {
         BASE_FLAG(&condition.base_text),
         {"prefix", 0, FLAG_SWITCH, &is_prefix, NULL, "delete all keys that begin with KEY", 0, 0},
         {"yes", 'y', FLAG_SWITCH, &is_confirmed, NULL, "with --prefix, do not ask", 0, 0},
+        {"force", 0, FLAG_SWITCH, &is_forced, NULL, "delete a locked key, which may leave half of a transaction", 0, 0},
         BATCH_FLAGS(&many, "read keys from stdin, one a line"),
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
         return code;
+    if (is_forced &&
+        (is_prefix || condition.base_text || call->word_count != 1 || batch_is_wanted(call, AREG_DEL, &many)))
+        return call_fail_usage(call, "--force takes one KEY, and none of --base, --prefix, --stdin and -0");
+    if (is_forced)
+        return delete_by_force(call);
     if (!is_prefix)
         return run_write(call, AREG_DEL, &condition, &many);
     if (condition.base_text || batch_is_wanted(call, AREG_DEL, &many))
