@@ -198,7 +198,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long election env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]expiry$'
     run_long queues env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/dev/bin" AREG_WORK_DIR="$PWD/build/dev/cluster" \
         python3 -B tests/cluster/test_long_queues.py
-    run_long timers env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]timers$'
+    run_long timers env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](timers|transaction_faults)$'
     run_long space env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](file_systems|space)$'
     run_long lint python3 tests/tidy/tidy.py --build build/dev
     run_long store_damage env AREG_TEST_ROUNDS=50000 \

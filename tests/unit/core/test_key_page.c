@@ -156,6 +156,17 @@ static enum areg_error put_and_get(const struct listed_key *listed)
     return key_page_get(&reader, &found);
 }
 
+static void only_a_value_of_a_decided_register_is_an_intent(void **state)
+{
+    (void)state;
+    struct listed_key listed = {.key = slice_borrow("k", 1), .tag = {5, 1}, .is_intent = true};
+    assert_int_equal(put_and_get(&listed), AREG_EINVAL);
+    listed.stored_tag = listed.tag;
+    assert_int_equal(put_and_get(&listed), AREG_OK);
+    listed.is_tombstone = true;
+    assert_int_equal(put_and_get(&listed), AREG_EINVAL);
+}
+
 static void content_that_no_put_could_carry_is_refused(void **state)
 {
     (void)state;
@@ -190,6 +201,7 @@ int main(void)
         cmocka_unit_test(a_page_without_room_takes_no_part_of_a_key),
         cmocka_unit_test(a_page_that_is_cut_is_found_out_unless_it_ends_between_two_keys),
         cmocka_unit_test(a_page_with_an_impossible_key_or_flag_is_refused),
+        cmocka_unit_test(only_a_value_of_a_decided_register_is_an_intent),
         cmocka_unit_test(content_that_no_put_could_carry_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
