@@ -162,6 +162,7 @@ static enum areg_error note_intent(struct txn_op *op, struct txn_item *item, con
     struct stored_intent *intent = &item->intent;
     const bool takes_any = !op->has_id || (PLANTED(PLANT_TXN_APPLIES_ANY_INTENT) && item > op->items + 1 && !op->txn);
     if (!stored_intent_decode(item->name, item->found, intent) ||
+        tag_compare(tag_max(intent->lock_version, done->tag), done->version) > 0 ||
         !(takes_any || (intent->id == op->id && slice_equal(intent->primary, op->primary_name)))) {
         slice_unref(&item->found);
         return AREG_OK;
@@ -169,7 +170,7 @@ static enum areg_error note_intent(struct txn_op *op, struct txn_item *item, con
     op->inspected_bytes += intent->old.bytes.bytes + intent->next.bytes.bytes;
     if (op->inspected_bytes > TXN_VALUE_BYTES_MAX) {
         slice_unref(&item->found);
-        return AREG_ETOOBIG;
+        return AREG_ECORRUPT;
     }
     item->lock = TXN_LOCKED;
     item->version = done->version;

@@ -21,7 +21,7 @@ static void run(struct txn_op *op, struct slice own, struct slice others)
         const struct slice value = slice_equal(step.key, key) ? own : others;
         txn_op_take(op, slot,
                     &(struct client_done){.tag = {1, 1},
-                                          .version = {1, 1},
+                                          .version = {9, 1},
                                           .intent = {.timer_ms = step.sees_intents},
                                           .value_bytes = (uint32_t)value.bytes,
                                           .piece_count = 1,

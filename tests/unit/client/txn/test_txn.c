@@ -325,6 +325,9 @@ static void a_forged_intent_affects_only_its_own_key(void **state)
     assert_true(clean("b").has_applied);
     forge("c", primary);
     assert_int_equal(clean("c").error, AREG_ECORRUPT);
+    primary.lock_version.z = 99;
+    forge("b", primary);
+    assert_int_equal(clean("b").error, AREG_ECORRUPT);
     assert_true(registers.cells['x'].version.z == 2 && registers.cells['y'].version.z == 2);
     assert_int_equal(registers_run(&registers, op).error, AREG_OK);
 }
