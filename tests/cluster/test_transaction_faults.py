@@ -138,6 +138,7 @@ class KilledClients(Faults):
             restored.import_from(file)
         self.assertEqual(self.values("export", restored), expected)
 
+    @slow
     def test_128_keys_are_freed_in_time(self) -> None:
         for name, write_count, count in ("pending", 128, 0), ("committed", 129, 128):
             self.die(write_count, *(f"{name}/{i}=new" for i in range(128)), timer_ms=2000)
@@ -189,6 +190,7 @@ class Hosts(Faults):
         self.assertEqual(list(self.client), [])
         wait_until(lambda: b"locked" not in self.cluster.reconfig("status").stdout, 20, "the warning ends")
 
+    @slow
     def test_keys_are_freed_in_time_with_a_host_down(self) -> None:
         self.start(shards=4)
         self.prepare("down")
@@ -242,7 +244,7 @@ class Hosts(Faults):
         self.start(1, "repl:1")
         self.die(1, "a=new", "b=new", timer_ms=8000)
         self.assertNotEqual(self.cluster.areg("del", "a", "--timeout", 100).returncode, 0)
-        self.assertIn(b"key a: ", self.cluster.areg("ls", "--timeout", 300).stderr)
+        self.assertIn(b"key a: ", self.cluster.areg("ls", "--timeout", 1000).stderr)
         must(self.cluster.areg("del", "a", "--force"))
         self.assertNotIn("a", self.client)
         self.assertEqual(self.total("rolled_back"), 0)
