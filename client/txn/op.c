@@ -251,13 +251,6 @@ bool txn_op_is_freeing(const struct txn_op *op)
     return op->is_settled;
 }
 
-enum areg_error txn_op_verdict(const struct txn_op *op, enum areg_error error)
-{
-    if (op->is_settled || !op->then)
-        return op->result.error;
-    return op->is_deciding && op->running_count > 0 ? AREG_EMAYBE : error;
-}
-
 /* ---------------------------------------------------------------- rule 5 */
 
 /* The primary's intent is the only record of the commit, so it stays while another key may need it. */

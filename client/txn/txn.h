@@ -138,7 +138,5 @@ void txn_op_stop(struct txn_op *op, enum areg_error error);
  * their own, also after a cancellation or the call's deadline.
  */
 bool txn_op_is_freeing(const struct txn_op *op);
-/** The outcome if the driver gives up now for this reason: `error`, or AREG_EMAYBE, or the settled outcome. */
-enum areg_error txn_op_verdict(const struct txn_op *op, enum areg_error error);
 
 #endif

@@ -2,6 +2,7 @@
  * Transactions and workers in random schedules, with crashes, cancellations, failures and late writes. After each run,
  * a search looks for a serial order of all that the clients have seen.
  */
+#include "client/txn/op.h"
 #include "core/ablation.h"
 #include "core/plant.h"
 #include "tests/unit/client/txn/registers.h"
@@ -181,7 +182,8 @@ static void crash(struct actor *actor)
     for (unsigned slot = 0; slot < KEY_COUNT; slot++)
         if (actor->steps[slot].key.bytes)
             delay(&actor->steps[slot]);
-    end_op(actor, txn_op_verdict(actor->op, AREG_ECANCELED));
+    const struct txn_op *op = actor->op;
+    end_op(actor, op->is_settled ? op->result.error : op->is_deciding ? AREG_EMAYBE : AREG_ECANCELED);
 }
 
 /* -1: all its steps wait. */

@@ -224,7 +224,6 @@ static void a_cancellation_frees_even_a_lock_of_unknown_outcome(void **state)
         assert_true(txn_op_next(op, &step, &slot));
         txn_op_stop(op, AREG_ECANCELED);
         const enum areg_error outcome = count == CHECKED_STEP_COUNT ? AREG_EMAYBE : AREG_ECANCELED;
-        assert_int_equal(txn_op_verdict(op, AREG_ECANCELED), outcome);
         registers_perform(&registers, &step);
         txn_op_take(op, slot, &(struct client_done){.error = is_write(&step) ? AREG_EMAYBE : AREG_ECANCELED});
         assert_int_equal(registers_run(&registers, op).error, outcome);
