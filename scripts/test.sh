@@ -89,7 +89,7 @@ secure_options=(-R '^cluster[.]' -E "$same")
 [[ -z $is_secure ]] || { slow=() && ctest_options=("${secure_options[@]}"); }
 # These tests have no deadlines, so they can make do with the CPU time that the others leave while they wait.
 prefixes=(tidy fault fuzz model install.guest 'cluster.report$' sim.regress unit.{codec,reconfig,sim,lab.scale})
-prefixes+=(unit.net.{link,wire} unit.client.{dap,engine,log,map} unit.server.{dap,tasks})
+prefixes+=(unit.net.{link,wire} unit.client.{dap,engine,log,map,txn} unit.server.{dap,tasks})
 computing="^($(IFS='|' && echo "${prefixes[*]}"))"
 
 # Only the half that comes first builds a preset: a second build could relink programs while tests run them.
