@@ -195,6 +195,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]programs$'
     run_long watch env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]watch(_costs)?$'
     run_long exceptions env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_exceptions$'
+    run_long requests env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_transactions$'
     run_long election env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]expiry$'
     run_long queues env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/dev/bin" AREG_WORK_DIR="$PWD/build/dev/cluster" \
         python3 -B tests/cluster/test_long_queues.py

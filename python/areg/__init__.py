@@ -10,10 +10,10 @@ Atomic registers on an areg cluster.
 Client waits for each operation, AsyncClient is for asyncio. Keys are bytes or text (UTF-8), values are bytes.
 """
 
-from ._aio import AsyncClient, AsyncJob, AsyncLease, AsyncLock, AsyncLog, AsyncQueue, AsyncWatch
+from ._aio import AsyncClient, AsyncJob, AsyncLease, AsyncLock, AsyncLog, AsyncQueue, AsyncTransaction, AsyncWatch
 from ._backup import Problem, Report, check_export
 from ._calls import DELETE, LEAVE, Change, JobCounts, Record, Tail
-from ._client import Client, Job, Lease, Lock, Log, Pending, Queue, Watch
+from ._client import Client, Job, Lease, Lock, Log, Pending, Queue, Transaction, Watch
 from ._errors import (
     AccessDenied, Busy, Canceled, Corrupt, Error, Full, Incomplete, InvalidArgument, LeaseError, LocalFailure,
     MaybeApplied, NoEffect, NotFound, OtherVersion, OutOfMemory, Stale, TooBig, Unavailable,
@@ -23,10 +23,10 @@ from ._library import Entry, Host, Key, Size, Tag, Value, library_version
 from ._watch import Event
 
 __all__ = [
-    "AccessDenied", "AsyncClient", "AsyncJob", "AsyncLease", "AsyncLock", "AsyncLog", "AsyncQueue", "AsyncWatch",
-    "Busy", "Canceled", "Change", "Client", "Corrupt", "DELETE", "Entry", "Error", "Event", "Full", "Host",
-    "Incomplete", "InvalidArgument", "Job", "JobCounts", "JobStatus", "Key", "LEAVE", "Lease", "LeaseError",
+    "AccessDenied", "AsyncClient", "AsyncJob", "AsyncLease", "AsyncLock", "AsyncLog", "AsyncQueue", "AsyncTransaction",
+    "AsyncWatch", "Busy", "Canceled", "Change", "Client", "Corrupt", "DELETE", "Entry", "Error", "Event", "Full",
+    "Host", "Incomplete", "InvalidArgument", "Job", "JobCounts", "JobStatus", "Key", "LEAVE", "Lease", "LeaseError",
     "LocalFailure", "Lock", "Log", "MaybeApplied", "NoEffect", "NotFound", "OtherVersion", "OutOfMemory", "Pending",
-    "Problem", "Queue", "Record", "Report", "Size", "Stale", "Tag", "Tail", "TooBig", "Unavailable", "Value", "Watch",
-    "check_export", "library_version",
+    "Problem", "Queue", "Record", "Report", "Size", "Stale", "Tag", "Tail", "TooBig", "Transaction", "Unavailable",
+    "Value", "Watch", "check_export", "library_version",
 ]  # fmt: skip

@@ -10,12 +10,14 @@ import inspect
 import math
 import os
 import pathlib
+import threading
 from collections.abc import AsyncIterator, Callable, Coroutine
 from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from . import _backup as backup
 from . import _library as c
 from . import _registers as registers
+from . import _transactions as transactions
 from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, STOP_SECONDS, Call, Finalizer, Handle, Record, Seeds, Work
 from ._calls import clone, like, public
@@ -32,6 +34,7 @@ T = TypeVar("T")
 
 _OUTLASTING_CANCEL = (
     Kind.ACQUIRE, Kind.TAKE, Kind.LOCK_RELEASE, Kind.JOB_RELEASE, Kind.FINISH, Kind.LEASE_ACQUIRE, Kind.LEASE_RELEASE,
+    Kind.TRANSACT, Kind.TXN_GET, Kind.TXN_EXPECT, Kind.TXN_COMMIT,
 )  # fmt: skip
 
 
@@ -209,6 +212,24 @@ class AsyncLog(BaseLog):
 
 
 @public
+class AsyncTransaction(transactions.BaseTransaction):
+    read = _awaitable(transactions.BaseTransaction._read)
+    get = _awaitable(transactions.BaseTransaction._get)
+    get_many = _awaitable(transactions.BaseTransaction._get_many)
+    expect = _awaitable(transactions.BaseTransaction._expect)
+    commit = _awaitable(transactions.BaseTransaction._commit)
+    _last: Call[Any] | None = None
+
+    async def _run(self, call: Call[T]) -> T:
+        """The library takes one call of a transaction at a time. A lock could stay locked after an exception."""
+        while self._last and self._last.is_open:
+            entry = self._client._running.get(id(self._last))
+            await (asyncio.wait([entry[1]]) if entry and not entry[1].done() else asyncio.sleep(0))
+        self._last = call
+        return await self._client._run(call)  # type: ignore[no-any-return]
+
+
+@public
 class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
     """
     Like Client, for asyncio:
@@ -220,6 +241,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
     """
 
     _Lock, _Lease, _Queue, _Log, _Event = AsyncLock, AsyncLease, AsyncQueue, AsyncLog, asyncio.Event
+    _Transaction = AsyncTransaction
 
     def __init__(
         self,
@@ -243,7 +265,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
     async def __aenter__(self) -> AsyncClient:
         if self._handle.at:
             raise RuntimeError("the client is open already: tasks share it within one 'async with'")
-        self._loop = asyncio.get_running_loop()
+        self._loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
         try:
             self._handle = Handle().open(*self._options)
             self._fd = lib.areg_fd(self._handle.at)
@@ -298,6 +320,14 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
     increment = _awaitable(registers.increment)
     fenced_get = _awaitable(registers.fenced_get)
     fenced_put = _awaitable(registers.fenced_put)
+    transact = _awaitable(transactions.transact)
+    get_many = _awaitable(transactions.get_many)
+
+    def transaction(self, saved: c.Data | None = None) -> AsyncTransaction:
+        """A transaction that you commit yourself: a new one, or the one of which save() has made these bytes."""
+        txn = AsyncTransaction(self)
+        txn._open(saved)
+        return txn
 
     # Internals.
 
@@ -306,6 +336,11 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
             raise InvalidArgument("the client is not open: use it within 'async with'")
         if asyncio.get_running_loop() is not self._loop:
             raise RuntimeError("this client belongs to another event loop: open one for each loop")
+
+    def _use(self, function: Callable[[ctypes.c_void_p], T]) -> T:
+        if not self._handle.at or threading.get_ident() != self._thread:  # Two threads would crash the library.
+            self._check()
+        return function(self._handle.at)
 
     def _shut(self) -> asyncio.Future[None]:
         self._handle.at.value = None
@@ -340,8 +375,12 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
                 if not call.has_question():
                     result = call.finish()
                     return await self._run(result) if isinstance(result, Call) else result
-                answer = call.ask()
-                call.take_answer(await answer if inspect.isawaitable(answer) else answer)
+                try:
+                    answer = call.ask()
+                    call.take_answer(await answer if inspect.isawaitable(answer) else answer)
+                except Exception as failure:
+                    if not call.take_error(failure):
+                        raise
         except BaseException as error:
             if call.is_interrupted():
                 call.abandon()

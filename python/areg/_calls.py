@@ -173,6 +173,10 @@ class Call(Finalizer, Generic[T]):
     def take_answer(self, answer: Any) -> None:
         """Accept what ask() has returned."""
 
+    def take_error(self, error: Exception) -> bool:
+        """Whether the call goes on, although ask() has raised."""
+        return False
+
     def finish(self) -> T:
         self.is_open, state = False, self.at.contents
         if state.error:
@@ -183,7 +187,8 @@ class Call(Finalizer, Generic[T]):
         """The details of locks, queues and logs are complete, unless they list hosts or omit the outcome."""
         is_complete = self.kind > Kind.LIST and b"://" not in state.detail
         is_complete &= BY_CODE.get(state.error) not in (MaybeApplied, Canceled)
-        tag = c.Tag(state.z, state.writer) if self.kind <= Kind.CREATE or self.kind == Kind.WAIT_CHANGE else None
+        has_tag = self.kind <= Kind.CREATE or self.kind in (Kind.WAIT_CHANGE, Kind.TXN_EXPECT)
+        tag = c.Tag(state.z, state.writer) if has_tag else None
         return c.error_of(state.error, state.detail, tag, is_complete=is_complete)
 
     def is_interrupted(self) -> bool:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
 from . import _backup as backup
 from . import _library as c
 from . import _registers as registers
+from . import _transactions as transactions
 from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, Call, Finalizer, Handle, Record, Seeds, Work
 from ._calls import check, clone, like, public
@@ -219,6 +220,24 @@ class Log(BaseLog):
 
 
 @public
+class Transaction(transactions.BaseTransaction):
+    read = _blocking(transactions.BaseTransaction._read)
+    get = _blocking(transactions.BaseTransaction._get)
+    get_many = _blocking(transactions.BaseTransaction._get_many)
+    expect = _blocking(transactions.BaseTransaction._expect)
+    commit = _blocking(transactions.BaseTransaction._commit)
+
+    def __getitem__(self, key: str | bytes) -> bytes:
+        return self.read(key).data
+
+    def __contains__(self, key: str | bytes) -> bool:
+        return self.get(key) is not None
+
+    def _run(self, call: Call[T]) -> T:
+        return self._client._run(call)  # type: ignore[no-any-return]
+
+
+@public
 class Client(BaseClient[Lock, Lease, Queue, Log]):
     """
     Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
@@ -237,6 +256,7 @@ class Client(BaseClient[Lock, Lease, Queue, Log]):
     """
 
     _Lock, _Lease, _Queue, _Log, _Event = Lock, Lease, Queue, Log, threading.Event
+    _Transaction = Transaction
 
     def __init__(
         self,
@@ -325,6 +345,14 @@ class Client(BaseClient[Lock, Lease, Queue, Log]):
     increment = _blocking(registers.increment)
     fenced_get = _blocking(registers.fenced_get)
     fenced_put = _blocking(registers.fenced_put)
+    transact = _blocking(transactions.transact)
+    get_many = _blocking(transactions.get_many)
+
+    def transaction(self, saved: c.Data | None = None) -> Transaction:
+        """A transaction that you commit yourself: a new one, or the one of which save() has made these bytes."""
+        txn = Transaction(self)
+        txn._open(saved)
+        return txn
 
     # Internals.
 
@@ -349,7 +377,11 @@ class Client(BaseClient[Lock, Lease, Queue, Log]):
         try:
             self._use(call.wait)
             while call.has_question():
-                call.take_answer(call.ask())
+                try:
+                    call.take_answer(call.ask())
+                except Exception as error:
+                    if not call.take_error(error):
+                        raise
                 self._use(call.wait)
             result: T = call.finish()
             return cast(T, self._run(result)) if isinstance(result, Call) else result

@@ -62,7 +62,7 @@ class NotFound(NoEffect, KeyError):
 
 
 class Stale(NoEffect):
-    """The register has another tag than `base` (see `tag`); or a token, or a position in a log, is out of date."""
+    """The register has another tag than `base` (see `tag`); or a token, a position or a transaction is outdated."""
 
 
 class InvalidArgument(NoEffect, ValueError):
@@ -70,7 +70,7 @@ class InvalidArgument(NoEffect, ValueError):
 
 
 class TooBig(NoEffect, ValueError):
-    """A value above 16 MiB, or 48 bytes less if it is encrypted."""
+    """A value above 16 MiB, or 48 bytes less if it is encrypted; or a transaction above its limits."""
 
 
 class Busy(NoEffect):

@@ -18,7 +18,7 @@ Data = Union[bytes, bytearray, memoryview]
 Path = Union[str, "os.PathLike[str]"]
 
 NO_WAIT, FOREVER = 0, 0xFFFFFFFF
-NOT_FOUND, BUSY = 1, 5
+NOT_FOUND, STALE, BUSY = 1, 2, 5
 RUNNING, PAUSED, ENDED = 0, 1, 2
 REPORT, BORROW, LIMIT, PREFIX = 1, 2, 4, 8
 
@@ -31,6 +31,7 @@ class Kind(enum.IntEnum):
     WATCH, WAIT_CHANGE = range(30, 32)
     LEASE_ACQUIRE, LEASE_RENEW, LEASE_KEEP, LEASE_RELEASE = range(33, 37)
     SCAN, SCAN_KEYS, PUSH_LONG, QUEUE_DELETE = range(40, 44)
+    TRANSACT, TXN_GET, TXN_EXPECT, TXN_COMMIT = range(44, 48)
 
 
 class Tag(NamedTuple):
@@ -137,6 +138,10 @@ class CRecord(ctypes.Structure):
     _fields_ = [*_TAGGED, ("data", _BYTES), ("data_bytes", c_size_t)]
 
 
+class CNewKey(ctypes.Structure):
+    _fields_ = [("key", c_char_p), ("key_bytes", c_size_t), *_fields(c_uint64, "z writer")]
+
+
 class CKey(ctypes.Structure):
     _fields_ = [("key", _BYTES), ("key_bytes", c_size_t), *_fields(c_uint64, "z writer")]
 
@@ -180,6 +185,9 @@ class CRequest(ctypes.Structure):
         ("record_count", c_size_t),
         ("count_max", c_uint32),
         ("ttl_ms", c_uint64),
+        ("txn", c_void_p),
+        ("keys", POINTER(CNewKey)),
+        ("key_count", c_size_t),
     ]
 
 
@@ -202,6 +210,8 @@ class CCall(ctypes.Structure):
         ("events", POINTER(CEvent)),
         ("entries", POINTER(CEntry)),
         ("ttl_ms", c_uint64),
+        ("txn", c_void_p),
+        ("is_repeat", c_bool),
     ]
 
 
@@ -266,6 +276,18 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_call_cancel": (c_int, [c_void_p, CALL]),
     "areg_call_lease_left_ms": (c_uint32, [CALL]),
     "areg_call_free": (None, None),
+    "areg_value_data": (c_void_p, [c_void_p]),
+    "areg_value_bytes": (c_size_t, [c_void_p]),
+    "areg_value_free": (None, [c_void_p]),
+    "areg_txn_begin": (c_int, [c_void_p, POINTER(c_void_p)]),
+    "areg_txn_load": (c_int, [c_void_p, c_char_p, c_size_t, POINTER(c_void_p)]),
+    "areg_txn_save": (c_int, [c_void_p, POINTER(c_void_p)]),
+    "areg_txn_put": (c_int, [c_void_p, c_char_p, c_size_t, c_char_p, c_size_t, c_uint64]),
+    "areg_txn_del": (c_int, [c_void_p, c_char_p, c_size_t]),
+    "areg_txn_reply": (c_int, [c_void_p, c_char_p, c_size_t]),
+    "areg_txn_detail": (c_char_p, [c_void_p]),
+    "areg_txn_ref": (c_void_p, [c_void_p]),
+    "areg_txn_free": (None, [c_void_p]),
     "areg_ping": (c_int, [c_void_p, POINTER(COpOptions), HOST_FN, c_void_p]),
     "areg_export": (c_int, [c_void_p, c_char_p, POINTER(CExportOptions), POINTER(CBackupReport)]),
     "areg_import": (c_int, [c_void_p, c_char_p, POINTER(CImportOptions), POINTER(CBackupReport)]),

@@ -90,6 +90,11 @@ def has_two_values(report: Any) -> bool:
     return bool(report.value_count == 2)
 
 
+def write_two(txn: Any) -> bytes:
+    txn["left"] = txn["right"] = os.urandom(8)
+    return b"value"
+
+
 # By the names of the blocking classes.
 CASES: dict[str, list[Case]] = {
     "Client.__init__": [Case()],
@@ -122,6 +127,9 @@ CASES: dict[str, list[Case]] = {
     "Client.increment": [Case((NEW,), 1)],
     "Client.fenced_get": [Case((NEW,), None, {"token": 1})],
     "Client.fenced_put": [Case((NEW, b""), None, {"token": 1})],
+    "Client.transact": [Case((write_two,), b"value", {"request": NEW})],
+    "Client.get_many": [Case((["fixed/1", "absent"],), [b"value", None])],
+    "Client.transaction": [Case((), is_a("Transaction"))],
     "Client.lock": [Case((NEW,), is_a("Lock"))],
     "Client.lease": [Case((NEW, b""), is_a("Lease"))],
     "Client.ttl": [Case(("expiring",), is_a("float"))],
@@ -169,6 +177,18 @@ CASES: dict[str, list[Case]] = {
     "Log.follow": [Case((), RECORDS, {"wait": 0.001})],
     "Log.__iter__": [Case((), RECORDS)],
     "Log.__reversed__": [Case((), RECORDS[::-1])],
+    "Transaction.read": [Case(("fixed/1",), has_value)],
+    "Transaction.get": [Case((NEW, b"default"), b"default")],
+    "Transaction.get_many": [Case((["fixed/1"],), [b"value"])],
+    "Transaction.expect": [Case(("fixed/1", None), areg.Stale)],
+    "Transaction.put": [Case((NEW, b""))],
+    "Transaction.delete": [Case((NEW,))],
+    "Transaction.save": [Case((), is_a("bytes"))],
+    "Transaction.commit": [Case((b"reply",), b"reply")],
+    "Transaction.__getitem__": [Case(("fixed/1",), b"value")],
+    "Transaction.__setitem__": [Case((NEW, b""))],
+    "Transaction.__delitem__": [Case((NEW,))],
+    "Transaction.__contains__": [Case((NEW,), False)],
     "Watch.__next__": [Case((), lambda event: event.value == b"value")],
     "Watch.__enter__": [Case((), lambda result: result is not None)],
     "Watch.__exit__": [Case((None, None, None))],
@@ -350,6 +370,9 @@ class Blocking(unittest.TestCase):
             return queue if owner == "Queue" else self.wait(queue.take())
         if owner == "Log":
             return self.client.log("key of a log" if name in ("append", "extend") else "log")
+        if owner == "Transaction":
+            write_two(txn := self.client.transaction())
+            return txn
         if owner == "Pending":
             return self.client.begin_read("fixed/1")
         if owner == "Watch":
@@ -367,13 +390,14 @@ class Blocking(unittest.TestCase):
         name, key = ASYNC_NAMES.get(member, member), next(KEYS)
         subject = self.prepare(owner, name, key, auto_renew)
         arguments = [cluster.seeds] if name == "__init__" else [key if one is NEW else one for one in case.arguments]
+        options = {option: key if one is NEW else one for option, one in case.options.items()}
         iterator: Any = None
         watch: Any = None
         items: list[Any] = []
         try:
             trap.arm()
             result = getattr(subject, member)
-            result = result(*arguments, **case.options) if callable(result) else result
+            result = result(*arguments, **options) if callable(result) else result
             iterator = result if owner == "Log" and isinstance(result, (Iterator, AsyncIterator)) else None
             watch = result if name == "watch" else None
             result = self.wait(result, items)
@@ -447,6 +471,8 @@ class Blocking(unittest.TestCase):
                 self.assertEqual(self.wait(subject.get("fixed/1")), b"value")
             self.wait(subject.close())
             self.wait_until(lambda: self.kept.lost.is_set() or bool(self.logged), "renewing has ended")
+        elif name in ("transact", "commit"):
+            self.assertEqual(*self.wait(self.client.get_many(["left", "right"])))
         elif name == "update":
             self.assertEqual(self.wait(subject.update(key, lambda _: b"next")), b"next")
         if owner in ("Lock", "Lease", "Job"):

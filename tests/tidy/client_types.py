@@ -17,6 +17,7 @@ def use(client: areg.Client) -> None:
     assert_type(client.get("key"), Optional[bytes])
     assert_type(client.get("key", b""), bytes)
     assert_type(client.begin_put("key", b"", base="1.f").result(), areg.Tag)
+    assert_type(client.transaction().get_many(["key"]), list[Optional[bytes]])
     client.update("key", lambda old: None)  # type: ignore[arg-type, return-value]
     # With --strict, a comment that hides no error is an error itself.
     client.increment("key", "two")  # type: ignore[arg-type]

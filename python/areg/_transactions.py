@@ -1,0 +1,191 @@
+"""Transactions, apart from waiting. A function or method that returns a call documents the public one."""
+
+from __future__ import annotations
+
+import ctypes
+import functools
+import inspect
+from collections.abc import Callable, Iterable
+from typing import Any, TypeVar
+
+from . import _library as c
+from ._calls import LEAVE, Call, Finalizer
+from ._errors import InvalidArgument, Stale
+from ._library import Data, Kind, Tag, lib
+from ._registers import Base, _Asking, _pointer_to, data_of, nothing
+
+T = TypeVar("T")
+
+
+def _names(keys: Iterable[str | bytes]) -> list[bytes]:
+    if isinstance(keys, (str, bytes)):
+        raise TypeError("get_many() takes a list of keys; for one key, use get()")
+    return [c.key_bytes(key) for key in keys]
+
+
+def _request_key(request: str | bytes | None) -> bytes:
+    name = b"" if request is None else c.key_bytes(request)
+    if request is not None and not name:  # The library would commit each repetition.
+        raise InvalidArgument("the request key is empty: give a key, or None")
+    return name
+
+
+def _data_or(default: Any, entry: c.CEntry) -> Any:
+    return default if entry.error == c.NOT_FOUND else _value_of(entry).data
+
+
+def _value_of(entry: c.CEntry) -> c.Value:
+    tag = Tag(entry.z, entry.writer)
+    if entry.error:
+        raise c.error_of(entry.error, entry.detail or repr(entry.key[: entry.key_bytes]).encode(), tag)
+    return c.Value(entry.data[: entry.size], tag)
+
+
+class BaseTransaction:
+    """
+    Reads and writes of several keys, which take effect at one instant. Writes wait for the commit, and reads see them.
+    A read raises Stale if a key that was read before has changed: the transaction then has a conflict.
+    """
+
+    def __init__(self, client: Any) -> None:
+        self._client, self._at = client, ctypes.c_void_p()
+        self._freer = Finalizer(functools.partial(lib.areg_txn_free, self._at))
+
+    def _open(self, saved: Data | None) -> None:
+        content = None if saved is None else c.data_bytes(saved)
+        if content is None:
+            code = lib.areg_txn_begin(None, self._at)
+        else:
+            code = lib.areg_txn_load(None, content, len(content), self._at)
+        if code:
+            raise c.error_of(code, None if content is None else b"these are not the unchanged bytes of save()")
+
+    def _use(self, function: Callable[..., int], *arguments: object) -> None:
+        if code := self._client._use(lambda _: function(self._at, *arguments)):
+            raise c.error_of(code, lib.areg_txn_detail(self._at), is_complete=True)
+
+    def put(self, key: str | bytes, data: Data, *, ttl: float | None = None) -> None:
+        """Write in the commit. The key then expires after `ttl` seconds; without `ttl`, it loses its TTL."""
+        name, content = c.key_bytes(key), c.data_bytes(data)
+        self._use(lib.areg_txn_put, name, len(name), content, len(content), c.ttl_milliseconds(ttl))
+
+    def delete(self, key: str | bytes) -> None:
+        """Delete in the commit."""
+        name = c.key_bytes(key)
+        self._use(lib.areg_txn_del, name, len(name))
+
+    __setitem__, __delitem__ = put, delete
+
+    def save(self) -> bytes:
+        """The tags that were read, and the writes, for transaction(saved) in any process. They are not encrypted."""
+        saved = ctypes.c_void_p()
+        freer = Finalizer(functools.partial(lib.areg_value_free, saved))  # noqa: F841
+        self._use(lib.areg_txn_save, saved)
+        return ctypes.string_at(lib.areg_value_data(saved), lib.areg_value_bytes(saved))
+
+    def _set_reply(self, reply: Data) -> None:
+        content = c.data_bytes(reply)
+        self._use(lib.areg_txn_reply, content, len(content))
+
+    def _reading(self, names: list[bytes], timeout: float | None, result: Callable[[Any], T]) -> Call[T]:
+        keys = (c.CNewKey * len(names))(*[c.CNewKey(name, len(name)) for name in names])
+        fields = {"txn": self._at, "keys": keys, "key_count": len(names)}
+        return Call(Kind.TXN_GET, b"", timeout, lambda state: result(state.entries[: state.count]), **fields)
+
+    def _read(self, key: str | bytes, *, timeout: float | None = None) -> Call[c.Value]:
+        """The value and its tag. Raises NotFound if the key has no value."""
+        return self._reading([c.key_bytes(key)], timeout, lambda found: _value_of(found[0]))
+
+    def _get(self, key: str | bytes, default: Any = None, *, timeout: float | None = None) -> Call[Any]:
+        """The value, or `default` if the key has none."""
+        return self._reading([c.key_bytes(key)], timeout, lambda found: _data_or(default, found[0]))
+
+    def _get_many(self, keys: Iterable[str | bytes], *, timeout: float | None = None) -> Call[list[bytes | None]]:
+        """The values in the order of the keys; None for a key without one. Faster than a get() for each key."""
+        return self._reading(_names(keys), timeout, lambda found: [_data_or(None, entry) for entry in found])
+
+    def _expect(self, key: str | bytes, tag: Base, *, timeout: float | None = None) -> Call[None]:
+        """Require this tag; None: that the key has no value. Otherwise raise Stale, and fail without another try."""
+        return Call(Kind.TXN_EXPECT, key, timeout, nothing, txn=self._at, base=_pointer_to(tag))
+
+    def _commit(
+        self,
+        reply: Data = b"",
+        *,
+        request: str | bytes | None = None,
+        keep: float | None = None,
+        timeout: float | None = None,
+    ) -> Call[bytes]:
+        """Commit, once, and return the reply. Raises Stale after a conflict. The options are those of transact()."""
+        fields = {"txn": self._at, "ttl_ms": c.ttl_milliseconds(keep)}
+        call = Call(Kind.TXN_COMMIT, _request_key(request), timeout, data_of, **fields)
+        self._set_reply(reply)
+        return call
+
+
+def _is_stale(error: object) -> bool:
+    """A TaskGroup wraps the exceptions of its reads."""
+    inner = getattr(error, "exceptions", None)
+    return all(map(_is_stale, inner)) if isinstance(inner, tuple) and inner else isinstance(error, Stale)
+
+
+class _Transact(_Asking[Any]):
+    client: Any
+    function: Callable[[Any], Any]
+    txn: BaseTransaction
+    returned: Any = None
+    stale: Exception | None = None
+
+    def ask(self) -> Any:
+        self.answer, self.stale, self.txn = LEAVE, None, self.client._Transaction(self.client)
+        self.txn._at.value = lib.areg_txn_ref(self.at.contents.txn)
+        return self.function(self.txn)
+
+    def take_answer(self, answer: Any) -> None:
+        if inspect.isawaitable(answer):  # Its code has not run, so the commit would lack its writes.
+            raise TypeError("the function has returned an awaitable: await it, which needs AsyncClient")
+        if self.request.key_bytes and answer is not None:
+            if not isinstance(answer, (bytes, bytearray, memoryview)):
+                raise TypeError(f"with a request, the function must return bytes or None, not {type(answer).__name__}")
+            self.txn._set_reply(answer)
+        self.returned, self.answer = answer, b""
+
+    def take_error(self, error: Exception) -> bool:
+        """Only the library can tell a conflict from any other Stale."""
+        self.stale = error if _is_stale(error) else None
+        return self.stale is not None
+
+    def finish(self) -> Any:
+        self.is_open, state = False, self.at.contents
+        if self.stale and not state.is_repeat and state.error in (0, c.STALE):
+            raise self.stale
+        super().finish()
+        return data_of(state) if self.request.key_bytes else self.returned
+
+
+def transact(
+    self: object,
+    function: Callable[[Any], object],
+    *,
+    request: str | bytes | None = None,
+    keep: float | None = None,
+    timeout: float | None = None,
+) -> Call[Any]:
+    """
+    Run function(transaction), commit its writes in one atomic step, and return its result.
+
+    The function runs again after each conflict; with AsyncClient it may be a coroutine function. If it raises, nothing
+    is written. `timeout` covers all tries, including the function.
+
+    With `request`, a key, the result is the reply: bytes, or None for b"". The commit stores it there for `keep`
+    seconds (default: 24 hours). Meanwhile a repeated request only returns that reply, so repeat after MaybeApplied.
+    """
+    call = _Transact(Kind.TRANSACT, _request_key(request), timeout, nothing, ttl_ms=c.ttl_milliseconds(keep))
+    call.client, call.function = self, function
+    return call
+
+
+def get_many(self: object, keys: Iterable[str | bytes], *, timeout: float | None = None) -> Call[list[bytes | None]]:
+    """The values of one instant, in the order of the keys; None for a key without one."""
+    names = _names(keys)
+    return transact(self, lambda txn: txn.get_many(names), timeout=timeout)
