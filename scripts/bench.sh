@@ -2,7 +2,7 @@
 # Measures areg and a bare loop over the same libraries alternately, and prints one table. Builds the release
 # preset first; everything it writes is under build/bench/, and nothing is left running.
 #   scripts/bench.sh [--quick] [--sizes 256,64KiB] [--depths 1,16,64] [--sync batch,none] [--repeat N] [--run SECONDS]
-#                    [--cases matrix,threads,processes,large,beside,slow,python,decided,sealed,scrub]
+#                    [--cases matrix,threads,processes,large,beside,slow,python,decided,sealed,scrub,transactions]
 #                    [--against REVISION]
 set -euo pipefail
 cd "$(dirname "$0")/.."

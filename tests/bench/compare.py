@@ -16,6 +16,7 @@ cases:
   decided    compare-and-set by 1 to 32 writers of one register, beside etcd; a transactional pool beside a plain one
   sealed     sealed connections with each cipher library, beside open ones; only with the first mode of --sync
   scrub      puts while all hosts scrub, beside puts while none does; only with the first mode of --sync
+  transactions  a commit beside a conditional put; transfers between two keys by 1 to 32 writers, beside etcd
 """
 
 import argparse
@@ -32,9 +33,11 @@ import scrub
 import sealed
 import side_by_side
 import slow_links
+import transactions
 from sides import Areg, Bare, Load, bytes_of, run_json
 
-CASES = ("matrix", "threads", "processes", "large", "beside", "slow", "python", "decided", "sealed", "scrub")
+CASES = ("matrix", "threads", "processes", "large", "beside", "slow", "python", "decided", "sealed", "scrub",
+         "transactions")
 CROWD = 64  # clients of the cases with many
 FIGURES = ("ops_per_s", "p50_us", "p99_us", "client_cpu_us", "hosts_cpu_us")
 
@@ -260,6 +263,8 @@ def main():
             results.writelines(json.dumps(row) + "\n" for row in sealed.measure(options))
         if "scrub" in options.cases:
             results.writelines(json.dumps(row) + "\n" for row in scrub.measure(options))
+        if "transactions" in options.cases:
+            results.writelines(json.dumps(row) + "\n" for row in transactions.measure(options))
     shutil.rmtree(os.path.join(options.dir, "bare"), ignore_errors=True)
 
 

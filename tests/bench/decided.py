@@ -83,6 +83,11 @@ def build_generators(options: argparse.Namespace) -> str:
     return directory
 
 
+def print_writers_header(rate: str) -> None:
+    titles = (rate, "p50 ms", "p99 ms", "max ms", "conflicts", "unknown", "fairness")
+    print(f"{'writers':>7}  {'store':<8}|" + "".join(f"{title:>10}" for title in titles))
+
+
 def print_writers(count: int, runs: Runs) -> None:
     for side, its in runs.items():
         print(f"{count:>7}  {side:<8}|{median(its, 'ops_s'):>10.0f}"
@@ -90,7 +95,9 @@ def print_writers(count: int, runs: Runs) -> None:
               + f"{sum(run['unknown'] for run in its):>10}{median(its, 'fairness'):>10.2f}", flush=True)
 
 
-def measure_writers(options: argparse.Namespace) -> Iterator[Row]:
+@contextlib.contextmanager
+def open_stores(options: argparse.Namespace) -> Iterator[dict[str, list[str]]]:
+    """Two transactional pools and etcd. Yields the command of the load generator for each."""
     generators = build_generators(options)
     with contextlib.ExitStack() as stack:
         commands = {}
@@ -102,10 +109,14 @@ def measure_writers(options: argparse.Namespace) -> Iterator[Row]:
             commands["etcd"] = [f"{generators}/load_etcd", "-x", f"ports={port}"]
         else:
             print("bench: etcd is left out; to compare with it, install the package etcd-server", file=sys.stderr)
+        yield commands
+
+
+def measure_writers(options: argparse.Namespace) -> Iterator[Row]:
+    with open_stores(options) as commands:
         print("\nthreads that increment one counter by a read and a compare-and-set; latency includes all retries;\n"
               "conflicts: for each success; unknown: in all; fairness (Jain): 1 is even, 1/writers is one writer alone")
-        titles = ("updates/s", "p50 ms", "p99 ms", "max ms", "conflicts", "unknown", "fairness")
-        print(f"{'writers':>7}  {'store':<8}|" + "".join(f"{title:>10}" for title in titles))
+        print_writers_header("updates/s")
         for count in (1, 4) if options.quick else WRITER_COUNTS:
             runs: Runs = {name: [] for name in commands}
             for turn in range(options.repeat):

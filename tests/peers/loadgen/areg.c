@@ -7,6 +7,7 @@
  *   -x counters=1  print each handle's counters at the end
  */
 #include "backend.h"
+#include "usage.h"
 
 #include <areg.h>
 #include <inttypes.h>
@@ -70,6 +71,7 @@ static enum areg_change add_one(const void *data, size_t data_bytes, struct areg
         memcpy(&sum, data, sizeof sum);
     update->sum = ++sum;
     update->try_count++;
+    update->read_end_s = usage_now_s();
     *next = allocated(areg_value_create(sizeof sum));
     memcpy(areg_value_data_mutable(*next), &sum, sizeof sum);
     return AREG_WRITE;
@@ -78,6 +80,54 @@ static enum areg_change add_one(const void *data, size_t data_bytes, struct areg
 static bool increment(void *client, const char *key, struct update *update)
 {
     const enum areg_error error = areg_update(client, key, strlen(key), NULL, add_one, update, NULL);
+    update->is_unknown = error == AREG_EMAYBE;
+    return error == AREG_OK;
+}
+
+/* Takes the value; false if it is no account. */
+static bool take_balance(struct areg_value *value, uint64_t *balance)
+{
+    const bool is_account = value && areg_value_bytes(value) == sizeof *balance;
+    if (is_account)
+        memcpy(balance, areg_value_data(value), sizeof *balance);
+    areg_value_free(value);
+    return is_account;
+}
+
+static bool get_balance(void *client, const char *key, uint64_t *balance)
+{
+    struct areg_value *value;
+    return areg_get(client, key, strlen(key), NULL, &value, NULL) == AREG_OK && take_balance(value, balance);
+}
+
+struct attempt {
+    const struct transfer *transfer;
+    struct update *update;
+};
+
+static enum areg_error try_transfer(struct areg_txn *txn, void *arg)
+{
+    const struct attempt *attempt = arg;
+    const char *const *names = attempt->transfer->keys;
+    struct areg_key keys[2] = {{.key = names[0], .key_bytes = strlen(names[0])},
+                               {.key = names[1], .key_bytes = strlen(names[1])}};
+    struct areg_value *values[2];
+    attempt->update->try_count++;
+    enum areg_error error = areg_txn_get_many(txn, keys, 2, values);
+    attempt->update->read_end_s = usage_now_s();
+    for (int i = 0; i < 2 && error == AREG_OK; i++) {
+        uint64_t balance;
+        if (!take_balance(values[i], &balance))
+            errx(1, "%s is no account", names[i]);
+        balance += attempt->transfer->amounts[i];
+        error = areg_txn_put(txn, keys[i].key, keys[i].key_bytes, &balance, sizeof balance, 0);
+    }
+    return error;
+}
+
+static bool run_transfer(void *client, const struct transfer *transfer, struct update *update)
+{
+    const enum areg_error error = areg_transact(client, NULL, try_transfer, &(struct attempt){transfer, update}, NULL);
     update->is_unknown = error == AREG_EMAYBE;
     return error == AREG_OK;
 }
@@ -116,5 +166,7 @@ const struct backend backend = {.open = open_handle,
                                 .put = put,
                                 .get = get,
                                 .update = increment,
+                                .transfer = run_transfer,
+                                .get_balance = get_balance,
                                 .begin = begin,
                                 .poll = run};

@@ -21,11 +21,17 @@ struct operation {
     size_t value_bytes; /* a get of another size has failed */
 };
 
-/* The outcome of adding 1 to a counter, which is stored as a uint64_t. */
+/* The outcome of an increment or a transfer. Counters and accounts are stored as a uint64_t, and wrap around. */
 struct update {
-    uint64_t sum; /* that was written */
+    uint64_t sum; /* that an increment has written */
     long try_count;
-    bool is_unknown; /* it has failed, but may have taken effect */
+    double read_end_s; /* of the last try; only areg sets it */
+    bool is_unknown;   /* it has failed, but may have taken effect */
+};
+
+struct transfer {
+    const char *keys[2];
+    uint64_t amounts[2]; /* to add */
 };
 
 struct backend {
@@ -37,6 +43,9 @@ struct backend {
     bool (*get)(void *connection, const struct operation *operation);
     /* Optional: read, then compare-and-set, and retry after a conflict. `*update` starts zeroed. */
     bool (*update)(void *connection, const char *key, struct update *update);
+    /* Optional, both or neither: like update(), for two keys in one transaction; read an account that exists. */
+    bool (*transfer)(void *connection, const struct transfer *transfer, struct update *update);
+    bool (*get_balance)(void *connection, const char *key, uint64_t *balance);
     /* Optional, for many operations on one thread: poll() waits, and calls operation_end() for those that ended. */
     bool (*begin)(void *connection, struct operation *operation);
     void (*poll)(void *connection);

@@ -163,17 +163,36 @@ static void end_one(void *connection)
     operation_end(operation, has_succeeded);
 }
 
-/* If the key still has this revision, put the sum; else read the key, which saves the next try a call. */
-static uint8_t *encode_txn(uint8_t *request, const char *key, uint64_t revision, uint64_t sum)
+static uint8_t *encode_range_op(uint8_t *to, uint8_t branch, const char *key)
+{
+    uint8_t range[REQUEST_BYTES_MAX], op[REQUEST_BYTES_MAX];
+    const uint8_t *end = encode_bytes(range, REQUEST_KEY, key, strlen(key));
+    return encode_bytes(to, branch, op, encode_bytes(op, OP_RANGE, range, end - range) - op);
+}
+
+/*
+ * If the key still has this revision, put the sum; else read the key, which saves the next try a call. Several of these
+ * in a row form one transaction.
+ */
+static uint8_t *encode_txn(uint8_t *to, const char *key, uint64_t revision, uint64_t sum)
 {
     uint8_t inner[REQUEST_BYTES_MAX], op[REQUEST_BYTES_MAX];
     uint8_t *end = encode_bytes(encode_field(inner, COMPARE_TARGET, TARGET_REVISION), COMPARE_KEY, key, strlen(key));
     end = encode_field(end, COMPARE_REVISION, revision);
-    uint8_t *to = encode_bytes(request + GRPC_PREFIX_BYTES, TXN_COMPARE, inner, end - inner);
-    uint8_t *key_end = encode_bytes(inner, REQUEST_KEY, key, strlen(key));
-    end = encode_bytes(key_end, PUT_VALUE, &sum, sizeof sum);
+    to = encode_bytes(to, TXN_COMPARE, inner, end - inner);
+    end = encode_bytes(encode_bytes(inner, REQUEST_KEY, key, strlen(key)), PUT_VALUE, &sum, sizeof sum);
     to = encode_bytes(to, TXN_SUCCESS, op, encode_bytes(op, OP_PUT, inner, end - inner) - op);
-    return encode_bytes(to, TXN_FAILURE, op, encode_bytes(op, OP_RANGE, inner, key_end - inner) - op);
+    return encode_range_op(to, TXN_FAILURE, key);
+}
+
+/* False, with `*number` unchanged, if the pair has no such value. */
+static bool decode_value(struct message pair, uint64_t *number)
+{
+    const struct message value = find_field(pair, PAIR_VALUE);
+    if (value.end - value.at != sizeof *number)
+        return false;
+    memcpy(number, value.at, sizeof *number);
+    return true;
 }
 
 static bool increment(void *connection, const char *key, struct update *update)
@@ -194,13 +213,56 @@ static bool increment(void *connection, const char *key, struct update *update)
             return true;
         const struct message range = is_txn ? find_field(find_field(reply, TXN_REPLY_OP), OP_RANGE) : reply;
         const struct message pair = find_field(range, RANGE_REPLY_PAIR);
-        const struct message value = find_field(pair, PAIR_VALUE);
         uint64_t sum = 0;
-        if (value.end - value.at == sizeof sum)
-            memcpy(&sum, value.at, sizeof sum);
+        decode_value(pair, &sum);
         update->sum = sum + 1;
         update->try_count++;
-        end = encode_txn(request, key, find_number(pair, PAIR_REVISION), update->sum);
+        end = encode_txn(request + GRPC_PREFIX_BYTES, key, find_number(pair, PAIR_REVISION), update->sum);
+    }
+}
+
+static bool get_balance(void *connection, const char *key, uint64_t *balance)
+{
+    uint8_t request[REQUEST_BYTES_MAX], space[REPLY_FRAMING_BYTES_MAX];
+    struct grpc_call call = {.path = "/etcdserverpb.KV/Range",
+                             .request = {{request, encode_key(request, key) - request}},
+                             .reply = space,
+                             .reply_bytes_max = sizeof space};
+    if (!grpc_call(connection, &call))
+        return false;
+    const struct message reply = {space + GRPC_PREFIX_BYTES, space + call.reply_bytes};
+    return decode_value(find_field(reply, RANGE_REPLY_PAIR), balance);
+}
+
+/* The first transaction only reads both keys. */
+static bool run_transfer(void *connection, const struct transfer *transfer, struct update *update)
+{
+    uint8_t request[6 * REQUEST_BYTES_MAX], space[4096];
+    uint8_t *end = request + GRPC_PREFIX_BYTES;
+    for (int i = 0; i < 2; i++)
+        end = encode_range_op(end, TXN_SUCCESS, transfer->keys[i]);
+    for (;; update->try_count++) {
+        struct grpc_call call = {.path = "/etcdserverpb.KV/Txn",
+                                 .request = {{request, end - request}},
+                                 .reply = space,
+                                 .reply_bytes_max = sizeof space};
+        if (!grpc_call(connection, &call)) {
+            update->is_unknown = update->try_count > 0;
+            return false;
+        }
+        struct message reply = {space + GRPC_PREFIX_BYTES, space + call.reply_bytes};
+        if (update->try_count > 0 && find_number(reply, TXN_REPLY_SUCCEEDED))
+            return true;
+        end = request + GRPC_PREFIX_BYTES;
+        for (int i = 0; i < 2; i++) {
+            const struct message op = find_field(reply, TXN_REPLY_OP);
+            const struct message pair = find_field(find_field(op, OP_RANGE), RANGE_REPLY_PAIR);
+            uint64_t balance;
+            if (!decode_value(pair, &balance))
+                errx(1, "%s is no account", transfer->keys[i]);
+            end = encode_txn(end, transfer->keys[i], find_number(pair, PAIR_REVISION), balance + transfer->amounts[i]);
+            reply.at = op.end;
+        }
     }
 }
 
@@ -209,5 +271,7 @@ const struct backend backend = {.open = open_connection,
                                 .put = put,
                                 .get = get,
                                 .update = increment,
+                                .transfer = run_transfer,
+                                .get_balance = get_balance,
                                 .begin = begin,
                                 .poll = end_one};

@@ -21,7 +21,9 @@ enum { ERROR_COUNT_MAX = 50, BACKEND_OPTION_COUNT_MAX = 16, VALUE_OFFSET_MAX = 4
 enum { EXTENDED_RUN_S = 8 };
 
 static struct {
-    const char *op;          /* -o: put; get; fill, which writes each key once; update, of one new counter */
+    const char *op;          /* -o: put; get; fill, which writes each key once; update, of one new counter;
+                                transfer, between two of all keys, which a fill with -s 8 has written */
+    bool times_writes_only;  /* -W: the latency of an update or transfer of areg begins after its last read */
     long value_bytes;        /* -s */
     long user_count;         /* -c */
     long depth;              /* -a: users per thread, if the backend has begin(); 0: blocking calls */
@@ -65,7 +67,7 @@ static struct {
 static pid_t processes[CONCURRENCY_MAX + 1];   /* ends with 0 */
 static atomic_long conflict_count;             /* of the measured updates */
 static atomic_long added_count, unknown_count; /* updates in all phases */
-static bool is_fill, is_get, is_update;
+static bool is_fill, is_get, is_update, is_transfer;
 static uint8_t *random_bytes; /* values are slices of it, so they differ and cannot be compressed */
 
 /* ---------------------------------------------------------------- options */
@@ -86,6 +88,9 @@ static void set_option(int flag, const char *text)
     switch (flag) {
     case 'o':
         options.op = text;
+        break;
+    case 'W':
+        options.times_writes_only = true;
         break;
     case 's':
         options.value_bytes = atol(text);
@@ -138,16 +143,19 @@ static void set_option(int flag, const char *text)
 
 static void parse_options(int argument_count, char **arguments)
 {
-    for (int flag; (flag = getopt(argument_count, arguments, "o:s:c:a:pk:K:w:t:b:q:P:d:L:x:")) != -1;)
+    for (int flag; (flag = getopt(argument_count, arguments, "o:Ws:c:a:pk:K:w:t:b:q:P:d:L:x:")) != -1;)
         set_option(flag, optarg);
     is_fill = strcmp(options.op, "fill") == 0;
     is_get = strcmp(options.op, "get") == 0;
     is_update = strcmp(options.op, "update") == 0;
+    is_transfer = strcmp(options.op, "transfer") == 0;
+    if (is_transfer && (!backend.transfer || options.depth || options.key_count < 2))
+        errx(2, "transfer needs a store with transactions, blocking calls, and at least two keys (-k)");
     if (is_update && (!backend.update || options.depth || options.key_count != 1))
         errx(2, "update needs a store with compare-and-set, blocking calls, and one key (-k 1)");
-    if (!is_fill && !is_get && !is_update && strcmp(options.op, "put") != 0)
-        errx(2, "the operation (-o) must be put, get, fill or update");
-    if (options.has_processes && (is_fill || is_update || options.depth))
+    if (!is_fill && !is_get && !is_update && !is_transfer && strcmp(options.op, "put") != 0)
+        errx(2, "the operation (-o) must be put, get, fill, update or transfer");
+    if (options.has_processes && (is_fill || is_update || is_transfer || options.depth))
         errx(2, "processes (-p) make only puts and gets, with blocking calls (-a 0)");
     if (options.value_bytes < 1 || options.key_count < 1 || options.written_mib_max < 1)
         errx(2, "the value size (-s), the number of keys (-k) and the limit in MiB (-b) must be at least 1");
@@ -156,6 +164,11 @@ static void parse_options(int argument_count, char **arguments)
 }
 
 /* ---------------------------------------------------------------- users */
+
+static void format_key(char key[KEY_BYTES_MAX], long index)
+{
+    snprintf(key, KEY_BYTES_MAX, "%s%ld-%ld", options.key_prefix, options.value_bytes, index % options.key_count);
+}
 
 /* Choose the user's next operation; false if the run is over. Users share keys only if there are fewer keys than users.
  */
@@ -167,8 +180,7 @@ static bool prepare(struct user *user)
     if (shared->phase == STOPPING || shared->error_count > ERROR_COUNT_MAX ||
         (is_fill && key_index >= options.key_count))
         return false;
-    snprintf(user->operation.key, KEY_BYTES_MAX, "%s%ld-%ld", options.key_prefix, options.value_bytes,
-             key_index % options.key_count);
+    format_key(user->operation.key, key_index);
     if (!is_get)
         user->operation.value = random_bytes + rand_r(&user->random) % VALUE_OFFSET_MAX;
     user->begin_s = usage_now_s();
@@ -214,10 +226,25 @@ static void *run_many_users(void *arg)
     return NULL;
 }
 
+/* Amounts are random, so that two lost writes do not cancel each other out in the sum. */
+static bool transfer_at_random(struct user *user, struct update *update)
+{
+    const long from = rand_r(&user->random) % options.key_count;
+    const uint64_t amount = rand_r(&user->random);
+    char to[KEY_BYTES_MAX];
+    format_key(user->operation.key, from);
+    format_key(to, from + 1 + rand_r(&user->random) % (options.key_count - 1));
+    const struct transfer transfer = {.keys = {user->operation.key, to}, .amounts = {-amount, amount}};
+    return backend.transfer(user->thread->connection, &transfer, update);
+}
+
 static void update_once(struct user *user)
 {
     struct update update = {0};
-    const bool has_succeeded = backend.update(user->thread->connection, user->operation.key, &update);
+    const bool has_succeeded = is_transfer ? transfer_at_random(user, &update)
+                                           : backend.update(user->thread->connection, user->operation.key, &update);
+    if (options.times_writes_only)
+        user->begin_s = MAX(user->begin_s, update.read_end_s);
     added_count += has_succeeded;
     unknown_count += update.is_unknown;
     if (has_succeeded && shared->phase == MEASURING)
@@ -238,6 +265,20 @@ static void check_counter(const struct user *user)
              (long)unknown_count);
 }
 
+static uint64_t sum_accounts(void *connection)
+{
+    uint64_t sum = 0;
+    for (long i = 0; i < options.key_count; i++) {
+        char key[KEY_BYTES_MAX];
+        uint64_t balance;
+        format_key(key, i);
+        if (!backend.get_balance(connection, key, &balance))
+            errx(1, "the account %s cannot be read; -o fill -s 8 creates the accounts", key);
+        sum += balance;
+    }
+    return sum;
+}
+
 static void *run_one_user(void *arg)
 {
     struct thread *thread = arg;
@@ -245,7 +286,7 @@ static void *run_one_user(void *arg)
     uint8_t *space = allocated(malloc(options.value_bytes + SPARE_BYTES));
     user->operation.value = space;
     while (prepare(user))
-        if (is_update)
+        if (is_update || is_transfer)
             update_once(user);
         else
             record(user, (is_get ? backend.get : backend.put)(thread->connection, &user->operation));
@@ -372,7 +413,7 @@ static void print_point(const struct user *users, const struct usage *before, co
     printf("\"ops\":%ld,\"secs\":%.3f,\"ops_s\":%.2f,\"mb_s\":%.3f,", count, elapsed_s, count / elapsed_s,
            count / elapsed_s * options.value_bytes / 1e6);
     print_latencies();
-    if (is_update)
+    if (is_update || is_transfer)
         print_contention(users);
     usage_print(before, after, MAX(count, 1));
     printf("\"errors\":%ld}\n", (long)shared->error_count);
@@ -406,10 +447,13 @@ int main(int argument_count, char **arguments)
     }
 
     struct usage before, after;
+    const uint64_t sum = is_transfer ? sum_accounts(threads[0].connection) : 0;
     await_quiet_machine();
     run(threads, thread_count, &before, &after);
     if (is_update)
         check_counter(&users[0]);
+    if (is_transfer && sum_accounts(threads[0].connection) != sum)
+        errx(1, "the sum of the accounts has changed");
     for (long i = 0; i < thread_count && !options.has_processes; i++)
         backend.close(threads[i].connection);
     print_point(users, &before, &after);
