@@ -486,7 +486,7 @@ const char *transact_check_request(const struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
     const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
-    if (!request->txn != (kind == AREG_CALL_TRANSACT))
+    if ((request->txn == NULL) != (kind == AREG_CALL_TRANSACT))
         return "a read, a condition and a commit need `txn`; AREG_CALL_TRANSACT begins its own";
     if (request->base && kind != AREG_CALL_TXN_EXPECT)
         return "a transaction takes conditions through areg_txn_expect(): `base` must be NULL";

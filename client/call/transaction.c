@@ -5,18 +5,10 @@
 
 #include "core/bytes.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 _Static_assert(AREG_TXN_KEYS_MAX == TXN_KEY_COUNT_MAX && AREG_TXN_BYTES_MAX == TXN_VALUE_BYTES_MAX,
                "areg.h states the limits");
-
-enum areg_error transaction_detail(struct areg_txn *txn, enum areg_error error, const char *detail)
-{
-    if (detail != txn->detail)
-        snprintf(txn->detail, sizeof txn->detail, "%s", detail);
-    return error;
-}
 
 const char *areg_txn_detail(const struct areg_txn *txn)
 {
@@ -86,7 +78,7 @@ enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t da
 
 /* ---------------------------------------------------------------- beginning and end */
 
-/* The size of txn_save(), its bytes, and the reply with its size. */
+/* The bytes of txn_save(), then the reply; each after its size. */
 enum areg_error transaction_save(struct areg_txn *txn, struct slice *saved)
 {
     *saved = (struct slice){0};

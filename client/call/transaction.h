@@ -8,6 +8,8 @@
 #include "client/call/machine.h"
 #include "client/txn/txn.h"
 
+#include <stdio.h>
+
 struct areg_txn {
     atomic_uint reference_count;
     struct areg_client *client; /* for the blocking functions; or NULL */
@@ -18,11 +20,18 @@ struct areg_txn {
     bool is_busy;            /* a call uses it */
     bool has_ended;          /* its commit has begun, or its try is over */
     enum areg_error failure; /* AREG_ESTALE: a condition has failed; AREG_ECANCELED: a read was canceled */
+    enum areg_error error;   /* the one that `detail` explains */
     char detail[256];
 };
 
 /** Store the text for areg_txn_detail(); returns `error`. */
-enum areg_error transaction_detail(struct areg_txn *txn, enum areg_error error, const char *detail);
+static inline enum areg_error transaction_detail(struct areg_txn *txn, enum areg_error error, const char *detail)
+{
+    snprintf(txn->detail, sizeof txn->detail, "%s", detail);
+    txn->error = error;
+    return error;
+}
+
 /** AREG_OK if the transaction can go on; otherwise an error with a detail. */
 enum areg_error transaction_check(struct areg_txn *txn) MUST_USE;
 /** The counted value of an entry of an AREG_CALL_TXN_GET; lent like that entry. */

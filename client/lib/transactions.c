@@ -141,7 +141,7 @@ static enum areg_error run_try(struct blocking_call *blocking, areg_txn_fn *func
     struct areg_txn *txn = blocking->call->txn;
     char detail[sizeof txn->detail];
     const enum areg_error failure = function(txn, arg);
-    snprintf(detail, sizeof detail, "%s", txn->detail[0] ? txn->detail : "the function has returned this error");
+    snprintf(detail, sizeof detail, "%s", txn->error == failure ? txn->detail : "the function has returned this error");
     const enum areg_error error = blocking_resume(blocking, failure ? AREG_LEAVE : AREG_WRITE, (struct slice){0});
     if (error || !failure || blocking->call->state == AREG_CALL_PAUSED || blocking->call->is_repeat)
         return error;
@@ -160,7 +160,9 @@ enum areg_error areg_transact(struct areg_client *client, const struct areg_txn_
     if (!function)
         return handle_detail(client, AREG_EINVAL, "the callback is missing");
     enum areg_error error = prepare(options, &request, &made, &detail);
-    error = error ? handle_detail(client, error, detail) : blocking_run(&blocking, client, request, NULL);
+    if (error)
+        return handle_detail(client, error, detail);
+    error = blocking_run(&blocking, client, request, NULL);
     while (!error && blocking.call->state == AREG_CALL_PAUSED)
         error = run_try(&blocking, function, arg);
     if (!error && reply)

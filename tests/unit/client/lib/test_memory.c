@@ -372,6 +372,39 @@ static void a_call_that_reports_no_memory_has_no_effect(void **state)
     areg_close(model);
 }
 
+static enum areg_error write_pair(struct areg_txn *txn, void *name)
+{
+    struct areg_value *value;
+    enum areg_error error = areg_txn_get(txn, "old", 3, &value, NULL);
+    areg_value_free(value);
+    error = error ? error : areg_txn_reply(txn, "r", 1);
+    error = error ? error : areg_txn_put(txn, name, strlen(name) - 1, "v", 1, 0);
+    return error ? error : areg_txn_put(txn, name, strlen(name) - 2, "v", 1, 0);
+}
+
+static void a_transaction_that_reports_no_memory_has_no_effect(void **state)
+{
+    struct areg_client *client;
+    *state = local_hosts_start_transactional("repl:3", 2);
+    assert_int_equal(areg_open(&client, local_hosts_seeds(*state), NULL), AREG_OK);
+    assert_int_equal(areg_put(client, "old", 3, "v", 1, NULL, NULL), AREG_OK);
+    spares_engine = true;
+    bool failed = true;
+    for (unsigned nth = 1; failed; nth++) {
+        char name[32];
+        const size_t name_bytes = (size_t)snprintf(name, sizeof name, "%u...", nth);
+        const struct areg_txn_options options = {.request = name, .request_bytes = name_bytes};
+        fail_allocation(nth);
+        const enum areg_error error = areg_transact(client, &options, write_pair, name, NULL);
+        failed = failure_came();
+        assert_true(error == AREG_OK || (failed && error == AREG_ENOMEM));
+        for (size_t cut = 0; error && cut < 3; cut++)
+            assert_int_equal(areg_stat(client, name, name_bytes - cut, NULL, NULL, NULL), AREG_ENOTFOUND);
+    }
+    spares_engine = false;
+    areg_close(client);
+}
+
 static void cloning_fails_cleanly(void **state)
 {
     struct areg_client *model;
@@ -449,6 +482,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(listings_and_pings_end_as_they_may, set_up, tear_down),
         cmocka_unit_test_teardown(a_recipe_that_reports_no_memory_has_no_effect, tear_down),
         cmocka_unit_test_teardown(a_call_that_reports_no_memory_has_no_effect, tear_down),
+        cmocka_unit_test_teardown(a_transaction_that_reports_no_memory_has_no_effect, tear_down),
     };
     const struct CMUnitTest encrypted[] = {tests[0], tests[1], tests[2], tests[3]};
     const int failed_count = cmocka_run_group_tests(tests, NULL, NULL);

@@ -241,6 +241,25 @@ static void two_pools_and_too_many_bytes_are_refused_without_a_write(void **stat
     EXPECT(AREG_ENOTFOUND, GET, "y");
 }
 
+static void a_lock_that_fails_in_one_shard_frees_the_other_keys(void **state)
+{
+    (void)state;
+    char key[16] = "";
+    for (unsigned i = 0; !key[0] || local_hosts_shard_of(hosts, key) != 0; i++)
+        snprintf(key, sizeof key, "k%u", i);
+    assert_int_not_equal(local_hosts_shard_of(hosts, "x"), 0);
+    struct areg_txn *txn;
+    assert_ok(areg_txn_begin(client, &txn));
+    assert_ok(areg_txn_expect(txn, key, strlen(key), NULL));
+    assert_ok(areg_txn_expect(txn, "x", 1, NULL));
+    assert_ok(put(txn, key, "v"));
+    assert_ok(put(txn, "x", "v"));
+    set_faults(LOCAL_NO_SHARD_0);
+    assert_int_equal(areg_txn_commit(txn, &(struct areg_txn_options){.timeout_ms = 200}, NULL), AREG_EUNAVAIL);
+    areg_txn_free(txn);
+    EXPECT(AREG_ENOTFOUND, GET, "x");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -252,6 +271,7 @@ int main(void)
         TEST(many_transactions_of_one_handle_all_commit),
         TEST(an_interrupt_ends_a_transaction_whose_function_ignores_it),
         TEST(two_pools_and_too_many_bytes_are_refused_without_a_write),
+        TEST(a_lock_that_fails_in_one_shard_frees_the_other_keys),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
