@@ -260,7 +260,7 @@ static enum exit_code run_txn(struct call *call)
 
 const struct command command_txn = {
     .name = "txn",
-    .synopsis = "txn [FLAG...] STEP...",
+    .synopsis = "txn [FLAG...] if|absent|get|put|del KEY [TAG|VALUE|@FILE] [STEP...]",
     .summary = "read and write several keys at one instant",
     .text = "Run the steps as one transaction, on up to 128 keys of a transactional pool. The steps are:\n\n"
             "  if KEY TAG                require that the key has this tag\n"
