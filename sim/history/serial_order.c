@@ -216,7 +216,7 @@ static int compare_unversioned(const void *a, const void *b, void *arg)
     return result ? result : compare_numbers(i, j);
 }
 
-/* The first two writes without a version that wrote the value of this read, failed ones last; or NONE. */
+/* The first two writes without a version that wrote the value of this read, failed ones last. */
 static void find_unversioned(const struct serial_order *order, uint32_t read_index, uint32_t write_indices[2])
 {
     size_t low = 0;
@@ -227,11 +227,9 @@ static void find_unversioned(const struct serial_order *order, uint32_t read_ind
         else
             high = middle;
     }
-    for (size_t i = low; i < low + 2; i++) {
-        const bool is_match =
-            i < order->unversioned_count && compare_values(order->history, order->sorted[i], read_index) == 0;
-        write_indices[i - low] = is_match ? order->sorted[i] : NONE;
-    }
+    for (size_t i = 0; i < 2 && low + i < order->unversioned_count; i++)
+        if (compare_values(order->history, order->sorted[low + i], read_index) == 0)
+            write_indices[i] = order->sorted[low + i];
 }
 
 /* Find the write of a version that no write has recorded; it stays NONE if it is uncertain. False for a violation. */
@@ -243,7 +241,7 @@ static bool match_by_value(const struct serial_order *order, const struct access
             leave_out(order, read->op_index);
         return true;
     }
-    uint32_t found[2];
+    uint32_t found[2] = {NONE, NONE};
     find_unversioned(order, read->op_index, found);
     if (found[0] == NONE)
         return is_partial ||

@@ -49,6 +49,7 @@ static void what_is_printed_reads_back(void **state)
         {1, HISTORY_READ, HISTORY_OK, false, 0, true, .version = {0, 0}, .start_ns = 0, .end_ns = UINT64_MAX - 1},
         {2, HISTORY_READ, HISTORY_FAIL, false, 0, false, .version = {0, 0}, .start_ns = 10, .end_ns = 11},
         {3, HISTORY_DELETE, HISTORY_OK, false, 0, true, .version = {4, 0xabc}, .start_ns = 10, .end_ns = 11},
+        {4, HISTORY_DELETE, HISTORY_FAIL, .start_ns = 10, .end_ns = 11, .txn = UINT64_MAX},
     };
     static const char key[] = "a \"key\"\n";
     for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++) {
@@ -92,6 +93,7 @@ static void lines_that_make_no_sense_are_refused(void **state)
         {",\"status\":\"ok\"", "", "missing field \"status\""},
         {"\"client\":3", "\"client\":3,\"client\":3", "invalid or repeated field \"client\""},
         {"\"client\":3", "\"client\":-3", "invalid or repeated field \"client\""},
+        {"\"client\":3", "\"client\":3,\"txn\":0", "invalid or repeated field \"txn\""},
         {"\"write\"", "\"swap\"", "invalid or repeated field \"op\""},
         {"\"k\"", "\"\"", "invalid or repeated field \"key\""},
         {"\"k\"", "7", "invalid or repeated field \"key\""},

@@ -166,6 +166,11 @@ static bool twin_accepts(const struct small_history *history)
 
 /* ---------------------------------------------------------------- named cases */
 
+static uint64_t digit(char character)
+{
+    return (uint64_t)character - '0';
+}
+
 /*
  * "1-4o rx0 wx1; 2-3f ..." lists transactions: start, end, and the status of the writes (o, f or i). An operation has a
  * kind (r, w or d), a key (x, y or z), and a digit, which is its version and its value. After it, "-" means that a read
@@ -176,18 +181,18 @@ static struct small_history parse(const char *text)
     struct small_history history = {0};
     for (uint64_t client = 0; *text; client++) {
         const struct history_op common = {
-            .client = client, .txn = 1, .start_ns = (uint64_t)(text[0] - '0'), .end_ns = (uint64_t)(text[2] - '0')};
+            .client = client, .txn = 1, .start_ns = digit(text[0]), .end_ns = digit(text[2])};
         const enum history_status status = text[3] == 'o' ? HISTORY_OK : text[3] == 'f' ? HISTORY_FAIL : HISTORY_INFO;
         for (text += 4; *text == ' '; text += 1 + strcspn(text + 1, " ;")) {
             struct history_op op = common;
             op.kind = text[1] == 'r' ? HISTORY_READ : text[1] == 'w' ? HISTORY_WRITE : HISTORY_DELETE;
             op.status = op.kind == HISTORY_READ ? HISTORY_OK : status;
             op.end_ns = op.status == HISTORY_INFO ? UINT64_MAX : op.end_ns;
-            op.value_hash = (uint64_t)(text[3] - '0');
+            op.value_hash = digit(text[3]);
             op.version = text[3] == 'F' ? (struct tag){FLOOR_Z_MIN, 0} : (struct tag){op.value_hash, text[3] != '0'};
             op.has_version = text[4] != '?';
             op.has_value = op.kind != HISTORY_DELETE && op.version.w != 0 && text[4] != '-';
-            history.keys[history.op_count] = (uint32_t)(text[2] - 'x');
+            history.keys[history.op_count] = (uint32_t)text[2] - 'x';
             history.ops[history.op_count++] = op;
         }
         text += strspn(text, "; ");
