@@ -210,6 +210,9 @@ void bench_report_text(const struct bench_result *result, FILE *to)
     print_errors(result, to);
     const struct costs costs = costs_of(result);
     fputc('\n', to);
+    if (result->options->is_transacting)
+        fprintf(to, "  conflicts made txn repeat %" PRIu64 " times, and multi %" PRIu64 " times\n",
+                result->total.kinds[LOAD_TRANSFER].conflict_count, result->total.kinds[LOAD_MULTI_READ].conflict_count);
     if (result->counters.values[AREG_COUNT_READS])
         fprintf(to, "  a read took %.2f rounds and %.2f values received\n", costs.read_rounds,
                 costs.values_received_per_read);
@@ -220,7 +223,9 @@ void bench_report_text(const struct bench_result *result, FILE *to)
             costs.overhead_bytes_per_op, costs.client_cpu_us_per_op);
     if (result->has_hosts_cpu)
         fprintf(to, " and %.0f us at the hosts", costs.hosts_cpu_us_per_op);
-    fprintf(to, "; the last configuration was c%" PRIu32 "\n", result->total.configuration);
+    if (!result->options->is_transacting) /* Calls do not report their configuration. */
+        fprintf(to, "; the last configuration was c%" PRIu32, result->total.configuration);
+    fputc('\n', to);
     print_generator(result, to);
 }
 
@@ -244,6 +249,8 @@ static void print_kind_json(const struct bench_result *result, enum load_kind ki
     const struct outcome_counts counts = bench_outcomes(tally);
     fprintf(to, "\"%s\":{", load_kind_name(kind));
     bench_json_outcomes(&tally->latency_ns, &counts, result->seconds, to);
+    if (kind == LOAD_TRANSFER || kind == LOAD_MULTI_READ)
+        fprintf(to, ",\"conflicts\":%" PRIu64, tally->conflict_count);
     fprintf(to, ",\"errors\":{");
     const char *separator = "";
     for (unsigned error = AREG_OK + 1; error <= AREG_EMAYBE; error++) {

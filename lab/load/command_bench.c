@@ -43,17 +43,19 @@ struct bench_flags {
 /* One year, so that adding a duration to a clock cannot overflow. */
 static const uint64_t DURATION_NS_MAX = UINT64_C(365) * 86400 * 1000000000;
 
-/* The workloads of YCSB, except the one with scans: registers have no order to scan in. */
+/* The workloads of YCSB, except the one with scans: registers have no order to scan in. And one of transactions. */
 struct mix {
     const char *name;
     unsigned read_percent;
     bool is_updating;
     const char *distribution; /* unless --dist says otherwise */
+    bool is_transacting;
 };
 
 static const struct mix mixes[] = {
-    {"a", 50, false, "uniform"}, {"b", 95, false, "uniform"}, {"c", 100, false, "uniform"},
-    {"d", 95, false, "latest"},  {"f", 50, true, "uniform"},  {"w", 0, false, "uniform"},
+    {"a", 50, false, "uniform", false}, {"b", 95, false, "uniform", false}, {"c", 100, false, "uniform", false},
+    {"d", 95, false, "latest", false},  {"f", 50, true, "uniform", false},  {"w", 0, false, "uniform", false},
+    {"t", 50, false, "uniform", true},
 };
 
 /* Find a mix by name. If there is none, prints an error and returns NULL. */
@@ -64,7 +66,7 @@ static const struct mix *find_mix(const char *name)
             return &mixes[i];
     program_fail_usage(
         "--mix must be a (half reads), b (95 %% reads), c (reads), d (95 %% reads, mostly of recent keys), "
-        "f (half reads, half updates) or w (writes), not \"%s\"",
+        "f (half reads, half updates), t (transactions) or w (writes), not \"%s\"",
         name);
     return NULL;
 }
@@ -331,6 +333,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         .prefix = bench->prefix,
         .read_percent = mix->read_percent,
         .is_updating = mix->is_updating,
+        .is_transacting = mix->is_transacting,
         .reader_count = (unsigned)bench->reader_count,
         .writer_count = (unsigned)bench->writer_count,
         .mixed_count = (unsigned)bench->client_count,
@@ -343,7 +346,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
     };
     const unsigned client_count = load_client_count(options);
     const bool reads = bench->reader_count > 0 || (bench->client_count > 0 && mix->read_percent > 0);
-    options->fills_first = !bench->fills_not && (reads || mix->is_updating);
+    options->fills_first = !bench->fills_not && (reads || mix->is_updating || mix->is_transacting);
     if (client_count < 1 || client_count > LOAD_CLIENT_COUNT_MAX)
         return program_fail_usage("--clients, --readers and --writers must add up to between 1 and %d",
                                   LOAD_CLIENT_COUNT_MAX);
@@ -359,6 +362,9 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         options->duration_ns = UINT64_C(10000000000);
     if (strlen(bench->prefix) > LOAD_PREFIX_BYTES_MAX)
         return program_fail_usage("--prefix may have up to %d bytes", LOAD_PREFIX_BYTES_MAX);
+    if (mix->is_transacting && (bench->key_count < 2 || options->value_bytes_min < LOAD_ACCOUNT_BYTES))
+        return program_fail_usage("a transfer needs at least 2 keys (--keys), and values of at least %d B (--value)",
+                                  LOAD_ACCOUNT_BYTES);
     if (bench->history && options->value_bytes_min < LOAD_STAMP_BYTES)
         return program_fail_usage("a history needs values that differ: --value must be at least %d B",
                                   LOAD_STAMP_BYTES);
@@ -433,7 +439,7 @@ static enum exit_code run_bench(struct call *call)
         {"dir", 0, FLAG_TEXT, &bench.dir, "DIR",
          "a local cluster, whose CPU is measured, too (default: $AREG_LAB_DIR, else ./areg-cluster)", 0, 0},
         {"mix", 0, FLAG_TEXT, &bench.mix, "MIX",
-         "a: 50 % reads, b: 95 %, c: 100 %, d: b of latest keys, f: a with updates, w: writes (default: a)", 0, 0},
+         "a: 50 % reads, b: 95 %, c: 100 %, d: b of latest keys, f: updates, t: txns, w: writes (default: a)", 0, 0},
         {"keys", 0, FLAG_COUNT, &bench.key_count, "N", "registers (default: 1000)", 1, LOAD_KEY_COUNT_MAX},
         {"prefix", 0, FLAG_TEXT, &bench.prefix, "TEXT", "prefix of their keys (default: none)", 0, 0},
         {"value", 0, FLAG_TEXT, &bench.value, "SIZE", "size of a value, or a range: \"4KiB..1MiB\" (default: 4KiB)", 0,
@@ -477,6 +483,8 @@ const struct command command_bench = {
             "fewer operations, so a stall delays only as many as there are clients. Open loop (--rate): operations\n"
             "are due at fixed times, and their latency counts from then on, even if they start later; those that\n"
             "have not started by the end count as failed.\n\n"
+            "Mix f is half reads, half updates. Mix t is half transfers between two keys (txn), half reads of\n"
+            "four keys (multi), and needs a transactional pool.\n\n"
             "Mixes with reads write every key once before the measurement. A signal ends the load after the\n"
             "operations in progress, a second signal at once. On a terminal, progress is shown each second.",
     .examples = "  areg-lab bench --mix a --value 64KiB --clients 4 --depth 8 --run 10s\n"

@@ -31,7 +31,11 @@ struct load {
 
 const char *load_kind_name(enum load_kind kind)
 {
-    static const char *const names[] = {[LOAD_READ] = "read", [LOAD_WRITE] = "write", [LOAD_UPDATE] = "update"};
+    static const char *const names[] = {[LOAD_READ] = "read",
+                                        [LOAD_WRITE] = "write",
+                                        [LOAD_UPDATE] = "update",
+                                        [LOAD_TRANSFER] = "txn",
+                                        [LOAD_MULTI_READ] = "multi"};
     CHECK(kind < LOAD_KIND_COUNT);
     return names[kind];
 }
@@ -55,6 +59,8 @@ static void *run_thread(void *arg)
         load_client_fill(client);
     if (load->shared.options.history && load->shared.options.is_updating)
         load_client_probe_pools(client);
+    if (load->shared.options.is_transacting && client->index == 0 && !client->fill_error)
+        load_client_probe_txn(client);
     pthread_mutex_lock(&load->stage_lock);
     if (++load->filled_count == load_client_count(&load->shared.options))
         tell_stage_is_over(load);
@@ -99,7 +105,9 @@ enum areg_error load_fill_outcome(struct load *load, char why[LOAD_WHY_BYTES])
         const struct load_client *client = &load->clients[i];
         if (!client->fill_error)
             continue;
-        snprintf(why, LOAD_WHY_BYTES, "cannot write every key before the measurement: %.400s", client->fill_detail);
+        snprintf(why, LOAD_WHY_BYTES, "%s: %.400s",
+                 client->refuses_txn ? "cannot run transactions" : "cannot write every key before the measurement",
+                 client->fill_detail);
         return client->fill_error;
     }
     return AREG_OK;
@@ -197,6 +205,7 @@ void load_window_add(struct load_window *total, const struct load_window *window
 {
     for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++) {
         histogram_merge(&total->kinds[kind].latency_ns, &window->kinds[kind].latency_ns);
+        total->kinds[kind].conflict_count += window->kinds[kind].conflict_count;
         for (unsigned error = 0; error <= AREG_EMAYBE; error++)
             total->kinds[kind].errors[error] += window->kinds[kind].errors[error];
     }

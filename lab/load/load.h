@@ -23,7 +23,8 @@ enum {
     LOAD_KEY_COUNT_MAX = 100 << 20,
     LOAD_WHY_BYTES = 512,
     LOAD_PREFIX_BYTES_MAX = 100,
-    LOAD_STAMP_BYTES = 8, /* shorter values may not be unique */
+    LOAD_STAMP_BYTES = 8,    /* shorter values may not be unique */
+    LOAD_ACCOUNT_BYTES = 16, /* the shortest value of a transfer: the stamp, then a balance */
 };
 
 /* Keeps a load off the registers of users. It ends the key, so the prefix alone selects the pool and the rights. */
@@ -41,6 +42,7 @@ struct load_options {
     unsigned mixed_count;  /* clients that do both, `read_percent` reads */
     unsigned read_percent;
     bool is_updating;       /* instead of a write: a read, then a conditional write with the tag that was read */
+    bool is_transacting;    /* transfers instead of writes, and reads of several keys; needs 2 keys or more */
     size_t value_bytes_min; /* each write draws its size log-uniformly from this range */
     size_t value_bytes_max;
     unsigned depth;        /* operations that one client has outstanding */
@@ -56,7 +58,9 @@ struct load_options {
 enum load_kind {
     LOAD_READ,
     LOAD_WRITE,
-    LOAD_UPDATE, /* a read and its conditional write as one; AREG_ESTALE: another write came in between */
+    LOAD_UPDATE,     /* a read and its conditional write as one; AREG_ESTALE: another write came in between */
+    LOAD_TRANSFER,   /* a transaction that reads and writes two keys, with all its tries */
+    LOAD_MULTI_READ, /* a transaction that reads several keys, likewise */
     LOAD_KIND_COUNT,
 };
 
@@ -64,6 +68,7 @@ enum load_kind {
 struct load_tally {
     struct histogram latency_ns; /* of all outcomes; in an open loop, counted from the due time */
     uint64_t errors[AREG_EMAYBE + 1];
+    uint64_t conflict_count; /* tries of transactions that were repeated */
 };
 
 struct load_window {
@@ -98,7 +103,8 @@ enum areg_error load_create(struct load **load, const struct load_options *optio
  * A descriptor that becomes readable when filling is done, and again after load_begin() when all clients have ended.
  */
 int load_fd(const struct load *load);
-/** The error of a write that failed during filling, or AREG_OK. Call it only when filling is done. */
+/** The error of a write that failed during filling, or AREG_OK. Call it only when filling is done.
+ * A load of transactions also fails here if its pool does not allow them. */
 enum areg_error load_fill_outcome(struct load *load, char why[LOAD_WHY_BYTES]) MUST_USE;
 /** Start the measured load. Call it only when filling is done. */
 void load_begin(struct load *load);
@@ -107,7 +113,7 @@ void load_stop(struct load *load);
 /** Move the results since the last call into `window`, which is overwritten. */
 void load_take_window(struct load *load, struct load_window *window);
 void load_window_add(struct load_window *total, const struct load_window *window);
-/** "read", "write", "update". */
+/** "read", "write", "update", "txn", "multi". */
 const char *load_kind_name(enum load_kind kind);
 /** Readers, writers and mixed clients together: 1 to LOAD_CLIENT_COUNT_MAX. */
 unsigned load_client_count(const struct load_options *options);

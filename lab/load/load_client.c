@@ -3,7 +3,6 @@
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "core/os/clock.h"
-#include "sim/history/history.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -49,7 +48,7 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
     client->read_percent = is_mixed ? load->read_percent : index < load->reader_count ? 100 : 0;
     const struct areg_options options = {
         .timeout_ms = shared->options.timeout_ms,
-        .inflight_max = depth,
+        .inflight_max = load->is_transacting ? LOAD_TXN_KEYS_MAX * depth : depth,
         .detail = why,
         .detail_bytes = LOAD_WHY_BYTES,
     };
@@ -90,14 +89,24 @@ static enum history_status status_of(enum areg_error error)
     return error == AREG_EMAYBE ? HISTORY_INFO : HISTORY_FAIL;
 }
 
-/* Append an operation to the history. The end time is taken under the lock, so that lines are sorted by it. The
- * checkers therefore see a slightly longer operation. */
+/* The end time is taken under the lock, so that lines are sorted by it. The checkers therefore see a slightly longer
+ * operation. */
+void load_slot_record(const struct load_slot *slot, struct history_op op, const char *key)
+{
+    struct load_shared *shared = slot->client->shared;
+    op.client = shared->options.first_client + slot->client->index * shared->options.depth + slot->index;
+    op.start_ns = slot->start_ns;
+    pthread_mutex_lock(&shared->history_lock);
+    op.end_ns = op.status == HISTORY_INFO ? UINT64_MAX : clock_now_ns();
+    history_print(shared->options.history, &op, key, strlen(key));
+    pthread_mutex_unlock(&shared->history_lock);
+}
+
 static void record(const struct load_slot *slot, const struct areg_result *result)
 {
     struct load_shared *shared = slot->client->shared;
     const enum history_status status = status_of(result->error);
     struct history_op op = {
-        .client = shared->options.first_client + slot->client->index * shared->options.depth + slot->index,
         .kind = slot->op == AREG_GET ? HISTORY_READ : HISTORY_WRITE,
         .status = status,
         .has_value = slot->op == AREG_PUT || result->value,
@@ -105,17 +114,13 @@ static void record(const struct load_slot *slot, const struct areg_result *resul
         /* A failed operation has no tag, and a write of unknown outcome may not have chosen one yet. */
         .has_version = status == HISTORY_OK || (status == HISTORY_INFO && result->tag.z > 0),
         .version = {.z = result->tag.z, .w = result->tag.writer},
-        .start_ns = slot->start_ns,
     };
     if (slot->kind == LOAD_UPDATE && slot->op == AREG_PUT && !atomic_load(&shared->has_plain_keys)) {
         op.has_base = true;
         op.base = slot->base;
         op.is_refused = result->error == AREG_ESTALE;
     }
-    pthread_mutex_lock(&shared->history_lock);
-    op.end_ns = status == HISTORY_INFO ? UINT64_MAX : clock_now_ns();
-    history_print(shared->options.history, &op, slot->key, strlen(slot->key));
-    pthread_mutex_unlock(&shared->history_lock);
+    load_slot_record(slot, op, slot->key);
 }
 
 static void note_filled(struct load_client *client, const struct areg_result *result)
@@ -141,8 +146,7 @@ static void count_request(struct load_client *client, const struct load_slot *sl
     pthread_mutex_unlock(&client->window_lock);
 }
 
-/* Count a finished operation, and free its slot. */
-static void end_operation(struct load_slot *slot, enum areg_error error, uint64_t end_ns)
+void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_ns)
 {
     struct load_client *client = slot->client;
     pthread_mutex_lock(&client->window_lock);
@@ -180,7 +184,7 @@ static void complete(const struct areg_result *result, void *arg)
         if (error == AREG_OK)
             return;
     }
-    end_operation(slot, error, end_ns);
+    load_slot_end(slot, error, end_ns);
 }
 
 /* ---------------------------------------------------------------- operations */
@@ -199,9 +203,10 @@ static size_t choose_value_bytes(struct load_client *client)
     return value_bytes < min ? min : value_bytes > max ? max : value_bytes;
 }
 
-/* Make a unique value: the noise block, with every word XORed with a stamp that is used only once. */
-static struct areg_value *make_value(struct load_client *client, size_t value_bytes)
+/* The value is the noise block, with every word XORed with a stamp that is used only once. */
+struct areg_value *load_client_make_value(struct load_client *client)
 {
+    const size_t value_bytes = choose_value_bytes(client);
     struct areg_value *value = areg_value_create(value_bytes);
     if (!value)
         return NULL;
@@ -226,10 +231,10 @@ static bool prepare_request(struct load_slot *slot, enum areg_op op, struct areg
     struct areg_value *value = NULL;
     slot->op = op;
     if (op == AREG_PUT) {
-        slot->value_bytes = choose_value_bytes(client);
-        value = make_value(client, slot->value_bytes);
+        value = load_client_make_value(client);
         if (!value)
             return false;
+        slot->value_bytes = areg_value_bytes(value);
         slot->value_hash = client->shared->options.history ? hash_value(value) : 0;
     }
     *request = (struct areg_request){
@@ -375,6 +380,25 @@ void load_client_probe_pools(struct load_client *client)
     }
 }
 
+static enum areg_error read_key(struct areg_txn *txn, void *key)
+{
+    struct areg_value *value = NULL;
+    const enum areg_error error = areg_txn_get(txn, key, strlen(key), &value, NULL);
+    areg_value_free(value);
+    return error;
+}
+
+void load_client_probe_txn(struct load_client *client)
+{
+    char key[LOAD_KEY_BYTES];
+    print_key(&client->shared->options, 0, key);
+    client->refuses_txn = areg_transact(client->handle, NULL, read_key, key, NULL) == AREG_EINVAL;
+    if (!client->refuses_txn)
+        return;
+    client->fill_error = AREG_EINVAL;
+    snprintf(client->fill_detail, sizeof client->fill_detail, "%s", areg_detail(client->handle));
+}
+
 /* Take one operation from the budget `op_count_max`; false if it is used up. */
 static bool take_turn(struct load_shared *shared)
 {
@@ -387,7 +411,10 @@ static bool take_turn(struct load_shared *shared)
 
 static enum load_kind choose_kind(struct load_client *client)
 {
-    if (random_below(&client->random, 100) < client->read_percent)
+    const bool reads = random_below(&client->random, 100) < client->read_percent;
+    if (client->shared->options.is_transacting)
+        return reads ? LOAD_MULTI_READ : LOAD_TRANSFER;
+    if (reads)
         return LOAD_READ;
     return client->shared->options.is_updating ? LOAD_UPDATE : LOAD_WRITE;
 }
@@ -399,9 +426,42 @@ static uint64_t choose_key(struct load_client *client, enum load_kind kind)
     const struct key_choice *keys = &shared->options.keys;
     if (keys->kind != KEY_LATEST)
         return key_choice_next(keys, atomic_fetch_add(&shared->turn, 1), &client->random);
-    if (kind == LOAD_READ)
+    if (kind == LOAD_READ || kind == LOAD_MULTI_READ)
         return key_choice_next(keys, atomic_load(&shared->write_turn), &client->random);
     return atomic_fetch_add(&shared->write_turn, 1) % keys->key_count;
+}
+
+/* Begin a transaction in a free slot. A key that is chosen twice is replaced by the next one. */
+static void begin_txn(struct load_client *client, enum load_kind kind, uint64_t due_ns)
+{
+    const struct load_options *options = &client->shared->options;
+    struct load_slot *slot = &client->slots[client->free_slots[--client->free_count]];
+    const unsigned wanted_count = kind == LOAD_TRANSFER ? 2 : LOAD_TXN_KEYS_MAX;
+    slot->kind = kind;
+    slot->due_ns = due_ns;
+    slot->txn.key_count = wanted_count < options->keys.key_count ? wanted_count : (unsigned)options->keys.key_count;
+    uint64_t key_indices[LOAD_TXN_KEYS_MAX];
+    for (unsigned i = 0; i < slot->txn.key_count; i++) {
+        key_indices[i] = choose_key(client, kind);
+        for (unsigned j = 0; j < i;) {
+            const bool is_taken = key_indices[j] == key_indices[i];
+            key_indices[i] = (key_indices[i] + is_taken) % options->keys.key_count;
+            j = is_taken ? 0 : j + 1;
+        }
+        print_key(options, key_indices[i], slot->txn.keys[i]);
+    }
+    pthread_mutex_lock(&client->window_lock);
+    begin_operation(client, slot, clock_now_ns());
+    pthread_mutex_unlock(&client->window_lock);
+    load_txn_begin(slot);
+}
+
+static void run_handle(struct load_client *client, uint32_t wait_ms)
+{
+    if (client->shared->options.is_transacting)
+        load_txn_run(client, wait_ms);
+    else
+        areg_run(client->handle, wait_ms);
 }
 
 /* Wait for something to happen, or until it is time for the next operation. */
@@ -409,7 +469,7 @@ static void wait_and_run(struct load_client *client, uint64_t next_due_ns)
 {
     const uint64_t now_ns = clock_now_ns();
     if (next_due_ns == UINT64_MAX || client->free_count == 0) {
-        areg_run(client->handle, STOP_POLL_MS);
+        run_handle(client, STOP_POLL_MS);
         return;
     }
     /* The timeout of areg_run() is in milliseconds, which is too coarse for an open loop. */
@@ -420,7 +480,7 @@ static void wait_and_run(struct load_client *client, uint64_t next_due_ns)
     struct pollfd poll_fd = {.fd = areg_fd(client->handle), .events = POLLIN};
     if (wait_ns > 0)
         ppoll(&poll_fd, 1, &wait, NULL);
-    areg_run(client->handle, AREG_NO_WAIT);
+    run_handle(client, AREG_NO_WAIT);
 }
 
 /* Count as failed the operations that were due in an open loop but never got a slot, with their latency up to the end.
@@ -454,12 +514,15 @@ static void run(struct load_client *client)
         goes_on = now_ns < end_ns && !atomic_load(&shared->is_stopped) && atomic_load(&shared->ops_left) > 0;
         unsigned batch_count = 0;
         /* Operations due before the end still begin, even if this thread wakes up just after the end. */
-        while (client->free_count > 0 && (is_open ? due_ns <= now_ns && due_ns < end_ns : goes_on) &&
-               take_turn(shared)) {
+        for (unsigned room = client->free_count;
+             room > 0 && (is_open ? due_ns <= now_ns && due_ns < end_ns : goes_on) && take_turn(shared); room--) {
             const enum load_kind kind = choose_kind(client);
-            if (!prepare(client, batch_count, kind, choose_key(client, kind), is_open ? due_ns : 0))
+            if (options->is_transacting)
+                begin_txn(client, kind, is_open ? due_ns : 0);
+            else if (prepare(client, batch_count, kind, choose_key(client, kind), is_open ? due_ns : 0))
+                batch_count = submit_if_large(client, batch_count + 1);
+            else
                 break;
-            batch_count = submit_if_large(client, batch_count + 1);
             due_ns += is_open ? interval_ns : 0;
         }
         submit(client, batch_count);
@@ -469,7 +532,7 @@ static void run(struct load_client *client)
     if (is_open)
         count_missed(client, due_ns, interval_ns, now_ns < end_ns ? now_ns : end_ns);
     while (client->free_count < options->depth)
-        areg_run(client->handle, STOP_POLL_MS);
+        run_handle(client, STOP_POLL_MS);
 }
 
 void load_client_run(struct load_client *client)

@@ -1,11 +1,12 @@
 /*
- * One client of the load: a thread's handle and its operations. Internal to load.c and load_client.c.
+ * One client of the load: a thread's handle and its operations. Internal to load.c, load_client.c and load_txn.c.
  */
 #ifndef LAB_LOAD_LOAD_CLIENT_H
 #define LAB_LOAD_LOAD_CLIENT_H
 
 #include "core/tag.h"
 #include "lab/load/load.h"
+#include "sim/history/history.h"
 
 #include <areg.h>
 
@@ -16,6 +17,7 @@ enum {
     /* The random block from which values are built. It fits the L1 cache. */
     NOISE_WORD_COUNT = 2048,
     LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 24 + sizeof LOAD_KEY_SUFFIX,
+    LOAD_TXN_KEYS_MAX = 4, /* those of a LOAD_MULTI_READ */
 };
 
 /** What the clients of one load share. */
@@ -32,6 +34,18 @@ struct load_shared {
     pthread_mutex_t history_lock;
 };
 
+/** The transaction of a slot. */
+struct load_txn {
+    struct areg_call *call;
+    char keys[LOAD_TXN_KEYS_MAX][LOAD_KEY_BYTES];
+    uint64_t value_hashes[LOAD_TXN_KEYS_MAX]; /* of the writes of this try */
+    unsigned key_count;
+    uint64_t try_number;   /* counts the tries of all transactions of the slot */
+    enum areg_error error; /* with which this try has failed before its commit */
+    bool has_tried;
+    bool is_committing; /* the writes of this try are not yet in the history */
+};
+
 /** One operation outstanding. */
 struct load_slot {
     struct load_client *client;
@@ -44,6 +58,7 @@ struct load_slot {
     uint64_t value_hash;
     struct tag base; /* of an update's put */
     unsigned index;
+    struct load_txn txn;
 };
 
 struct load_client {
@@ -63,6 +78,7 @@ struct load_client {
     uint64_t run_ns;     /* duration of the run */
     uint64_t run_cpu_ns; /* CPU time of this thread during the run */
     bool is_filling;
+    bool refuses_txn;           /* `fill_error` is that of load_client_probe_txn() */
     enum areg_error fill_error; /* the first error while filling */
     char fill_detail[LOAD_WHY_BYTES];
 };
@@ -75,7 +91,21 @@ void load_client_fini(struct load_client *client);
 void load_client_fill(struct load_client *client);
 /** Set `has_plain_keys`, unless this client's part of all keys is in decided pools. */
 void load_client_probe_pools(struct load_client *client);
+/** Set `fill_error` if the pool of the first key does not allow transactions. */
+void load_client_probe_txn(struct load_client *client);
 /** Read and write until the load ends, then wait for the outstanding operations. */
 void load_client_run(struct load_client *client);
+
+/** A unique value of a size that the options allow; NULL if out of memory. */
+struct areg_value *load_client_make_value(struct load_client *client);
+/** Append an operation that ends now to the history. Its client and its times are filled in. */
+void load_slot_record(const struct load_slot *slot, struct history_op op, const char *key);
+/** Count a finished operation, and free its slot. */
+void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_ns);
+
+/** Begin the transaction of a slot whose kind and keys are set. It ends with load_slot_end(). */
+void load_txn_begin(struct load_slot *slot);
+/** Like areg_run(), for a load of transactions. */
+void load_txn_run(struct load_client *client, uint32_t wait_ms);
 
 #endif
