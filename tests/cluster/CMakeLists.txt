@@ -37,6 +37,7 @@ areg_cluster_test(allow_list WAITS)
 areg_cluster_test(aregd WAITS)
 # It loads the library into Python.
 areg_cluster_test(backup WAITS LABELS install)
+areg_cluster_test(bank LABELS install)
 # Figures under sanitizers are the sanitizers'.
 areg_cluster_test(bench LABELS repeats)
 areg_cluster_test(cli WAITS)
