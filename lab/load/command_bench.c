@@ -439,7 +439,7 @@ static enum exit_code run_bench(struct call *call)
         {"dir", 0, FLAG_TEXT, &bench.dir, "DIR",
          "a local cluster, whose CPU is measured, too (default: $AREG_LAB_DIR, else ./areg-cluster)", 0, 0},
         {"mix", 0, FLAG_TEXT, &bench.mix, "MIX",
-         "a: 50 % reads, b: 95 %, c: 100 %, d: b of latest keys, f: updates, t: txns, w: writes (default: a)", 0, 0},
+         "a: 50 % reads, b: 95 %, c: 100 %, d: latest, f: updates, t: transactions, w: writes (default: a)", 0, 0},
         {"keys", 0, FLAG_COUNT, &bench.key_count, "N", "registers (default: 1000)", 1, LOAD_KEY_COUNT_MAX},
         {"prefix", 0, FLAG_TEXT, &bench.prefix, "TEXT", "prefix of their keys (default: none)", 0, 0},
         {"value", 0, FLAG_TEXT, &bench.value, "SIZE", "size of a value, or a range: \"4KiB..1MiB\" (default: 4KiB)", 0,
@@ -483,8 +483,8 @@ const struct command command_bench = {
             "fewer operations, so a stall delays only as many as there are clients. Open loop (--rate): operations\n"
             "are due at fixed times, and their latency counts from then on, even if they start later; those that\n"
             "have not started by the end count as failed.\n\n"
-            "Mix f is half reads, half updates. Mix t is half transfers between two keys (txn), half reads of\n"
-            "four keys (multi), and needs a transactional pool.\n\n"
+            "Mix d is b on the latest keys. Mix f is half reads, half updates. Mix t is half transfers between\n"
+            "two keys (txn), half reads of four keys (multi), and needs a transactional pool.\n\n"
             "Mixes with reads write every key once before the measurement. A signal ends the load after the\n"
             "operations in progress, a second signal at once. On a terminal, progress is shown each second.",
     .examples = "  areg-lab bench --mix a --value 64KiB --clients 4 --depth 8 --run 10s\n"
