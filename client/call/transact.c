@@ -31,6 +31,7 @@ struct transact {
     struct client_op next;
     unsigned next_slot;
     uint64_t freeing_end_ns; /* 0: the commit is not freeing its keys */
+    bool may_write_late;     /* a write without a lock had an unknown outcome, which no read can settle */
     struct slice turn_key;   /* counted; a key that an earlier try wanted to write */
 
     size_t read_count;
@@ -57,6 +58,7 @@ static void after_operation(struct machine *machine, const struct machine_outcom
 {
     struct transact *transact = machine->transact;
     if (outcome->done) {
+        transact->may_write_late |= outcome->error == AREG_EMAYBE && !machine->step.has_locks;
         txn_op_take(transact->op, outcome->slot, outcome->done);
     } else {
         struct client_done refused = {.kind = transact->next.kind, .error = outcome->error};
@@ -235,18 +237,25 @@ static void repeat_reply(struct machine *machine, struct slice stored)
     finish(machine, error, NULL);
 }
 
-/* A read of the request key waits for its intent. So without a reply, an earlier commit is known to have failed. */
+/* A read of the request key waits for its intent. So without a reply, an earlier commit with locks has failed. */
+static void note_no_reply(struct machine *machine)
+{
+    if (machine->may_have_effect && !machine->transact->may_write_late) {
+        machine->may_have_effect = false;
+        machine_detail(machine, AREG_ESTALE, "the commit was interrupted, and has no effect; begin a new transaction");
+    }
+}
+
 static void after_look(struct machine *machine, const struct machine_outcome *outcome)
 {
-    if (outcome->error == AREG_ENOTFOUND && machine->may_have_effect)
-        machine_detail(machine, AREG_ESTALE, "the commit was interrupted, and has no effect; begin a new transaction");
-    machine->may_have_effect &= outcome->error != AREG_ENOTFOUND;
-    if (outcome->error == AREG_ENOTFOUND)
+    if (outcome->error == AREG_ENOTFOUND) {
+        note_no_reply(machine);
         finish(machine, AREG_ESTALE, NULL);
-    else if (outcome->error)
+    } else if (outcome->error) {
         finish(machine, outcome->error, outcome->detail);
-    else
+    } else {
         repeat_reply(machine, outcome->value);
+    }
 }
 
 static struct txn_value stored_reply(const struct machine *machine)
@@ -397,7 +406,7 @@ static void after_function(struct machine *machine, const struct machine_outcome
     else if (outcome->change == AREG_WRITE)
         commit_begin(machine, error);
     else
-        finish(machine, AREG_OK, "");
+        finish(machine, machine->may_have_effect ? AREG_EMAYBE : AREG_OK, "an earlier try may still store its reply");
 }
 
 static void after_request(struct machine *machine, enum areg_error error, const char *detail)
@@ -411,7 +420,7 @@ static void after_request(struct machine *machine, enum areg_error error, const 
     } else if (request && request->old.exists) {
         repeat_reply(machine, request->old.bytes);
     } else {
-        machine->may_have_effect = false; /* as in after_look() */
+        note_no_reply(machine);
         machine->result.count = 0;
         machine->result.attempt++;
         txn->deadline_ns = machine->deadline_ns;
