@@ -357,7 +357,7 @@ void access_watch_read(struct sim *sim, const struct client_done *done)
     /* The outcome does not name its register, but no tag is used in two. Registers of logs are not found. */
     while (op.key_index < sim->key_count && !names_find(&sim->names, op.key_index, op.tag))
         op.key_index++;
-    if (op.key_index == sim->key_count)
+    if (op.key_index == sim->key_count || sim->keys[op.key_index].has_intents)
         return;
     decisions_ended(sim, &op);
     watch_end(sim, &op);

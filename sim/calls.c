@@ -20,10 +20,10 @@ enum { SUBJECT_COUNT = sizeof subjects / sizeof subjects[0] };
 
 struct sim_calls {
     unsigned used_count; /* the subjects of this run */
-    const struct call_subject *used[SUBJECT_COUNT];
-    void *states[SUBJECT_COUNT];
-    unsigned read_count; /* of these, by calls_read_next() */
-    struct sim_call of[SIM_CLIENT_MAX];
+    const struct call_subject *used[SUBJECT_COUNT + 1];
+    void *states[SUBJECT_COUNT + 1];
+    unsigned read_count;                    /* of these, by calls_read_next() */
+    struct sim_call of[2 * SIM_CLIENT_MAX]; /* by client; then their inner calls */
 };
 
 void *calls_allocate(size_t bytes)
@@ -45,6 +45,12 @@ struct sim_calls *calls_create(struct sim *sim)
     struct sim_calls *calls = calls_allocate(sizeof *calls);
     const unsigned count = SUBJECT_COUNT - !sim->options.has_ttls; /* The last one needs them. */
     const uint64_t chosen = draw_between(sim, 1, (1u << count) - 1);
+    if (sim->options.transactions == SIM_CALLS_ON) {
+        calls->used[calls->used_count] = &subject_transactions;
+        calls->states[calls->used_count++] = subject_transactions.create(sim);
+        if (sim->options.calls != SIM_CALLS_ON)
+            return calls;
+    }
     if (sim->options.seed % 5 == 0) { /* A backlog needs all calls of a run to grow and to drain. */
         calls->used[calls->used_count] = &subject_long_queue;
         calls->states[calls->used_count++] = subject_long_queue.create(sim);
@@ -61,7 +67,7 @@ struct sim_calls *calls_create(struct sim *sim)
 
 void calls_free(struct sim_calls *calls)
 {
-    for (unsigned i = 0; calls && i < SIM_CLIENT_MAX; i++)
+    for (unsigned i = 0; calls && i < 2 * SIM_CLIENT_MAX; i++)
         if (calls->of[i].subject)
             machine_fini(&calls->of[i].machine);
     for (unsigned i = 0; calls && i < calls->used_count; i++)
@@ -72,8 +78,10 @@ void calls_free(struct sim_calls *calls)
 /* NULL: the process runs no call. */
 static struct sim_call *call_of(const struct sim *sim, uint32_t client_index)
 {
-    const bool may_call = sim->calls && process_role(sim, client_index) == ROLE_CLIENT;
-    return may_call && sim->calls->of[client_index].subject ? &sim->calls->of[client_index] : NULL;
+    if (!sim->calls || process_role(sim, client_index) != ROLE_CLIENT || !sim->calls->of[client_index].subject)
+        return NULL;
+    struct sim_call *inner = &sim->calls->of[SIM_CLIENT_MAX + client_index];
+    return inner->subject ? inner : &sim->calls->of[client_index];
 }
 
 /* ---------------------------------------------------------------- time */
@@ -149,13 +157,12 @@ static void end_call(struct sim *sim, struct sim_call *call)
 
 void calls_client_died(struct sim *sim, uint32_t client_index)
 {
-    struct sim_call *call = call_of(sim, client_index);
-    if (!call)
-        return;
-    call->is_lost = true;
-    call->machine.result.state = AREG_CALL_ENDED;
-    call->machine.result.error = AREG_EMAYBE;
-    end_call(sim, call);
+    for (struct sim_call *call; (call = call_of(sim, client_index));) {
+        call->is_lost = true;
+        call->machine.result.state = AREG_CALL_ENDED;
+        call->machine.result.error = AREG_EMAYBE;
+        end_call(sim, call);
+    }
 }
 
 /* ---------------------------------------------------------------- steps */
@@ -170,24 +177,42 @@ static void cancel(struct sim *sim, struct sim_call *call)
         cancel_operations(sim, call);
 }
 
-static void submit(struct sim *sim, struct sim_call *call)
+static void submit(struct sim *sim, struct sim_call *call, struct client_op op, unsigned slot)
 {
-    struct client_op op = call->machine.step.op;
     op.context = sim->calls;
+    op.value = op.value.owner || op.value.bytes == 0 ? slice_ref(op.value) : slice_copy(op.value);
     if (op.kind == CLIENT_LIST)
         op.key_count_max = (uint32_t)draw_scale(sim, 1, PAGE_KEY_COUNT_MAX);
     CHECK(client_submit(sim->clients[call->client_index].engine, process_now(sim, call->client_index), &op,
-                        &call->engine_ids[call->machine.step.slot]) == AREG_OK);
+                        &call->engine_ids[slot]) == AREG_OK);
+    transactions_submitted(sim, call, &op, call->engine_ids[slot]);
+    slice_unref(&op.value);
+}
+
+static void take_op(struct sim *sim, struct sim_call *call)
+{
+    const struct machine_step *step = &call->machine.step;
+    const uint64_t delay_ns = transactions_strike(sim, call);
+    if (delay_ns > 0) {
+        call->late.op = step->op;
+        call->late.slot = step->slot;
+        call->late.until_ns = process_now(sim, call->client_index) + delay_ns;
+    } else {
+        submit(sim, call, step->op, step->slot);
+    }
     machine_submitted(&call->machine);
 }
 
 static void take_pause(struct sim *sim, struct sim_call *call)
 {
     call->subject->check(sim, call);
+    if (call_of(sim, call->client_index) != call)
+        return;
     if (sim->is_broken || (!call->is_final && random_below(&sim->random, 6) == 0))
         cancel(sim, call);
     else
-        machine_continue(&call->machine, calls_now(sim, call->client_index), AREG_WRITE, call->answer);
+        machine_continue(&call->machine, calls_now(sim, call->client_index), call->leaves ? AREG_LEAVE : AREG_WRITE,
+                         call->answer);
     slice_unref(&call->answer);
 }
 
@@ -202,10 +227,15 @@ static bool take_step(struct sim *sim, struct sim_call *call)
         cancel(sim, call);
     } else if (kind == MACHINE_DONE) {
         end_call(sim, call);
+        if (call->is_inner)
+            return true;
         workload_think(sim, call->client_index);
         return false;
     } else if (kind == MACHINE_SUBMIT) {
-        submit(sim, call);
+        take_op(sim, call);
+    } else if (call->late.until_ns && time.now_ns >= call->late.until_ns) {
+        call->late.until_ns = 0;
+        submit(sim, call, call->late.op, call->late.slot);
     } else if (kind == MACHINE_CONSULT) {
         machine_consult(machine, time, sim->clients[call->client_index].engine);
     } else if (kind == MACHINE_PAUSE) {
@@ -222,8 +252,7 @@ static bool take_step(struct sim *sim, struct sim_call *call)
 
 void calls_step(struct sim *sim, uint32_t client_index)
 {
-    struct sim_call *call = call_of(sim, client_index);
-    while (call && take_step(sim, call))
+    for (struct sim_call *call; (call = call_of(sim, client_index)) && take_step(sim, call);)
         continue;
 }
 
@@ -233,7 +262,8 @@ uint64_t calls_wake_ns(const struct sim *sim, uint32_t client_index)
     if (!call)
         return UINT64_MAX;
     const struct machine_step *step = &call->machine.step;
-    return u64_min(call->cancel_ns, step->kind == MACHINE_AWAIT ? UINT64_MAX : step->until_ns);
+    const uint64_t wake_ns = u64_min(call->cancel_ns, call->late.until_ns ? call->late.until_ns : UINT64_MAX);
+    return u64_min(wake_ns, step->kind == MACHINE_AWAIT ? UINT64_MAX : step->until_ns);
 }
 
 void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done)
@@ -241,6 +271,8 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     struct sim_call *call = call_of(sim, client_index);
     struct slice value = {0};
     unsigned slot = 0;
+    if (sim->txns && op_is_write(done->kind))
+        decisions_step_done(sim, client_index, done);
     while (call && slot < MACHINE_SLOT_COUNT && call->engine_ids[slot] != done->id)
         slot++;
     if (!call || slot == MACHINE_SLOT_COUNT || call->machine.step.kind == MACHINE_DONE)
@@ -272,6 +304,38 @@ static void draw_limits(struct sim *sim, struct sim_call *call, struct areg_call
         call->cancel_ns = call->begin.now_ns + u64_min(workload_draw_timeout(sim), 8 * SECOND);
 }
 
+static void start(struct sim *sim, struct sim_call *call, struct areg_call_request *request,
+                  const struct machine_options *options)
+{
+    request->key_bytes = strlen(request->key);
+    if (!call->is_final)
+        draw_limits(sim, call, request);
+    CHECK(machine_init(&call->machine, request, options, call->begin) == AREG_OK);
+    sim->clients[call->client_index].outstanding_count++;
+    sim->open_op_count++;
+    trace(sim, TRACE_CALL_BEGIN, call->client_index, call->machine.request.kind, request->token + request->position, 0);
+}
+
+void calls_begin_inner(struct sim *sim, const struct sim_call *outer, struct areg_call_request *request)
+{
+    struct sim_call *call = &sim->calls->of[SIM_CLIENT_MAX + outer->client_index];
+    *call = (struct sim_call){.subject = outer->subject,
+                              .state = outer->state,
+                              .client_index = outer->client_index,
+                              .begin_ns = sim->now_ns,
+                              .begin = calls_now(sim, outer->client_index),
+                              .cancel_ns = UINT64_MAX,
+                              .is_final = outer->is_final,
+                              .is_inner = true};
+    const struct machine_options options = {.timeout_ms = outer->machine.request.timeout_ms,
+                                            .random_seed = random_next(&sim->random)};
+    start(sim, call, request, &options);
+    if (call->machine.deadline_ns != outer->machine.deadline_ns)
+        return;
+    call->begin = outer->begin; /* It has inherited the deadline. */
+    call->machine.request.timeout_ms = options.timeout_ms;
+}
+
 static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_index, bool is_final)
 {
     struct sim_calls *calls = sim->calls;
@@ -289,15 +353,9 @@ static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_ind
     const bool reads_only = is_final || sim->clients[client_index].access.grant.role == ROLE_READ;
     if (!calls->used[used_index]->draw(sim, call, reads_only, &request, &options))
         return false;
-    request.key_bytes = strlen(request.key);
-    if (!is_final)
-        draw_limits(sim, call, &request);
     call->subject = calls->used[used_index];
-    CHECK(machine_init(&call->machine, &request, &options, call->begin) == AREG_OK);
-    sim->clients[client_index].outstanding_count++;
-    sim->open_op_count++;
+    start(sim, call, &request, &options);
     sim->report->op_count++;
-    trace(sim, TRACE_CALL_BEGIN, client_index, call->machine.request.kind, request.token + request.position, 0);
     process_drain(sim, client_index);
     return true;
 }
@@ -310,12 +368,22 @@ static bool are_decided(struct sim *sim)
     return is_decided;
 }
 
+/* Transactions are the first subject. They need only their own pool, and only their own prefix. */
 bool calls_try_next(struct sim *sim, uint32_t client_index)
 {
-    if (!are_decided(sim) || sim->clients[client_index].access.grant.prefix_count > 0 || call_of(sim, client_index) ||
-        random_below(&sim->random, 4) == 0)
+    const bool may_use_all = are_decided(sim) && sim->clients[client_index].access.grant.prefix_count == 0;
+    if ((!may_use_all && !sim->txns) || call_of(sim, client_index) || random_below(&sim->random, 4) == 0)
         return false;
-    return begin_call(sim, client_index, (unsigned)random_below(&sim->random, sim->calls->used_count), false);
+    return begin_call(sim, client_index, may_use_all ? (unsigned)random_below(&sim->random, sim->calls->used_count) : 0,
+                      false);
+}
+
+void calls_begin_final(struct sim *sim, uint32_t client_index, const struct call_subject *subject)
+{
+    CHECK(!call_of(sim, client_index));
+    for (unsigned i = 0; i < sim->calls->used_count; i++)
+        if (sim->calls->used[i] == subject)
+            begin_call(sim, client_index, i, true);
 }
 
 bool calls_read_next(struct sim *sim)

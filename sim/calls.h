@@ -1,7 +1,7 @@
 /*
  * Runs the calls of client/call/ as libareg does, one at a time for each client, with random limits and cancellations.
  * A *subject* chooses the calls on some registers and checks their results: see leases.c, elections.c,
- * updates.c and logs.c.
+ * updates.c, logs.c and transactions.c.
  */
 #ifndef SIM_CALLS_H
 #define SIM_CALLS_H
@@ -19,8 +19,15 @@ struct sim_call {
     struct machine_time begin;               /* by its client's clock, like `cancel_ns` */
     uint64_t cancel_ns;                      /* UINT64_MAX: never, or already */
     uint64_t engine_ids[MACHINE_SLOT_COUNT]; /* of its operations; 0: the slot is free */
+    struct {
+        struct client_op op;
+        unsigned slot;
+        uint64_t until_ns; /* 0: there is none */
+    } late;                /* an operation of a transaction that the engine gets only later */
     bool is_canceled;
-    bool is_final;       /* it reads everything at the end of the run */
+    bool is_final;       /* it has no random limits or cancellations, like the reads at the end of the run */
+    bool is_inner;       /* it runs while another call of its client is paused */
+    bool leaves;         /* a paused transaction does not commit */
     bool is_lost;        /* its client died; the result is AREG_EMAYBE */
     struct slice answer; /* counted; what a paused update writes */
 };
@@ -47,6 +54,8 @@ void calls_free(struct sim_calls *calls);
 bool calls_try_next(struct sim *sim, uint32_t client_index);
 /** Let the first client read all of one more subject. False: none is left. No other call may be running. */
 bool calls_read_next(struct sim *sim);
+/** Begin the subject's next call, with `is_final`. The client must have no other one. */
+void calls_begin_final(struct sim *sim, uint32_t client_index, const struct call_subject *subject);
 /** Take the outcome of an operation whose context is `sim->calls`. */
 void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done);
 /** Run the client's call, if it has one, until it has to wait. */
@@ -56,6 +65,8 @@ void calls_client_died(struct sim *sim, uint32_t client_index);
 
 /* ---------------------------------------------------------------- for subjects */
 
+/** Begin a call inside a paused one, which is checked again when this one has ended. */
+void calls_begin_inner(struct sim *sim, const struct sim_call *outer, struct areg_call_request *request);
 /** Zeroed memory. */
 void *calls_allocate(size_t bytes);
 /** Let hosts and links cope with values of this size. */

@@ -1,5 +1,6 @@
 #include "sim/decisions.h"
 
+#include "codec/checksum.h"
 #include "sim/floors.h"
 #include "sim/inside.h"
 
@@ -32,11 +33,63 @@ static bool is_same_handle(const struct sim_op *a, const struct sim_op *b)
     return a->client_index == b->client_index && a->client_life == b->client_life;
 }
 
+/* ---------------------------------------------------------------- writes to the keys of transactions */
+
+static struct sim_op *add_step(struct sim *sim, uint32_t client_index, uint32_t key_index, uint64_t engine_id)
+{
+    CHECK(array_grow((void **)&sim->ops, sim->op_count, &sim->op_room, sizeof *sim->ops));
+    sim->ops[sim->op_count] = (struct sim_op){.client_index = client_index,
+                                              .client_life = sim->clients[client_index].life,
+                                              .key_index = key_index,
+                                              .engine_id = engine_id,
+                                              .is_step = true,
+                                              .is_lost = true};
+    return &sim->ops[sim->op_count++];
+}
+
+/* A base that is a visible tag names no version, so the lineage tells what such a write was built on. */
+void decisions_submitted(struct sim *sim, uint32_t client_index, uint32_t key_index, const struct client_op *write,
+                         uint64_t engine_id)
+{
+    struct sim_op *op = add_step(sim, client_index, key_index, engine_id);
+    op->kind = write->kind;
+    op->value_digest = checksum_value(write->value);
+    op->has_base = write->is_on_version;
+    op->base = write->expected_tag;
+}
+
+void decisions_step_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
+{
+    for (uint32_t i = sim->op_count; i-- > 0;) {
+        struct sim_op *op = &sim->ops[i];
+        if (op->client_index != client_index || op->client_life != sim->clients[client_index].life ||
+            op->engine_id != done->id)
+            continue;
+        op->has_ended = true;
+        op->error = done->error;
+        op->tag = done->version;
+        decisions_ended(sim, op);
+        return;
+    }
+}
+
+/* The simulator does not see what tasks submit. */
+static void add_cleanup(struct sim *sim, uint32_t client_index, uint32_t key_index, uint64_t engine_id,
+                        const struct entry *entry)
+{
+    struct sim_op *op = add_step(sim, client_index, key_index, engine_id);
+    op->kind = entry->flags & ENTRY_TOMBSTONE ? CLIENT_DEL : CLIENT_PUT;
+    op->value_digest = entry->value_digest;
+    sim->report->decided.txn_cleanups++;
+}
+
 /* ---------------------------------------------------------------- puts that clients send */
 
 /* The last version of a lineage before the value's own, or else the root. */
 static struct tag listed_before(struct slice lineage)
 {
+    if (lineage_has_attributes(lineage))
+        lineage.bytes = (size_t)lineage.at[lineage.bytes - 1] * LINEAGE_TAG_BYTES;
     if (lineage.bytes <= 3 * LINEAGE_TAG_BYTES)
         return lineage_root(lineage);
     return lineage_version(slice_borrow(lineage.at, lineage.bytes - LINEAGE_TAG_BYTES), TAG_ZERO);
@@ -55,6 +108,8 @@ static void add_version(struct sim *sim, uint32_t client_index, uint32_t key_ind
                         struct tag_facts *facts)
 {
     const struct entry *entry = entry_of(request);
+    if (sim->keys[key_index].has_intents && process_role(sim, client_index) == ROLE_AGENT)
+        add_cleanup(sim, client_index, key_index, request->op, entry);
     for (uint32_t i = sim->op_count; i-- > 0;) {
         struct sim_op *op = &sim->ops[i];
         if (op->client_index != client_index || op->engine_id != request->op)
@@ -257,7 +312,10 @@ static void take_effect(struct sim *sim, uint32_t key_index, struct tag_facts *f
         accuse(sim, "D2", key_index, facts->version, "belongs to a write that has already taken effect");
     facts->has_effect = true;
     op->sent.effective = facts->version;
-    check_turn(sim, key_index, place, op);
+    if (op->is_step) /* Such writes may pass each other, and their outcomes do not go through watch_end(). */
+        sim->keys[key_index].completed = tag_max(sim->keys[key_index].completed, facts->version);
+    else
+        check_turn(sim, key_index, place, op);
     check_effect(sim, op);
 }
 

@@ -9,6 +9,8 @@
 #include "core/message.h"
 #include "core/quorum.h"
 
+struct client_done;
+struct client_op;
 struct host_job_item;
 struct sim;
 struct sim_op;
@@ -61,6 +63,11 @@ struct tag decisions_promise(const struct stored_register *found);
 /** The version that a quorum of the configuration has stored last; zero: none. */
 struct tag decisions_chosen(const struct sim *sim, uint32_t number, uint32_t key_index);
 
+/** Record a write that a call has submitted, as the last of `sim->ops`. */
+void decisions_submitted(struct sim *sim, uint32_t client_index, uint32_t key_index, const struct client_op *write,
+                         uint64_t engine_id);
+/** Check the outcome of a call's write, if it was recorded. */
+void decisions_step_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
 /** Record a request that a process sends. */
 void decisions_sent(struct sim *sim, uint32_t client_index, const struct request *request);
 /** The state that a request meets in the host's open transaction. */

@@ -28,10 +28,10 @@ struct sim_expiry {
     uint64_t next_ns[SIM_CLIENT_MAX]; /* by the client's clock */
 };
 
-struct sim_expiry *expiry_create(void)
+struct sim_expiry *expiry_create(const struct sim *sim)
 {
     struct sim_expiry *expiry = calls_allocate(sizeof *expiry);
-    expiry->op_count_max = RANDOM_OP_COUNT_MAX;
+    expiry->op_count_max = sim->txns ? RANDOM_OP_COUNT_MAX / 10 : RANDOM_OP_COUNT_MAX;
     return expiry;
 }
 

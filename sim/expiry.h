@@ -34,7 +34,7 @@ struct expiry_op {
 };
 
 /** Free it with free(). */
-struct sim_expiry *expiry_create(void);
+struct sim_expiry *expiry_create(const struct sim *sim);
 /** The client must have no other such operation. The result stays valid. NULL: there is no room, or nothing to renew.
  */
 const struct expiry_op *expiry_begin(struct sim *sim, uint32_t client_index, struct expiry_request request);

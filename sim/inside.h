@@ -2,8 +2,7 @@
  * The simulator's internals, private to sim/ and its tests.
  *
  *   run.c           the phases of a run, and the final checks
- *   world.c         creation, virtual time, the event loop
- *   events.c        the heap of events
+ *   world.c         creation, virtual time, the event loop (events.c has its heap)
  *   network.c       packets in flight and network faults
  *   connection.c    the links at both ends of each connection
  *   host.c          a host: its disk, its writer, its process
@@ -21,12 +20,12 @@
  *   disaster.c      faults beyond the fault model
  *   admin.c         the admin who recovers from them
  *   losses.c        what such faults may cost
- *   study.c         a measured run (study_words.c parses its changes)
- *   ablation.c      optimisations that a study can switch off
+ *   study.c         a measured run (study_words.c parses its changes, and ablation.c switches optimisations off)
  *   invariants.c    invariants of registers and operations
  *   decisions.c     invariants of decided registers
  *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them
  *   expiry.c        keys with a TTL
+ *   transactions.c  transactions, and single operations on their keys
  *   watching.c      clients that watch, and W1 to W3
  *   configs.c       the tables of shards and configurations
  *   sequence.c      the configurations found on the disks, and their invariants
@@ -69,6 +68,7 @@
 #include "sim/sequence.h"
 #include "sim/sim.h"
 #include "sim/trace.h"
+#include "sim/transactions.h"
 #include "sim/watching.h"
 
 #define US UINT64_C(1000)
@@ -84,19 +84,20 @@ struct sim;
 /* ---------------------------------------------------------------- events */
 
 enum event_kind {
-    EVENT_PACKET,      /* `packet` arrives */
-    EVENT_HOST_WAKE,   /* a: host */
-    EVENT_CLIENT_WAKE, /* a: client, b: its life, c: the number of its timer, or 0 */
-    EVENT_COMMIT,      /* a: host, b: its life; the commit finishes */
-    EVENT_SUBMIT,      /* a: client, b: its life; the client may start an operation */
-    EVENT_CANCEL,      /* a: client, b: its life, c: the operation to cancel if it is still running */
-    EVENT_CONNECTION,  /* a: client, b: host, c: 1 up, 0 down; the transport detects the change */
-    EVENT_FAULT,       /* a: class of the fault to inject */
-    EVENT_REPAIR,      /* a: class of the fault to end, b: target, c: depends on the class */
-    EVENT_FENCE_WAKE,  /* a: host, b: the number of its timer */
-    EVENT_ADMIN,       /* an admin sends a change of the allow-list */
-    EVENT_SWITCH_OFF,  /* a: a host that has left the map */
-    EVENT_STUDY,       /* a: enum study_step, b: its argument */
+    EVENT_PACKET,       /* `packet` arrives */
+    EVENT_HOST_WAKE,    /* a: host */
+    EVENT_CLIENT_WAKE,  /* a: client, b: its life, c: the number of its timer, or 0 */
+    EVENT_COMMIT,       /* a: host, b: its life; the commit finishes */
+    EVENT_SUBMIT,       /* a: client, b: its life; the client may start an operation */
+    EVENT_CANCEL,       /* a: client, b: its life, c: the operation to cancel if it is still running */
+    EVENT_CONNECTION,   /* a: client, b: host, c: 1 up, 0 down; the transport detects the change */
+    EVENT_FAULT,        /* a: class of the fault to inject */
+    EVENT_REPAIR,       /* a: class of the fault to end, b: target, c: depends on the class */
+    EVENT_FENCE_WAKE,   /* a: host, b: the number of its timer */
+    EVENT_ADMIN,        /* an admin sends a change of the allow-list */
+    EVENT_SWITCH_OFF,   /* a: a host that has left the map */
+    EVENT_STUDY,        /* a: enum study_step, b: its argument */
+    EVENT_CLIENT_CRASH, /* a: client, b: its life */
 };
 
 struct event {
@@ -559,6 +560,7 @@ struct sim_op {
     bool is_lost;    /* its client died */
     bool is_limited; /* it has a deadline, or was canceled */
     bool is_canceled;
+    bool is_step;         /* a write of a call or a task, which only decisions.c follows; it counts as lost */
     bool is_refused;      /* a connection of its client was refused while it ran */
     bool is_decided;      /* it ended in a decided configuration */
     uint64_t deadline_ns; /* by its client's clock */
@@ -589,6 +591,7 @@ struct sim_key {
     uint64_t sized_count[8]; /* values generated for each size below 8 bytes, where distinct values can run out */
     uint64_t written_ns;     /* when the first put had completed; UINT64_MAX: none has */
     bool was_deleted;        /* a delete was started, whatever its outcome */
+    bool has_intents;        /* only transactions.c uses it, and checks the visible tags that operations show */
     struct version_chain chain;
 };
 
@@ -733,7 +736,7 @@ struct sim {
     struct sim_editor editors[SIM_RECONFIGURER_MAX];
     struct sim_link *links; /* by process, then host */
     struct sim_key keys[SIM_KEY_MAX];
-    uint32_t key_count; /* options.key_count in the genesis pools, and then those of later pools */
+    uint32_t key_count; /* options.key_count in the genesis pools, then those of transactions and later pools */
     struct sim_op *ops;
     uint32_t op_count;
     size_t op_room;
@@ -741,6 +744,7 @@ struct sim {
     struct names names;
     struct sim_calls *calls;                     /* NULL: this run has none */
     struct sim_expiry *expiry;                   /* the same */
+    struct sim_txns *txns;                       /* owned by `calls`; may be NULL */
     struct sim_logs *logs;                       /* owned by `calls`; may be NULL */
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;

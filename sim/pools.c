@@ -213,7 +213,7 @@ void pools_use_all(struct sim *sim)
         if (bound_record(sim, i))
             sim_do(sim, i, CLIENT_PUT, bound_record(sim, i)->key_first);
         for (uint32_t j = sim->options.key_count; j < sim->key_count && !sim->is_broken; j++)
-            if (!sim->keys[j].sequence->is_dropped && access_allows(sim, i, CLIENT_GET, j))
+            if (!sim->keys[j].has_intents && !sim->keys[j].sequence->is_dropped && access_allows(sim, i, CLIENT_GET, j))
                 use_register(sim, i, j);
         pools_turn_to(sim, i, 0);
     }

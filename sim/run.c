@@ -289,6 +289,7 @@ static void run_without_faults(struct sim *sim)
     if (sim_has_map(sim) && !sim->is_broken)
         editors_settle(sim);
     sim_await_ends(sim, "started during the faults");
+    transactions_await(sim);
     if (sim->options.reconfigurer_count == 0)
         watching_await(sim, 0);
     expiry_await(sim);
@@ -324,6 +325,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     /* After a failed invariant, the timeline shows whether clients saw the effect. */
     if (!sim->is_broken || sim->options.timeline)
         sim_check_history(sim);
+    transactions_check_history(sim);
     if (sim->options.history)
         sim_print_history(sim);
     report->decided.timed_runs = report->decided.timed.ok > 0;

@@ -113,7 +113,8 @@ struct sim_options {
     enum sim_repairs repairs;
     enum sim_restores restores;
     enum sim_call_use calls;
-    enum sim_call_use watchers; /* some clients watch keys (sim/watching.h), in any pool */
+    enum sim_call_use watchers;     /* some clients watch keys (sim/watching.h), in any pool */
+    enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/transactions.h); no disaster */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */
     enum sim_map_use map;
@@ -179,6 +180,11 @@ struct sim_decided {
     uint64_t timed_runs;
     uint64_t long_queue_runs;
     uint64_t compacted_runs; /* in which a host has compacted a shard by itself */
+    uint64_t txn_runs;
+    struct sim_outcomes txns;
+    uint64_t txn_tries;
+    uint64_t txn_repeats;  /* requests that got a stored reply */
+    uint64_t txn_cleanups; /* writes of hosts to keys of transactions */
     struct sim_outcomes appends;
     uint64_t records_appended;
     uint64_t records_read;

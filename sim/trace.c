@@ -51,7 +51,10 @@ const char *trace_call_name(uint64_t kind)
                                         "queue take",   "queue renew", "queue keep",  "queue finish", "queue release",
                                         "queue count",  "queue list",  "queue retry", "queue drop",   "log append",
                                         "log next",     "log prev",    "log tail",    "log trim"};
-    return names[kind - AREG_CALL_GET];
+    static const char *const txn_names[] = {"transact", "txn get", "txn expect", "txn commit"};
+    if (call_is_txn((enum areg_call_kind)kind))
+        return txn_names[kind - AREG_CALL_TRANSACT];
+    return kind <= AREG_CALL_LOG_TRIM ? names[kind - AREG_CALL_GET] : "call";
 }
 
 static void print_call(FILE *log, enum trace_kind kind, uint64_t client, uint64_t call, uint64_t number, uint64_t error)

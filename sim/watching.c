@@ -165,6 +165,8 @@ static void check_event(struct sim *sim, uint32_t client_index, const struct are
             broken(sim, "W3", "a watch cannot read a key: %s", event->detail);
         watching_stop(sim, client_index);
     } else if (key_index != UINT32_MAX) {
+        if (sim->keys[key_index].has_intents && event->kind == AREG_EVENT_PUT)
+            transactions_watch_value(sim, key_index, slice_borrow(event->data, event->data_bytes), event->tag);
         check_change(sim, &watcher->keys[key_index], sim->keys[key_index].text, event);
     }
 }
@@ -206,7 +208,8 @@ void watching_done(struct sim *sim, uint32_t client_index, struct client_done *d
                                   .value_bytes = done->value_bytes};
         decisions_ended(sim, &op);
         losses_watch_read(sim, &op);
-        watch_end(sim, &op);
+        if (!sim->keys[op.key_index].has_intents)
+            watch_end(sim, &op);
         watcher->keys[op.key_index].read = op.tag;
         watcher->keys[op.key_index].digest = op.value_digest;
     }
@@ -318,7 +321,8 @@ static uint32_t find_behind(const struct sim *sim, const struct sim_op *read)
 static void await_key(struct sim *sim, uint32_t reader_index, uint32_t key_index)
 {
     for (unsigned round = 0; !sim->is_broken; round++) {
-        const struct sim_op read = *sim_do(sim, reader_index, CLIENT_GET, key_index);
+        const struct sim_op read = sim->keys[key_index].has_intents ? transactions_read(sim, reader_index, key_index)
+                                                                    : *sim_do(sim, reader_index, CLIENT_GET, key_index);
         const uint32_t behind = find_behind(sim, &read);
         sim->report->watches.compared += behind == PROCESS_NONE;
         if (behind == PROCESS_NONE)
@@ -336,6 +340,8 @@ static void await_key(struct sim *sim, uint32_t reader_index, uint32_t key_index
 
 void watching_await(struct sim *sim, uint32_t reader_index)
 {
-    for (uint32_t i = 0; i < sim->options.key_count && sim->clients[0].watcher; i++)
+    const uint32_t key_count =
+        sim->options.key_count + (transactions_are_possible(sim, reader_index) ? SIM_TXN_KEY_COUNT : 0);
+    for (uint32_t i = 0; i < key_count && sim->clients[0].watcher; i++)
         await_key(sim, reader_index, i);
 }

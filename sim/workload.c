@@ -390,6 +390,7 @@ struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted)
         out.has_version = false;
     add_decided(op, &out);
     /* The history omits listings, stats and reads that never ended, because they have no value to check. */
-    *is_wanted = op->kind != CLIENT_LIST && op->kind != CLIENT_STAT && !(op->kind == CLIENT_GET && is_lost);
+    *is_wanted =
+        !op->is_step && op->kind != CLIENT_LIST && op->kind != CLIENT_STAT && !(op->kind == CLIENT_GET && is_lost);
     return out;
 }

@@ -137,6 +137,10 @@ static void handle(struct sim *sim, const struct event *event)
     case EVENT_SWITCH_OFF:
         editors_switch_off(sim, event->a);
         break;
+    case EVENT_CLIENT_CRASH:
+        if (sim->clients[event->a].life == event->b && !sim->nemesis.is_over)
+            process_crash(sim, event->a);
+        break;
     case EVENT_STUDY:
         sim->listener->on_event(event->a, event->b, sim->listener->arg);
         break;
@@ -291,9 +295,31 @@ static void draw_map(struct sim_options *options)
             (unsigned)u64_min(1 + random_below(&random, SIM_SPARE_MAX), SIM_HOST_MAX - options->host_count);
 }
 
+/* Transactions need all shards to be transactional, which switches would reach late or never. */
+static void draw_transactions(struct sim_options *options)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x74786e73)};
+    const bool is_possible = options->has_ttls && !options->has_disaster && !options->has_map_disaster;
+    if (!is_possible || options->transactions == SIM_CALLS_ANY)
+        options->transactions = is_possible && random_below(&random, 3) == 0 ? SIM_CALLS_ON : SIM_CALLS_OFF;
+    if (options->transactions == SIM_CALLS_OFF)
+        return;
+    if (options->pool == SIM_POOL_NOT_PLAIN && (options->code.n == 0 || code_can_decide(options->code)))
+        options->pool = SIM_POOL_DECIDED;
+    if (options->shard_count == 0)
+        options->shard_count = 1 + (unsigned)random_below(&random, 4);
+    if (options->client_count == 0)
+        options->client_count = 2 + (unsigned)random_below(&random, 5);
+    if (options->depth == 0) /* A client has one call at a time, so its other operations go to other keys. */
+        options->depth = 1 + (random_below(&random, 8) == 0);
+    if (options->op_count == 0)
+        options->op_count = 100 + (unsigned)random_below(&random, 300);
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
+    draw_transactions(options);
     options->pool = draw_pool(options);
     options->roles = draw_roles(options);
     draw_map(options);
@@ -447,16 +473,18 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
     }
     found_cluster(sim);
     name_keys(sim);
+    transactions_name_keys(sim);
     sequence_init(sim);
     nemesis_init(sim);
     access_init(sim);
     if (!options->has_disaster)
         allow_lists_init(sim);
-    if (options->calls != SIM_CALLS_OFF && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
-        (random_below(&sim->random, 3) == 0 || options->calls == SIM_CALLS_ON))
+    if (sim->options.transactions == SIM_CALLS_ON ||
+        (options->calls != SIM_CALLS_OFF && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
+         (random_below(&sim->random, 3) == 0 || options->calls == SIM_CALLS_ON)))
         sim->calls = calls_create(sim);
     if (options->has_ttls)
-        sim->expiry = expiry_create();
+        sim->expiry = expiry_create(sim);
     watching_init(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
         host_start(sim, i);
@@ -481,6 +509,7 @@ void sim_destroy(struct sim *sim)
         client_destroy(sim->clients[i].engine);
     }
     reconfigurer_fini(sim);
+    transactions_fini(sim);
     calls_free(sim->calls);
     free(sim->expiry);
     for (uint32_t i = 0; i < sim->host_count; i++) {

@@ -44,6 +44,7 @@ struct sim_flags {
     uint64_t jobs; /* 0: as many as there are cores */
     bool is_decided;
     bool is_transactional;
+    bool has_transactions;
     bool has_calls;
     bool has_watchers;
     bool has_roles;
@@ -138,7 +139,9 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     }
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
     options->is_transactional = options->has_ttls = flags->is_transactional;
-    const bool is_narrowed = flags->is_decided || flags->code || flags->plant || flags->has_disaster;
+    options->transactions = flags->has_transactions ? SIM_CALLS_ON : flags->plant ? SIM_CALLS_OFF : SIM_CALLS_ANY;
+    const bool is_narrowed =
+        (flags->is_decided && !flags->has_transactions) || flags->code || flags->plant || flags->has_disaster;
     options->roles = flags->has_roles ? SIM_ROLES_ON : is_narrowed ? SIM_ROLES_OFF : SIM_ROLES_ANY;
     options->restores = flags->has_restores ? SIM_RESTORES_ON : is_narrowed ? SIM_RESTORES_OFF : SIM_RESTORES_ANY;
     options->repairs = flags->has_repairs                        ? SIM_REPAIRS_ON
@@ -177,13 +180,13 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
     if (flags->delta != UINT64_MAX)
         fprintf(to, " --delta %" PRIu64, flags->delta);
     if (flags->is_transactional)
-        fputs(" --transactional", to);
+        fputs(flags->has_transactions ? " --transactions" : " --transactional", to);
     if (flags->has_watchers)
         fputs(" --watchers", to);
     fprintf(to, "%s%s%s%s%s%s\n",
-            flags->has_calls    ? " --calls"
-            : flags->is_decided ? " --decided"
-                                : "",
+            flags->has_calls                                ? " --calls"
+            : flags->is_decided && !flags->has_transactions ? " --decided"
+                                                            : "",
             flags->has_roles ? " --roles" : "", flags->has_repairs ? " --repairs" : "",
             flags->has_restores ? " --restores" : "", flags->has_disaster ? " --disaster" : "",
             flags->has_map ? " --map" : "");
@@ -325,8 +328,9 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         plant_info(plant)->needs_restores || flags->has_restores ? SIM_RESTORES_ON : SIM_RESTORES_OFF;
     if (plant_info(plant)->needs_calls)
         campaign.sim.calls = SIM_CALLS_ON;
-    if (plant_info(plant)->needs_ttls)
+    if (plant_info(plant)->needs_ttls || plant_info(plant)->needs_transactions)
         campaign.sim.is_transactional = campaign.sim.has_ttls = true;
+    campaign.sim.transactions = plant_info(plant)->needs_transactions ? SIM_CALLS_ON : SIM_CALLS_OFF;
     campaign.sim.has_disaster |= plant_info(plant)->needs_disaster;
     if (plant_info(plant)->needs_disaster && !flags->code) {
         /* Only some codes allow a rescue without force, and runs without other faults are short. */
@@ -450,15 +454,18 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->pool_count || flags->delta != UINT64_MAX || flags->client_count || flags->reconfigurer_count ||
            flags->depth || flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
-           flags->is_decided || flags->is_transactional || flags->has_restores || flags->has_roles ||
-           flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers;
+           flags->is_decided || flags->is_transactional || flags->has_transactions || flags->has_restores ||
+           flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers;
 }
 
 static int settle_and_run(struct sim_flags *flags)
 {
     struct sim_options options;
     enum plant plant;
+    flags->is_transactional |= flags->has_transactions;
     flags->is_decided |= flags->has_calls || flags->is_transactional;
+    if (flags->has_transactions && flags->has_disaster)
+        return program_fail_usage("give --transactions or --disaster, not both");
     if (flags->has_calls && flags->has_disaster)
         return program_fail_usage("give --calls or --disaster, not both");
     if (!parse_options(flags, &options) || !parse_plant(flags->plant, &plant))
@@ -473,8 +480,10 @@ static int settle_and_run(struct sim_flags *flags)
         options.calls = SIM_CALLS_ON;
     if (plant_info(plant)->needs_watchers)
         options.watchers = SIM_CALLS_ON;
-    if (plant_info(plant)->needs_ttls)
+    if (plant_info(plant)->needs_ttls || plant_info(plant)->needs_transactions)
         options.is_transactional = options.has_ttls = true;
+    if (plant_info(plant)->needs_transactions)
+        options.transactions = SIM_CALLS_ON;
     if (plant_info(plant)->needs_map)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
@@ -514,6 +523,8 @@ static enum exit_code run_sim(struct call *call)
          0},
         {"transactional", 0, FLAG_SWITCH, &flags.is_transactional, NULL,
          "like --decided, with transactional pools and keys that expire", 0, 0},
+        {"transactions", 0, FLAG_SWITCH, &flags.has_transactions, NULL,
+         "like --transactional, with transactions in every run", 0, 0},
         {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},

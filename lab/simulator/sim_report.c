@@ -87,6 +87,13 @@ static void print_decided(const struct sim_decided *counts, FILE *to)
         print_outcomes("calls", &counts->calls, to);
     if (counts->timed.ok > 0)
         print_outcomes("ttl", &counts->timed, to);
+    if (counts->txn_runs > 0) {
+        print_outcomes("txns", &counts->txns, to);
+        fprintf(to,
+                "          runs %" PRIu64 ", tries %" PRIu64 ", repeated requests %" PRIu64 ", writes by hosts %" PRIu64
+                "\n",
+                counts->txn_runs, counts->txn_tries, counts->txn_repeats, counts->txn_cleanups);
+    }
     if (counts->leases > 0)
         fprintf(to, "leases    obtained or renewed %" PRIu64 "\n", counts->leases);
     if (counts->records_appended == 0)
@@ -231,6 +238,10 @@ static void print_decided_json(const struct sim_decided *counts, FILE *to)
     print_outcomes_json("ttl", &counts->timed, to);
     fprintf(to, ",\"ttl_runs\":%" PRIu64 ",\"compacted_runs\":%" PRIu64 ",\"long_queue_runs\":%" PRIu64,
             counts->timed_runs, counts->compacted_runs, counts->long_queue_runs);
+    print_outcomes_json("txns", &counts->txns, to);
+    fprintf(to,
+            ",\"txn_runs\":%" PRIu64 ",\"txn_tries\":%" PRIu64 ",\"txn_repeats\":%" PRIu64 ",\"txn_cleanups\":%" PRIu64,
+            counts->txn_runs, counts->txn_tries, counts->txn_repeats, counts->txn_cleanups);
     print_outcomes_json("appends", &counts->appends, to);
     fprintf(to, ",\"records_appended\":%" PRIu64 ",\"records_read\":%" PRIu64 ",\"trims\":%" PRIu64 "}",
             counts->records_appended, counts->records_read, counts->trims);

@@ -33,6 +33,7 @@ struct calm_options {
     const char *code; /* "rs:5,3" */
     enum sim_pool pool;
     bool is_transactional;
+    bool has_transactions;
     uint64_t seed;
     bool has_delta; /* use `delta` instead of the default, 8 */
     unsigned delta;
