@@ -8,7 +8,6 @@
 #include <string.h>
 
 enum { VALUE_BYTES_MAX = 8192 };
-#define TTL_MS (UINT64_C(365) * 86400 * 1000) /* longer than any run */
 
 struct txn_try *txn_log_try(const struct txn_log *log, uint32_t try)
 {
@@ -81,7 +80,7 @@ struct slice txn_log_write(struct sim *sim, struct txn_log *log, uint32_t try, u
     write->op.has_value = true;
     write->op.value_hash = log->record_count;
     write->value_bytes = (uint32_t)draw_scale(sim, sizeof(uint32_t), bytes_max);
-    write->ttl_ms = random_below(&sim->random, 4) ? 0 : TTL_MS;
+    write->ttl_ms = random_below(&sim->random, 4) ? 0 : TXN_TTL_MS;
     return value_of(log, log->record_count);
 }
 
@@ -126,6 +125,8 @@ void txn_log_tag(struct sim *sim, struct txn_log *log, uint32_t write, struct ar
     record->op.has_version = true;
     record->op.version = shown;
     log->last_tags[record->key] = tag;
+    if (record->ttl_ms > 0)
+        log->last_timed[record->key] = write;
 }
 
 /* ---------------------------------------------------------------- what applications see */
@@ -175,6 +176,9 @@ void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned k
     if (write && kind == AREG_CALL_GET && (write->ttl_ms > 0) != (call->machine.result.ttl_ms > 0))
         broken(sim, "X2", "%s: the value of try %u has lost its TTL, or gained one", name_of(sim, log, key),
                write->try);
+    if (write && kind == AREG_CALL_GET && write->renewed_ns > 0 && write->renewed_ns < call->begin_ns &&
+        call->machine.result.ttl_ms <= TXN_TTL_MS)
+        broken(sim, "E2", "%s: the value of try %u has lost its renewal", name_of(sim, log, key), write->try);
     op.value_hash = write ? write->op.value_hash : 0;
     trace_note(sim, "try %u finds %s %s under " TAG_FORMAT, try, name_of(sim, log, key),
                entry->error ? "absent" : "present", TAG_ARGUMENTS(op.version));

@@ -8,6 +8,9 @@
 #define TXN_PREFIX "k0/" /* within the grant of a client that is limited to the first key */
 #define TXN_REQUEST_PREFIX TXN_PREFIX "r"
 
+/* Longer than any run. A renewal gives a value twice this time. */
+enum { TXN_TTL_MS = 2000000000 };
+
 enum { TXN_NONE = 0 }; /* Tries, records and requests count from 1. */
 
 /** A read or a write. A value begins with the number of its record. */
@@ -17,6 +20,7 @@ struct txn_record {
     unsigned key;
     uint32_t value_bytes;
     uint64_t ttl_ms;
+    uint64_t renewed_ns; /* when a renewal first succeeded; 0: none has */
     uint32_t step; /* of a write: the index in `sim->ops`, plus 1, of the operation whose version becomes its tag */
     bool is_stat;  /* only its tag tells which value it has found */
 };
@@ -42,6 +46,7 @@ struct txn_log {
     uint32_t try_count;
     size_t try_room;
     struct areg_tag last_tags[SIM_TXN_KEY_COUNT];
+    uint32_t last_timed[SIM_TXN_KEY_COUNT]; /* the write with a TTL whose tag was seen last */
 };
 
 /** These two are lent until the next try or record is added. */

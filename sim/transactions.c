@@ -10,7 +10,6 @@ enum {
     REQUEST_COUNT_MAX = 10000,
     REQUEST_DIGITS = 5,
     INTENT_WAIT_MS = 30000, /* X4 */
-    KEEP_MS = 2000000000,   /* longer than any run */
     STRIKE_PERMYRIAD_MIN = 100,
     STRIKE_PERMYRIAD_MAX = 1600,
 };
@@ -27,6 +26,7 @@ struct open_txn {
     struct areg_key keys[SIM_TXN_KEY_COUNT]; /* of the read that runs */
     struct areg_tag base;
     struct slice value; /* counted; of a single put */
+    uint32_t renewed;   /* the write whose value a renewal is for */
     char request_key[16];
     /* A listing has passed so many keys and requests. */
     unsigned listed_key_count;
@@ -206,13 +206,16 @@ static struct txn_plan draw_transaction(struct sim *sim, bool reads_only)
 
 static struct txn_plan draw_plan(struct sim *sim, bool reads_only)
 {
-    static const enum areg_call_kind kinds[] = {AREG_CALL_GET,  AREG_CALL_GET, AREG_CALL_STAT, AREG_CALL_STAT,
-                                                AREG_CALL_LIST, AREG_CALL_PUT, AREG_CALL_PUT,  AREG_CALL_DEL};
+    static const enum areg_call_kind kinds[] = {AREG_CALL_GET,  AREG_CALL_GET,  AREG_CALL_STAT,
+                                                AREG_CALL_STAT, AREG_CALL_LIST, AREG_CALL_PUT,
+                                                AREG_CALL_PUT,  AREG_CALL_DEL,  AREG_CALL_LEASE_RENEW};
     enum { READ_KIND_COUNT = 5, KIND_COUNT = sizeof kinds / sizeof kinds[0] };
     if (random_below(&sim->random, 5) < 3)
         return draw_transaction(sim, reads_only);
     struct txn_plan plan = {.kind = kinds[random_below(&sim->random, reads_only ? READ_KIND_COUNT : KIND_COUNT)]};
     plan.key = (unsigned)random_below(&sim->random, sim->txns->key_count);
+    if (plan.kind == AREG_CALL_LEASE_RENEW && sim->txns->log.last_timed[plan.key] == TXN_NONE)
+        plan.kind = AREG_CALL_PUT;
     plan.has_base = random_below(&sim->random, 2);
     return plan;
 }
@@ -223,7 +226,7 @@ static void ask_commit(struct open_txn *open, struct areg_call_request *request)
     if (open->plan.request != TXN_NONE) {
         snprintf(open->request_key, sizeof open->request_key, TXN_REQUEST_PREFIX "%0*u", REQUEST_DIGITS,
                  open->plan.request % (10 * REQUEST_COUNT_MAX));
-        request->ttl_ms = KEEP_MS;
+        request->ttl_ms = TXN_TTL_MS;
     }
     request->key = open->request_key;
 }
@@ -246,7 +249,19 @@ static void ask_single(struct sim *sim, const struct sim_call *call, struct open
     request->base = plan->has_base ? &open->base : NULL;
     request->data = open->value.at;
     request->data_bytes = open->value.bytes;
+    write->ttl_ms = plan->has_ttl ? TXN_TTL_MS : write->ttl_ms;
     request->ttl_ms = write->ttl_ms;
+}
+
+/* A renewal changes the version under one tag, so it is not in the history. */
+static void ask_renewal(struct sim *sim, struct open_txn *open, struct areg_call_request *request)
+{
+    open->renewed = sim->txns->log.last_timed[open->plan.key];
+    const struct tag tag = txn_log_record(&sim->txns->log, open->renewed)->op.version;
+    open->base = (struct areg_tag){tag.z, tag.w};
+    request->key = key_of(sim, open->plan.key)->text;
+    request->base = &open->base;
+    request->lease_ms = UINT32_C(2) * TXN_TTL_MS;
 }
 
 /* Begin the passed transaction or load it, for its next read or its commit. */
@@ -290,6 +305,8 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
         ask_commit(open, request);
     else if (request->kind == AREG_CALL_LIST)
         request->key = TXN_PREFIX;
+    else if (request->kind == AREG_CALL_LEASE_RENEW)
+        ask_renewal(sim, open, request);
     else
         ask_single(sim, call, open, request);
     return true;
@@ -327,6 +344,8 @@ void transactions_submitted(struct sim *sim, const struct sim_call *call, const 
     if (key == SIM_TXN_KEY_COUNT)
         return;
     decisions_submitted(sim, call->client_index, sim->txns->log.key_first + key, op, id);
+    if (op->is_renewal)
+        return;
     struct txn_record *write = txn_log_record(&sim->txns->log, txn_log_try(&sim->txns->log, open->try)->writes[key]);
     if (write->step == 0 || sim->ops[write->step - 1].error == AREG_ESTALE)
         write->step = sim->op_count;
@@ -394,6 +413,13 @@ static void take_single(struct sim *sim, const struct sim_call *call, const stru
         txn_log_read(sim, log, open->try, open->plan.key, call, &found);
 }
 
+static void take_renewal(struct sim *sim, const struct sim_call *call, const struct open_txn *open)
+{
+    struct txn_record *write = txn_log_record(&sim->txns->log, open->renewed);
+    if (!call->machine.result.error && write->renewed_ns == 0)
+        write->renewed_ns = sim->now_ns;
+}
+
 /* The listing goes on to this key, or to its end if `listed` is NULL. Requests come after the other keys. */
 static void pass_keys(struct sim *sim, const struct sim_call *call, struct open_txn *open,
                       const struct areg_key *listed)
@@ -435,6 +461,8 @@ static void check(struct sim *sim, struct sim_call *call)
         take_read(sim, call, open);
     else if (call_is_txn(kind))
         take_commit(sim, call, open);
+    else if (kind == AREG_CALL_LEASE_RENEW)
+        take_renewal(sim, call, open);
     else
         take_single(sim, call, open);
     open->outcome = result->error;

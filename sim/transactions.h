@@ -14,9 +14,10 @@ enum { SIM_TXN_KEY_COUNT = 5, SIM_TXN_READ_COUNT = 2 };
 
 /** What a call does. Sets of keys are bitmaps. */
 struct txn_plan {
-    enum areg_call_kind kind;           /* AREG_CALL_TRANSACT, or a get, stat, put, delete or listing */
+    enum areg_call_kind kind;           /* AREG_CALL_TRANSACT; or a get, stat, put, delete, renewal or listing */
     unsigned key;                       /* of a single operation */
     bool has_base;                      /* of a single write: the last tag that was seen */
+    bool has_ttl;                       /* of a single put; otherwise it has one at random */
     unsigned reads[SIM_TXN_READ_COUNT]; /* one after the other, in each try */
     unsigned puts;
     unsigned deletes;
