@@ -172,6 +172,9 @@ void checks_print(const struct finished_trial *finished, unsigned checks, FILE *
             continue;
         struct finding finding = {.measured = (double)NAN, .bound = (double)NAN};
         all_checks[i].check(finished, &finding);
+        const size_t used = strlen(finding.detail);
+        if (finished->trial->group[0])
+            snprintf(finding.detail + used, DETAIL_BYTES - used, ", in group %s", finished->trial->group);
         fprintf(to, "%s,%u,%u,%d,", all_checks[i].name, finished->point, finished->repeat, finding.has_passed);
         columns_print_number(finding.measured, to);
         fputc(',', to);

@@ -1,6 +1,7 @@
 #include "lab/experiment/columns.h"
 
 #include "core/check.h"
+#include "core/cluster.h"
 #include "lab/experiment/events.h"
 #include "lab/load/bench_report.h"
 
@@ -13,6 +14,13 @@ static const char *const kind_names[] = {[LOAD_READ] = "read", [LOAD_WRITE] = "w
 const char *columns_kind_name(enum load_kind kind)
 {
     return kind_names[kind];
+}
+
+struct op_name columns_op(const struct trial *trial, enum load_kind kind)
+{
+    struct op_name name;
+    snprintf(name.text, sizeof name.text, "%s%s%s", trial->group, trial->group[0] ? "." : "", columns_kind_name(kind));
+    return name;
 }
 
 bool columns_has(const struct trial *trial, enum load_kind kind)
@@ -66,6 +74,8 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 {
     const struct trial *trial = finished->trial;
     struct bounds bounds = {NAN, NAN, NAN, NAN, NAN};
+    if (strcmp(trial->pool, pool_kind_name(false, false)) != 0)
+        return bounds; /* the theorems are about plain registers */
     const struct spread spread = spread_of(trial);
     /* No operation can encounter more new configurations than the trial created. */
     const double lambda = (double)finished->measurement->configuration_max;
@@ -92,7 +102,8 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 
 static const char head[] =
     "point,repeat,backend,code,n,k,delta,hosts,readers,writers,mixed,depth,keys,value_bytes,dist,rate_hz,"
-    "delay_min_us,delay_max_us,bandwidth_bytes_per_s,switched_off,events,op,ops,ok,failed,unknown,seconds,ops_per_s,"
+    "delay_min_us,delay_max_us,bandwidth_bytes_per_s,switched_off,events,pool,shards,"
+    "op,ops,ok,failed,unknown,seconds,ops_per_s,"
     "min_us,mean_us,p50_us,p90_us,p99_us,p999_us,max_us,rounds_per_op,sent_values_per_op,received_values_per_op,"
     "stored_values_max,stored_values_rest,moved_values,packets_per_op,overhead_bytes_per_op,client_cpu_us_per_op,"
     "hosts_cpu_us_per_op,configuration_max,bound_rounds,bound_sent_values,bound_received_values,bound_stored_values,"
@@ -129,8 +140,8 @@ static void print_trial(const struct finished_trial *finished, FILE *to)
             trial->rate_hz);
     const double numbers[] = {(double)trial->delay_min_ns / 1e3, (double)trial->delay_max_ns / 1e3};
     print_numbers(numbers, 2, to);
-    fprintf(to, ",%" PRIu64 ",%s,%u", trial->bandwidth_bytes_per_s,
-            trial->switched_off[0] ? trial->switched_off : "none", trial->event_count);
+    fprintf(to, ",%" PRIu64 ",%s,%u,%s,%u", trial->bandwidth_bytes_per_s,
+            trial->switched_off[0] ? trial->switched_off : "none", trial->event_count, trial->pool, trial->shard_count);
 }
 
 static void print_latencies(const struct histogram *latency_ns, FILE *to)
@@ -153,8 +164,8 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
     const struct outcome_counts counts = bench_outcomes(tally);
     const struct bounds bounds = columns_bounds(finished, kind);
     print_trial(finished, to);
-    fprintf(to, ",%s,%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64, columns_kind_name(kind), counts.all, counts.ok,
-            counts.failed, counts.unknown);
+    fprintf(to, ",%s,%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64, columns_op(finished->trial, kind).text, counts.all,
+            counts.ok, counts.failed, counts.unknown);
     const double rates[] = {measured->seconds,
                             measured->seconds > 0 ? (double)counts.ok / measured->seconds : (double)NAN};
     print_numbers(rates, 2, to);

@@ -9,7 +9,7 @@
 
 #include "lab/experiment/experiment.h"
 
-/** One trial of one point. */
+/** One trial of one point; with groups, one group's part of it. */
 struct finished_trial {
     unsigned point;
     unsigned repeat;
@@ -33,6 +33,12 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 bool columns_has(const struct trial *trial, enum load_kind kind);
 /** "read", "write". */
 const char *columns_kind_name(enum load_kind kind);
+
+/** The cell of the column `op`: "read", or with a group "bulk.read". */
+struct op_name {
+    char text[2 * TRIAL_GROUP_NAME_BYTES];
+};
+struct op_name columns_op(const struct trial *trial, enum load_kind kind);
 
 /** Print the header line of points.csv. */
 void columns_print_head(FILE *to);

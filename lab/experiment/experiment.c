@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/cli/conf.h"
+#include "core/cluster.h"
 #include "core/text/suggest.h"
 #include "lab/experiment/events.h"
 #include "lab/report/figure_spec.h"
@@ -117,6 +118,32 @@ static enum areg_error load_group(struct loading *loading, const config_setting_
     return error;
 }
 
+static enum areg_error load_groups(struct loading *loading, const config_setting_t *groups)
+{
+    struct trial *trial = &loading->experiment->defaults;
+    if (!config_setting_is_group(groups) || config_setting_length(groups) > TRIAL_GROUP_MAX)
+        return conf_blame(groups, loading->why, "\"groups\" must be { NAME : { ... }; ... } with up to %d names",
+                          TRIAL_GROUP_MAX);
+    if (loading->experiment->backend != EXPERIMENT_LOCAL)
+        return conf_blame(groups, loading->why, "\"groups\" need backend = \"local\"");
+    enum areg_error error = AREG_OK;
+    for (int i = 0; !error && i < config_setting_length(groups); i++) {
+        const config_setting_t *group = config_setting_get_elem(groups, (unsigned)i);
+        const char *names[SETTING_COUNT_MAX];
+        char prefix[SETTING_NAME_BYTES];
+        char *name = trial->groups[trial->group_count++].name;
+        if (snprintf(name, TRIAL_GROUP_NAME_BYTES, "%s", config_setting_name(group)) >= TRIAL_GROUP_NAME_BYTES)
+            return conf_blame(group, loading->why, "the name of a group has up to %d characters",
+                              TRIAL_GROUP_NAME_BYTES - 1);
+        snprintf(prefix, sizeof prefix, "groups.%s.", name);
+        error = conf_check_names(group, settings_in("workload.", names), loading->why);
+        for (int j = 0; !error && j < config_setting_length(group); j++)
+            error = load_setting(loading, config_setting_get_elem(group, (unsigned)j), prefix);
+    }
+    loading->blamed_line = config_setting_source_line(groups);
+    return error;
+}
+
 static const struct experiment_set *find_set(const struct experiment_options *options, const char *setting)
 {
     const struct experiment_set *found = NULL;
@@ -142,7 +169,10 @@ enum areg_error experiment_set_parse(const char *text, struct experiment_set *se
     snprintf(set->setting, sizeof set->setting, "%.*s", (int)(sign - text), text);
     snprintf(set->value, sizeof set->value, "%s", sign + 1);
     settings_defaults(&trial);
-    return apply_set(&trial, set, why);
+    /* The groups are not known before the file is read. */
+    struct experiment_set outside = *set;
+    setting_outside_group(set->setting, outside.setting);
+    return apply_set(&trial, &outside, why);
 }
 
 /* ---------------------------------------------------------------- sweeps */
@@ -229,8 +259,8 @@ static enum areg_error load_sweeps(struct loading *loading, const config_setting
 
 /* ---------------------------------------------------------------- points */
 
-/* The defaults plus the point's swept values, before settings_settle(). */
-static void apply_sweeps(const struct experiment *experiment, unsigned point, struct trial *trial)
+/* The defaults plus the point's swept values and the group's own, before settings_settle(). */
+static void apply_sweeps(const struct experiment *experiment, unsigned point, unsigned group, struct trial *trial)
 {
     char setting_why[WHY_TEXT_BYTES];
     CHECK(point < experiment->point_count);
@@ -241,6 +271,7 @@ static void apply_sweeps(const struct experiment *experiment, unsigned point, st
         CHECK(setting_apply(trial, sweep->setting, sweep->values[point % sweep->value_count], setting_why) == AREG_OK);
         point /= sweep->value_count;
     }
+    settings_enter_group(trial, group);
 }
 
 const char *experiment_label(const struct experiment *experiment, unsigned point, char text[EXPERIMENT_LABEL_BYTES])
@@ -259,8 +290,13 @@ const char *experiment_label(const struct experiment *experiment, unsigned point
 
 void experiment_trial(const struct experiment *experiment, unsigned point, struct trial *trial)
 {
+    experiment_group_trial(experiment, point, 0, trial);
+}
+
+void experiment_group_trial(const struct experiment *experiment, unsigned point, unsigned group, struct trial *trial)
+{
     char setting_why[WHY_TEXT_BYTES];
-    apply_sweeps(experiment, point, trial);
+    apply_sweeps(experiment, point, group, trial);
     if (experiment->backend != EXPERIMENT_SCALE)
         CHECK(settings_settle(trial, setting_why) == AREG_OK);
 }
@@ -288,6 +324,8 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
              (trial->key_count > STUDY_KEY_MAX || client_count > STUDY_CLIENT_MAX))
         snprintf(why, WHY_TEXT_BYTES, "the simulator takes up to %d registers and %d clients", STUDY_KEY_MAX,
                  STUDY_CLIENT_MAX);
+    else if ((experiment->checks & CHECK_WITHIN_BOUNDS) && strcmp(trial->pool, pool_kind_name(false, false)) != 0)
+        snprintf(why, WHY_TEXT_BYTES, "only a plain pool has bounds: remove the check within-bounds");
     else if ((experiment->checks & CHECK_LINEARIZABLE) && trial->value_bytes < LOAD_STAMP_BYTES)
         snprintf(why, WHY_TEXT_BYTES, "checking a history needs unique values: workload.value must be at least %d B",
                  LOAD_STAMP_BYTES);
@@ -297,16 +335,19 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
 static enum areg_error validate_points(struct loading *loading)
 {
     struct experiment *experiment = loading->experiment;
-    for (unsigned point = 0; point < experiment->point_count; point++) {
+    const unsigned load_count = trial_load_count(&experiment->defaults);
+    for (unsigned i = 0; i < experiment->point_count * load_count; i++) {
+        const unsigned point = i / load_count;
         struct trial trial;
         char trial_why[WHY_TEXT_BYTES];
         char label[EXPERIMENT_LABEL_BYTES];
-        apply_sweeps(experiment, point, &trial);
+        apply_sweeps(experiment, point, i % load_count, &trial);
         if (validate_trial(experiment, &trial, trial_why) == AREG_OK)
             continue;
         experiment_label(experiment, point, label);
-        return why_fail(loading->why, AREG_EINVAL, "%.300s:%u: %s%.250s%s%s", experiment->path, loading->blamed_line,
-                        label[0] ? "with " : "", label, label[0] ? ": " : "", trial_why);
+        return why_fail(loading->why, AREG_EINVAL, "%.300s:%u: %s%.250s%s%s%s%s", experiment->path,
+                        loading->blamed_line, label[0] ? "with " : "", label, label[0] ? ": " : "", trial.group,
+                        trial.group[0] ? ": " : "", trial_why);
     }
     return AREG_OK;
 }
@@ -361,9 +402,9 @@ static enum areg_error validate_plots(const config_setting_t *root, char *why)
 
 static enum areg_error load_root(struct loading *loading, const config_setting_t *root)
 {
-    static const char *const names[] = {"title",  "question", "backend", "cluster",      "workload",
-                                        "scale",  "sweep",    "events",  "repeats",      "repeats_full",
-                                        "checks", "bounds",   "plots",   "switched_off", NULL};
+    static const char *const names[] = {
+        "title",   "question",     "backend", "cluster", "workload", "scale",        "sweep",  "events",
+        "repeats", "repeats_full", "checks",  "bounds",  "plots",    "switched_off", "groups", NULL};
     struct experiment *experiment = loading->experiment;
     settings_defaults(&experiment->defaults);
     enum areg_error error = conf_check_names(root, names, loading->why);
@@ -375,6 +416,8 @@ static enum areg_error load_root(struct loading *loading, const config_setting_t
         error = load_group(loading, root, "workload");
     if (!error)
         error = load_group(loading, root, "scale");
+    if (!error && config_setting_get_member(root, "groups"))
+        error = load_groups(loading, config_setting_get_member(root, "groups"));
     if (!error && config_setting_get_member(root, "switched_off"))
         error = load_setting(loading, config_setting_get_member(root, "switched_off"), "");
     if (!error)

@@ -90,6 +90,8 @@ enum areg_error experiment_load(const char *path, const struct experiment_option
 
 /** Build the trial for `point` < `point_count`. The caller sets its seed, history path and directory. */
 void experiment_trial(const struct experiment *experiment, unsigned point, struct trial *trial);
+/** The same with the load of `group` < trial_load_count(), instead of the first. */
+void experiment_group_trial(const struct experiment *experiment, unsigned point, unsigned group, struct trial *trial);
 /** The swept values of a point: "cluster.code = rs:5,3, workload.value = 64KiB"; "" without sweeps. Returns `text`. */
 enum { EXPERIMENT_LABEL_BYTES = 512 };
 const char *experiment_label(const struct experiment *experiment, unsigned point, char text[EXPERIMENT_LABEL_BYTES]);

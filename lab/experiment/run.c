@@ -73,6 +73,20 @@ static void show_bar(const struct running *running, unsigned point)
             running->order->request.experiment->name, done, running->trial_count, left, label);
 }
 
+static void tell_latencies(const struct finished_trial *finished)
+{
+    for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
+        const struct histogram *latency_ns = &finished->measurement->kinds[kind].latency_ns;
+        char p50[UNITS_TEXT_BYTES];
+        char p99[UNITS_TEXT_BYTES];
+        if (latency_ns->count > 0)
+            fprintf(stderr, "; %" PRIu64 " %ss, p50 %s, p99 %s", latency_ns->count,
+                    columns_op(finished->trial, kind).text,
+                    units_print_duration(histogram_quantile(latency_ns, 50000), p50),
+                    units_print_duration(histogram_quantile(latency_ns, 99000), p99));
+    }
+}
+
 /* Print a one-line summary of a finished trial. */
 static void tell_trial(const struct running *running, const struct finished_trial *finished)
 {
@@ -85,15 +99,8 @@ static void tell_trial(const struct running *running, const struct finished_tria
     fprintf(stderr, "areg-lab: %s%s %u of %u%s%s", position_of(running, position),
             running->order->request.experiment->name, running->dir.done_count, running->trial_count,
             label[0] ? ": " : "", label);
-    for (enum load_kind kind = LOAD_READ; finished->measurement && kind <= LOAD_WRITE; kind++) {
-        const struct histogram *latency_ns = &finished->measurement->kinds[kind].latency_ns;
-        char p50[UNITS_TEXT_BYTES];
-        char p99[UNITS_TEXT_BYTES];
-        if (latency_ns->count > 0)
-            fprintf(stderr, "; %" PRIu64 " %ss, p50 %s, p99 %s", latency_ns->count, columns_kind_name(kind),
-                    units_print_duration(histogram_quantile(latency_ns, 50000), p50),
-                    units_print_duration(histogram_quantile(latency_ns, 99000), p99));
-    }
+    for (unsigned group = 0; finished->measurement && group < trial_load_count(finished->trial); group++)
+        tell_latencies(&finished[group]);
     print_left(running, left);
     fprintf(stderr, "%s\n", left);
 }
@@ -167,18 +174,30 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
 {
     const struct experiment_order *order = running->order;
     char hosts_dir[LOCAL_PATH_BYTES];
-    char history[LOCAL_PATH_BYTES];
+    char histories[TRIAL_GROUP_MAX][LOCAL_PATH_BYTES];
     char why[WHY_TEXT_BYTES] = "";
-    struct trial trial;
-    experiment_trial(order->request.experiment, point, &trial);
+    struct trial trials[TRIAL_GROUP_MAX];
+    struct finished_trial finished[TRIAL_GROUP_MAX] = {0};
+    const struct experiment *experiment = order->request.experiment;
     snprintf(hosts_dir, sizeof hosts_dir, "%s/hosts", running->dir.path);
-    snprintf(history, sizeof history, "%s/history-%u-%u.jsonl", running->dir.path, point, repeat);
-    trial.seed = order->request.seed + repeat;
-    trial.dir = hosts_dir;
-    trial.history_path = order->request.experiment->checks & CHECK_LINEARIZABLE ? history : NULL;
+    for (unsigned i = 0; i < trial_load_count(&experiment->defaults); i++) {
+        struct trial *trial = &trials[i];
+        experiment_group_trial(experiment, point, i, trial);
+        snprintf(histories[i], LOCAL_PATH_BYTES, "%s/history-%u-%u%s%s.jsonl", running->dir.path, point, repeat,
+                 trial->group[0] ? "-" : "", trial->group);
+        trial->seed = order->request.seed + repeat;
+        trial->dir = hosts_dir;
+        trial->history_path = experiment->checks & CHECK_LINEARIZABLE ? histories[i] : NULL;
+        finished[i] = (struct finished_trial){.point = point,
+                                              .repeat = repeat,
+                                              .bounds = experiment->bounds,
+                                              .trial = trial,
+                                              .measurement = &measured[i]};
+    }
     clear_hosts(hosts_dir);
-    enum areg_error error = trial.backend == EXPERIMENT_LOCAL ? trial_run_local(&trial, order->signal_fd, measured, why)
-                                                              : trial_run_sim(&trial, order->signal_fd, measured, why);
+    enum areg_error error = experiment->backend == EXPERIMENT_LOCAL
+                                ? trial_run_local(trials, order->signal_fd, measured, why)
+                                : trial_run_sim(trials, order->signal_fd, measured, why);
     clear_hosts(hosts_dir);
     if (error) {
         char label[EXPERIMENT_LABEL_BYTES];
@@ -189,18 +208,13 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
                          experiment_label(order->request.experiment, point, label), why);
         return error;
     }
-    const struct finished_trial finished = {.point = point,
-                                            .repeat = repeat,
-                                            .bounds = order->request.experiment->bounds,
-                                            .trial = &trial,
-                                            .measurement = measured};
     char dir_why[WHY_TEXT_BYTES] = "out of memory";
     hide_bar(running);
-    error = run_dir_add(&running->dir, &finished, dir_why);
+    error = run_dir_add(&running->dir, finished, dir_why);
     if (error)
         program_fail(error, "%s", dir_why);
     else
-        tell_trial(running, &finished);
+        tell_trial(running, finished);
     return error;
 }
 
@@ -208,7 +222,7 @@ static enum areg_error run_trial(struct running *running, unsigned point, unsign
 static enum areg_error run_trials(struct running *running)
 {
     const struct experiment *experiment = running->order->request.experiment;
-    struct measurement *measured = malloc(sizeof *measured);
+    struct measurement *measured = calloc(TRIAL_GROUP_MAX, sizeof *measured);
     enum areg_error error = measured ? AREG_OK : AREG_ENOMEM;
     for (unsigned repeat = 0; !error && repeat < experiment->repeats; repeat++)
         for (unsigned point = 0; !error && point < experiment->point_count; point++) {
@@ -219,10 +233,10 @@ static enum areg_error run_trials(struct running *running)
                 error = AREG_ECANCELED;
                 break;
             }
-            *measured = (struct measurement){0};
             error = experiment->backend == EXPERIMENT_SCALE ? run_scale_trial(running, point, repeat)
                                                             : run_trial(running, point, repeat, measured);
-            measurement_fini(measured);
+            for (unsigned group = 0; group < TRIAL_GROUP_MAX; group++)
+                measurement_fini(&measured[group]);
         }
     hide_bar(running);
     free(measured);

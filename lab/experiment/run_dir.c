@@ -74,7 +74,8 @@ static void print_latencies(const struct finished_trial *finished, FILE *to)
         for (uint32_t at = 0; latency_ns->count > 0 && at <= 100000;) {
             const double latency_us =
                 (double)(at ? histogram_quantile(latency_ns, at) : histogram_min(latency_ns)) / 1e3;
-            fprintf(to, "%u,%u,%s,%g,", finished->point, finished->repeat, columns_kind_name(kind), at / 1e5);
+            fprintf(to, "%u,%u,%s,%g,", finished->point, finished->repeat, columns_op(finished->trial, kind).text,
+                    at / 1e5);
             columns_print_number(latency_us, to);
             fputc('\n', to);
             unsigned next = 0;
@@ -94,7 +95,8 @@ static void print_timeline(const struct finished_trial *finished, FILE *to)
             const struct trial_window *window = &measured->windows[i];
             if (!columns_has(finished->trial, kind))
                 continue;
-            fprintf(to, "%u,%u,%.6g,%s,", finished->point, finished->repeat, i * window_s, columns_kind_name(kind));
+            fprintf(to, "%u,%u,%.6g,%s,", finished->point, finished->repeat, i * window_s,
+                    columns_op(finished->trial, kind).text);
             columns_print_number((double)window->op_counts[kind] / window_s, to);
             fputc(',', to);
             if (window->op_counts[kind]) {
@@ -190,7 +192,8 @@ enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *fi
         FILE *rows = open_memstream(&text, &text_bytes);
         if (!rows)
             return AREG_ENOMEM;
-        print_rows(dir, which, finished, rows);
+        for (unsigned group = 0; group < trial_load_count(finished->trial); group++)
+            print_rows(dir, which, &finished[group], rows);
         const bool has_memory = fclose(rows) == 0;
         const enum areg_error error = has_memory ? append(dir, which, text, text_bytes, why) : AREG_ENOMEM;
         free(text);
@@ -233,10 +236,15 @@ static const char *line_end(const char *line)
 static unsigned expected_rows(const struct run_dir *dir, unsigned index)
 {
     struct trial trial;
-    experiment_trial(dir->request->experiment, index / dir->request->experiment->repeats, &trial);
-    if (dir->request->experiment->backend == EXPERIMENT_SCALE)
-        return scale_row_count(&trial.scale);
-    return columns_has(&trial, LOAD_READ) + columns_has(&trial, LOAD_WRITE);
+    const struct experiment *experiment = dir->request->experiment;
+    unsigned count = 0;
+    for (unsigned group = 0; group < trial_load_count(&experiment->defaults); group++) {
+        experiment_group_trial(experiment, index / experiment->repeats, group, &trial);
+        if (experiment->backend == EXPERIMENT_SCALE)
+            return scale_row_count(&trial.scale);
+        count += columns_has(&trial, LOAD_READ) + columns_has(&trial, LOAD_WRITE);
+    }
+    return count;
 }
 
 static enum areg_error find_done(struct run_dir *dir, const char *points)

@@ -50,7 +50,8 @@ struct run_dir {
 enum areg_error run_dir_open(struct run_dir *dir, const char *path, const struct run_request *request,
                              char why[WHY_TEXT_BYTES]) MUST_USE;
 bool run_dir_is_done(const struct run_dir *dir, unsigned point, unsigned repeat);
-/** Append the results of a trial. Failed checks are also reported on stderr. AREG_EIO, AREG_ENOMEM. */
+/** Append the results of a trial, one `finished` for each group. Failed checks are also reported on stderr. AREG_EIO,
+ * AREG_ENOMEM. */
 enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *finished,
                             char why[WHY_TEXT_BYTES]) MUST_USE;
 /** Count the failed checks of all finished trials. AREG_EIO. */

@@ -1,6 +1,7 @@
 #include "lab/experiment/settings.h"
 
 #include "core/check.h"
+#include "core/cluster.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "lab/experiment/events.h"
@@ -12,6 +13,8 @@
 #include <string.h>
 
 #define SECOND_NS UINT64_C(1000000000)
+#define WORKLOAD "workload."
+#define GROUPS "groups."
 
 enum setting_kind {
     SETTING_UNSIGNED, /* unsigned */
@@ -41,6 +44,8 @@ static const uint64_t DELAY_NS_MAX = 10 * SECOND_NS;
 static const struct setting settings[] = {
     {"cluster.code", SETTING_CODE, AT(code), 0, 0},
     {"cluster.delta", SETTING_UNSIGNED, AT(delta), 0, DELTA_MAX},
+    {"cluster.pool", SETTING_TEXT, AT(pool), 0, 0},
+    {"cluster.shards", SETTING_UNSIGNED, AT(shard_count), 1, SHARD_COUNT_MAX},
     {"cluster.hosts", SETTING_UNSIGNED, AT(host_count), 1, TRIAL_HOST_MAX},
     {"cluster.sync", SETTING_SWITCH, AT(syncs), 0, 0},
     {"cluster.delay", SETTING_DURATION, AT(delay_min_ns), 0, DELAY_NS_MAX},
@@ -87,6 +92,8 @@ void settings_defaults(struct trial *trial)
 {
     *trial = (struct trial){
         .delta = 8,
+        .pool = "plain",
+        .shard_count = 1,
         .syncs = true,
         .delay_max_ns = UINT64_MAX, /* the same as cluster.delay */
         .read_percent = 50,
@@ -113,9 +120,19 @@ static const struct setting *find(const char *name)
     return NULL;
 }
 
+const char *setting_outside_group(const char *name, char text[SETTING_NAME_BYTES])
+{
+    const char *dot = strncmp(name, GROUPS, strlen(GROUPS)) == 0 ? strchr(name + strlen(GROUPS), '.') : NULL;
+    if (!dot)
+        return name;
+    snprintf(text, SETTING_NAME_BYTES, WORKLOAD "%s", dot + 1);
+    return text;
+}
+
 bool setting_exists(const char *name)
 {
-    return find(name) != NULL;
+    char text[SETTING_NAME_BYTES];
+    return find(setting_outside_group(name, text)) != NULL;
 }
 
 const char *const *settings_in(const char *prefix, const char *names[SETTING_COUNT_MAX])
@@ -205,7 +222,7 @@ static enum areg_error apply_number(const struct setting *setting, struct trial 
     return AREG_OK;
 }
 
-enum areg_error setting_apply(struct trial *trial, const char *name, const char *text, char why[WHY_TEXT_BYTES])
+static enum areg_error apply(struct trial *trial, const char *name, const char *text, char why[WHY_TEXT_BYTES])
 {
     const struct setting *setting = find(name);
     if (!setting) {
@@ -237,7 +254,69 @@ enum areg_error setting_apply(struct trial *trial, const char *name, const char 
     }
 }
 
+/* ---------------------------------------------------------------- groups */
+
+enum areg_error setting_apply(struct trial *trial, const char *name, const char *text, char why[WHY_TEXT_BYTES])
+{
+    char outside[SETTING_NAME_BYTES];
+    if (setting_outside_group(name, outside) == name)
+        return apply(trial, name, text, why);
+    const char *group_name = name + strlen(GROUPS);
+    const size_t name_bytes = strcspn(group_name, ".");
+    struct trial_group *group = trial->groups;
+    const struct trial_group *end = group + trial->group_count;
+    while (group < end && (strlen(group->name) != name_bytes || memcmp(group->name, group_name, name_bytes) != 0))
+        group++;
+    if (group == end)
+        return why_fail(why, AREG_ENOTFOUND, "the file has no group \"%.*s\"", (int)name_bytes, group_name);
+    if (strcmp(outside, WORKLOAD "run") == 0)
+        return why_fail(why, AREG_EINVAL, "all groups run for the same time: set workload.run");
+    struct trial scratch = *trial;
+    const enum areg_error error = apply(&scratch, outside, text, why);
+    if (error)
+        return error;
+    const char *names[SETTING_COUNT_MAX];
+    const int position = text_find(outside + strlen(WORKLOAD), settings_in(WORKLOAD, names));
+    CHECK(position >= 0 && position < TRIAL_GROUP_SETTING_MAX);
+    if (!text[0] || strlen(text) >= TRIAL_NAME_BYTES)
+        return why_fail(why, AREG_EINVAL, "%.64s must have 1 to %d characters", name, TRIAL_NAME_BYTES - 1);
+    snprintf(group->values[position], TRIAL_NAME_BYTES, "%s", text);
+    return AREG_OK;
+}
+
+void settings_enter_group(struct trial *trial, unsigned index)
+{
+    const struct trial_group *group = &trial->groups[index];
+    const char *names[SETTING_COUNT_MAX];
+    settings_in(WORKLOAD, names);
+    memcpy(trial->group, group->name, sizeof trial->group);
+    for (unsigned i = 0; names[i]; i++) {
+        char name[SETTING_NAME_BYTES];
+        char why[WHY_TEXT_BYTES];
+        snprintf(name, sizeof name, WORKLOAD "%s", names[i]);
+        if (group->values[i][0])
+            CHECK(apply(trial, name, group->values[i], why) == AREG_OK);
+    }
+}
+
 /* ---------------------------------------------------------------- consistency */
+
+static enum areg_error validate_pool(const struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    const char *const kinds[] = {pool_kind_name(false, false), pool_kind_name(true, false), pool_kind_name(true, true),
+                                 NULL};
+    const int kind = text_find(trial->pool, kinds);
+    char code[CODE_TEXT_BYTES];
+    if (kind < 0)
+        return why_fail(why, AREG_EINVAL, "cluster.pool must be plain, decided or transactional, not \"%s\"",
+                        trial->pool);
+    if (kind > 0 && !code_can_decide(trial->code))
+        return why_fail(why, AREG_EINVAL, "a %s pool needs a repl or rs code, not %s", trial->pool,
+                        code_print(trial->code, code));
+    if (trial->backend != EXPERIMENT_LOCAL && (kind > 0 || trial->shard_count > 1))
+        return why_fail(why, AREG_EINVAL, "cluster.pool and cluster.shards need backend = \"local\"");
+    return AREG_OK;
+}
 
 static enum areg_error validate_load(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
@@ -302,6 +381,8 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
     }
     if (trial->delay_max_ns < trial->delay_min_ns)
         return why_fail(why, AREG_EINVAL, "cluster.delay_max is below cluster.delay");
-    const enum areg_error error = validate_load(trial, why);
+    enum areg_error error = validate_pool(trial, why);
+    if (!error)
+        error = validate_load(trial, why);
     return error ? error : validate_events(trial, why);
 }

@@ -22,6 +22,11 @@ void settings_defaults(struct trial *trial);
  */
 enum areg_error setting_apply(struct trial *trial, const char *name, const char *text,
                               char why[WHY_TEXT_BYTES]) MUST_USE;
+/** The setting of the workload that "groups.NAME.keys" replaces: "workload.keys". Any other name is returned as it is.
+ */
+const char *setting_outside_group(const char *name, char text[SETTING_NAME_BYTES]);
+/** Replace the workload by that of group `index` < trial_load_count(). */
+void settings_enter_group(struct trial *trial, unsigned index);
 /** Whether there is a setting of this name. */
 bool setting_exists(const char *name);
 /** List the settings that begin with `prefix`, such as "cluster.", without it. Ends with a NULL; returns `names`. */

@@ -2,6 +2,11 @@
 
 #include <stdlib.h>
 
+unsigned trial_load_count(const struct trial *trial)
+{
+    return trial->group_count > 0 ? trial->group_count : 1;
+}
+
 uint64_t trial_window_ns(uint64_t duration_ns)
 {
     enum { MS = 1000000, WINDOW_AIM = 200 };

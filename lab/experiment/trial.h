@@ -18,6 +18,9 @@ enum {
     TRIAL_NOTE_BYTES = 160,
     TRIAL_NAME_BYTES = 32,
     TRIAL_HOST_MAX = 64,
+    TRIAL_GROUP_MAX = 8,
+    TRIAL_GROUP_NAME_BYTES = 13,
+    TRIAL_GROUP_SETTING_MAX = 16,
 };
 
 /** Real processes, the simulator, or the model of large clusters (lab/scale/scale.h). */
@@ -30,12 +33,20 @@ struct trial_event {
     char words[TRIAL_WORDS_BYTES];
 };
 
+/** A group of clients with its own load and its own keys. */
+struct trial_group {
+    char name[TRIAL_GROUP_NAME_BYTES];
+    char values[TRIAL_GROUP_SETTING_MAX][TRIAL_NAME_BYTES]; /* by position among "workload."; "": as there */
+};
+
 struct trial {
     enum experiment_backend backend;
     uint64_t seed;
 
     struct code code;
     unsigned delta;
+    char pool[TRIAL_NAME_BYTES]; /* its kind, as from pool_kind_name() */
+    unsigned shard_count;
     unsigned host_count;            /* members first, all others are spare: s1, s2, ... */
     bool syncs;                     /* hosts sync to disk before they answer */
     uint64_t delay_min_ns;          /* one-way delay of a message, added to the machine's own */
@@ -54,6 +65,10 @@ struct trial {
     uint64_t rate_hz;                    /* 0: closed loop */
     uint64_t duration_ns;
     uint64_t op_count_max; /* UINT64_MAX: no limit */
+
+    unsigned group_count; /* 0: the fields above are the only load */
+    struct trial_group groups[TRIAL_GROUP_MAX];
+    char group[TRIAL_GROUP_NAME_BYTES]; /* the group whose load the fields above describe; "": there are none */
 
     char switched_off[TRIAL_NAME_BYTES]; /* an optimisation, by its name in sim/study.h; "": none. Simulator only */
     unsigned event_count;
@@ -110,14 +125,17 @@ struct measurement {
  * Run a trial. In the simulator, the same trial and seed always give exactly the same measurement. `result` is
  * overwritten, and needs measurement_fini() even after an error. Failed operations are measured; they are not errors.
  *
+ * @trials        One for each group, like `results`; they differ only in their loads. The first result has the notes.
  * @interrupt_fd  Cancels the trial with AREG_ECANCELED when it becomes readable; -1: none.
  * Returns        AREG_EINVAL (impossible settings), AREG_EUNAVAIL, AREG_EIO, AREG_ECANCELED or AREG_ECORRUPT (the
  *                simulator found a broken invariant), with a message in `why`.
  */
-enum areg_error trial_run_local(const struct trial *trial, int interrupt_fd, struct measurement *result,
+enum areg_error trial_run_local(const struct trial *trials, int interrupt_fd, struct measurement *results,
                                 char why[WHY_TEXT_BYTES]) MUST_USE;
 enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struct measurement *result,
                               char why[WHY_TEXT_BYTES]) MUST_USE;
+/** The number of groups, or 1. */
+unsigned trial_load_count(const struct trial *trial);
 /** The shortest window of 1, 2, 5, 10, ... ms that gives at most 200 windows. */
 uint64_t trial_window_ns(uint64_t duration_ns);
 void measurement_fini(struct measurement *result);

@@ -5,6 +5,7 @@
  */
 #include "core/check.h"
 #include "core/cli/file.h"
+#include "core/cluster.h"
 #include "core/os/clock.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/relay.h"
@@ -41,12 +42,24 @@ enum {
 
 _Static_assert((int)LOAD_WHY_BYTES <= (int)WHY_TEXT_BYTES, "the messages of the load fit");
 
-/* The groups of clients, in the order of their indices. */
-enum group { GROUP_READERS, GROUP_WRITERS, GROUP_MIXED, GROUP_COUNT };
+/* What clients do, in the order of their indices. */
+enum duty { DUTY_READ, DUTY_WRITE, DUTY_MIXED, DUTY_COUNT };
 
-struct local_trial {
+struct local_group {
     const struct trial *trial;
     struct measurement *result;
+    char prefix[TRIAL_GROUP_NAME_BYTES + 1];
+    FILE *history;
+    struct load_counters counters_before[DUTY_COUNT];
+    struct load_counters counters[DUTY_COUNT];
+};
+
+struct local_trial {
+    const struct trial *trial; /* of the first group, like `result` */
+    struct measurement *result;
+    unsigned group_count;
+    struct local_group groups[TRIAL_GROUP_MAX];
+    struct load *loads[TRIAL_GROUP_MAX];
     int interrupt_fd;
     char *why;
     char aregd[PATH_MAX];
@@ -55,8 +68,6 @@ struct local_trial {
     bool has_cluster;
     struct relay *relay;
     char *seeds;
-    FILE *history;
-    struct load *load;
     struct trial_watch *watch;
     double empty_host_bytes; /* what a host uses of its disk before the load; NAN: unknown */
     uint64_t begin_ns;
@@ -64,8 +75,6 @@ struct local_trial {
     uint64_t client_cpu_before_ns;
     uint64_t hosts_cpu_before_ns;
     uint64_t hosts_cpu_lost_ns;
-    struct load_counters counters_before[GROUP_COUNT];
-    struct load_counters counters[GROUP_COUNT];
     /* Events. */
     unsigned next_event;
     uint64_t silent_hosts; /* killed or paused, a bit for each */
@@ -118,7 +127,9 @@ static enum areg_error start_cluster(struct local_trial *run)
         .host_count = trial->host_count,
         .code = trial->code,
         .delta = trial->delta,
-        .shard_count = 1,
+        .is_decided = strcmp(trial->pool, pool_kind_name(false, false)) != 0,
+        .is_transactional = strcmp(trial->pool, pool_kind_name(true, true)) == 0,
+        .shard_count = trial->shard_count,
         .sync = trial->syncs ? "batch" : "none",
         .aregd = run->aregd,
     };
@@ -158,14 +169,15 @@ static uint64_t client_cpu_ns(const struct local_trial *run)
 
 /* ---------------------------------------------------------------- the load */
 
-static enum areg_error start_load(struct local_trial *run)
+static enum areg_error start_load(struct local_trial *run, struct local_group *group, struct load **load)
 {
-    const struct trial *trial = run->trial;
+    const struct trial *trial = group->trial;
+    snprintf(group->prefix, sizeof group->prefix, "%s%s", trial->group, trial->group[0] ? "/" : "");
     struct load_options options = {
         .where = run->seeds,
         .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
         .pool = "",
-        .prefix = "",
+        .prefix = group->prefix,
         .owns_cluster = true,
         .reader_count = trial->reader_count,
         .writer_count = trial->writer_count,
@@ -182,18 +194,18 @@ static enum areg_error start_load(struct local_trial *run)
     };
     if (key_choice_parse(trial->distribution, trial->key_count, &options.keys) != AREG_OK)
         return why_fail(run->why, AREG_EINVAL, "there is no such distribution");
-    if (trial->history_path && !(run->history = fopen(trial->history_path, "we")))
+    if (trial->history_path && !(group->history = fopen(trial->history_path, "we")))
         return why_fail_io(run->why, "cannot write", trial->history_path);
-    options.history = run->history;
-    enum areg_error error = load_create(&run->load, &options, run->why);
+    options.history = group->history;
+    enum areg_error error = load_create(load, &options, run->why);
     if (error)
         return error;
     for (bool is_filled = false; !is_filled;) {
-        error = await(run, load_fd(run->load), 1000, &is_filled);
+        error = await(run, load_fd(*load), 1000, &is_filled);
         if (error)
             return error;
     }
-    return load_fill_outcome(run->load, run->why);
+    return load_fill_outcome(*load, run->why);
 }
 
 /* ---------------------------------------------------------------- changes of configuration */
@@ -265,9 +277,8 @@ static void end_change(struct local_trial *run)
     print_change_log(run, log);
     char *text = file_read(log, SIZE_MAX, &log_bytes);
     const char *said = text ? text : "";
-    const char *results = strstr(said, "\"results\":");
-    const char *bytes = results ? strstr(results, bytes_name) : NULL;
-    if (bytes)
+    const char *bytes = strstr(said, "\"results\":"); /* one for each shard */
+    while (bytes && (bytes = strstr(bytes + 1, bytes_name)))
         run->moved_bytes += strtoull(bytes + strlen(bytes_name), NULL, 10);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         run->finalized_count++;
@@ -347,30 +358,35 @@ static int wait_ms_until(uint64_t at_ns, uint64_t now_ns)
     return wait_ms < LONGEST_MS ? (int)wait_ms : LONGEST_MS;
 }
 
-/* Trigger the events, until the load and any running reconfiguration have ended. */
+/* Trigger the events, until all loads and any running reconfiguration have ended. */
 static enum areg_error direct(struct local_trial *run)
 {
-    bool is_loaded = true;
+    unsigned ended_count = 0;
     uint64_t deadline_ns = UINT64_MAX;
-    while (is_loaded || (run->change_fd >= 0 && clock_now_ns() < deadline_ns)) {
-        const struct trial_event *event = is_loaded ? next_event(run) : NULL;
+    while (ended_count < run->group_count || (run->change_fd >= 0 && clock_now_ns() < deadline_ns)) {
+        const struct trial_event *event = ended_count < run->group_count ? next_event(run) : NULL;
         const uint64_t now_ns = since_begin_ns(run);
-        struct pollfd fds[3] = {{.fd = is_loaded ? load_fd(run->load) : -1, .events = POLLIN},
-                                {.fd = run->interrupt_fd, .events = POLLIN},
-                                {.fd = run->change_fd, .events = POLLIN}};
-        poll(fds, 3, wait_ms_until(event ? event->at_ns : UINT64_MAX, now_ns));
-        if (fds[1].revents)
+        struct pollfd fds[2 + TRIAL_GROUP_MAX] = {{.fd = run->interrupt_fd, .events = POLLIN},
+                                                  {.fd = run->change_fd, .events = POLLIN}};
+        for (unsigned i = 0; i < run->group_count; i++)
+            fds[2 + i] =
+                (struct pollfd){.fd = run->result[i].seconds > 0 ? -1 : load_fd(run->loads[i]), .events = POLLIN};
+        poll(fds, 2 + run->group_count, wait_ms_until(event ? event->at_ns : UINT64_MAX, now_ns));
+        if (fds[0].revents)
             return why_fail(run->why, AREG_ECANCELED, "interrupted");
-        if (fds[2].revents) {
+        if (fds[1].revents) {
             end_change(run);
             continue;
         }
-        if (fds[0].revents) {
-            is_loaded = false;
-            run->result->seconds = (double)since_begin_ns(run) / 1e9;
+        for (unsigned i = 0; i < run->group_count; i++) {
+            if (!fds[2 + i].revents)
+                continue;
+            run->result[i].seconds = (double)since_begin_ns(run) / 1e9;
+            if (++ended_count < run->group_count)
+                continue;
+            event = NULL;
             trial_watch_end(run->watch);
             deadline_ns = clock_now_ns() + CHANGE_WAIT_MS * MS;
-            continue;
         }
         if (event && since_begin_ns(run) >= event->at_ns) {
             const enum areg_error error = do_event(run, event);
@@ -390,60 +406,101 @@ static double ratio(double a, double b)
     return b > 0 ? a / b : (double)NAN;
 }
 
-static void sum_groups(struct local_trial *run, struct load_counters groups[GROUP_COUNT])
+static void sum_duties(const struct trial *trial, struct load *load, struct load_counters duties[DUTY_COUNT])
 {
-    const struct trial *trial = run->trial;
-    const unsigned counts[GROUP_COUNT] = {trial->reader_count, trial->writer_count, trial->mixed_count};
+    const unsigned counts[DUTY_COUNT] = {trial->reader_count, trial->writer_count, trial->mixed_count};
     unsigned first = 0;
-    for (unsigned i = 0; i < GROUP_COUNT; i++) {
-        load_sum_counters_of(run->load, first, counts[i], &groups[i]);
+    for (unsigned i = 0; i < DUTY_COUNT; i++) {
+        load_sum_counters_of(load, first, counts[i], &duties[i]);
         first += counts[i];
     }
 }
 
-/* The increase of a counter during the load, summed over the groups whose bits are set in `groups`. */
-static double counted(const struct local_trial *run, unsigned groups, enum areg_counter counter)
+/* The increase of a counter during the load, summed over the duties whose bits are set in `duties`. */
+static double counted(const struct local_group *group, unsigned duties, enum areg_counter counter)
 {
     double sum = 0;
-    for (unsigned i = 0; i < GROUP_COUNT; i++)
-        if (groups >> i & 1)
-            sum += (double)(run->counters[i].values[counter] - run->counters_before[i].values[counter]);
+    for (unsigned i = 0; i < DUTY_COUNT; i++)
+        if (duties >> i & 1)
+            sum += (double)(group->counters[i].values[counter] - group->counters_before[i].values[counter]);
     return sum;
 }
 
 /* Byte counters do not distinguish reads from writes, so some results are NAN with mixed clients. */
-static void sum_kind(struct local_trial *run, enum load_kind kind)
+static void sum_kind(struct local_group *group, enum load_kind kind)
 {
     const bool is_read = kind == LOAD_READ;
-    const struct trial *trial = run->trial;
-    struct measurement *result = run->result;
+    const struct trial *trial = group->trial;
+    struct measurement *result = group->result;
     const double value_bytes = (double)trial->value_bytes;
-    const unsigned own = 1u << (is_read ? GROUP_READERS : GROUP_WRITERS) | 1u << GROUP_MIXED;
+    const unsigned own = 1u << (is_read ? DUTY_READ : DUTY_WRITE) | 1u << DUTY_MIXED;
     const bool is_mixed = trial->mixed_count > 0 && columns_has(trial, LOAD_READ) && columns_has(trial, LOAD_WRITE);
-    const double ops = counted(run, own, is_read ? AREG_COUNT_READS : AREG_COUNT_WRITES);
-    result->rounds[kind] = ratio(counted(run, own, is_read ? AREG_COUNT_READ_ROUNDS : AREG_COUNT_WRITE_ROUNDS), ops);
+    const double ops = counted(group, own, is_read ? AREG_COUNT_READS : AREG_COUNT_WRITES);
+    result->rounds[kind] = ratio(counted(group, own, is_read ? AREG_COUNT_READ_ROUNDS : AREG_COUNT_WRITE_ROUNDS), ops);
     result->sent_values[kind] =
-        is_mixed ? (double)NAN : ratio(counted(run, own, AREG_COUNT_BYTES_SENT), ops * value_bytes);
+        is_mixed ? (double)NAN : ratio(counted(group, own, AREG_COUNT_BYTES_SENT), ops * value_bytes);
     result->received_values[kind] =
-        is_mixed && !is_read ? (double)NAN : ratio(counted(run, own, AREG_COUNT_BYTES_RECEIVED), ops * value_bytes);
+        is_mixed && !is_read ? (double)NAN : ratio(counted(group, own, AREG_COUNT_BYTES_RECEIVED), ops * value_bytes);
+}
+
+/* Returns the number of operations. */
+static double sum_group(struct local_group *group, struct load *load)
+{
+    enum { ALL = (1 << DUTY_COUNT) - 1 };
+    struct measurement *result = group->result;
+    sum_duties(group->trial, load, group->counters);
+    sum_kind(group, LOAD_READ);
+    sum_kind(group, LOAD_WRITE);
+    const double ops = counted(group, ALL, AREG_COUNT_READS) + counted(group, ALL, AREG_COUNT_WRITES);
+    result->packets_per_op = ratio(counted(group, ALL, AREG_COUNT_PACKETS_SENT), ops);
+    result->overhead_bytes_per_op =
+        ratio(counted(group, ALL, AREG_COUNT_OVERHEAD_SENT) + counted(group, ALL, AREG_COUNT_OVERHEAD_RECEIVED), ops);
+    return ops;
 }
 
 static void sum_counters(struct local_trial *run)
 {
-    enum { ALL = (1 << GROUP_COUNT) - 1 };
     struct measurement *result = run->result;
-    sum_groups(run, run->counters);
-    sum_kind(run, LOAD_READ);
-    sum_kind(run, LOAD_WRITE);
-    const double ops = counted(run, ALL, AREG_COUNT_READS) + counted(run, ALL, AREG_COUNT_WRITES);
+    double ops = 0;
+    for (unsigned i = 0; i < run->group_count; i++)
+        ops += sum_group(&run->groups[i], run->loads[i]);
     const uint64_t client_ns = client_cpu_ns(run);
     const uint64_t hosts_ns = hosts_cpu_ns(run) + run->hosts_cpu_lost_ns;
-    result->packets_per_op = ratio(counted(run, ALL, AREG_COUNT_PACKETS_SENT), ops);
-    result->overhead_bytes_per_op =
-        ratio(counted(run, ALL, AREG_COUNT_OVERHEAD_SENT) + counted(run, ALL, AREG_COUNT_OVERHEAD_RECEIVED), ops);
     result->client_cpu_us_per_op = ratio((double)(client_ns - run->client_cpu_before_ns) / 1e3, ops);
     result->hosts_cpu_us_per_op =
         ratio(hosts_ns > run->hosts_cpu_before_ns ? (double)(hosts_ns - run->hosts_cpu_before_ns) / 1e3 : 0, ops);
+}
+
+/* The bytes of one value for each key of each group. */
+static double data_bytes_of(const struct local_trial *run)
+{
+    double bytes = 0;
+    for (unsigned i = 0; i < run->group_count; i++)
+        bytes += (double)run->trial[i].value_bytes * (double)run->trial[i].key_count;
+    return bytes;
+}
+
+/* CPU time, storage and changes are measured for all groups together. */
+static void share_figures(const struct measurement *first, struct measurement *other)
+{
+    other->stored_values_max = first->stored_values_max;
+    other->stored_values_rest = first->stored_values_rest;
+    other->disk_values_rest = first->disk_values_rest;
+    other->moved_values = first->moved_values;
+    other->client_cpu_us_per_op = first->client_cpu_us_per_op;
+    other->hosts_cpu_us_per_op = first->hosts_cpu_us_per_op;
+    other->configuration_max = first->configuration_max;
+}
+
+static void destroy_loads(struct local_trial *run)
+{
+    for (unsigned i = 0; i < run->group_count; i++)
+        if (run->loads[i])
+            load_stop(run->loads[i]);
+    for (unsigned i = 0; i < run->group_count; i++) {
+        load_destroy(run->loads[i]);
+        run->loads[i] = NULL;
+    }
 }
 
 static enum areg_error start_watch(struct local_trial *run)
@@ -466,7 +523,7 @@ static double disk_bytes_of(const struct local_trial *run, struct trial_store st
 /* Measure the storage at rest. This has to wait, because superseded values are dropped only after a grace period. */
 static enum areg_error await_rest(struct local_trial *run)
 {
-    const double all_bytes = (double)run->trial->value_bytes * (double)run->trial->key_count;
+    const double all_bytes = data_bytes_of(run);
     const double aim_bytes = 1.001 * all_bytes * code_costs(run->trial->code, 0).sent;
     const uint64_t begin_ns = clock_now_ns();
     uint64_t still_since_ns = begin_ns;
@@ -501,12 +558,14 @@ static enum areg_error await_rest(struct local_trial *run)
 static enum areg_error measure(struct local_trial *run)
 {
     struct measurement *result = run->result;
-    sum_groups(run, run->counters_before);
+    for (unsigned i = 0; i < run->group_count; i++)
+        sum_duties(&run->trial[i], run->loads[i], run->groups[i].counters_before);
     run->client_cpu_before_ns = client_cpu_ns(run);
     run->hosts_cpu_before_ns = hosts_cpu_ns(run);
     run->begin_ns = clock_now_ns();
-    load_begin(run->load);
-    enum areg_error error = trial_watch_begin(run->watch, run->load, run->trial->duration_ns, result);
+    for (unsigned i = 0; i < run->group_count; i++)
+        load_begin(run->loads[i]);
+    enum areg_error error = trial_watch_begin(run->watch, run->trial, run->loads, result);
     if (error)
         return why_fail(run->why, error, "out of memory");
     error = direct(run);
@@ -514,13 +573,14 @@ static enum areg_error measure(struct local_trial *run)
         return error;
     sum_counters(run);
     /* Closing the clients sends their outstanding confirmations. */
-    load_destroy(run->load);
-    run->load = NULL;
+    destroy_loads(run);
     const uint64_t configuration = trial_watch_configuration(run->watch);
     result->configuration_max = configuration > run->finalized_count ? configuration : run->finalized_count;
-    result->moved_values =
-        ratio((double)run->moved_bytes, (double)run->trial->value_bytes * (double)run->trial->key_count);
-    return await_rest(run);
+    result->moved_values = ratio((double)run->moved_bytes, data_bytes_of(run));
+    error = await_rest(run);
+    for (unsigned i = 1; i < run->group_count; i++)
+        share_figures(result, &result[i]);
+    return error;
 }
 
 /* ---------------------------------------------------------------- the trial */
@@ -537,7 +597,7 @@ static void clean_up(struct local_trial *run)
             process_await_end(run->change, END_WAIT_MS);
         close(run->change_fd);
     }
-    load_destroy(run->load);
+    destroy_loads(run);
     if (run->has_cluster) {
         /* Hosts that cannot be stopped now are killed when this process exits. */
         if (local_hosts_end_all(&run->cluster, END_WAIT_MS, &ended_count, &killed_count, why) != AREG_OK)
@@ -548,27 +608,35 @@ static void clean_up(struct local_trial *run)
     free(run->seeds);
 }
 
-enum areg_error trial_run_local(const struct trial *trial, int interrupt_fd, struct measurement *result,
+enum areg_error trial_run_local(const struct trial *trials, int interrupt_fd, struct measurement *results,
                                 char why[WHY_TEXT_BYTES])
 {
-    CHECK(trial->host_count <= TRIAL_HOST_MAX);
+    CHECK(trials->host_count <= TRIAL_HOST_MAX);
+    const unsigned group_count = trial_load_count(trials);
     struct local_trial *run = calloc(1, sizeof *run);
-    *result = (struct measurement){0};
+    memset(results, 0, group_count * sizeof *results);
     why[0] = 0;
     if (!run)
         return AREG_ENOMEM;
-    *run = (struct local_trial){
-        .trial = trial, .result = result, .interrupt_fd = interrupt_fd, .why = why, .change_fd = -1};
+    *run = (struct local_trial){.trial = trials,
+                                .result = results,
+                                .group_count = group_count,
+                                .interrupt_fd = interrupt_fd,
+                                .why = why,
+                                .change_fd = -1};
+    for (unsigned i = 0; i < group_count; i++)
+        run->groups[i] = (struct local_group){.trial = &trials[i], .result = &results[i]};
     enum areg_error error = start_cluster(run);
     if (!error)
         error = start_watch(run);
-    if (!error)
-        error = start_load(run);
+    for (unsigned i = 0; !error && i < group_count; i++)
+        error = start_load(run, &run->groups[i], &run->loads[i]);
     if (!error)
         error = measure(run);
     clean_up(run);
-    if (run->history && !file_close(run->history) && !error)
-        error = why_fail_io(why, "cannot write", trial->history_path);
+    for (unsigned i = 0; i < group_count; i++)
+        if (run->groups[i].history && !file_close(run->groups[i].history) && !error)
+            error = why_fail_io(why, "cannot write", trials[i].history_path);
     free(run);
     return error;
 }

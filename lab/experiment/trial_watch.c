@@ -24,8 +24,9 @@ enum {
 
 struct trial_watch {
     struct areg_client *handle;
-    struct load *load;
-    struct measurement *result;
+    struct load *const *loads;
+    struct measurement *results;
+    unsigned load_count;
     struct load_window window; /* the last one */
     struct trial_store store;
     uint64_t begin_ns;
@@ -37,11 +38,10 @@ struct trial_watch {
 
 /* ---------------------------------------------------------------- windows */
 
-static void take_window(struct trial_watch *watch)
+static void take_window_of(struct trial_watch *watch, struct load *load, struct measurement *result)
 {
-    struct measurement *result = watch->result;
     struct load_window *window = &watch->window;
-    load_take_window(watch->load, window);
+    load_take_window(load, window);
     if (result->window_count < TRIAL_WINDOW_MAX)
         result->window_count++;
     struct trial_window *to = &result->windows[result->window_count - 1];
@@ -59,6 +59,12 @@ static void take_window(struct trial_watch *watch)
     }
 }
 
+static void take_window(struct trial_watch *watch)
+{
+    for (unsigned i = 0; i < watch->load_count; i++)
+        take_window_of(watch, watch->loads[i], &watch->results[i]);
+}
+
 static void sleep_until(uint64_t until_ns)
 {
     const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
@@ -69,7 +75,7 @@ static void *take_windows(void *arg)
 {
     struct trial_watch *watch = arg;
     for (uint64_t count = 1; !atomic_load(&watch->is_over); count++) {
-        const uint64_t until_ns = watch->begin_ns + count * watch->result->window_ns;
+        const uint64_t until_ns = watch->begin_ns + count * watch->results->window_ns;
         for (uint64_t now_ns; (now_ns = clock_now_ns()) < until_ns && !atomic_load(&watch->is_over);)
             sleep_until(until_ns - now_ns < LOOK_PAUSE_MS * MS ? until_ns : now_ns + LOOK_PAUSE_MS * MS);
         if (!atomic_load(&watch->is_over))
@@ -127,17 +133,20 @@ enum areg_error trial_watch_create(struct trial_watch **created, const char *see
     return areg_open_with_keys(&watch->handle, seeds, &options, &(struct areg_keys){.secret = "", .values = ""});
 }
 
-enum areg_error trial_watch_begin(struct trial_watch *watch, struct load *load, uint64_t duration_ns,
-                                  struct measurement *result)
+enum areg_error trial_watch_begin(struct trial_watch *watch, const struct trial *trial, struct load *const *loads,
+                                  struct measurement *results)
 {
     static void *(*const runs[])(void *) = {take_windows, look_at_stores};
-    watch->load = load;
-    watch->result = result;
+    watch->loads = loads;
+    watch->results = results;
+    watch->load_count = trial_load_count(trial);
     watch->begin_ns = clock_now_ns();
-    result->window_ns = u64_max(trial_window_ns(duration_ns), WINDOW_MS_MIN * MS);
-    result->windows = calloc(TRIAL_WINDOW_MAX, sizeof *result->windows);
-    if (!result->windows)
-        return AREG_ENOMEM;
+    for (struct measurement *result = results; result < results + watch->load_count; result++) {
+        result->window_ns = u64_max(trial_window_ns(trial->duration_ns), WINDOW_MS_MIN * MS);
+        result->windows = calloc(TRIAL_WINDOW_MAX, sizeof *result->windows);
+        if (!result->windows)
+            return AREG_ENOMEM;
+    }
     while (watch->thread_count < 2) {
         if (pthread_create(&watch->threads[watch->thread_count], NULL, runs[watch->thread_count], watch) != 0)
             return AREG_ENOMEM;
@@ -155,7 +164,7 @@ static void join(struct trial_watch *watch)
 
 void trial_watch_end(struct trial_watch *watch)
 {
-    CHECK(watch->load != NULL);
+    CHECK(watch->loads != NULL);
     join(watch);
     take_window(watch);
 }

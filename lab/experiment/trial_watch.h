@@ -19,10 +19,10 @@ struct trial_store {
 
 /** AREG_ENOMEM, AREG_EIO; and what areg_open() returns, with `why`. */
 enum areg_error trial_watch_create(struct trial_watch **watch, const char *seeds, char why[WHY_TEXT_BYTES]) MUST_USE;
-/** Call this when the load begins: starts the threads that fill the windows of `result`. */
-enum areg_error trial_watch_begin(struct trial_watch *watch, struct load *load, uint64_t duration_ns,
-                                  struct measurement *result) MUST_USE;
-/** Call this when the load has ended: joins the threads, and puts the remaining operations into the last window. */
+/** Call this when the loads begin: starts the threads that fill the windows of each load's result. */
+enum areg_error trial_watch_begin(struct trial_watch *watch, const struct trial *trial, struct load *const *loads,
+                                  struct measurement *results) MUST_USE;
+/** Call this when all loads have ended: joins the threads, and puts the remaining operations into the last window. */
 void trial_watch_end(struct trial_watch *watch);
 /** Sample the storage once, within `wait_ms`. Other modules must not call this while the threads run. */
 struct trial_store trial_watch_look(struct trial_watch *watch, uint32_t wait_ms);

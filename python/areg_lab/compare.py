@@ -15,7 +15,8 @@ from typing import Any, NamedTuple
 
 from .quantity import is_cost, parameter_text, quantity_of, value_text
 from .run import (
-    RESAMPLE_COUNT, DataError, Interval, Row, Run, interval_95, median_range, repeats_of, resampled_medians, sample_of,
+    LATER_PARAMETERS, RESAMPLE_COUNT, DataError, Interval, Row, Run, interval_95, median_range, repeats_of,
+    resampled_medians, sample_of,
 )  # fmt: skip
 
 UNKNOWN = Interval(math.nan, math.nan, math.nan)
@@ -75,8 +76,14 @@ def _pair(before: Run, after: Run) -> list[tuple[list[Row], list[Row]]]:
     """Pair the repeats of each point in the two runs. Points with equal parameters are paired in order."""
     for which, here, there in (("before", before, after), ("after", after, before)):
         for column in here.parameters:
-            if column not in there.points.columns:
+            if column in there.points.columns:
+                continue
+            if column not in LATER_PARAMETERS:
                 raise DataError(f"only the run {which} has a column {column}")
+            there.points.columns.append(column)
+            there.parameters.append(column)
+            for row in there.points.rows:
+                row[column] = LATER_PARAMETERS[column]
     candidates: dict[tuple[str, ...], list[list[Row]]] = {}
     groups = repeats_of(after.points)
     for rows in groups:

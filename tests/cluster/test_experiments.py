@@ -83,6 +83,39 @@ class Measured(unittest.TestCase):
             self.assertEqual(manifest(run_dir)["network"], "relay")
             self.assertGreater(len(rows(run_dir, "timeline.csv")), 10)
 
+    def test_groups_have_their_own_loads_in_each_kind_of_pool(self):
+        with harness.Workspace("exp-groups") as workspace:
+            run_dir = workspace.dir / "run"
+            flags = [EXPERIMENTS / "groups.cfg", "-o", run_dir, "--set", "groups.bulk.keys=16"]
+            harness.must(exp("run", *flags))
+            points = rows(run_dir, "points.csv")
+            self.assertEqual([",".join(row[name] for name in ("pool", "shards", "op", "keys", "value_bytes"))
+                              for row in points],
+                             [f"{pool},4,{load}" for pool in ("plain", "transactional")
+                              for load in ("bulk.write,16,16384", "small.read,8,1024", "small.write,8,1024")])
+            self.assertEqual(int(points[1]["ok"]) + int(points[2]["ok"]), 40)
+            self.assertGreater(float(points[0]["moved_values"]), 0.9)  # in all shards
+            self.assertEqual([row["passed"] for row in rows(run_dir, "checks.csv")], ["1"] * 8)
+            self.assertNotIn("cannot be drawn", (run_dir / "report.html").read_text())
+            before = tables(run_dir)
+            harness.must(exp("run", *flags))  # nothing is left to do
+            self.assertEqual(tables(run_dir), before)
+
+    def test_results_without_the_later_parameters_can_be_compared_with_new_ones(self):
+        with harness.Workspace("exp-former") as workspace:
+            new, old = workspace.dir / "new", workspace.dir / "old"
+            harness.must(exp("run", EXPERIMENTS / "simulated.cfg", "-o", new, "--repeats", 1, "-q"))
+            points = rows(new, "points.csv")
+            names = list(points[0])
+            old.mkdir()
+            with open(old / "points.csv", "w", encoding="utf-8", newline="") as file:
+                former = names[:names.index("pool")] + names[names.index("op"):]
+                table = csv.DictWriter(file, former, extrasaction="ignore")
+                table.writeheader()
+                table.writerows(points)
+            for runs in ((old, new), (new, old)):
+                harness.must(harness.run([harness.program("areg-lab"), "compare", *map(str, runs)]))
+
     def test_the_same_seed_gives_the_same_tables_in_the_simulator_and_another_does_not(self):
         with harness.Workspace("exp-seed") as workspace:
             found = []
@@ -253,6 +286,13 @@ class Mistakes(unittest.TestCase):
                 (head + load + 'switched_off = "confirm";\n', "only the simulator"),
                 (head + load + 'backend = "sim";\nswitched_off = "confrim";\n', '"confrim"'),
                 (head + load + 'backend = "sim";\nworkload2: {};\n', "FILE:4: unknown setting"),
+                (head + load + 'cluster: { pool = "acid"; };\n', "must be plain, decided or transactional"),
+                (head + load + 'cluster: { pool = "decided"; code = "ldr:3,3"; };\n', "needs a repl or rs code"),
+                (head + load + 'backend = "sim";\ncluster: { shards = 2; };\n', 'need backend = "local"'),
+                (head + "groups: { a: { readers = 1; }; b: { keys = 1; }; };\n", "FILE:2: b: there are 0 readers"),
+                (head + load + "groups: { a: { kyes = 1; }; };\n", 'FILE:3: unknown setting "kyes"'),
+                (head + load + 'groups: { a: { run = "1s"; }; };\n', "set workload.run"),
+                (head + load + 'sweep = ( { set = "groups.a.keys"; quick = [ 1 ]; } );\n', 'has no group "a"'),
                 (head + "workload: { readers = 1 \n", "FILE:"),
             ):
                 self.assertIn(said, self.refused(text), text)
