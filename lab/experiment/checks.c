@@ -150,6 +150,28 @@ static void check_uncontended(const struct finished_trial *finished, struct find
     finding->has_passed = !isnan(finding->measured) && finding->measured <= finding->bound;
 }
 
+/* Without transactions the anomaly must occur; otherwise its absence with them says nothing. */
+static void check_anomaly(const struct finished_trial *finished, uint64_t count, struct finding *finding)
+{
+    const bool is_transacting = trial_is_transacting(finished->trial);
+    finding->measured = (double)count;
+    finding->bound = 0;
+    finding->has_passed = is_transacting ? count == 0 : count > 0;
+    snprintf(finding->detail, DETAIL_BYTES, "%" PRIu64 " of %" PRIu64 " requests; the target is %s", count,
+             finished->measurement->kinds[LOAD_WRITE].latency_ns.count,
+             is_transacting ? "exactly 0 with transactions" : "above 0 with single operations");
+}
+
+static void check_partial_reads(const struct finished_trial *finished, struct finding *finding)
+{
+    check_anomaly(finished, finished->measurement->kinds[LOAD_WRITE].partial_count, finding);
+}
+
+static void check_repeated_effects(const struct finished_trial *finished, struct finding *finding)
+{
+    check_anomaly(finished, finished->measurement->kinds[LOAD_WRITE].repeated_count, finding);
+}
+
 /* ---------------------------------------------------------------- rows */
 
 typedef void check_fn(const struct finished_trial *finished, struct finding *finding);
@@ -163,10 +185,14 @@ static const struct {
     {CHECK_NO_FAILURES, "no-failures", check_failures},
     {CHECK_WITHIN_BOUNDS, "within-bounds", check_bounds},
     {CHECK_UNCONTENDED, "uncontended", check_uncontended},
+    {CHECK_PARTIAL_READS, "partial-reads", check_partial_reads},
+    {CHECK_REPEATED_EFFECTS, "repeated-effects", check_repeated_effects},
 };
 
 void checks_print(const struct finished_trial *finished, unsigned checks, FILE *to)
 {
+    if (!finished->trial->functions[0])
+        checks &= ~(unsigned)CHECKS_OF_FUNCTIONS; /* they are for other groups */
     for (unsigned i = 0; i < sizeof all_checks / sizeof all_checks[0]; i++) {
         if (!(checks & all_checks[i].bit))
             continue;

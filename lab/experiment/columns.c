@@ -19,7 +19,8 @@ const char *columns_kind_name(enum load_kind kind)
 struct op_name columns_op(const struct trial *trial, enum load_kind kind)
 {
     struct op_name name;
-    snprintf(name.text, sizeof name.text, "%s%s%s", trial->group, trial->group[0] ? "." : "", columns_kind_name(kind));
+    snprintf(name.text, sizeof name.text, "%s%s%s", trial->group, trial->group[0] ? "." : "",
+             trial->functions[0] ? "request" : columns_kind_name(kind));
     return name;
 }
 
@@ -74,7 +75,7 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 {
     const struct trial *trial = finished->trial;
     struct bounds bounds = {NAN, NAN, NAN, NAN, NAN};
-    if (strcmp(trial->pool, pool_kind_name(false, false)) != 0)
+    if (strcmp(trial->pool, pool_kind_name(false, false)) != 0 || trial->functions[0])
         return bounds; /* the theorems are about plain registers */
     const struct spread spread = spread_of(trial);
     /* No operation can encounter more new configurations than the trial created. */
@@ -103,11 +104,11 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 static const char head[] =
     "point,repeat,backend,code,n,k,delta,hosts,readers,writers,mixed,depth,keys,value_bytes,dist,rate_hz,"
     "delay_min_us,delay_max_us,bandwidth_bytes_per_s,switched_off,events,pool,shards,"
-    "op,ops,ok,failed,unknown,seconds,ops_per_s,"
+    "functions,crashes,op,ops,ok,failed,unknown,seconds,ops_per_s,"
     "min_us,mean_us,p50_us,p90_us,p99_us,p999_us,max_us,rounds_per_op,sent_values_per_op,received_values_per_op,"
     "stored_values_max,stored_values_rest,moved_values,packets_per_op,overhead_bytes_per_op,client_cpu_us_per_op,"
     "hosts_cpu_us_per_op,configuration_max,bound_rounds,bound_sent_values,bound_received_values,bound_stored_values,"
-    "bound_latency_us,disk_values_rest\n";
+    "bound_latency_us,disk_values_rest,partial_reads,repeated_effects,conflicts_per_op\n";
 
 void columns_print_head(FILE *to)
 {
@@ -142,6 +143,7 @@ static void print_trial(const struct finished_trial *finished, FILE *to)
     print_numbers(numbers, 2, to);
     fprintf(to, ",%" PRIu64 ",%s,%u,%s,%u", trial->bandwidth_bytes_per_s,
             trial->switched_off[0] ? trial->switched_off : "none", trial->event_count, trial->pool, trial->shard_count);
+    fprintf(to, ",%s,%u", trial->functions[0] ? trial->functions : "none", trial->crash_percent);
 }
 
 static void print_latencies(const struct histogram *latency_ns, FILE *to)
@@ -190,6 +192,11 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
         measured->disk_values_rest,
     };
     print_numbers(costs, sizeof costs / sizeof costs[0], to);
+    if (finished->trial->functions[0] && counts.all > 0)
+        fprintf(to, ",%" PRIu64 ",%" PRIu64 ",%.7g", tally->partial_count, tally->repeated_count,
+                (double)tally->conflict_count / (double)counts.all);
+    else
+        fputs(",,,", to);
     fputc('\n', to);
 }
 

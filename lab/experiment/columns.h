@@ -34,7 +34,7 @@ bool columns_has(const struct trial *trial, enum load_kind kind);
 /** "read", "write". */
 const char *columns_kind_name(enum load_kind kind);
 
-/** The cell of the column `op`: "read", or with a group "bulk.read". */
+/** The cell of the column `op`: "read", "write", "request", or with a group "bulk.read". */
 struct op_name {
     char text[2 * TRIAL_GROUP_NAME_BYTES];
 };

@@ -385,7 +385,7 @@ const struct command command_exp = {
         "machine or in the simulator. The results are CSV files, plots and report.html in a directory whose\n"
         "path is printed. Plots need matplotlib. To continue an interrupted run, repeat the command with -o\n"
         "DIR. The exit code is 1 if a check failed.\n\n"
-        "list shows the experiments that come with areg; paper runs all of them and writes one report.",
+        "list shows the experiments that come with areg; paper runs those of the ARES paper and writes one report.",
     .examples = "  areg-lab exp list\n"
                 "  areg-lab exp run value-size -o sizes\n"
                 "  areg-lab exp run mine.cfg --set workload.keys=10 --repeats 5\n"

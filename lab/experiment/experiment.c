@@ -19,7 +19,8 @@ static const char *const backend_names[] = {
     [EXPERIMENT_LOCAL] = "local", [EXPERIMENT_SIM] = "sim", [EXPERIMENT_SCALE] = "scale", NULL};
 
 /* The names of bits, lowest first. */
-static const char *const check_names[] = {"linearizable", "no-failures", "within-bounds", "uncontended", NULL};
+static const char *const check_names[] = {
+    "linearizable", "no-failures", "within-bounds", "uncontended", "partial-reads", "repeated-effects", NULL};
 static const char *const bound_names[] = {"rounds", "sent", "received", "storage", "latency", NULL};
 
 const char *experiment_backend_name(enum experiment_backend backend)
@@ -324,6 +325,11 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
              (trial->key_count > STUDY_KEY_MAX || client_count > STUDY_CLIENT_MAX))
         snprintf(why, WHY_TEXT_BYTES, "the simulator takes up to %d registers and %d clients", STUDY_KEY_MAX,
                  STUDY_CLIENT_MAX);
+    else if (trial->functions[0] &&
+             (experiment->checks & (CHECK_LINEARIZABLE | CHECK_WITHIN_BOUNDS | CHECK_UNCONTENDED)))
+        snprintf(why, WHY_TEXT_BYTES, "functions have only the checks no-failures, partial-reads and repeated-effects");
+    else if (!trial->functions[0] && !trial->group[0] && (experiment->checks & CHECKS_OF_FUNCTIONS))
+        snprintf(why, WHY_TEXT_BYTES, "the checks partial-reads and repeated-effects need workload.functions");
     else if ((experiment->checks & CHECK_WITHIN_BOUNDS) && strcmp(trial->pool, pool_kind_name(false, false)) != 0)
         snprintf(why, WHY_TEXT_BYTES, "only a plain pool has bounds: remove the check within-bounds");
     else if ((experiment->checks & CHECK_LINEARIZABLE) && trial->value_bytes < LOAD_STAMP_BYTES)

@@ -29,8 +29,11 @@ const char *experiment_backend_name(enum experiment_backend backend);
 enum experiment_check {
     CHECK_LINEARIZABLE = 1 << 0, /* the recorded history, by both checkers */
     CHECK_NO_FAILURES = 1 << 1,
-    CHECK_WITHIN_BOUNDS = 1 << 2, /* every measurement that has a bound */
-    CHECK_UNCONTENDED = 1 << 3,   /* operations cost no more than they do without contention */
+    CHECK_WITHIN_BOUNDS = 1 << 2,    /* every measurement that has a bound */
+    CHECK_UNCONTENDED = 1 << 3,      /* operations cost no more than they do without contention */
+    CHECK_PARTIAL_READS = 1 << 4,    /* of functions: none with transactions, and some without */
+    CHECK_REPEATED_EFFECTS = 1 << 5, /* likewise */
+    CHECKS_OF_FUNCTIONS = CHECK_PARTIAL_READS | CHECK_REPEATED_EFFECTS,
 };
 
 /** The bounds to print beside the measurements, as bits of `bounds`. */

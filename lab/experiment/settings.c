@@ -63,6 +63,8 @@ static const struct setting settings[] = {
     {"workload.rate", SETTING_COUNT, AT(rate_hz), 0, 10000000},
     {"workload.run", SETTING_DURATION, AT(duration_ns), 1000000, RUN_NS_MAX},
     {"workload.ops", SETTING_COUNT, AT(op_count_max), 0, UINT64_C(1) << 40},
+    {"workload.functions", SETTING_TEXT, AT(functions), 0, 0},
+    {"workload.crashes", SETTING_UNSIGNED, AT(crash_percent), 0, 100},
     {"scale.study", SETTING_TEXT, AT(scale.study), 0, 0},
     {"scale.hosts", SETTING_UNSIGNED, AT(scale.host_count), 1, SCALE_HOST_MAX},
     {"scale.racks", SETTING_UNSIGNED, AT(scale.rack_count), 0, SCALE_HOST_MAX},
@@ -318,6 +320,29 @@ static enum areg_error validate_pool(const struct trial *trial, char why[WHY_TEX
     return AREG_OK;
 }
 
+static enum areg_error validate_functions(const struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    if (!trial->functions[0])
+        return trial->crash_percent > 0 ? why_fail(why, AREG_EINVAL, "workload.crashes needs workload.functions")
+                                        : AREG_OK;
+    if (!trial_is_transacting(trial) && strcmp(trial->functions, "single") != 0)
+        return why_fail(why, AREG_EINVAL, "workload.functions must be none, single or transactions, not \"%s\"",
+                        trial->functions);
+    if (trial->backend != EXPERIMENT_LOCAL)
+        return why_fail(why, AREG_EINVAL, "functions need backend = \"local\"");
+    if (trial_is_transacting(trial) && strcmp(trial->pool, pool_kind_name(true, true)) != 0)
+        return why_fail(why, AREG_EINVAL, "transactions need cluster.pool = \"transactional\"");
+    if (trial->reader_count + trial->mixed_count > 0 || trial->depth > 1 || trial->rate_hz > 0)
+        return why_fail(why, AREG_EINVAL, "functions need only writers, of depth 1 and without a rate");
+    /* A transaction holds the old and the new values of two keys. */
+    const unsigned value_bytes_max = AREG_TXN_BYTES_MAX / 8;
+    if (trial->key_count < LOAD_REQUEST_KEY_COUNT || trial->value_bytes < LOAD_REQUEST_VALUE_BYTES_MIN ||
+        trial->value_bytes > value_bytes_max)
+        return why_fail(why, AREG_EINVAL, "functions need at least %d keys, and values from %d B to %u KiB",
+                        LOAD_REQUEST_KEY_COUNT, LOAD_REQUEST_VALUE_BYTES_MIN, value_bytes_max >> 10);
+    return AREG_OK;
+}
+
 static enum areg_error validate_load(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
     const unsigned client_count = trial->reader_count + trial->writer_count + trial->mixed_count;
@@ -330,7 +355,7 @@ static enum areg_error validate_load(const struct trial *trial, char why[WHY_TEX
         return why_fail(why, AREG_EINVAL,
                         "workload.dist must be uniform, in-turn or zipf:THETA with 0 < THETA < 1, not \"%s\"",
                         trial->distribution);
-    return AREG_OK;
+    return validate_functions(trial, why);
 }
 
 static enum areg_error validate_events(const struct trial *trial, char why[WHY_TEXT_BYTES])
@@ -374,6 +399,8 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
         trial->duration_ns = 2 * SECOND_NS;
     if (strcmp(trial->switched_off, "none") == 0)
         trial->switched_off[0] = 0;
+    if (strcmp(trial->functions, "none") == 0)
+        trial->functions[0] = 0;
     if (trial->host_count < trial->code.n) {
         char code[CODE_TEXT_BYTES];
         return why_fail(why, AREG_EINVAL, "%s needs %u hosts, but there are %u", code_print(trial->code, code),

@@ -1,6 +1,12 @@
 #include "lab/experiment/trial.h"
 
 #include <stdlib.h>
+#include <string.h>
+
+bool trial_is_transacting(const struct trial *trial)
+{
+    return strcmp(trial->functions, "transactions") == 0;
+}
 
 unsigned trial_load_count(const struct trial *trial)
 {

@@ -64,7 +64,9 @@ struct trial {
     char distribution[TRIAL_NAME_BYTES]; /* as for --dist */
     uint64_t rate_hz;                    /* 0: closed loop */
     uint64_t duration_ns;
-    uint64_t op_count_max; /* UINT64_MAX: no limit */
+    uint64_t op_count_max;            /* UINT64_MAX: no limit */
+    char functions[TRIAL_NAME_BYTES]; /* what requests of two functions use: "single", "transactions"; "": none */
+    unsigned crash_percent;           /* of these requests */
 
     unsigned group_count; /* 0: the fields above are the only load */
     struct trial_group groups[TRIAL_GROUP_MAX];
@@ -134,6 +136,8 @@ enum areg_error trial_run_local(const struct trial *trials, int interrupt_fd, st
                                 char why[WHY_TEXT_BYTES]) MUST_USE;
 enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struct measurement *result,
                               char why[WHY_TEXT_BYTES]) MUST_USE;
+/** Whether requests of two functions use transactions. */
+bool trial_is_transacting(const struct trial *trial);
 /** The number of groups, or 1. */
 unsigned trial_load_count(const struct trial *trial);
 /** The shortest window of 1, 2, 5, 10, ... ms that gives at most 200 windows. */

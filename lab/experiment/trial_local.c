@@ -183,6 +183,9 @@ static enum areg_error start_load(struct local_trial *run, struct local_group *g
         .writer_count = trial->writer_count,
         .mixed_count = trial->mixed_count,
         .read_percent = trial->read_percent,
+        .runs_functions = trial->functions[0] != 0,
+        .is_transacting = trial_is_transacting(trial),
+        .crash_percent = trial->crash_percent,
         .value_bytes_min = trial->value_bytes,
         .value_bytes_max = trial->value_bytes,
         .depth = trial->depth,
@@ -451,7 +454,15 @@ static double sum_group(struct local_group *group, struct load *load)
     sum_duties(group->trial, load, group->counters);
     sum_kind(group, LOAD_READ);
     sum_kind(group, LOAD_WRITE);
-    const double ops = counted(group, ALL, AREG_COUNT_READS) + counted(group, ALL, AREG_COUNT_WRITES);
+    double ops = counted(group, ALL, AREG_COUNT_READS) + counted(group, ALL, AREG_COUNT_WRITES);
+    if (group->trial->functions[0]) { /* an operation is a whole request */
+        const double request_bytes =
+            (double)group->trial->value_bytes * (double)result->kinds[LOAD_WRITE].latency_ns.count;
+        ops = (double)result->kinds[LOAD_WRITE].latency_ns.count;
+        result->rounds[LOAD_WRITE] = NAN;
+        result->sent_values[LOAD_WRITE] = ratio(counted(group, ALL, AREG_COUNT_BYTES_SENT), request_bytes);
+        result->received_values[LOAD_WRITE] = ratio(counted(group, ALL, AREG_COUNT_BYTES_RECEIVED), request_bytes);
+    }
     result->packets_per_op = ratio(counted(group, ALL, AREG_COUNT_PACKETS_SENT), ops);
     result->overhead_bytes_per_op =
         ratio(counted(group, ALL, AREG_COUNT_OVERHEAD_SENT) + counted(group, ALL, AREG_COUNT_OVERHEAD_RECEIVED), ops);

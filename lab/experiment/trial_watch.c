@@ -49,9 +49,7 @@ static void take_window_of(struct trial_watch *watch, struct load *load, struct 
     for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
         const struct load_tally *tally = &window->kinds[kind];
         const uint64_t ok_count = tally->errors[AREG_OK] + tally->errors[AREG_ENOTFOUND];
-        histogram_merge(&result->kinds[kind].latency_ns, &tally->latency_ns);
-        for (unsigned error = 0; error <= AREG_EMAYBE; error++)
-            result->kinds[kind].errors[error] += tally->errors[error];
+        load_tally_add(&result->kinds[kind], tally);
         to->op_counts[kind] += tally->latency_ns.count;
         to->failed_counts[kind] += tally->latency_ns.count - ok_count;
         to->p50_ns[kind] = histogram_quantile(&tally->latency_ns, 50000);

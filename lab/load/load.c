@@ -201,14 +201,20 @@ int load_fd(const struct load *load)
     return load->stage_over_fd;
 }
 
+void load_tally_add(struct load_tally *total, const struct load_tally *tally)
+{
+    histogram_merge(&total->latency_ns, &tally->latency_ns);
+    total->conflict_count += tally->conflict_count;
+    total->partial_count += tally->partial_count;
+    total->repeated_count += tally->repeated_count;
+    for (unsigned error = 0; error <= AREG_EMAYBE; error++)
+        total->errors[error] += tally->errors[error];
+}
+
 void load_window_add(struct load_window *total, const struct load_window *window)
 {
-    for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++) {
-        histogram_merge(&total->kinds[kind].latency_ns, &window->kinds[kind].latency_ns);
-        total->kinds[kind].conflict_count += window->kinds[kind].conflict_count;
-        for (unsigned error = 0; error <= AREG_EMAYBE; error++)
-            total->kinds[kind].errors[error] += window->kinds[kind].errors[error];
-    }
+    for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++)
+        load_tally_add(&total->kinds[kind], &window->kinds[kind]);
     total->bytes_read += window->bytes_read;
     total->bytes_written += window->bytes_written;
     if (window->configuration > total->configuration)

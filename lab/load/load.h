@@ -23,8 +23,10 @@ enum {
     LOAD_KEY_COUNT_MAX = 100 << 20,
     LOAD_WHY_BYTES = 512,
     LOAD_PREFIX_BYTES_MAX = 100,
-    LOAD_STAMP_BYTES = 8,    /* shorter values may not be unique */
-    LOAD_ACCOUNT_BYTES = 16, /* the shortest value of a transfer: the stamp, then a balance */
+    LOAD_STAMP_BYTES = 8,               /* shorter values may not be unique */
+    LOAD_REQUEST_KEY_COUNT = 4,         /* those of a request of two functions */
+    LOAD_REQUEST_VALUE_BYTES_MIN = 128, /* room for the ids of its last writers */
+    LOAD_ACCOUNT_BYTES = 16,            /* the shortest value of a transfer: the stamp, then a balance */
 };
 
 /* Keeps a load off the registers of users. It ends the key, so the prefix alone selects the pool and the rights. */
@@ -43,6 +45,8 @@ struct load_options {
     unsigned read_percent;
     bool is_updating;       /* instead of a write: a read, then a conditional write with the tag that was read */
     bool is_transacting;    /* transfers instead of writes, and reads of several keys; needs 2 keys or more */
+    bool runs_functions;    /* requests of two functions, counted as writes; closed loop of depth 1, after a fill */
+    unsigned crash_percent; /* of these requests */
     size_t value_bytes_min; /* each write draws its size log-uniformly from this range */
     size_t value_bytes_max;
     unsigned depth;        /* operations that one client has outstanding */
@@ -69,6 +73,8 @@ struct load_tally {
     struct histogram latency_ns; /* of all outcomes; in an open loop, counted from the due time */
     uint64_t errors[AREG_EMAYBE + 1];
     uint64_t conflict_count; /* tries of transactions that were repeated */
+    uint64_t partial_count;  /* requests that read only one of the two writes of another */
+    uint64_t repeated_count; /* requests with a write that took effect twice */
 };
 
 struct load_window {
@@ -112,6 +118,7 @@ void load_begin(struct load *load);
 void load_stop(struct load *load);
 /** Move the results since the last call into `window`, which is overwritten. */
 void load_take_window(struct load *load, struct load_window *window);
+void load_tally_add(struct load_tally *total, const struct load_tally *tally);
 void load_window_add(struct load_window *total, const struct load_window *window);
 /** "read", "write", "update", "txn", "multi". */
 const char *load_kind_name(enum load_kind kind);

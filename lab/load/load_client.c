@@ -262,7 +262,7 @@ static enum areg_error begin_conditional_write(struct load_slot *slot, const str
     return error;
 }
 
-static void print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES])
+void load_print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES])
 {
     snprintf(key, LOAD_KEY_BYTES, "%sk%" PRIu64 "%s", options->prefix, key_index,
              options->owns_cluster ? "" : LOAD_KEY_SUFFIX);
@@ -277,7 +277,7 @@ static bool prepare(struct load_client *client, unsigned batch_index, enum load_
     struct load_slot *slot = &client->slots[client->free_slots[client->free_count - 1]];
     slot->kind = kind;
     slot->due_ns = due_ns;
-    print_key(&client->shared->options, key_index, slot->key);
+    load_print_key(&client->shared->options, key_index, slot->key);
     if (!prepare_request(slot, kind == LOAD_WRITE ? AREG_PUT : AREG_GET, &client->requests[batch_index]))
         return false;
     client->free_count--;
@@ -371,7 +371,7 @@ void load_client_probe_pools(struct load_client *client)
     const struct load_options *options = &shared->options;
     for (uint64_t i = client->index; i < options->keys.key_count; i += load_client_count(options)) {
         char key[LOAD_KEY_BYTES];
-        print_key(options, i, key);
+        load_print_key(options, i, key);
         if (!areg_update || client->fill_error || atomic_load(&shared->is_stopped) ||
             areg_update(client->handle, key, strlen(key), NULL, leave, NULL, NULL) != AREG_OK) {
             atomic_store(&shared->has_plain_keys, true);
@@ -391,7 +391,7 @@ static enum areg_error read_key(struct areg_txn *txn, void *key)
 void load_client_probe_txn(struct load_client *client)
 {
     char key[LOAD_KEY_BYTES];
-    print_key(&client->shared->options, 0, key);
+    load_print_key(&client->shared->options, 0, key);
     client->refuses_txn = areg_transact(client->handle, NULL, read_key, key, NULL) == AREG_EINVAL;
     if (!client->refuses_txn)
         return;
@@ -431,7 +431,20 @@ static uint64_t choose_key(struct load_client *client, enum load_kind kind)
     return atomic_fetch_add(&shared->write_turn, 1) % keys->key_count;
 }
 
-/* Begin a transaction in a free slot. A key that is chosen twice is replaced by the next one. */
+/* A key that is chosen twice is replaced by the next one. */
+static void choose_keys(struct load_client *client, enum load_kind kind, uint64_t *key_indices, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        key_indices[i] = choose_key(client, kind);
+        for (unsigned j = 0; j < i;) {
+            const bool is_taken = key_indices[j] == key_indices[i];
+            key_indices[i] = (key_indices[i] + is_taken) % client->shared->options.keys.key_count;
+            j = is_taken ? 0 : j + 1;
+        }
+    }
+}
+
+/* Begin a transaction in a free slot. */
 static void begin_txn(struct load_client *client, enum load_kind kind, uint64_t due_ns)
 {
     const struct load_options *options = &client->shared->options;
@@ -441,15 +454,9 @@ static void begin_txn(struct load_client *client, enum load_kind kind, uint64_t 
     slot->due_ns = due_ns;
     slot->txn.key_count = wanted_count < options->keys.key_count ? wanted_count : (unsigned)options->keys.key_count;
     uint64_t key_indices[LOAD_TXN_KEYS_MAX];
-    for (unsigned i = 0; i < slot->txn.key_count; i++) {
-        key_indices[i] = choose_key(client, kind);
-        for (unsigned j = 0; j < i;) {
-            const bool is_taken = key_indices[j] == key_indices[i];
-            key_indices[i] = (key_indices[i] + is_taken) % options->keys.key_count;
-            j = is_taken ? 0 : j + 1;
-        }
-        print_key(options, key_indices[i], slot->txn.keys[i]);
-    }
+    choose_keys(client, kind, key_indices, slot->txn.key_count);
+    for (unsigned i = 0; i < slot->txn.key_count; i++)
+        load_print_key(options, key_indices[i], slot->txn.keys[i]);
     pthread_mutex_lock(&client->window_lock);
     begin_operation(client, slot, clock_now_ns());
     pthread_mutex_unlock(&client->window_lock);
@@ -535,12 +542,25 @@ static void run(struct load_client *client)
         run_handle(client, STOP_POLL_MS);
 }
 
+static void run_functions(struct load_client *client)
+{
+    struct load_shared *shared = client->shared;
+    while (clock_now_ns() < atomic_load(&shared->end_ns) && !atomic_load(&shared->is_stopped) && take_turn(shared)) {
+        uint64_t key_indices[LOAD_REQUEST_KEY_COUNT];
+        choose_keys(client, LOAD_WRITE, key_indices, LOAD_REQUEST_KEY_COUNT);
+        load_functions_run_request(client, key_indices);
+    }
+}
+
 void load_client_run(struct load_client *client)
 {
     prctl(PR_SET_TIMERSLACK, 1UL); /* the default slack would delay each arrival by 50 us */
     const uint64_t begin_ns = clock_now_ns();
     const uint64_t begin_cpu_ns = clock_thread_ns();
-    run(client);
+    if (client->shared->options.runs_functions)
+        run_functions(client);
+    else
+        run(client);
     client->run_cpu_ns = clock_thread_ns() - begin_cpu_ns;
     client->run_ns = clock_now_ns() - begin_ns;
 }

@@ -1,5 +1,5 @@
 /*
- * One client of the load: a thread's handle and its operations. Internal to load.c, load_client.c and load_txn.c.
+ * One client of the load: a thread's handle and its operations. Internal to the files load*.c.
  */
 #ifndef LAB_LOAD_LOAD_CLIENT_H
 #define LAB_LOAD_LOAD_CLIENT_H
@@ -96,6 +96,7 @@ void load_client_probe_txn(struct load_client *client);
 /** Read and write until the load ends, then wait for the outstanding operations. */
 void load_client_run(struct load_client *client);
 
+void load_print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES]);
 /** A unique value of a size that the options allow; NULL if out of memory. */
 struct areg_value *load_client_make_value(struct load_client *client);
 /** Append an operation that ends now to the history. Its client and its times are filled in. */
@@ -107,5 +108,8 @@ void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_n
 void load_txn_begin(struct load_slot *slot);
 /** Like areg_run(), for a load of transactions. */
 void load_txn_run(struct load_client *client, uint32_t wait_ms);
+
+/** Run and count one request of two functions on different keys. It blocks. */
+void load_functions_run_request(struct load_client *client, const uint64_t keys[LOAD_REQUEST_KEY_COUNT]);
 
 #endif

@@ -23,7 +23,10 @@ USUAL_COLUMNS = {
     "max_us": "bound_latency_us", "rounds_per_op": "bound_rounds", "sent_values_per_op": "bound_sent_values",
     "received_values_per_op": "bound_received_values", "stored_values_max": "bound_stored_values",
     "stored_values_rest": "", "disk_values_rest": "", "moved_values": "",
+    "partial_reads": "", "repeated_effects": "", "conflicts_per_op": "",
 }  # fmt: skip
+
+ANOMALIES = ("partial_reads", "repeated_effects")  # shown even if all are 0
 
 STYLE = """html{font:16px/1.5 system-ui,sans-serif;color:#1c1e21;background:#fff}
 body{max-width:68rem;margin:2.5rem auto 5rem;padding:0 1.25rem}
@@ -152,7 +155,8 @@ def _measured(rows: list[Row], column: str) -> str:
 def _measured_columns(run: Run) -> list[str]:
     points = run.points
     if "p50_us" in points.columns:
-        found = [name for name in USUAL_COLUMNS if any(sample_of(points.rows, name))]
+        found = [name for name in USUAL_COLUMNS if any(sample := sample_of(points.rows, name))
+                 or sample and name in ANOMALIES]  # fmt: skip
     else:
         found = [name for name in points.columns
                  if name not in ("point", "repeat", *run.parameters) and sample_of(points.rows, name)]  # fmt: skip

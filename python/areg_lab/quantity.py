@@ -69,6 +69,7 @@ PHRASES = {
     "value_bytes": "{}", "bandwidth_bytes_per_s": "{}", "hosts": "{} hosts", "readers": "{} readers",
     "writers": "{} writers", "mixed": "{} clients", "keys": "{} keys", "rate_hz": "{} a second", "depth": "depth {}",
     "delay_min_us": "delay at least {}", "delay_max_us": "delay {}", "n": "n = {}", "k": "k = {}",
+    "crashes": "{} % crash",
 }  # fmt: skip
 
 

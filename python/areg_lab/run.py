@@ -31,7 +31,7 @@ PARAMETERS = """backend code n k delta hosts readers writers mixed depth keys va
 registers clients switched_off delay_min_us delay_max_us shards pools bandwidth_bytes_per_s""".split()
 
 # Parameters that the tables of former releases lack, with the values that they had there.
-LATER_PARAMETERS = {"pool": "plain", "shards": "1"}
+LATER_PARAMETERS = {"pool": "plain", "shards": "1", "functions": "none", "crashes": "0"}
 
 NO_TEXT = re.compile("[^\t\n\r -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 

@@ -101,6 +101,31 @@ class Measured(unittest.TestCase):
             harness.must(exp("run", *flags))  # nothing is left to do
             self.assertEqual(tables(run_dir), before)
 
+    def test_functions_have_anomalies_only_without_transactions(self):
+        with harness.Workspace("exp-functions") as workspace:
+            run_dir = workspace.dir / "run"
+            sets = ("workload.dist=zipf:0.9", "workload.keys=16", "workload.ops=300", "workload.crashes=30",
+                    "workload.writers=4", "cluster.sync=false")
+            harness.must(exp("run", "atomic-functions", "-o", run_dir, *(f"--set={text}" for text in sets)))
+            single, atomic = rows(run_dir, "points.csv")
+            self.assertEqual([(row["functions"], row["op"], row["ok"]) for row in (single, atomic)],
+                             [("single", "request", "300"), ("transactions", "request", "300")])
+            for name in ("partial_reads", "repeated_effects"):
+                self.assertGreater(int(single[name]), 0)
+                self.assertEqual(atomic[name], "0")
+            self.assertGreater(float(atomic["conflicts_per_op"]), 0)
+            self.assertNotIn("cannot be drawn", (run_dir / "report.html").read_text())
+
+    def test_one_client_without_crashes_has_no_anomalies_and_misses_the_target(self):
+        with harness.Workspace("exp-calm") as workspace:
+            run_dir = workspace.dir / "run"
+            sets = ("dist=uniform", "functions=single", "keys=4", "ops=100", "crashes=0", "writers=1")
+            result = exp("run", "atomic-functions", "-o", run_dir, *(f"--set=workload.{text}" for text in sets))
+            self.assertEqual(result.returncode, 1)
+            self.assertEqual([(row["check"], row["passed"], row["measured"]) for row in rows(run_dir, "checks.csv")],
+                             [("no-failures", "1", "0"), ("partial-reads", "0", "0"), ("repeated-effects", "0", "0")])
+            self.assertIn("0 of 100 requests; the target is above 0", (run_dir / "report.html").read_text())
+
     def test_results_without_the_later_parameters_can_be_compared_with_new_ones(self):
         with harness.Workspace("exp-former") as workspace:
             new, old = workspace.dir / "new", workspace.dir / "old"
@@ -293,6 +318,9 @@ class Mistakes(unittest.TestCase):
                 (head + load + "groups: { a: { kyes = 1; }; };\n", 'FILE:3: unknown setting "kyes"'),
                 (head + load + 'groups: { a: { run = "1s"; }; };\n', "set workload.run"),
                 (head + load + 'sweep = ( { set = "groups.a.keys"; quick = [ 1 ]; } );\n', 'has no group "a"'),
+                (head + 'workload: { writers = 1; functions = "transactions"; };\n', 'pool = "transactional"'),
+                (head + 'workload: { writers = 1; functions = "single"; keys = 3; };\n', "at least 4 keys"),
+                (head + load + 'checks = [ "partial-reads" ];\n', "need workload.functions"),
                 (head + "workload: { readers = 1 \n", "FILE:"),
             ):
                 self.assertIn(said, self.refused(text), text)
