@@ -32,6 +32,7 @@ struct transact {
     unsigned next_slot;
     uint64_t freeing_end_ns; /* 0: the commit is not freeing its keys */
     bool may_write_late;     /* a write without a lock had an unknown outcome, which no read can settle */
+    bool has_unknown_write;  /* an operation of `op` has ended with AREG_EMAYBE before the deadline */
     struct slice turn_key;   /* counted; a key that an earlier try wanted to write */
 
     size_t read_count;
@@ -59,6 +60,7 @@ static void after_operation(struct machine *machine, const struct machine_outcom
     struct transact *transact = machine->transact;
     if (outcome->done) {
         transact->may_write_late |= outcome->error == AREG_EMAYBE && !machine->step.has_locks;
+        transact->has_unknown_write |= outcome->error == AREG_EMAYBE && machine->time.now_ns < machine->deadline_ns;
         txn_op_take(transact->op, outcome->slot, outcome->done);
     } else {
         struct client_done refused = {.kind = transact->next.kind, .error = outcome->error};
@@ -102,6 +104,7 @@ static void run(struct machine *machine, struct txn_op *op, op_end_fn *then)
 {
     machine->transact->op = op;
     machine->transact->then = then;
+    machine->transact->has_unknown_write = false;
     if (op)
         drive(machine);
     else
@@ -304,6 +307,12 @@ static void after_commit(struct machine *machine, enum areg_error error, const c
     const struct areg_txn *txn = machine->result.txn;
     const struct slice request = machine->transact->request;
     const bool may_look = request.bytes > 0 && !machine->is_canceled && machine->time.now_ns < machine->deadline_ns;
+    /* A lock of unknown outcome has no effect, and need not mean an outage: a compaction can cause it. */
+    if (error == AREG_EUNAVAIL && machine->transact->has_unknown_write) {
+        error = AREG_ESTALE;
+        detail = "a key of this transaction could not be locked, so it had no effect; run it again";
+        txn->state->has_conflict = true;
+    }
     machine_detail(machine, error, detail);
     machine->may_have_effect |= error == AREG_EMAYBE;
     if (!error || error == AREG_EMAYBE)
