@@ -62,8 +62,9 @@ void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned k
 /** Check a value and its tag (X2, X5). Returns its write, or NULL. */
 const struct txn_record *txn_log_see(struct sim *sim, struct txn_log *log, unsigned key, struct slice value,
                                      struct areg_tag tag);
-/** The try has ended; TXN_NONE is allowed. After HISTORY_OK, txn_log_tag() must follow for each write. */
-void txn_log_end(struct sim *sim, struct txn_log *log, uint32_t try, enum history_status status);
+/** The try with this number has ended; TXN_NONE is allowed. After HISTORY_OK, txn_log_tag() must follow for each write.
+ */
+void txn_log_end(struct sim *sim, struct txn_log *log, uint32_t number, enum history_status status);
 void txn_log_tag(struct sim *sim, struct txn_log *log, uint32_t write, struct areg_tag tag);
 /** A repeated request has got this reply (X3). */
 void txn_log_reply(struct sim *sim, struct txn_log *log, uint32_t request, struct slice reply);
