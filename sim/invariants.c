@@ -406,16 +406,6 @@ void watch_turn(struct sim *sim, const struct sim_op *op)
 
 /* ---------------------------------------------------------------- outcomes */
 
-/* A host on an old copy of its disk shows no data. With bit rot on another member, that can be one fault too many. */
-static bool has_rot_beside_fence(const struct sim *sim, uint32_t key_index)
-{
-    const struct sequence *sequence = sim->keys[key_index].sequence;
-    for (uint32_t i = 0; i < sequence->count && sim->report->copies.fenced > 0; i++)
-        if (sim->configs[sequence->numbers[i]]->rotted.bits)
-            return true;
-    return false;
-}
-
 void watch_outcome(struct sim *sim, const struct sim_op *op)
 {
     const bool is_dropped = sim->keys[op->key_index].sequence->is_dropped;
@@ -448,7 +438,7 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         break;
     case AREG_ECORRUPT:
         is_possible = op->kind != CLIENT_LIST && (!op_is_write(op->kind) || op->has_base) &&
-                      (losses_may_be_lost(sim, op->key_index) || has_rot_beside_fence(sim, op->key_index));
+                      (losses_may_be_lost(sim, op->key_index) || losses_have_rot_beside_fence(sim, op->key_index));
         break;
     default:
         break;

@@ -347,3 +347,12 @@ void losses_end(struct sim *sim)
         decisions_begin_anew(sim, put);
     }
 }
+
+bool losses_have_rot_beside_fence(const struct sim *sim, uint32_t key_index)
+{
+    const struct sequence *sequence = sim->keys[key_index].sequence;
+    for (uint32_t i = 0; i < sequence->count && sim->report->copies.fenced > 0; i++)
+        if (sim->configs[sequence->numbers[i]]->rotted.bits)
+            return true;
+    return false;
+}

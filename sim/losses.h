@@ -75,5 +75,7 @@ void losses_check_return(struct sim *sim, uint32_t host_index);
  * register, in order: the history begins anew with these.
  */
 void losses_end(struct sim *sim);
+/** A host on an old copy of its disk shows no data. With bit rot on another member, that is one fault too many. */
+bool losses_have_rot_beside_fence(const struct sim *sim, uint32_t key_index);
 
 #endif
