@@ -47,6 +47,25 @@ def _awaitable(
     return like(make, run)  # type: ignore
 
 
+def _condition(make: Callable[Concatenate[Any, P], Call[T]]) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:
+    """Like _awaitable(), but the transaction counts the coroutines, so that it notices a forgotten await."""
+
+    async def run(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+        try:
+            result = await self._run(make(self, *args, **kwargs))
+        except Exception:  # After a cancellation, the condition stays unchecked.
+            self._unchecked_count -= 1
+            raise
+        self._unchecked_count -= 1
+        return result
+
+    def create(self: Any, /, *args: Any, **kwargs: Any) -> Any:
+        self._unchecked_count += 1
+        return run(self, *args, **kwargs)
+
+    return like(make, create, "Coroutine[Any, Any, {}]")  # type: ignore
+
+
 class _Records(Cursor, AsyncIterator[Record]):
     async def __anext__(self) -> Record:
         while call := self._needed():
@@ -216,7 +235,7 @@ class AsyncTransaction(transactions.BaseTransaction):
     read = _awaitable(transactions.BaseTransaction._read)
     get = _awaitable(transactions.BaseTransaction._get)
     get_many = _awaitable(transactions.BaseTransaction._get_many)
-    expect = _awaitable(transactions.BaseTransaction._expect)
+    expect = _condition(transactions.BaseTransaction._expect)
     commit = _awaitable(transactions.BaseTransaction._commit)
     _last: Call[Any] | None = None
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import ctypes
 import functools
 import inspect
@@ -10,7 +11,7 @@ from typing import Any, TypeVar
 
 from . import _library as c
 from ._calls import LEAVE, Call, Finalizer
-from ._errors import InvalidArgument, Stale
+from ._errors import Error, InvalidArgument, Stale
 from ._library import Data, Kind, Tag, lib
 from ._registers import Base, _Asking, _pointer_to, data_of, nothing
 
@@ -23,10 +24,12 @@ def _names(keys: Iterable[str | bytes]) -> list[bytes]:
     return [c.key_bytes(key) for key in keys]
 
 
-def _request_key(request: str | bytes | None) -> bytes:
+def _request_key(request: str | bytes | None, keep: float | None) -> bytes:
     name = b"" if request is None else c.key_bytes(request)
     if request is not None and not name:  # The library would commit each repetition.
         raise InvalidArgument("the request key is empty: give a key, or None")
+    if request is None and keep is not None:
+        raise InvalidArgument("keep= needs request=: it is the TTL of the request key")
     return name
 
 
@@ -41,11 +44,21 @@ def _value_of(entry: c.CEntry) -> c.Value:
     return c.Value(entry.data[: entry.size], tag)
 
 
+class _Expect(Call[None]):
+    key: str | bytes
+
+    def error_of(self, state: c.CCall) -> Error:
+        error = super().error_of(state)
+        return type(error)(f"expect({self.key!r}): {error}", error.tag)
+
+
 class BaseTransaction:
     """
     Reads and writes of several keys, which take effect at one instant. Writes wait for the commit, and reads see them.
     A read raises Stale if a key that was read before has changed: the transaction then has a conflict.
     """
+
+    _unchecked_count = 0  # coroutines of expect() that have not run to their end
 
     def __init__(self, client: Any) -> None:
         self._client, self._at = client, ctypes.c_void_p()
@@ -64,6 +77,10 @@ class BaseTransaction:
         if code := self._client._use(lambda _: function(self._at, *arguments)):
             raise c.error_of(code, lib.areg_txn_detail(self._at), is_complete=True)
 
+    def _check_conditions(self) -> None:
+        if self._unchecked_count:
+            raise InvalidArgument("a condition is unchecked, so nothing was written: await each expect()")
+
     def put(self, key: str | bytes, data: Data, *, ttl: float | None = None) -> None:
         """Write in the commit. The key then expires after `ttl` seconds; without `ttl`, it loses its TTL."""
         name, content = c.key_bytes(key), c.data_bytes(data)
@@ -78,6 +95,7 @@ class BaseTransaction:
 
     def save(self) -> bytes:
         """The tags that were read, and the writes, for transaction(saved) in any process. They are not encrypted."""
+        self._check_conditions()
         saved = ctypes.c_void_p()
         freer = Finalizer(functools.partial(lib.areg_value_free, saved))  # noqa: F841
         self._use(lib.areg_txn_save, saved)
@@ -106,20 +124,29 @@ class BaseTransaction:
 
     def _expect(self, key: str | bytes, tag: Base, *, timeout: float | None = None) -> Call[None]:
         """Require this tag; None: that the key has no value. Otherwise raise Stale, and fail without another try."""
-        return Call(Kind.TXN_EXPECT, key, timeout, nothing, txn=self._at, base=_pointer_to(tag))
+        call = _Expect(Kind.TXN_EXPECT, key, timeout, nothing, txn=self._at, base=_pointer_to(tag))
+        call.key = key
+        return call
 
     def _commit(
         self,
-        reply: Data = b"",
+        reply: Data | None = None,
         *,
         request: str | bytes | None = None,
         keep: float | None = None,
         timeout: float | None = None,
     ) -> Call[bytes]:
-        """Commit, once, and return the reply. Raises Stale after a conflict. The options are those of transact()."""
+        """
+        Commit, once, and return the reply; without `reply`, the saved one or b"". The options are those of transact().
+
+        Raises Stale after a conflict or a failed expect(), unless `request` was committed before.
+        """
+        self._check_conditions()
         fields = {"txn": self._at, "ttl_ms": c.ttl_milliseconds(keep)}
-        call = Call(Kind.TXN_COMMIT, _request_key(request), timeout, data_of, **fields)
-        self._set_reply(reply)
+        call = Call(Kind.TXN_COMMIT, _request_key(request, keep), timeout, data_of, **fields)
+        if reply is not None:
+            with contextlib.suppress(Stale):  # The commit reports it, unless the request key has a reply.
+                self._set_reply(reply)
         return call
 
 
@@ -144,6 +171,7 @@ class _Transact(_Asking[Any]):
     def take_answer(self, answer: Any) -> None:
         if inspect.isawaitable(answer):  # Its code has not run, so the commit would lack its writes.
             raise TypeError("the function has returned an awaitable: await it, which needs AsyncClient")
+        self.txn._check_conditions()
         if self.request.key_bytes and answer is not None:
             if not isinstance(answer, (bytes, bytearray, memoryview)):
                 raise TypeError(f"with a request, the function must return bytes or None, not {type(answer).__name__}")
@@ -180,7 +208,7 @@ def transact(
     With `request`, a key, the result is the reply: bytes, or None for b"". The commit stores it there for `keep`
     seconds (default: 24 hours). Meanwhile a repeated request only returns that reply, so repeat after MaybeApplied.
     """
-    call = _Transact(Kind.TRANSACT, _request_key(request), timeout, nothing, ttl_ms=c.ttl_milliseconds(keep))
+    call = _Transact(Kind.TRANSACT, _request_key(request, keep), timeout, nothing, ttl_ms=c.ttl_milliseconds(keep))
     call.client, call.function = self, function
     return call
 

@@ -118,7 +118,7 @@ class Blocking(Case):
     def test_a_failed_expectation_is_final(self) -> None:
         tag = self.client.put(self.x, b"kept")
         for expected in (None, "1.1"):
-            with self.assertRaises(areg.Stale) as raised:
+            with self.assertRaisesRegex(areg.Stale, re.escape(self.x)) as raised:
                 self.client.transact(lambda txn: (txn.put(self.y, b"lost"), txn.expect(self.x, expected)))
             self.assertEqual(raised.exception.tag, tag)
         self.assert_values(b"kept", None)
@@ -131,6 +131,24 @@ class Blocking(Case):
         self.assertAlmostEqual(self.client.ttl(self.request), 600, delta=60)
         for function in (writing({}), self.fail):
             self.assertEqual(self.client.transact(function, request=self.y), b"")
+
+    def test_a_commit_gets_the_first_reply_even_after_a_conflict_or_a_failed_expectation(self) -> None:
+        conflicting, failing, other = (self.client.transaction() for _ in range(3))
+        conflicting.get(self.x)
+        self.client.transact(writing({self.x: b"1"}, b"first"), request=self.request)
+        self.assertRaises(areg.Stale, conflicting.get, self.y)
+        for txn in (failing, other):
+            self.assertRaises(areg.Stale, txn.expect, self.x, None)
+        for txn in (conflicting, failing):
+            self.assertEqual(txn.commit(b"second", request=self.request), b"first")
+        self.assertRaises(areg.Stale, other.commit, b"second", request=self.y)
+        self.assert_values(b"1", None)
+
+    def test_a_loaded_transaction_keeps_its_reply_unless_the_commit_has_one(self) -> None:
+        txn = self.client.transaction()
+        txn._set_reply(b"saved")  # as areg_txn_reply() in a C program
+        self.assertEqual(self.client.transaction(txn.save()).commit(request=self.x), b"saved")
+        self.assertEqual(self.client.transaction(txn.save()).commit(b"", request=self.y), b"")
 
     def test_each_request_counts_once_although_it_runs_three_times_at_once(self) -> None:
         count = 1000 if IS_SLOW else 60
@@ -195,6 +213,8 @@ class Blocking(Case):
         self.assertRaises(TypeError, self.client.transact, writing(write, "text"), request=self.request)
         self.assertRaises(TypeError, self.client.get_many, self.x)
         self.assertRaises(areg.InvalidArgument, self.client.transact, writing(write), request="")
+        self.assertRaisesRegex(areg.InvalidArgument, "needs request", self.client.transact, writing(write), keep=60)
+        self.assertRaisesRegex(areg.InvalidArgument, "needs request", self.client.transaction().commit, keep=60)
         self.assertRaises(areg.InvalidArgument, self.client.transact, writing(write), request=self.y)
         self.assertRaises(areg.InvalidArgument, self.client.transact, writing(write | {"": b""}))
         self.assertRaises(areg.InvalidArgument, self.client.transact, lambda txn: (writing(write)(txn), txn.commit()))
@@ -213,6 +233,23 @@ class Blocking(Case):
 
         self.assertRaises((areg.Unavailable, areg.MaybeApplied), self.client.transact, lose, timeout=0.3)
         self.assert_values(b"kept", None)
+
+    def test_a_read_ends_at_its_own_timeout_and_the_transaction_goes_on(self) -> None:
+        def read(txn: Any) -> None:
+            pid, begin = single.hosts()["s1"]["pid"], time.monotonic()
+            os.kill(pid, signal.SIGSTOP)
+            try:
+                self.assertRaises(areg.Unavailable, txn.get, "x", timeout=0.2)
+            finally:
+                os.kill(pid, signal.SIGCONT)
+            self.assertLess(time.monotonic() - begin, 10)
+            txn["y"] = txn["x"]
+
+        single = self.enterContext(harness.Cluster(1, "repl:1", sync="none", transactional=True))
+        with areg.Client(single.seeds, timeout=30) as client:
+            client["x"] = b"value"
+            client.transact(read)
+            self.assertEqual(client["y"], b"value")
 
     def test_a_plain_pool_is_refused_with_the_command_that_changes_it(self) -> None:
         with harness.Cluster(1, "repl:1", sync="none") as plain, areg.Client(plain.seeds) as client:
@@ -256,6 +293,26 @@ class Async(Case, unittest.IsolatedAsyncioTestCase):
 
         await self.tasks.transact(copy)
         self.assert_values(b"new", b"new")
+
+    async def test_a_condition_without_await_stops_the_commit(self) -> None:
+        def forget(txn: Any) -> None:
+            txn[self.x] = b"new"
+            self.addCleanup(txn.expect(self.y, "1.1").close)
+
+        txn = self.tasks.transaction()
+        forget(txn)
+        self.assertRaisesRegex(areg.InvalidArgument, "await each expect", txn.save)
+        for commit in (txn.commit, lambda: self.tasks.transact(forget)):
+            with self.assertRaisesRegex(areg.InvalidArgument, "await each expect"):
+                await commit()
+        with self.assertRaises(areg.Stale):
+            await self.tasks.transact(lambda txn: txn.expect(self.y, "1.1"))
+        self.assert_values(None, None)
+        txn = self.tasks.transaction()
+        await asyncio.gather(txn.expect(self.x, None), txn.expect(self.y, None))
+        txn[self.x] = b"new"
+        await txn.commit()
+        self.assert_values(b"new", None)
 
     async def test_a_cancellation_at_any_turn_of_the_loop_leaves_all_or_nothing_and_no_locked_key(self) -> None:
         for turn_count in itertools.count():
