@@ -12,7 +12,11 @@ const char *entry_problem(const struct entry *entry)
         return "an entry is deleted and has a value";
     if (entry->ttl_left_ms > (lineage_has_attributes(entry->lineage) ? TTL_MS_MAX : 0))
         return "the time that an entry has left is out of range";
-    return lineage_is_valid(entry->lineage, entry->tag) ? NULL : "an entry's lineage is invalid";
+    if (!lineage_is_valid(entry->lineage, entry->tag))
+        return "an entry's lineage is invalid";
+    if (entry->flags & ENTRY_TOMBSTONE && lineage_attributes(entry->lineage).intent.timer_ms > 0)
+        return "an entry is deleted and is an intent";
+    return NULL;
 }
 
 void entry_put(struct bytes_writer *writer, const struct entry *entry)

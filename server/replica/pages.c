@@ -46,9 +46,10 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
         const struct entry *newest = &stored->entry;
         listed.stored_tag = newest->lineage.bytes ? newest->tag : TAG_ZERO;
         listed.is_tombstone = newest->flags & ENTRY_TOMBSTONE;
-        listed.is_intent = lineage_attributes(newest->lineage).intent.timer_ms > 0;
-        listed.tag = listed.is_tombstone || listed.is_intent ? lineage_version(newest->lineage, newest->tag)
-                                                             : lineage_visible_tag(newest->lineage, newest->tag);
+        listed.is_intent = !listed.is_tombstone && lineage_attributes(newest->lineage).intent.timer_ms > 0;
+        listed.tag = lineage_visible_tag(newest->lineage, newest->tag);
+        if (listed.is_tombstone || listed.is_intent || tag_is_zero(listed.tag)) /* zero would mean a corrupt record */
+            listed.tag = lineage_version(newest->lineage, newest->tag);
         listed.is_confirmed =
             listing->shows_confirmed && listed.is_tombstone && tag_equal(found->confirmed, newest->tag);
         listed.has_size = asked->wants_sizes;

@@ -114,6 +114,19 @@ static void an_entry_without_attributes_has_no_time_left(void **state)
     assert_non_null(entry_problem(&entry));
 }
 
+static void only_a_value_can_be_an_intent(void **state)
+{
+    (void)state;
+    struct lineage lineage;
+    struct entry entry = {.tag = {1, 1}};
+    lineage_init_first(&lineage, TAG_ZERO, entry.tag);
+    lineage_add_attributes(&lineage, &(struct attributes){.has_visible_tag = true, .intent = {.timer_ms = 1000}});
+    entry.lineage = lineage_slice(&lineage);
+    assert_null(entry_problem(&entry));
+    entry.flags = ENTRY_TOMBSTONE;
+    assert_string_equal(entry_problem(&entry), "an entry is deleted and is an intent");
+}
+
 static void read_request(struct field_reader *reader)
 {
     struct request request;
@@ -296,6 +309,7 @@ int main(void)
         cmocka_unit_test(the_layout_is_as_documented),
         cmocka_unit_test(numbers_of_one_body_are_told_apart_by_their_places),
         cmocka_unit_test(an_entry_without_attributes_has_no_time_left),
+        cmocka_unit_test(only_a_value_can_be_an_intent),
         cmocka_unit_test(what_is_right_is_accepted_also_with_unknown_trailing_fields),
         cmocka_unit_test(a_head_that_is_not_right_is_refused),
         cmocka_unit_test(a_body_that_is_not_right_is_refused),

@@ -136,6 +136,25 @@ static void attributes_are_refused_if_unknown_or_outside_a_transactional_pool(vo
     assert_int_equal(list(&host, DECIDED_SHARD, "k")->entry_count, 0);
 }
 
+static void a_value_with_a_zero_visible_tag_is_not_listed_as_corrupt(void **state)
+{
+    (void)state;
+    struct lineage lineage;
+    struct listed_key listed;
+    open_host(&host, TWO_POOLS_FIRST_TRANSACTIONAL, 1);
+    struct request request = put_to(DECIDED_SHARD, "k", tag_of(5), 100);
+    lineage_init_child(&lineage, (struct slice){0}, tag_of(5));
+    lineage_add_attributes(&lineage, &(struct attributes){.has_visible_tag = true});
+    request.put_data.entry.lineage = lineage_slice(&lineage);
+    assert_int_equal(write_one(&host, request), REPLY_OK);
+    request = request_to(MESSAGE_LIST_KEYS, DECIDED_SHARD, "");
+    request.list_keys.key_count_max = 10;
+    read_one(&host, request);
+    struct bytes_reader page = bytes_reader_on(reply.payload.at, reply.payload.bytes);
+    assert_int_equal(key_page_get(&page, &listed), AREG_OK);
+    assert_true(tag_equal(listed.tag, tag_of(5)));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -146,6 +165,7 @@ int main(void)
         DECIDED(requests_for_the_other_kind_of_pool_are_invalid),
         DECIDED(a_listing_shows_the_version_of_a_value_that_was_put_again),
         DECIDED(attributes_are_refused_if_unknown_or_outside_a_transactional_pool),
+        cmocka_unit_test_teardown(a_value_with_a_zero_visible_tag_is_not_listed_as_corrupt, close_decided),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
