@@ -11,6 +11,7 @@ static const char lock_magic[] = "areglck\1";
 static const char fenced_magic[] = "aregfnc\1";
 static const char queue_magic[] = "aregque\1";
 static const char long_queue_magic[] = "aregque\2";
+static const char reply_magic[] = "aregrpl\1";
 static const uint8_t zeros[256];
 
 static struct bytes_reader reader_after(struct slice value, const char *magic)
@@ -208,4 +209,29 @@ bool stored_queue_decode(struct slice value, struct stored_queue *queue)
     while (stored_job_get(&reader, &job))
         continue;
     return bytes_reader_is_done(&reader) && queue->last_token < INT64_MAX;
+}
+
+/* ---------------------------------------------------------------- replies */
+
+struct slice stored_reply_encode(struct slice reply)
+{
+    const size_t value_bytes = MAGIC_BYTES + reply.bytes;
+    struct buffer *buffer = buffer_create(value_bytes);
+    if (!buffer)
+        return (struct slice){0};
+    struct bytes_writer writer = bytes_writer_on(buffer_at(buffer), value_bytes);
+    bytes_put_raw(&writer, reply_magic, MAGIC_BYTES);
+    bytes_put_raw(&writer, reply.at, reply.bytes);
+    return slice_of(buffer, 0, value_bytes);
+}
+
+bool stored_reply_decode(struct slice value, struct slice *reply)
+{
+    *reply = (struct slice){0};
+    if (reader_after(value, reply_magic).failed)
+        return false;
+    *reply = value;
+    reply->at += MAGIC_BYTES;
+    reply->bytes -= MAGIC_BYTES;
+    return true;
 }

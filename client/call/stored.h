@@ -1,5 +1,5 @@
 /*
- * The stored forms of counters, locks, fenced registers and queues. Numbers are little-endian.
+ * The stored forms of counters, locks, fenced registers, queues and replies. Numbers are little-endian.
  *
  *   counter   decimal text
  *   lease     token, begin_ms (u64), lease_ms (u32)
@@ -9,6 +9,7 @@
  *   long      "aregque", version 2 (u8), the last token or id, count (u64), unswept_bytes, room_bytes, padding_bytes,
  *             head_bytes (u32), the padding (zeros), the head of a log (client/log/part.h), jobs
  *   job       id (u64), lease, attempt, data_bytes (u32), the data
+ *   reply     "aregrpl", version 1 (u8), the reply of the transaction that has this request key
  *
  * A delayed job has a lease under JOB_TOKEN_NOBODY, and a dead job has one without end; release 0.1.0 counts both as
  * taken. A job that was moved to the back after its lease has `begin_ms` 0, and keeps its token.
@@ -88,5 +89,9 @@ void stored_job_put(struct bytes_writer *writer, const struct stored_job *job);
 enum areg_job_state stored_job_state(const struct stored_job *job, uint64_t now_ms);
 /** False after the last job. */
 bool stored_job_get(struct bytes_reader *reader, struct stored_job *job);
+/** A counted slice. No owner: no memory. */
+struct slice stored_reply_encode(struct slice reply);
+/** `*reply` gets the owner of `value`, but no reference. It is empty after a failure. */
+bool stored_reply_decode(struct slice value, struct slice *reply);
 
 #endif

@@ -4,6 +4,7 @@
  */
 #include "client/call/inside.h"
 
+#include "client/call/stored.h"
 #include "client/call/transaction.h"
 #include "core/key.h"
 #include "core/minmax.h"
@@ -11,13 +12,19 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 _Static_assert((int)TXN_SLOT_COUNT <= (int)MACHINE_SLOT_COUNT, "each operation needs a slot of the driver");
+_Static_assert(sizeof((struct client_done){0}.detail) >= sizeof((struct areg_txn){0}.detail) &&
+                   sizeof((struct machine){0}.detail) >= sizeof((struct areg_txn){0}.detail),
+               "name_key() needs the room");
 
 enum {
     KEEP_MS_DEFAULT = 24 * 60 * 60 * 1000,
     /* A commit has at least so long to free its keys, also after its deadline. */
     FREEING_MS = 1000,
+    /* A try keeps its turn so long while its function runs. That may itself be waiting for the turn. */
+    FUNCTION_TURN_MS = 100,
 };
 
 typedef void op_end_fn(struct machine *machine, enum areg_error error, const char *detail);
@@ -30,10 +37,11 @@ struct transact {
     bool has_next; /* `op` has handed out `next`, which is not submitted yet */
     struct client_op next;
     unsigned next_slot;
-    uint64_t freeing_end_ns; /* 0: the commit is not freeing its keys */
-    bool may_write_late;     /* a write without a lock had an unknown outcome, which no read can settle */
-    bool has_unknown_write;  /* an operation of `op` has ended with AREG_EMAYBE before the deadline */
-    struct slice turn_key;   /* counted; a key that an earlier try wanted to write */
+    struct slice slot_keys[TXN_SLOT_COUNT]; /* lent by `op` */
+    uint64_t freeing_end_ns;                /* 0: the commit is not freeing its keys */
+    bool may_write_late;    /* a write without a lock had an unknown outcome, which no read can settle */
+    bool has_unknown_write; /* an operation of `op` has ended with AREG_EMAYBE before the deadline */
+    struct slice turn_key;  /* counted; a key that an earlier try wanted to write */
 
     size_t read_count;
     struct slice *reads; /* counted; the keys to read, and later their values */
@@ -51,6 +59,27 @@ static struct areg_tag public_tag(struct tag tag)
     return (struct areg_tag){tag.z, tag.w};
 }
 
+/* Put the key before the detail of its error, unless that would cut off the advice at the end. */
+static void name_key(const struct machine *machine, struct slice key, enum areg_error error, char *detail)
+{
+    char name[KEY_TEXT_BYTES];
+    char named[sizeof machine->result.txn->detail];
+    if (!error)
+        return;
+    const int length = snprintf(named, sizeof named, "%skey \"%s\": %s",
+                                slice_equal(key, machine->transact->request) ? "request " : "", key_print(key, name),
+                                detail[0] ? detail : error_sentence(error));
+    if (length > 0 && (size_t)length < sizeof named)
+        memcpy(detail, named, (size_t)length + 1);
+}
+
+/* Whether the user must change something about the operation's key, or about its pool. */
+static bool is_about_key(enum areg_error error)
+{
+    return error != AREG_ENOTFOUND && error != AREG_ESTALE && error != AREG_EUNAVAIL && error != AREG_EMAYBE &&
+           error != AREG_ECANCELED && error != AREG_ENOMEM;
+}
+
 /* ---------------------------------------------------------------- operations of client/txn/ */
 
 static void drive(struct machine *machine);
@@ -61,6 +90,8 @@ static void after_operation(struct machine *machine, const struct machine_outcom
     if (outcome->done) {
         transact->may_write_late |= outcome->error == AREG_EMAYBE && !machine->step.has_locks;
         transact->has_unknown_write |= outcome->error == AREG_EMAYBE && machine->time.now_ns < machine->deadline_ns;
+        if (is_about_key(outcome->error))
+            name_key(machine, transact->slot_keys[outcome->slot], outcome->error, outcome->done->detail);
         txn_op_take(transact->op, outcome->slot, outcome->done);
     } else {
         struct client_done refused = {.kind = transact->next.kind, .error = outcome->error};
@@ -93,9 +124,9 @@ static void drive(struct machine *machine)
         machine->step.kind = MACHINE_AWAIT;
         return;
     }
-    if (transact->next.is_on_version)
-        machine->step.has_locks = machine->step.is_urgent = true;
+    machine->step.has_locks |= transact->next.is_on_version;
     machine->step.slot = transact->next_slot;
+    transact->slot_keys[transact->next_slot] = transact->next.key;
     transact->next.deadline_ns = transact->freeing_end_ns;
     machine_submit(machine, transact->next, after_operation);
 }
@@ -118,6 +149,8 @@ bool transact_has_op(const struct machine *machine)
 
 void transact_submitted(struct machine *machine)
 {
+    /* Only now does the commit hold up others. Until its first lock, it queues like any call. */
+    machine->step.is_urgent = machine->step.has_locks;
     machine->transact->has_next = false;
     drive(machine);
 }
@@ -166,6 +199,7 @@ static enum areg_error show_entry(struct machine *machine, size_t index)
         *value = slice_ref(found->bytes);
     else if (found->exists)
         error = reveal(machine, key->name, found->bytes, value);
+    name_key(machine, key->name, error, machine->detail);
     const void *data = value->bytes > 0 ? (const void *)value->at : "";
     machine->transact->entries[index] = (struct areg_entry){.key = key->name.at,
                                                             .key_bytes = key->name.bytes,
@@ -189,7 +223,9 @@ static enum areg_error check_condition(struct machine *machine)
         machine->result.tag = public_tag(txn_find(txn->state, machine->key)->tag);
     if (error == AREG_ESTALE && tag_is_zero(base))
         detail = "the key has a value, but was expected to have none";
-    return machine_detail(machine, error, detail);
+    machine_detail(machine, error, detail);
+    name_key(machine, machine->key, error, machine->detail);
+    return error;
 }
 
 static void after_read(struct machine *machine, enum areg_error error, const char *detail)
@@ -231,10 +267,15 @@ struct slice transact_value(const struct machine *machine, size_t index)
 
 static void repeat_reply(struct machine *machine, struct slice stored)
 {
+    struct slice plain = {0};
     struct slice reply = {0};
-    const enum areg_error error = reveal(machine, machine->transact->request, stored, &reply);
+    enum areg_error error = reveal(machine, machine->transact->request, stored, &plain);
+    if (!error && !stored_reply_decode(plain, &reply))
+        error = machine_detail(machine, AREG_EINVAL,
+                               "it holds another value than a reply, so nothing was written; choose an unused key");
+    name_key(machine, machine->transact->request, error, machine->detail);
     machine_show(machine, reply);
-    slice_unref(&reply);
+    slice_unref(&plain);
     machine->result.count = 0;
     machine->result.is_repeat = !error;
     finish(machine, error, NULL);
@@ -255,7 +296,10 @@ static void after_look(struct machine *machine, const struct machine_outcome *ou
         note_no_reply(machine);
         finish(machine, AREG_ESTALE, NULL);
     } else if (outcome->error) {
-        finish(machine, outcome->error, outcome->detail);
+        machine_detail(machine, outcome->error, outcome->detail);
+        if (is_about_key(outcome->error))
+            name_key(machine, machine->transact->request, outcome->error, machine->detail);
+        finish(machine, outcome->error, NULL);
     } else {
         repeat_reply(machine, outcome->value);
     }
@@ -269,12 +313,18 @@ static struct txn_value stored_reply(const struct machine *machine)
 
 static enum areg_error write_request(struct machine *machine)
 {
-    struct txn *state = machine->result.txn->state;
+    struct areg_txn *txn = machine->result.txn;
+    struct txn *state = txn->state;
     const struct slice request = machine->transact->request;
     const struct txn_key *key = txn_find(state, request);
     const char *detail = "";
     if (key && key->is_written)
-        return machine_detail(machine, AREG_EINVAL, "a transaction cannot write its own request key; set its reply");
+        return machine_detail(machine, AREG_EINVAL,
+                              "a transaction cannot write its own request key; choose another one");
+    if (!txn->reply.owner)
+        txn->reply = stored_reply_encode((struct slice){0});
+    if (!txn->reply.owner)
+        return machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
     enum areg_error error = txn_expect(state, request, TAG_ZERO, &detail);
     if (!error && !PLANTED(PLANT_TXN_REQUEST_APART))
         error = txn_write_request(state, request, stored_reply(machine), &detail);
@@ -318,7 +368,7 @@ static void after_commit(struct machine *machine, enum areg_error error, const c
     if (!error || error == AREG_EMAYBE)
         show_written(machine);
     if (!error)
-        machine_show(machine, txn->reply);
+        machine_show(machine, transaction_reply(txn));
     if (!error && request.bytes > 0 && PLANTED(PLANT_TXN_REQUEST_APART))
         machine_submit(machine, (struct client_op){.kind = CLIENT_PUT, .key = request, .value = txn->reply},
                        after_planted_put);
@@ -407,6 +457,7 @@ static void after_function(struct machine *machine, const struct machine_outcome
     struct areg_txn *txn = machine->result.txn;
     const enum areg_error error = transaction_check(txn);
     txn->has_ended = true;
+    machine->step.needs_turn &= machine->time.now_ns < machine->step.until_ns;
     machine->deadline_ns = u64_max(machine->deadline_ns, txn->deadline_ns);
     if (outcome->error)
         finish(machine, outcome->error, outcome->detail);
@@ -435,6 +486,8 @@ static void after_request(struct machine *machine, enum areg_error error, const 
         txn->deadline_ns = machine->deadline_ns;
         txn->timeout_ms = machine->request.timeout_ms;
         machine_pause(machine, after_function);
+        if (machine->step.needs_turn)
+            machine->step.until_ns = u64_min(machine->step.until_ns, ns_after(machine->time.now_ns, FUNCTION_TURN_MS));
     }
 }
 

@@ -3,6 +3,8 @@
  */
 #include "client/call/transaction.h"
 
+#include "client/call/stored.h"
+#include "codec/checksum.h"
 #include "core/bytes.h"
 
 #include <stdlib.h>
@@ -68,17 +70,23 @@ enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t da
     if (data_bytes > AREG_TXN_BYTES_MAX)
         return transaction_detail(txn, AREG_ETOOBIG,
                                   "a reply can have at most 4 MiB; store it, and reply with its key");
-    const struct slice copy = slice_copy(slice_borrow(data, data_bytes));
-    if (copy.bytes != data_bytes)
+    const struct slice copy = stored_reply_encode(slice_borrow(data, data_bytes));
+    if (!copy.owner)
         return transaction_detail(txn, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
     slice_unref(&txn->reply);
     txn->reply = copy;
     return AREG_OK;
 }
 
+struct slice transaction_reply(const struct areg_txn *txn)
+{
+    struct slice reply;
+    return stored_reply_decode(txn->reply, &reply) ? reply : (struct slice){0};
+}
+
 /* ---------------------------------------------------------------- beginning and end */
 
-/* The bytes of txn_save(), then the reply; each after its size. */
+/* The bytes of txn_save(), then the reply; each after its size. Last, the checksum of all that (u64). */
 enum areg_error transaction_save(struct areg_txn *txn, struct slice *saved)
 {
     *saved = (struct slice){0};
@@ -86,14 +94,16 @@ enum areg_error transaction_save(struct areg_txn *txn, struct slice *saved)
     if (error)
         return error;
     struct slice keys = txn_save(txn->state);
-    const size_t saved_bytes = 2 * sizeof(uint32_t) + keys.bytes + txn->reply.bytes;
+    const struct slice reply = transaction_reply(txn);
+    const size_t saved_bytes = 2 * sizeof(uint32_t) + keys.bytes + reply.bytes + sizeof(uint64_t);
     struct buffer *buffer = keys.owner ? buffer_create(saved_bytes) : NULL;
     if (buffer) {
         struct bytes_writer writer = bytes_writer_on(buffer_at(buffer), saved_bytes);
         bytes_put_u32(&writer, (uint32_t)keys.bytes);
         bytes_put_raw(&writer, keys.at, keys.bytes);
-        bytes_put_u32(&writer, (uint32_t)txn->reply.bytes);
-        bytes_put_raw(&writer, txn->reply.at, txn->reply.bytes);
+        bytes_put_u32(&writer, (uint32_t)reply.bytes);
+        bytes_put_raw(&writer, reply.at, reply.bytes);
+        bytes_put_u64(&writer, checksum_value(slice_borrow(writer.at, writer.used_bytes)));
         *saved = slice_of(buffer, 0, saved_bytes);
     }
     slice_unref(&keys);
@@ -105,7 +115,9 @@ static enum areg_error load(struct areg_txn *txn, struct slice saved)
     struct bytes_reader reader = bytes_reader_on(saved.at, saved.bytes);
     const struct slice keys = bytes_get_slice(&reader, bytes_get_u32(&reader));
     const struct slice reply = bytes_get_slice(&reader, bytes_get_u32(&reader));
-    if (!bytes_reader_is_done(&reader) || reply.bytes > AREG_TXN_BYTES_MAX)
+    const uint64_t checksum = bytes_get_u64(&reader);
+    if (!bytes_reader_is_done(&reader) || reply.bytes > AREG_TXN_BYTES_MAX ||
+        checksum != checksum_value(slice_borrow(saved.at, saved.bytes - sizeof checksum)))
         return AREG_EINVAL;
     const enum areg_error error = txn_load(txn->state, keys);
     return error ? error : areg_txn_reply(txn, reply.at, reply.bytes);

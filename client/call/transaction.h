@@ -14,7 +14,7 @@ struct areg_txn {
     atomic_uint reference_count;
     struct areg_client *client; /* for the blocking functions; or NULL */
     struct txn *state;
-    struct slice reply;      /* counted */
+    struct slice reply;      /* counted, in its stored form; empty: none was set */
     uint64_t deadline_ns;    /* of the AREG_CALL_TRANSACT that owns it; 0: the application commits it */
     uint32_t timeout_ms;     /* of the same call */
     bool is_busy;            /* a call uses it */
@@ -34,6 +34,8 @@ static inline enum areg_error transaction_detail(struct areg_txn *txn, enum areg
 
 /** AREG_OK if the transaction can go on; otherwise an error with a detail. */
 enum areg_error transaction_check(struct areg_txn *txn) MUST_USE;
+/** The reply as the application has set it; lent. */
+struct slice transaction_reply(const struct areg_txn *txn);
 /** The counted value of an entry of an AREG_CALL_TXN_GET; lent like that entry. */
 struct slice transact_value(const struct machine *machine, size_t index);
 

@@ -17,9 +17,10 @@ static void note_conflict(struct txn_op *op)
     txn_op_fail(op, AREG_ESTALE, "");
     if (op->result.error != AREG_ESTALE)
         return;
-    op->result = (struct txn_result){.error = AREG_ESTALE,
-                                     .detail = "another client has changed or locked a key of this transaction, "
-                                               "which had no effect; run it again"};
+    op->result = (struct txn_result){
+        .error = AREG_ESTALE,
+        .detail = "another client has changed or locked a key of this transaction, or a change of "
+                  "the cluster has given an absent key a new tag; it had no effect, so run it again"};
     op->txn->has_conflict = op->txn->locks_smallest_first = true;
 }
 

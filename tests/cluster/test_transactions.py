@@ -42,8 +42,8 @@ class Transactions(unittest.TestCase):
         read = txn("get", "stock", "get", "order")["results"]
         self.assertEqual([result["tag"] for result in written], [result["tag"] for result in read])
         self.assertIn("ttl_ms", json.loads(cluster.areg("stat", "order", "--json").stdout))
-        self.assertIn("stock: ", self.refused(5, "del", "order", "if", "stock", old))
-        self.assertIn("order: ", self.refused(5, "absent", "order", "del", "stock"))
+        self.assertIn('key "stock": ', self.refused(5, "del", "order", "if", "stock", old))
+        self.assertIn('key "order": ', self.refused(5, "absent", "order", "del", "stock"))
         self.assertIn("stock", self.refused(5, "del", "stock", "del", "order", "absent", "stock"))
         self.assertEqual(cluster.areg("txn", "get", "stock", "get", "none", "get", "order").stdout,
                          b"stock\t41\norder\tapple\n")  # fmt: skip
@@ -57,6 +57,19 @@ class Transactions(unittest.TestCase):
         self.assertEqual(txn(*steps), {"v": 1, "repeated": True, "results": []})
         self.assertIn(b"committed before", harness.must(cluster.areg("txn", *steps)).stderr)
         self.assertLessEqual(json.loads(cluster.areg("stat", "req/once", "--json").stdout)["ttl_ms"], 3600_000)
+
+    def test_an_ordinary_value_is_not_taken_for_a_committed_request(self):
+        for value in ("", "an ordinary value"):
+            txn("put", "used", value)
+            self.assertIn('request key "used": ', self.refused(2, "put", "lost", "1", "--request", "used"))
+            self.assertEqual(values("used", "lost"), [value, None])
+
+    def test_an_ambiguous_line_is_refused_before_the_commit(self):
+        self.assertIn("nothing was written", self.refused(1, "put", "lines", "a\nb", "get", "lines"))
+        self.assertIn("nothing was written", self.refused(1, "put", "lines", "a", "put", "t\tb", "1"))
+        self.assertEqual(values("lines", "t\tb"), [None, None])
+        txn("--", "put", "lines", "-5\n")
+        self.assertEqual(values("lines"), ["-5\n"])
 
     def test_mistakes_and_limits_are_refused_without_effect(self):
         for words in (["pt", "k"], ["put", "k"], ["if", "k", "new"], ["put", "k", "v", "ttl", "5"], ["get", ""],
@@ -94,7 +107,9 @@ class Transactions(unittest.TestCase):
             self.assertEqual(run("txn", "get", "e/a", "get", "e/b"), b"e/a\t<secret 2>\ne/b\t<secret 3>\n")
             self.assertEqual(run("get", "e/b"), b"<secret 3>")
             harness.must(cluster.areg("put", "e/plain", "open", "--pool", pool))
-            self.assertEqual(harness.run([*areg, "txn", "get", "e/plain"], cluster.seeds).returncode, 7)
+            refusal = harness.run([*areg, "txn", "get", "e/plain"], cluster.seeds)
+            self.assertEqual(refusal.returncode, 7)
+            self.assertIn(b'key "e/plain": ', refusal.stderr)
             run("txn", "put", "e/plain", "<secret 4>", "del", "e/a")
         files = [path for path in cluster.dir.rglob("*") if path.is_file()]
         self.assertEqual([path for path in files if b"<secret" in path.read_bytes()], [])
@@ -104,14 +119,15 @@ class Transactions(unittest.TestCase):
         harness.must(cluster.reconfig("allow", "add", "app", key, "--role", "write", "--prefix", "app/"))
         app = cluster.with_key("app")
         txn("put", "app/a", "1", "put", "app/b", "1", "--request", "app/r", clients=app)
-        self.refused(7, "put", "app/a", "2", "put", "outside", "2", clients=app)
-        self.refused(7, "put", "app/a", "2", "--request", "outside", clients=app)
+        self.assertIn('key "outside": ', self.refused(7, "put", "app/a", "2", "put", "outside", "2", clients=app))
+        self.assertIn('request key "out": ', self.refused(7, "put", "app/a", "2", "--request", "out", clients=app))
         self.assertEqual(values("app/a", "app/b", clients=app), ["1", "1"])
 
     def test_another_kind_of_pool_names_the_command_for_the_change(self):
         harness.must(cluster.reconfig("pool", "create", "plain", "--code", "repl:3", "--shards", 1, "--plain"))
         for words in (["get", "a"], ["put", "a", "1"], ["put", "a", "1", "del", "b"]):
-            self.assertRegex(self.refused(2, *words, "--pool", "plain"), "no transactions.*run: areg-reconfig ")
+            self.assertRegex(self.refused(2, *words, "--pool", "plain"),
+                             'key "a": .*no transactions.*run: areg-reconfig ')  # fmt: skip
 
 
 if __name__ == "__main__":

@@ -32,6 +32,7 @@ struct plan {
     unsigned count;
     struct step *steps;
     bool reads_stdin;
+    bool prints_raw; /* lines without escapes */
 };
 
 /* ---------------------------------------------------------------- words */
@@ -105,16 +106,25 @@ static enum areg_error read_ahead(struct areg_txn *txn, const struct plan *plan)
     return error;
 }
 
-/* One try. `*failed` is the step that has caused an error, or NULL. */
-static enum areg_error run_steps(struct areg_txn *txn, const struct plan *plan, const struct step **failed)
+static enum areg_error run_steps(struct areg_txn *txn, const struct plan *plan)
 {
     enum areg_error error = read_ahead(txn, plan);
-    *failed = NULL;
-    for (struct step *step = plan->steps; !error && step < plan->steps + plan->count; step++) {
+    for (struct step *step = plan->steps; !error && step < plan->steps + plan->count; step++)
         error = apply(txn, step);
-        *failed = step;
-    }
     return error;
+}
+
+/* A step whose line would be ambiguous, or NULL. An error after the commit would make a script write twice. */
+static const struct step *find_unprintable(const struct plan *plan)
+{
+    for (const struct step *step = plan->steps; plan->prints_raw && step < plan->steps + plan->count; step++) {
+        const bool has_value = step->verb == VERB_GET && step->value;
+        if ((has_value || step->verb >= VERB_PUT) && strpbrk(step->key, "\t\n"))
+            return step;
+        if (has_value && memchr(areg_value_data(step->value), '\n', areg_value_bytes(step->value)))
+            return step;
+    }
+    return NULL;
 }
 
 static enum exit_code fail(const struct call *call, const struct plan *plan, enum areg_error error, const char *detail)
@@ -136,22 +146,27 @@ static enum exit_code transact(const struct call *call, struct areg_client *clie
                                               .key_bytes = plan->request ? strlen(plan->request) : 0,
                                               .ttl_ms = plan->keep_ms};
     char detail[CLI_WHY_BYTES];
-    const struct step *failed = NULL;
+    const struct step *unprintable = NULL;
     enum areg_error failure = AREG_OK;
     enum areg_error error = areg_call_begin(client, &request, result);
     while (!error && !(error = areg_call_wait(client, *result, AREG_FOREVER)) && (*result)->state == AREG_CALL_PAUSED) {
-        failure = run_steps((*result)->txn, plan, &failed);
+        failure = run_steps((*result)->txn, plan);
+        unprintable = failure ? NULL : find_unprintable(plan);
         snprintf(detail, sizeof detail, "%s", areg_txn_detail((*result)->txn));
-        error = areg_call_resume(client, *result, failure ? AREG_LEAVE : AREG_WRITE, NULL, 0);
+        error = areg_call_resume(client, *result, failure || unprintable ? AREG_LEAVE : AREG_WRITE, NULL, 0);
     }
     if (error)
         return cli_fail(call, client, error);
     if ((*result)->error)
         return fail(call, plan, (*result)->error, (*result)->detail);
-    if (!failure || (*result)->is_repeat)
+    if ((*result)->is_repeat || (!failure && !unprintable))
         return EXIT_CODE_OK;
-    if (failure == AREG_ESTALE && failed)
-        return call_fail_error(call, failure, "conflict: %s: %s; nothing was written", failed->key, detail);
+    if (unprintable)
+        return call_fail(call, EXIT_CODE_ERROR,
+                         "the key or the value of %s contains a separator; nothing was written. Use --json",
+                         unprintable->key);
+    if (failure == AREG_ESTALE)
+        return call_fail_error(call, failure, "conflict: %s; nothing was written", detail);
     return fail(call, plan, failure, detail);
 }
 
@@ -185,26 +200,20 @@ static void print_json(const struct plan *plan, bool is_repeat)
     puts("]}");
 }
 
-static enum exit_code print_line(const struct call *call, const struct step *step, bool is_terminal)
+static void print_line(const struct plan *plan, const struct step *step)
 {
     char tag[AREG_TAG_TEXT_BYTES];
     const char *text = step->verb == VERB_GET ? areg_value_data(step->value) : areg_tag_print(step->tag, tag);
     const size_t text_bytes = step->verb == VERB_GET ? areg_value_bytes(step->value) : strlen(text);
-    if (is_terminal) {
+    if (!plan->prints_raw) {
         escape_print_bytes(stdout, step->key, strlen(step->key));
         putchar('\t');
         escape_print_bytes(stdout, text, text_bytes);
-    } else if (strpbrk(step->key, "\t\n") || memchr(text, '\n', text_bytes)) {
-        return call_fail(call, EXIT_CODE_ERROR,
-                         "the transaction has succeeded, but the key or the value of %s contains a separator; the "
-                         "output stops here. Use --json",
-                         step->key);
     } else {
         printf("%s\t", step->key);
         fwrite(text, 1, text_bytes, stdout);
     }
     putchar('\n');
-    return EXIT_CODE_OK;
 }
 
 static enum exit_code run_plan(const struct call *call, const struct plan *plan)
@@ -226,7 +235,7 @@ static enum exit_code run_plan(const struct call *call, const struct plan *plan)
         if (step->verb == VERB_GET && !step->value)
             call_say(call, "%s: not found", step->key);
         else if (step->verb >= VERB_GET)
-            code = print_line(call, step, isatty(STDOUT_FILENO));
+            print_line(plan, step);
     }
     areg_call_free(result);
     cli_close(call, client);
@@ -246,6 +255,7 @@ static enum exit_code run_txn(struct call *call)
     if (plan.request ? !plan.request[0] : plan.keep_ms > 0)
         return call_fail_usage(call,
                                plan.request ? "--request takes a key of 1..1024 bytes" : "--keep needs --request");
+    plan.prints_raw = !call->flags.json && !isatty(STDOUT_FILENO);
     plan.steps = calloc(call->word_count, sizeof *plan.steps);
     if (!plan.steps)
         return call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
@@ -269,10 +279,13 @@ const struct command command_txn = {
             "  put KEY VALUE [ttl TIME]  write VALUE, @FILE or stdin (-); print KEY, a tab and the tag\n"
             "  del KEY                   delete the value; print the same\n\n"
             "Exit code 5: a condition has failed, and nothing was written. Exit code 6: the outcome is unknown.\n"
-            "With --request, the command is then safe to repeat. Put -- before steps with a word that begins with -.",
+            "With --request, the command is then safe to repeat; such a command takes no get.\n\n"
+            "If a key or value begins with a dash, give the flags first, then --, then the steps.\n"
+            "In a pipe, a line with a separator in its key or value is refused before the commit; use --json.",
     .examples = "  areg txn get stock get order/7 --json\n"
                 "  areg txn if stock 12.9f3a7c52e1000000 absent order/7 put stock 41 put order/7 apple\n"
-                "  areg txn del cart/anna put login/7 anna ttl 30m --request req/4711\n",
+                "  areg txn del cart/anna put login/7 anna ttl 30m --request req/4711\n"
+                "  areg txn -- put balance/anna -5 put balance/ben 5\n",
     .is_write = true,
     .word_count_min = 1,
     .word_count_max = UINT_MAX,

@@ -16,6 +16,7 @@ static void drive(struct machine *machine, unsigned maybe_at)
     struct client_done outcomes[MACHINE_SLOT_COUNT];
     unsigned slots[MACHINE_SLOT_COUNT];
     unsigned running_count = 0;
+    bool has_sent_lock = false; /* before that, a commit must not pass other calls */
     for (unsigned write_count = 0; machine->result.state == AREG_CALL_RUNNING;) {
         const struct machine_step *step = &machine->step;
         if (step->kind == MACHINE_SLEEP) {
@@ -24,6 +25,8 @@ static void drive(struct machine *machine, unsigned maybe_at)
             const enum areg_error error = step->op.kind != CLIENT_PUT ? AREG_ENOTFOUND
                                           : ++write_count == maybe_at ? AREG_EMAYBE
                                                                       : AREG_OK;
+            assert_int_equal(step->is_urgent, has_sent_lock && step->has_locks);
+            has_sent_lock |= step->op.intent.timer_ms > 0;
             outcomes[running_count] = (struct client_done){.kind = step->op.kind, .error = error};
             slots[running_count++] = step->slot;
             machine_submitted(machine);

@@ -100,6 +100,13 @@ static void a_saved_transaction_commits_once_for_its_request(void **state)
     areg_txn_free(txn);
     for (size_t bytes = 0; bytes < areg_value_bytes(saved); bytes++)
         assert_int_equal(areg_txn_load(client, areg_value_data(saved), bytes, &txn), AREG_EINVAL);
+    uint8_t damaged[256];
+    assert_in_range(areg_value_bytes(saved), 1, sizeof damaged);
+    for (size_t bit = 0; bit < 8 * areg_value_bytes(saved); bit++) {
+        memcpy(damaged, areg_value_data(saved), areg_value_bytes(saved));
+        damaged[bit / 8] ^= (uint8_t)(1U << bit % 8);
+        assert_int_equal(areg_txn_load(client, damaged, areg_value_bytes(saved), &txn), AREG_EINVAL);
+    }
     for (unsigned i = 0; i < 3; i++) {
         struct areg_value *reply;
         reopen(0);
@@ -205,6 +212,26 @@ static void many_transactions_of_one_handle_all_commit(void **state)
     assert_in_range(run_count, CALL_COUNT, 5 * CALL_COUNT);
 }
 
+static void the_function_of_a_retry_can_wait_for_a_write_of_its_own_key(void **state)
+{
+    (void)state;
+    unsigned run_count = 0;
+    struct areg_call *call = BEGIN(TRANSACT, "", .timeout_ms = 10 * PATIENCE_MS);
+    for (unsigned attempt = 1; attempt <= 2; attempt++) {
+        assert_ok(areg_call_wait(client, call, PATIENCE_MS));
+        assert_int_equal(call->attempt, attempt);
+        assert_ok(attempt == 1 ? append(call->txn, &run_count) : put(call->txn, "x", "last"));
+        struct areg_call *other = BEGIN(INCREMENT, "x", .delta = 1, .flags = AREG_CALL_REPORT);
+        struct areg_call *ended;
+        assert_true(areg_call_next(client, PATIENCE_MS, &ended));
+        assert_ptr_equal(ended, other);
+        assert_ok(finish(other));
+        assert_ok(areg_call_resume(client, call, AREG_WRITE, NULL, 0));
+    }
+    assert_ok(finish(call));
+    assert_data(RUN(GET, "x"), "last");
+}
+
 static enum areg_error write_after_an_interrupt(struct areg_txn *txn, void *arg)
 {
     areg_interrupt(client);
@@ -269,6 +296,7 @@ int main(void)
         TEST(a_commit_passes_the_reads_that_wait_for_it),
         TEST(a_commit_that_is_canceled_or_closed_at_any_step_frees_its_keys),
         TEST(many_transactions_of_one_handle_all_commit),
+        TEST(the_function_of_a_retry_can_wait_for_a_write_of_its_own_key),
         TEST(an_interrupt_ends_a_transaction_whose_function_ignores_it),
         TEST(two_pools_and_too_many_bytes_are_refused_without_a_write),
         TEST(a_lock_that_fails_in_one_shard_frees_the_other_keys),
