@@ -11,7 +11,7 @@ from typing import Any, TypeVar
 
 from . import _library as c
 from ._calls import LEAVE, Call, Finalizer
-from ._errors import Error, InvalidArgument, Stale
+from ._errors import InvalidArgument, Stale
 from ._library import Data, Kind, Tag, lib
 from ._registers import Base, _Asking, _pointer_to, data_of, nothing
 
@@ -42,14 +42,6 @@ def _value_of(entry: c.CEntry) -> c.Value:
     if entry.error:
         raise c.error_of(entry.error, entry.detail or repr(entry.key[: entry.key_bytes]).encode(), tag)
     return c.Value(entry.data[: entry.size], tag)
-
-
-class _Expect(Call[None]):
-    key: str | bytes
-
-    def error_of(self, state: c.CCall) -> Error:
-        error = super().error_of(state)
-        return type(error)(f"expect({self.key!r}): {error}", error.tag)
 
 
 class BaseTransaction:
@@ -124,9 +116,7 @@ class BaseTransaction:
 
     def _expect(self, key: str | bytes, tag: Base, *, timeout: float | None = None) -> Call[None]:
         """Require this tag; None: that the key has no value. Otherwise raise Stale, and fail without another try."""
-        call = _Expect(Kind.TXN_EXPECT, key, timeout, nothing, txn=self._at, base=_pointer_to(tag))
-        call.key = key
-        return call
+        return Call(Kind.TXN_EXPECT, key, timeout, nothing, txn=self._at, base=_pointer_to(tag))
 
     def _commit(
         self,

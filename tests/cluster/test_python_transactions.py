@@ -144,6 +144,12 @@ class Blocking(Case):
         self.assertRaises(areg.Stale, other.commit, b"second", request=self.y)
         self.assert_values(b"1", None)
 
+    def test_a_request_key_with_another_value_is_refused(self) -> None:
+        self.client[self.request] = b"no reply"
+        for commit in (lambda **options: self.client.transact(self.fail, **options), self.client.transaction().commit):
+            self.assertRaisesRegex(areg.InvalidArgument, "unused key", commit, request=self.request)
+        self.assertEqual(self.client[self.request], b"no reply")
+
     def test_a_loaded_transaction_keeps_its_reply_unless_the_commit_has_one(self) -> None:
         txn = self.client.transaction()
         txn._set_reply(b"saved")  # as areg_txn_reply() in a C program
