@@ -342,9 +342,9 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
     transact = _awaitable(transactions.transact)
     get_many = _awaitable(transactions.get_many)
 
-    def transaction(self, saved: c.Data | None = None) -> AsyncTransaction:
-        """A transaction that you commit yourself: a new one, or the one of which save() has made these bytes."""
-        txn = AsyncTransaction(self)
+    def transaction(self, saved: c.Data | None = None, *, timeout: float | None = None) -> AsyncTransaction:
+        """A new transaction that you commit yourself, or one from save(). `timeout` is the default of its calls."""
+        txn = AsyncTransaction(self, timeout)
         txn._open(saved)
         return txn
 

@@ -348,9 +348,9 @@ class Client(BaseClient[Lock, Lease, Queue, Log]):
     transact = _blocking(transactions.transact)
     get_many = _blocking(transactions.get_many)
 
-    def transaction(self, saved: c.Data | None = None) -> Transaction:
-        """A transaction that you commit yourself: a new one, or the one of which save() has made these bytes."""
-        txn = Transaction(self)
+    def transaction(self, saved: c.Data | None = None, *, timeout: float | None = None) -> Transaction:
+        """A new transaction that you commit yourself, or one from save(). `timeout` is the default of its calls."""
+        txn = Transaction(self, timeout)
         txn._open(saved)
         return txn
 

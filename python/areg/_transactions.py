@@ -52,8 +52,8 @@ class BaseTransaction:
 
     _unchecked_count = 0  # coroutines of expect() that have not run to their end
 
-    def __init__(self, client: Any) -> None:
-        self._client, self._at = client, ctypes.c_void_p()
+    def __init__(self, client: Any, timeout: float | None = None) -> None:
+        self._client, self._at, self._timeout = client, ctypes.c_void_p(), timeout
         self._freer = Finalizer(functools.partial(lib.areg_txn_free, self._at))
 
     def _open(self, saved: Data | None) -> None:
@@ -68,6 +68,9 @@ class BaseTransaction:
     def _use(self, function: Callable[..., int], *arguments: object) -> None:
         if code := self._client._use(lambda _: function(self._at, *arguments)):
             raise c.error_of(code, lib.areg_txn_detail(self._at), is_complete=True)
+
+    def _limit(self, timeout: float | None) -> float | None:
+        return self._timeout if timeout is None else timeout
 
     def _check_conditions(self) -> None:
         if self._unchecked_count:
@@ -100,6 +103,7 @@ class BaseTransaction:
     def _reading(self, names: list[bytes], timeout: float | None, result: Callable[[Any], T]) -> Call[T]:
         keys = (c.CNewKey * len(names))(*[c.CNewKey(name, len(name)) for name in names])
         fields = {"txn": self._at, "keys": keys, "key_count": len(names)}
+        timeout = self._limit(timeout)
         return Call(Kind.TXN_GET, b"", timeout, lambda state: result(state.entries[: state.count]), **fields)
 
     def _read(self, key: str | bytes, *, timeout: float | None = None) -> Call[c.Value]:
@@ -116,7 +120,7 @@ class BaseTransaction:
 
     def _expect(self, key: str | bytes, tag: Base, *, timeout: float | None = None) -> Call[None]:
         """Require this tag; None: that the key has no value. Otherwise raise Stale, and fail without another try."""
-        return Call(Kind.TXN_EXPECT, key, timeout, nothing, txn=self._at, base=_pointer_to(tag))
+        return Call(Kind.TXN_EXPECT, key, self._limit(timeout), nothing, txn=self._at, base=_pointer_to(tag))
 
     def _commit(
         self,
@@ -133,7 +137,7 @@ class BaseTransaction:
         """
         self._check_conditions()
         fields = {"txn": self._at, "ttl_ms": c.ttl_milliseconds(keep)}
-        call = Call(Kind.TXN_COMMIT, _request_key(request, keep), timeout, data_of, **fields)
+        call = Call(Kind.TXN_COMMIT, _request_key(request, keep), self._limit(timeout), data_of, **fields)
         if reply is not None:
             with contextlib.suppress(Stale):  # The commit reports it, unless the request key has a reply.
                 self._set_reply(reply)
