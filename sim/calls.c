@@ -281,7 +281,9 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     call->engine_ids[slot] = 0;
     if (done->kind == CLIENT_GET && !done->error)
         CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &value) == AREG_OK);
-    if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE))
+    /* A transaction has several puts at once, so its last step need not be this one. */
+    if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE) &&
+        !call_is_txn(call->machine.request.kind))
         value = slice_copy(call->machine.step.op.value);
     if (value.bytes > 0 && call->subject->watch)
         call->subject->watch(sim, call, done->kind, value);
