@@ -47,7 +47,7 @@ void watching_init(struct sim *sim);
 void watching_begin(struct sim *sim, uint32_t client_index, const struct watching_plan *plan);
 /** End the client's watch, if it has one. It begins again with the next watching_step(). */
 void watching_stop(struct sim *sim, uint32_t client_index);
-/** End all watches for good, and leave none of their reads in the engines. */
+/** Stop all watches permanently, and cancel their reads. */
 void watching_end(struct sim *sim);
 void watching_fini(struct sim *sim);
 
