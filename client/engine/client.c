@@ -12,8 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-_Static_assert((int)INFLIGHT_MAX < SLOT_OF_WATCHES,
-               "all slots, and one for the lookup of a pool, must fit an operation's id");
+enum { SPARE_SLOT_COUNT = 2 }; /* for the lookup of a pool, and for a trailing write */
+
+_Static_assert((int)INFLIGHT_MAX + SPARE_SLOT_COUNT <= SLOT_OF_WATCHES, "all slots must fit an operation's id");
 _Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
 
 /* The timeout of a lookup. It is repeated as long as operations wait for it. */
@@ -39,8 +40,8 @@ struct client *client_create(const struct client_options *options, uint64_t now_
     client->shards.slot_bytes = sizeof(struct known_shard);
     client->next_hinted = &client->hinted;
     client->peers = calloc(CLIENT_PEER_COUNT_MAX, sizeof *client->peers);
-    client->operations = calloc(options->inflight_max + 1, sizeof(struct operation *));
-    client->free_slots = calloc(options->inflight_max + 1, sizeof *client->free_slots);
+    client->operations = calloc(options->inflight_max + SPARE_SLOT_COUNT, sizeof(struct operation *));
+    client->free_slots = calloc(options->inflight_max + SPARE_SLOT_COUNT, sizeof *client->free_slots);
     client->confirmations.items = calloc(CONFIRM_PENDING_MAX, sizeof *client->confirmations.items);
     client->confirmations.ride = 1;
     if (!client->peers || !client->operations || !client->free_slots || !client->confirmations.items) {
@@ -99,7 +100,7 @@ static struct operation *take_slot(struct client *client)
 {
     if (client->free_count > 0)
         return client->operations[client->free_slots[--client->free_count]];
-    CHECK(client->slot_count <= client->inflight_max);
+    CHECK(client->slot_count < client->inflight_max + SPARE_SLOT_COUNT);
     const bool has_room = timer_heap_reserve(&client->timers, client->slot_count + 1) == AREG_OK;
     struct operation *operation = has_room ? calloc(1, sizeof *operation) : NULL;
     if (!operation)
@@ -126,6 +127,8 @@ static void give_slot(struct client *client, struct operation *operation)
     client->free_slots[client->free_count++] = slot_of(operation->id);
     if (operation == client->search.lookup)
         client->search.lookup = NULL;
+    else if (operation == client->trailing)
+        client->trailing = NULL;
     else
         client->inflight_count--;
 }
@@ -315,6 +318,10 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
         dispatch_begin(client, operation, now_ns);
     else
         give_slot(client, operation);
+    if (op->may_trail && client->trailing && client->has_told_trailing && !client_is_trailing(client))
+        give_slot(client, client->trailing);
+    if (op->may_trail && error == AREG_OK)
+        follow_up_trail(client, operation);
     return error;
 }
 
@@ -347,13 +354,6 @@ void client_flush(struct client *client, uint64_t now_ns)
 
 /* ---------------------------------------------------------------- the map and the pool */
 
-static void begin_waiting(struct client *client, uint64_t now_ns)
-{
-    for (uint32_t i = 0; i < client->slot_count; i++)
-        if (client->operations[i]->state == OP_WAITING)
-            dispatch_begin(client, client->operations[i], now_ns);
-}
-
 void client_adopt_map(struct client *client, uint64_t now_ns, struct map *map)
 {
     if (!pool_take_map(client, map))
@@ -365,7 +365,7 @@ void client_adopt_map(struct client *client, uint64_t now_ns, struct map *map)
         else if (operation_is_asking(operation) && !operation->source)
             locate_if_moved(client, operation->shard, now_ns);
     }
-    begin_waiting(client, now_ns);
+    dispatch_begin_waiting(client, now_ns);
     for (uint32_t i = client->shards.count; i-- > 0;) {
         const struct shard_entry entry = client->shards.entries[i];
         if (!map_has_dropped(map, entry.shard))
@@ -401,7 +401,7 @@ static void tick_lookup(struct client *client, uint64_t now_ns)
         if (map)
             client_adopt_map(client, now_ns, map);
         map_unref(map);
-        begin_waiting(client, now_ns);
+        dispatch_begin_waiting(client, now_ns);
     }
     if (now_ns < search->due_ns)
         return;
@@ -450,7 +450,7 @@ static void receive_hello(struct client *client, uint64_t now_ns, unsigned peer_
     if (!had_cluster && reply->hello.copy_serial == 0)
         connect_ahead(client);
     if (!had_cluster)
-        begin_waiting(client, now_ns);
+        dispatch_begin_waiting(client, now_ns);
 }
 
 /* All clients that share the connection get the reply. Only those that have asked decode it. */
@@ -471,7 +471,7 @@ static void receive_hint(struct client *client, uint64_t now_ns, unsigned peer_i
     else if (reply->status == REPLY_DELETED && client->map)
         pool_note_copy(client, peer_index, client->map->serial + 1, now_ns);
     else if (is_in_vain)
-        begin_waiting(client, now_ns);
+        dispatch_begin_waiting(client, now_ns);
 }
 
 /* Handle a reply to one of the engine's own requests, which belong to no operation. */
@@ -700,7 +700,12 @@ bool client_next_done(struct client *client, struct client_done *done)
     *done = *outcome;
     outcome->piece_count = 0;
     outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
-    give_slot(client, operation);
+    if (operation == client->trailing) {
+        client->has_told_trailing = true;
+        client->inflight_count--;
+    } else {
+        give_slot(client, operation);
+    }
     return true;
 }
 
@@ -777,5 +782,5 @@ void client_check(const struct client *client)
         const bool is_timed = operation->state != OP_FREE && operation->state != OP_ENDED;
         CHECK((operation->timer_place != 0) == is_timed);
     }
-    CHECK(in_use == client->inflight_count); /* I12 */
+    CHECK(in_use == client->inflight_count + (client->trailing && client->has_told_trailing)); /* I12 */
 }

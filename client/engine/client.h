@@ -137,6 +137,7 @@ struct client_op {
     struct tag visible_tag;    /* a `tag` or `version` of this key, at most `expected_tag` */
     struct intent_mark intent; /* PUT, if `is_on_version`: the value is an intent */
     bool is_unlocking;         /* PUT: it decides or replaces an intent, so full hosts accept it like a delete */
+    bool may_trail;            /* if `is_on_version`: it may answer AREG_EMAYBE at once, and go on (follow_up.h) */
     bool is_stored;            /* it belongs to a transaction, whose values bypass the handle's encryption */
     /*
      * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
@@ -191,6 +192,8 @@ uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct sl
 /** Cancel one operation; AREG_EINVAL if it is not running. Its outcome is AREG_ECANCELED or AREG_EMAYBE. */
 enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t id) MUST_USE;
 void client_cancel_all(struct client *client, uint64_t now_ns);
+/** Whether a write with `may_trail` is still under way. */
+bool client_is_trailing(const struct client *client);
 /** Send all queued confirmations now. For a handle that is about to close. */
 void client_flush(struct client *client, uint64_t now_ns);
 

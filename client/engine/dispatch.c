@@ -65,7 +65,10 @@ static void begin(struct client *client, struct operation *operation, uint64_t n
 {
     CHECK(operation->state == OP_WAITING);
     operation->hint_ns = UINT64_MAX;
-    if (!client->cluster || operation->is_queued) {
+    /* It would only find the intent, and pause for longer. */
+    const bool is_early = client_is_trailing(client) && slice_equal(operation->key, client->trailing->key);
+    client->awaits_trailing |= is_early;
+    if (!client->cluster || operation->is_queued || is_early) {
         operation_settle(client, operation);
         return;
     }
@@ -95,6 +98,17 @@ static void begin_next_write(struct client *client, uint64_t now_ns)
         client->next_write = NULL;
         begin(client, write, now_ns);
     }
+    if (client->awaits_trailing && !client_is_trailing(client)) {
+        client->awaits_trailing = false;
+        dispatch_begin_waiting(client, now_ns);
+    }
+}
+
+void dispatch_begin_waiting(struct client *client, uint64_t now_ns)
+{
+    for (uint32_t i = 0; i < client->slot_count; i++)
+        if (client->operations[i]->state == OP_WAITING)
+            dispatch_begin(client, client->operations[i], now_ns);
 }
 
 void dispatch_begin(struct client *client, struct operation *operation, uint64_t now_ns)

@@ -470,6 +470,9 @@ struct client {
     struct operation_list ready;
     struct operation_list done;
     struct operation *next_write; /* a write that may begin, because its predecessor has ended; NULL: none */
+    struct operation *trailing;   /* see follow_up.h; NULL: none. It keeps its slot until the next one needs it */
+    bool has_told_trailing;       /* its outcome was taken, so it is no part of `inflight_count` */
+    bool awaits_trailing;         /* an operation on its key may be waiting for its end */
     struct timer_heap timers;     /* their subjects are operations; there is room for every slot */
     struct confirmations confirmations;
     struct client_watches watches;
@@ -677,6 +680,8 @@ void operation_describe(struct operation *operation, const struct config *config
                         const char *problem);
 /** End the operation. Every operation ends through this function. */
 void operation_end(struct client *client, struct operation *operation, enum areg_error error);
+/** Queue the outcome for client_next_done(). */
+void operation_tell(struct client *client, struct operation *operation);
 /** End it without a result: AREG_EMAYBE if it may have an effect, else `error`. */
 void operation_give_up(struct client *client, struct operation *operation, enum areg_error error);
 /** Release the operation's resources, except the ask's memory and a reconfiguration. */
@@ -768,6 +773,7 @@ void watches_fini(struct client *client);
 /* dispatch.c */
 /** Start the operation, if the cluster map is known and no earlier write to the same key is running. */
 void dispatch_begin(struct client *client, struct operation *operation, uint64_t now_ns);
+void dispatch_begin_waiting(struct client *client, uint64_t now_ns);
 void dispatch_reply(struct client *client, struct operation *operation, unsigned peer_index, const struct reply *reply,
                     uint64_t now_ns);
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns);

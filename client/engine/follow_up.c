@@ -11,6 +11,8 @@ enum {
     FOLLOW_UP_COUNT = 2,
     /* Keys with the same hash share a slot. The loser claims as usual. */
     OWN_PUT_COUNT = 512,
+    /* A socket may take only a part of a larger value at once. */
+    TRAILING_BYTES_MAX = 16 << 10,
 };
 
 /** A complete put under the handle's own ballot. */
@@ -103,6 +105,23 @@ bool follow_up_resume(struct client *client, struct operation *operation)
     if (!PLANTED(PLANT_FOLLOW_IN_SUCCESSOR))
         forget(slot); /* Each `w` is for one write (I6). */
     return follows;
+}
+
+void follow_up_trail(struct client *client, struct operation *operation)
+{
+    if (client->trailing || operation->state != OP_DECIDING || operation->decision.step != DECISION_PUT ||
+        operation->write.value.bytes > TRAILING_BYTES_MAX)
+        return;
+    client->trailing = operation;
+    client->has_told_trailing = false;
+    operation->outcome.error = AREG_EMAYBE;
+    operation->outcome.tag = operation->outcome.version = TAG_ZERO;
+    operation_tell(client, operation);
+}
+
+bool client_is_trailing(const struct client *client)
+{
+    return client->trailing && client->trailing->state != OP_ENDED;
 }
 
 void follow_up_fini(struct client *client)

@@ -425,6 +425,16 @@ static void count(struct client_counters *counters, const struct operation *oper
     }
 }
 
+void operation_tell(struct client *client, struct operation *operation)
+{
+    operation->done_next = NULL;
+    if (client->done.last)
+        client->done.last->done_next = operation;
+    else
+        client->done.first = operation;
+    client->done.last = operation;
+}
+
 void operation_end(struct client *client, struct operation *operation, enum areg_error error)
 {
     struct client_done *outcome = &operation->outcome;
@@ -446,12 +456,8 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     if (operation == client->search.lookup)
         return; /* client_tick() takes its outcome. */
     count(&client->counters, operation);
-    operation->done_next = NULL;
-    if (client->done.last)
-        client->done.last->done_next = operation;
-    else
-        client->done.first = operation;
-    client->done.last = operation;
+    if (operation != client->trailing)
+        operation_tell(client, operation);
     if (!operation_is_write(operation)) {
         CHECK(error != AREG_EMAYBE || operation->kind == CLIENT_RECONFIGURE);
         return;

@@ -300,10 +300,20 @@ enum areg_error handle_open_sealed(struct areg_client **client, const char *cons
 
 /* ---------------------------------------------------------------- close */
 
+enum { TRAILING_LOOK_NS = 1000000 };
+
 static void end_operations(struct areg_client *client)
 {
     calls_close(client);
     hub_lock(client);
+    /* A trailing write has no outcome that could end a sleep. */
+    for (const uint64_t until_ns = clock_now_ns() + UINT64_C(1000000) * LINGER_MS;
+         client_is_trailing(client->engine) && clock_now_ns() < until_ns;) {
+        hub_unlock(client);
+        hub_take_interrupt(client);
+        handle_run(client, clock_now_ns() + TRAILING_LOOK_NS);
+        hub_lock(client);
+    }
     client_cancel_all(client->engine, clock_now_ns());
     hub_unlock(client);
     while (ticket_under_way(client) > 0)

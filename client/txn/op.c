@@ -150,6 +150,7 @@ bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot)
     *next = operation_of(item);
     next->key = item->name;
     next->needs_transactional = next->is_stored = true;
+    next->may_trail = op->txn && op->is_settled && item == op->primary && item->action == TXN_APPLY;
     advance(op);
     return true;
 }

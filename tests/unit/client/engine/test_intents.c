@@ -284,6 +284,56 @@ static void two_writes_after_a_lock_need_no_claim(void **state)
     }
 }
 
+static struct client_op trailing_op(struct state locked)
+{
+    struct client_op op = rollback_op(locked);
+    op.may_trail = true;
+    return op;
+}
+
+static void a_trailing_put_answers_before_any_host_and_takes_no_room(void **state)
+{
+    (void)state;
+    const unsigned room = client_room(world.client);
+    for (unsigned i = 0; i < 3; i++) {
+        world_submit(trailing_op(lock(put_old())), "k");
+        assert_true(client_next_done(world.client, &world.done));
+        assert_int_equal(world.done.error, AREG_EMAYBE);
+        assert_true(client_is_trailing(world.client));
+        assert_int_equal(client_room(world.client), room);
+        client_check(world.client);
+        world_settle();
+        assert_false(client_is_trailing(world.client) || client_has_done(world.client));
+        assert_int_equal(world_do(get, "k"), AREG_OK);
+        assert_true(world_has_read(old_value));
+    }
+}
+
+static void a_get_after_a_trailing_put_waits_for_it_and_takes_one_round(void **state)
+{
+    (void)state;
+    world_submit(trailing_op(lock(put_old())), "k");
+    assert_true(client_next_done(world.client, &world.done));
+    const uint64_t id = world_submit(get, "k");
+    world_clear_log();
+    world_exchange((struct voters){0});
+    assert_int_equal(world_count(0, MESSAGE_GET_DATA, -1), 0);
+    assert_true(world_run(id, world.now_ns + 1));
+    assert_true(world_has_read(old_value));
+    assert_int_equal(world.done.rounds, 1);
+}
+
+static void a_put_that_is_large_or_needs_a_claim_does_not_trail(void **state)
+{
+    (void)state;
+    struct client_op op = trailing_op(lock(put_old()));
+    op.value = intent_value;
+    assert_int_equal(world_do(op, "k"), AREG_OK);
+    assert_int_equal(world.done.rounds, 1);
+    assert_int_equal(world_do(trailing_op(put_old()), "k"), AREG_OK);
+    assert_int_equal(world.done.rounds, 2);
+}
+
 static void an_overtaken_follow_up_put_claims(void **state)
 {
     (void)state;
@@ -383,6 +433,9 @@ int main(void)
         TEST(a_forced_delete_frees_a_key),
         TEST(an_intent_holds_before_and_after_its_move),
         TEST(two_writes_after_a_lock_need_no_claim),
+        TEST(a_trailing_put_answers_before_any_host_and_takes_no_room),
+        TEST(a_get_after_a_trailing_put_waits_for_it_and_takes_one_round),
+        TEST(a_put_that_is_large_or_needs_a_claim_does_not_trail),
         TEST(an_overtaken_follow_up_put_claims),
         TEST(a_follow_up_put_loses_against_an_earlier_write),
         TEST(no_put_follows_up_in_a_successor),
