@@ -446,6 +446,7 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
         (void)run_access(admin, random_below(&sim->random, 2) ? CLIENT_PUT : CLIENT_DEL, i);
     }
     expiry_replace_lost(sim);
+    transactions_free_lost(sim, PROMPT_NS / MS);
     if (admin->view.pending != CONFIG_NONE)
         (void)finish(admin, NULL);
     else

@@ -235,8 +235,8 @@ static void damage_register(struct sim *sim, uint32_t number, uint32_t key_index
 
 static void damage(struct sim *sim)
 {
-    const uint64_t first = random_below(&sim->random, sim->options.key_count);
-    for (uint32_t i = 0; i < sim->options.key_count; i++)
+    const uint64_t first = random_below(&sim->random, sim->key_count);
+    for (uint32_t i = 0; i < sim->key_count; i++)
         if (i == first || random_below(&sim->random, 2))
             damage_register(sim, draw_config(sim), i);
     sim->report->disasters.with_damage = 1;
@@ -250,6 +250,7 @@ static uint64_t copy_disks(struct sim *sim)
     const uint64_t first = random_below(&sim->random, sim->host_count);
     const uint64_t gap_ns = draw_scale(sim, 100 * US, 300 * MS);
     uint64_t hosts = 0;
+    transactions_leave_intents(sim);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const uint32_t host_index = (uint32_t)((first + i) % sim->host_count);
         if (sim->hosts[host_index].is_lost)
@@ -384,6 +385,8 @@ void disaster_strike(struct sim *sim)
         leave_writes(sim);
     else
         sim_pass(sim, draw_scale(sim, 1 * MS, SECOND));
+    if (moment > 0)
+        transactions_leave_intents(sim);
     if (sim->is_broken)
         return;
     sim->losses.has_struck = true;

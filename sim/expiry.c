@@ -167,12 +167,16 @@ static bool is_write_of(const struct expiry_op *op, const struct expiry_op *othe
 }
 
 /* Clocks run up to 1.5 times as fast (nemesis.c), and each jump counts as up to a second. */
-static bool may_be_over(const struct sim *sim, const struct expiry_op *write)
+uint64_t expiry_counted_ms(const struct sim *sim, uint64_t begin_ns, uint64_t jumped_ns)
 {
     const uint64_t strike_count = sim->report->fault_counts[FAULT_CLOCK];
-    const uint64_t elapsed_ns = (sim->now_ns - write->begin_ns) * (strike_count > 0 ? 3 : 2) / 2;
+    return ((sim->now_ns - begin_ns) * (strike_count > 0 ? 3 : 2) / 2 + sim->nemesis.jumped_ns - jumped_ns) / MS;
+}
+
+static bool may_be_over(const struct sim *sim, const struct expiry_op *write)
+{
     return write->request.ttl_ms > 0 &&
-           elapsed_ns + sim->nemesis.jumped_ns - write->jumped_ns >= write->request.ttl_ms * MS;
+           expiry_counted_ms(sim, write->begin_ns, write->jumped_ns) >= write->request.ttl_ms;
 }
 
 /* The key had no value at some time during the read. So one of the writes that may have been the last has expired. */

@@ -41,6 +41,8 @@ const struct expiry_op *expiry_begin(struct sim *sim, uint32_t client_index, str
 /** Whether the client's pool is transactional. */
 bool expiry_is_possible(struct sim *sim, uint32_t client_index);
 bool expiry_is_running(const struct sim *sim, uint32_t client_index);
+/** The longest time that a host may have counted since `begin_ns`, when `nemesis.jumped_ns` had this value. */
+uint64_t expiry_counted_ms(const struct sim *sim, uint64_t begin_ns, uint64_t jumped_ns);
 /** Let the clients begin some hundred more random operations. */
 void expiry_allow(struct sim *sim);
 /** Begin a random operation, if one is due. */

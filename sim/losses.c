@@ -21,7 +21,8 @@ bool losses_excuse(const struct sim *sim, const char *name)
         {"outcome", LAPSE_VALUES}, {"base", LAPSE_VALUES},    {"listing", LAPSE_VALUES}, {"I1", LAPSE_ALL},
         {"I2", LAPSE_ALL},         {"I3", LAPSE_ALL},         {"I9", LAPSE_ALL},         {"pending", LAPSE_ALL},
         {"P1", LAPSE_ALL},         {"P3", LAPSE_ALL},         {"wanted", LAPSE_ALL},     {"E1", LAPSE_VALUES},
-        {"E2", LAPSE_VALUES},      {"renewal", LAPSE_VALUES},
+        {"E2", LAPSE_VALUES},      {"renewal", LAPSE_VALUES}, {"X1", LAPSE_VALUES},      {"X2", LAPSE_VALUES},
+        {"X3", LAPSE_VALUES},
     };
     for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
         if (strcmp(name, checks[i].name) == 0)
@@ -54,6 +55,11 @@ static void begin_lapse(struct sim *sim, enum lapse lapse)
 void losses_allow_restore(struct sim *sim)
 {
     begin_lapse(sim, LAPSE_ALL);
+}
+
+void losses_allow_force(struct sim *sim)
+{
+    begin_lapse(sim, LAPSE_VALUES);
 }
 
 void losses_allow_rescue(struct sim *sim, const struct rescue *rescue)
@@ -191,7 +197,7 @@ void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled)
     if (view.pending == filled)
         view = (struct sim_view){filled, CONFIG_NONE};
     losses->struck_ns = sim->now_ns;
-    for (uint32_t i = 0; i < sim->options.key_count; i++)
+    for (uint32_t i = 0; i < sim->key_count; i++)
         find_remnant(sim, i, view, absent);
 }
 
@@ -242,6 +248,8 @@ static const struct sim_op *find_put(const struct sim *sim, const struct sim_op 
 
 void losses_watch_read(struct sim *sim, const struct sim_op *op)
 {
+    if (sim->keys[op->key_index].has_intents) /* X5 */
+        return;
     if (sim->losses.has_struck && op->kind == CLIENT_GET && op->error == AREG_OK && !find_put(sim, op))
         broken(sim, "value", "%s: a read returned a value that no client has written", sim->keys[op->key_index].text);
 }
@@ -337,6 +345,7 @@ void losses_end(struct sim *sim)
         return;
     losses->lapse = LAPSE_NONE;
     expiry_begin_anew(sim);
+    transactions_begin_anew(sim);
     losses->first_op = sim->op_count - sim->options.key_count;
     for (uint32_t i = 0; i < sim->options.key_count; i++) {
         struct sim_op *put = &sim->ops[losses->first_op + i];

@@ -50,6 +50,8 @@ bool losses_is_abandoned(const struct sim *sim, uint32_t host_index);
 
 /** Hosts are about to start from old copies. Call sequence_rewind() when they have their disks. */
 void losses_allow_restore(struct sim *sim);
+/** An admin is about to delete a key of transactions with --force. */
+void losses_allow_force(struct sim *sim);
 /** An admin begins this rescue. */
 void losses_allow_rescue(struct sim *sim, const struct rescue *rescue);
 

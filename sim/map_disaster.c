@@ -356,6 +356,7 @@ static void strike(struct sim *sim, struct sim_rescue *rescue)
     const uint64_t dice = random_below(&sim->random, 6);
     if (dice > 0)
         begin_edit(sim);
+    transactions_leave_intents(sim);
     sim->losses.has_struck = true;
     sim->report->disasters.runs = 1;
     if (dice < 2)
@@ -385,8 +386,11 @@ void map_disaster_run(struct sim *sim)
     process_crash_all(sim, 0);
     editors_settle(sim);
     for (uint32_t i = 0; i < sim->key_count && !sim->is_broken; i++)
-        if (maps_is_ready(sim, sim->keys[i].sequence->shard) && !tag_is_zero(sim->keys[i].completed))
+        if (maps_is_ready(sim, sim->keys[i].sequence->shard) && !tag_is_zero(sim->keys[i].completed) &&
+            !sim->keys[i].has_intents)
             check_register(sim, &rescue, i, sim->keys[i].completed);
+    pools_turn_to(sim, 0, 0);
+    transactions_await(sim);
     expiry_await(sim);
     sim->report->disasters.without_lapse = sim->losses.lapse == LAPSE_NONE;
 }

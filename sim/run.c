@@ -214,9 +214,11 @@ static bool recover(struct sim *sim)
     workload_allow(sim, 0);
     sim_await_ends(sim, "started during the disaster");
     read_all(sim);
+    transactions_await(sim);
     watching_await(sim, 0);
     admin_bring_back(sim);
     if (sim->losses.lapse != LAPSE_NONE && !sim->is_broken) {
+        transactions_put_all(sim);
         write_all(sim);
         process_crash_all(sim, 0); /* The checks of lineages take each handle to be new. */
         workload_allow(sim, 0);
@@ -242,6 +244,7 @@ static struct history_op history_op_of(const struct sim *sim, uint32_t op_index,
 
 void sim_print_history(const struct sim *sim)
 {
+    transactions_print_history(sim);
     for (uint32_t i = 0; i < sim->op_count; i++) {
         bool is_wanted;
         const struct history_op op = history_op_of(sim, i, &is_wanted);
@@ -277,6 +280,7 @@ void sim_check_history(struct sim *sim)
             timeline_print(sim->options.timeline, atomicity, &verdict, (enum checker)i, NULL);
     }
     atomicity_destroy(atomicity);
+    transactions_check_history(sim);
 }
 
 /* ---------------------------------------------------------------- a run */
@@ -325,7 +329,6 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     /* After a failed invariant, the timeline shows whether clients saw the effect. */
     if (!sim->is_broken || sim->options.timeline)
         sim_check_history(sim);
-    transactions_check_history(sim);
     if (sim->options.history)
         sim_print_history(sim);
     report->decided.timed_runs = report->decided.timed.ok > 0;

@@ -114,7 +114,7 @@ struct sim_options {
     enum sim_restores restores;
     enum sim_call_use calls;
     enum sim_call_use watchers;     /* some clients watch keys (sim/watching.h), in any pool */
-    enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/transactions.h); no disaster */
+    enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/transactions.h) */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */
     enum sim_map_use map;

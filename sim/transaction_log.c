@@ -34,6 +34,17 @@ static const char *name_of(const struct sim *sim, const struct txn_log *log, uns
 
 /* ---------------------------------------------------------------- tries and their writes */
 
+uint64_t txn_log_keep_ms(uint32_t request)
+{
+    return request % 4 ? TXN_TTL_MS : UINT64_C(20) << request / 4 % 8;
+}
+
+static bool may_be_forgotten(const struct sim *sim, const struct txn_try *try)
+{
+    return try->request != TXN_NONE &&
+           expiry_counted_ms(sim, try->begin_ns, try->jumped_ns) >= txn_log_keep_ms(try->request);
+}
+
 uint32_t txn_log_begin(struct sim *sim, struct txn_log *log, uint32_t client_index, bool is_single)
 {
     CHECK(array_grow((void **)&log->tries, log->try_count, &log->try_room, sizeof *log->tries));
@@ -41,6 +52,7 @@ uint32_t txn_log_begin(struct sim *sim, struct txn_log *log, uint32_t client_ind
         (struct txn_try){.client = client_index + (uint64_t)sim->clients[client_index].life * SIM_CLIENT_MAX,
                          .is_single = is_single,
                          .begin_ns = sim->now_ns,
+                         .jumped_ns = sim->nemesis.jumped_ns,
                          .end_ns = UINT64_MAX,
                          .known_ns = UINT64_MAX};
     sim->report->decided.txn_tries += !is_single;
@@ -92,7 +104,8 @@ static void note_commit(struct sim *sim, struct txn_log *log, uint32_t number)
     if (try->known_ns != UINT64_MAX)
         return;
     for (uint32_t i = 0; i < log->try_count && try->request != TXN_NONE; i++)
-        if (log->tries[i].request == try->request && log->tries[i].known_ns != UINT64_MAX)
+        if (log->tries[i].request == try->request && log->tries[i].known_ns != UINT64_MAX &&
+            !may_be_forgotten(sim, &log->tries[u64_min(i, number - 1)]))
             broken(sim, "X3", "request %u has committed in try %u and in try %u", try->request, i + 1, number);
     try->known_ns = sim->now_ns;
 }
@@ -103,6 +116,8 @@ void txn_log_end(struct sim *sim, struct txn_log *log, uint32_t number, enum his
         return;
     struct txn_try *try = txn_log_try(log, number);
     trace_note(sim, "try %u ends: %s", number, history_status_name(status));
+    if (status == HISTORY_FAIL && may_be_forgotten(sim, try)) /* Its call may have looked for the reply too late. */
+        status = HISTORY_INFO;
     try->has_failed = status == HISTORY_FAIL;
     try->end_ns = status == HISTORY_INFO ? UINT64_MAX : sim->now_ns;
     if (status == HISTORY_OK || try->known_ns != UINT64_MAX)
@@ -125,6 +140,7 @@ void txn_log_tag(struct sim *sim, struct txn_log *log, uint32_t write, struct ar
     record->op.has_version = true;
     record->op.version = shown;
     log->last_tags[record->key] = tag;
+    log->last_writes[record->key] = write;
     if (record->ttl_ms > 0)
         log->last_timed[record->key] = write;
 }
@@ -160,6 +176,15 @@ const struct txn_record *txn_log_see(struct sim *sim, struct txn_log *log, unsig
     return write;
 }
 
+/* A rescue may give a value another tag, so only txn_log_check() compares that, too. */
+static void check_size(struct sim *sim, const struct txn_log *log, unsigned key, size_t value_bytes)
+{
+    for (const struct txn_record *write = log->records; write < log->records + log->record_count; write++)
+        if (write->op.kind == HISTORY_WRITE && write->key == key && write->value_bytes == value_bytes)
+            return;
+    broken(sim, "X5", "%s: a stat has found %zu bytes that none has written", name_of(sim, log, key), value_bytes);
+}
+
 void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, const struct sim_call *call,
                   const struct areg_entry *entry)
 {
@@ -173,6 +198,8 @@ void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned k
     const struct txn_record *write = NULL;
     if (!entry->error && kind != AREG_CALL_STAT)
         write = txn_log_see(sim, log, key, slice_borrow(entry->data, entry->data_bytes), entry->tag);
+    else if (!entry->error)
+        check_size(sim, log, key, entry->data_bytes);
     if (write && kind == AREG_CALL_GET && (write->ttl_ms > 0) != (call->machine.result.ttl_ms > 0))
         broken(sim, "X2", "%s: the value of try %u has lost its TTL, or gained one", name_of(sim, log, key),
                write->try);
@@ -188,11 +215,25 @@ void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned k
     log->last_tags[key] = entry->tag;
 }
 
+void txn_log_expect(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, const struct sim_call *call,
+                    uint32_t put)
+{
+    const struct areg_tag found = call->machine.result.tag;
+    add_record(log, try, key,
+               (struct history_op){.kind = HISTORY_READ,
+                                   .has_value = put != TXN_NONE,
+                                   .value_hash = put,
+                                   .has_version = true,
+                                   .version = {found.z, found.writer},
+                                   .start_ns = txn_log_try(log, try)->begin_ns, /* It may use an earlier read. */
+                                   .end_ns = sim->now_ns});
+}
+
 void txn_log_reply(struct sim *sim, struct txn_log *log, uint32_t request, struct slice reply)
 {
     const uint32_t try = number_in(reply, log->try_count);
     if (try == TXN_NONE || reply.bytes != sizeof try || txn_log_try(log, try)->request != request)
-        broken(sim, "X3", "request %u has got a reply that none of its tries has given", request);
+        broken(sim, "X5", "request %u has got a reply that none of its tries has given", request);
     else
         note_commit(sim, log, try);
 }
@@ -203,7 +244,7 @@ void txn_log_list_key(struct sim *sim, const struct txn_log *log, unsigned key, 
 {
     uint64_t denied_ns = 0;    /* the last beginning of a write to the contrary that was known before the listing */
     uint64_t explained_ns = 0; /* the last time at which a write of the listed state may have taken effect */
-    for (const struct txn_try *try = log->tries; try < log->tries + log->try_count; try++) {
+    for (const struct txn_try *try = log->tries + log->try_first; try < log->tries + log->try_count; try++) {
         if (try->writes[key] == TXN_NONE || try->has_failed)
             continue;
         if ((txn_log_record(log, try->writes[key])->op.kind == HISTORY_WRITE) == is_listed)
@@ -218,8 +259,8 @@ void txn_log_list_key(struct sim *sim, const struct txn_log *log, unsigned key, 
 
 void txn_log_miss_request(struct sim *sim, const struct txn_log *log, uint32_t request, uint64_t begin_ns)
 {
-    for (const struct txn_try *try = log->tries; try < log->tries + log->try_count; try++)
-        if (try->request == request && try->known_ns < begin_ns)
+    for (const struct txn_try *try = log->tries + log->try_first; try < log->tries + log->try_count; try++)
+        if (try->request == request && try->known_ns < begin_ns && !may_be_forgotten(sim, try))
             broken(sim, "listing", "request %u is missing from a listing that began after its commit", request);
 }
 
@@ -274,15 +315,29 @@ void txn_log_check(struct sim *sim, struct txn_log *log)
     struct atomicity *atomicity = atomicity_create();
     CHECK(atomicity != NULL);
     add_versions(sim, log);
-    for (struct txn_record *record = log->records; record < log->records + log->record_count; record++) {
+    for (struct txn_record *record = log->records + log->record_first; record < log->records + log->record_count;
+         record++) {
         const struct sim_key *key = &sim->keys[log->key_first + record->key];
         if (record->is_stat && record->op.has_value)
             resolve_stat(sim, log, record);
         CHECK(atomicity_add(atomicity, &record->op, slice_borrow(key->text, key->text_bytes)) == AREG_OK);
-        if (sim->options.history)
-            history_print(sim->options.history, &record->op, key->text, key->text_bytes);
     }
-    if (!sim->is_broken || sim->options.timeline)
-        judge(sim, atomicity);
+    judge(sim, atomicity);
     atomicity_destroy(atomicity);
+}
+
+void txn_log_print(const struct sim *sim, const struct txn_log *log)
+{
+    for (const struct txn_record *record = log->records + log->record_first; record < log->records + log->record_count;
+         record++) {
+        const struct sim_key *key = &sim->keys[log->key_first + record->key];
+        history_print(sim->options.history, &record->op, key->text, key->text_bytes);
+    }
+}
+
+void txn_log_forget(struct txn_log *log)
+{
+    log->record_first = log->record_count;
+    log->try_first = log->try_count;
+    memset(log->last_timed, 0, sizeof log->last_timed);
 }

@@ -33,8 +33,9 @@ struct txn_try {
     uint32_t writes[SIM_TXN_KEY_COUNT]; /* records */
     bool has_failed;                    /* for certain */
     uint64_t begin_ns;
-    uint64_t end_ns;   /* UINT64_MAX: it may still take effect */
-    uint64_t known_ns; /* since when it is known to have committed; UINT64_MAX: it is not */
+    uint64_t jumped_ns; /* of the nemesis, at `begin_ns` */
+    uint64_t end_ns;    /* UINT64_MAX: it may still take effect */
+    uint64_t known_ns;  /* since when it is known to have committed; UINT64_MAX: it is not */
 };
 
 struct txn_log {
@@ -45,20 +46,27 @@ struct txn_log {
     struct txn_try *tries;
     uint32_t try_count;
     size_t try_room;
+    uint32_t record_first, try_first; /* indexes at which the history begins; earlier ones count only for X5 */
     struct areg_tag last_tags[SIM_TXN_KEY_COUNT];
-    uint32_t last_timed[SIM_TXN_KEY_COUNT]; /* the write with a TTL whose tag was seen last */
+    uint32_t last_writes[SIM_TXN_KEY_COUNT]; /* the write whose tag was seen last */
+    uint32_t last_timed[SIM_TXN_KEY_COUNT];  /* the write with a TTL whose tag was seen last */
 };
 
 /** These two are lent until the next try or record is added. */
 struct txn_try *txn_log_try(const struct txn_log *log, uint32_t try);
 struct txn_record *txn_log_record(const struct txn_log *log, uint32_t record);
 
+/** How long the reply of this request is kept. Every fourth one expires within the run. */
+uint64_t txn_log_keep_ms(uint32_t request);
 uint32_t txn_log_begin(struct sim *sim, struct txn_log *log, uint32_t client_index, bool is_single);
 /** Add a put or a delete to the try. Returns the value, counted. */
 struct slice txn_log_write(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, enum history_kind kind);
 /** The call has read a key. `entry->error` is AREG_OK or AREG_ENOTFOUND. */
 void txn_log_read(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, const struct sim_call *call,
                   const struct areg_entry *entry);
+/** A condition has held: the key has the value of this put, or none (TXN_NONE). That counts as a read. */
+void txn_log_expect(struct sim *sim, struct txn_log *log, uint32_t try, unsigned key, const struct sim_call *call,
+                    uint32_t put);
 /** Check a value and its tag (X2, X5). Returns its write, or NULL. */
 const struct txn_record *txn_log_see(struct sim *sim, struct txn_log *log, unsigned key, struct slice value,
                                      struct areg_tag tag);
@@ -72,6 +80,9 @@ void txn_log_reply(struct sim *sim, struct txn_log *log, uint32_t request, struc
 void txn_log_list_key(struct sim *sim, const struct txn_log *log, unsigned key, bool is_listed, uint64_t begin_ns);
 void txn_log_miss_request(struct sim *sim, const struct txn_log *log, uint32_t request, uint64_t begin_ns);
 void txn_log_check(struct sim *sim, struct txn_log *log);
+void txn_log_print(const struct sim *sim, const struct txn_log *log);
+/** The history begins anew. No call may be running. */
+void txn_log_forget(struct txn_log *log);
 void txn_log_fini(struct txn_log *log);
 
 #endif

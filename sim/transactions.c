@@ -1,5 +1,6 @@
 #include "sim/transactions.h"
 
+#include "client/call/transaction.h"
 #include "sim/inside.h"
 #include "sim/transaction_log.h"
 
@@ -21,7 +22,10 @@ struct open_txn {
     uint32_t attempt;    /* of the call, for this try */
     unsigned read_count; /* of `plan.reads` */
     unsigned read_keys;
-    bool has_failed; /* a read of this try */
+    bool has_failed;   /* a read of this try */
+    bool has_expected; /* this try has begun to check its condition */
+    bool is_refused;   /* the condition has failed, so the call must write nothing */
+    uint32_t expected; /* the put whose tag is the condition; TXN_NONE: no value */
     bool is_committing;
     struct areg_key keys[SIM_TXN_KEY_COUNT]; /* of the read that runs */
     struct areg_tag base;
@@ -107,7 +111,7 @@ bool transactions_may_be_lost(const struct sim *sim)
     for (unsigned key = 0; key < SIM_TXN_KEY_COUNT; key++)
         if (losses_have_rot_beside_fence(sim, sim->txns->log.key_first + key))
             return true;
-    return false;
+    return sim->losses.has_struck;
 }
 
 static struct open_txn *open_of(const struct sim *sim, const struct sim_call *call)
@@ -118,9 +122,27 @@ static struct open_txn *open_of(const struct sim *sim, const struct sim_call *ca
 
 /* ---------------------------------------------------------------- the function of a transaction */
 
+static void ask_condition(const struct sim *sim, struct open_txn *open, struct areg_call_request *request)
+{
+    const struct txn_log *log = &sim->txns->log;
+    const uint32_t last = log->last_writes[open->plan.key];
+    open->expected = last != TXN_NONE && txn_log_record(log, last)->op.has_value ? last : TXN_NONE;
+    const struct tag tag = open->expected != TXN_NONE ? txn_log_record(log, last)->op.version : TAG_ZERO;
+    open->base = (struct areg_tag){tag.z, tag.w};
+    open->has_expected = true;
+    open->read_keys |= 1u << open->plan.key;
+    request->kind = AREG_CALL_TXN_EXPECT;
+    request->key = key_of(sim, open->plan.key)->text;
+    request->base = &open->base;
+}
+
 /* False: all reads are done. */
 static bool ask_next_read(const struct sim *sim, struct open_txn *open, struct areg_call_request *request)
 {
+    if (open->plan.has_condition && !open->has_expected && (open->read_count > 0 || open->plan.reads[0] == 0)) {
+        ask_condition(sim, open, request);
+        return true;
+    }
     unsigned keys = 0;
     while (keys == 0 && open->read_count < SIM_TXN_READ_COUNT)
         keys = open->plan.reads[open->read_count++] & ~open->read_keys;
@@ -159,7 +181,7 @@ static void begin_try(struct sim *sim, struct open_txn *open, uint32_t client_in
 {
     open->try = txn_log_begin(sim, &sim->txns->log, client_index, false);
     open->read_count = open->read_keys = 0;
-    open->has_failed = open->is_committing = false;
+    open->has_failed = open->has_expected = open->is_committing = false;
 }
 
 /* The call has paused for a try, or is still paused after a read. */
@@ -169,10 +191,12 @@ static void run_function(struct sim *sim, struct sim_call *call, struct open_txn
     struct areg_call_request read = {.txn = result->txn};
     if (open->attempt != result->attempt) {
         open->attempt = result->attempt;
+        if (open->is_refused)
+            broken(sim, "condition", "try %u is repeated after its condition has failed", open->try);
         txn_log_end(sim, &sim->txns->log, open->try, HISTORY_FAIL);
         begin_try(sim, open, call->client_index);
     }
-    call->leaves = open->has_failed;
+    call->leaves = open->has_failed && !open->is_refused;
     if (open->has_failed)
         return;
     if (ask_next_read(sim, open, &read))
@@ -198,6 +222,8 @@ static struct txn_plan draw_transaction(struct sim *sim, bool reads_only)
     struct txn_plan plan = {.kind = AREG_CALL_TRANSACT};
     for (unsigned i = 0; i < SIM_TXN_READ_COUNT; i++)
         plan.reads[i] = draw_keys(sim, 2);
+    plan.has_condition = random_below(&sim->random, 4) == 0;
+    plan.key = (unsigned)random_below(&sim->random, txns->key_count);
     if (reads_only || random_below(&sim->random, 6) == 0)
         return plan;
     plan.puts = draw_keys(sim, 3);
@@ -228,15 +254,17 @@ static struct txn_plan draw_plan(struct sim *sim, bool reads_only)
     return plan;
 }
 
+static const char *name_request(struct open_txn *open)
+{
+    snprintf(open->request_key, sizeof open->request_key, TXN_REQUEST_PREFIX "%0*u", REQUEST_DIGITS,
+             open->plan.request % (10 * REQUEST_COUNT_MAX));
+    return open->request_key;
+}
+
 static void ask_commit(struct open_txn *open, struct areg_call_request *request)
 {
-    open->request_key[0] = 0;
-    if (open->plan.request != TXN_NONE) {
-        snprintf(open->request_key, sizeof open->request_key, TXN_REQUEST_PREFIX "%0*u", REQUEST_DIGITS,
-                 open->plan.request % (10 * REQUEST_COUNT_MAX));
-        request->ttl_ms = TXN_TTL_MS;
-    }
-    request->key = open->request_key;
+    request->key = open->plan.request != TXN_NONE ? name_request(open) : "";
+    request->ttl_ms = open->plan.request != TXN_NONE ? txn_log_keep_ms(open->plan.request) : 0;
 }
 
 static void ask_single(struct sim *sim, const struct sim_call *call, struct open_txn *open,
@@ -245,6 +273,11 @@ static void ask_single(struct sim *sim, const struct sim_call *call, struct open
     struct txn_log *log = &sim->txns->log;
     const struct txn_plan *plan = &open->plan;
     request->key = key_of(sim, plan->key)->text;
+    request->flags = plan->is_forced ? AREG_CALL_FORCE : 0;
+    if (plan->request != TXN_NONE) {
+        request->key = name_request(open);
+        return;
+    }
     open->try = txn_log_begin(sim, log, call->client_index, true);
     if (plan->kind != AREG_CALL_PUT && plan->kind != AREG_CALL_DEL)
         return;
@@ -377,6 +410,18 @@ static void take_read(struct sim *sim, const struct sim_call *call, struct open_
     }
 }
 
+static void take_condition(struct sim *sim, const struct sim_call *call, struct open_txn *open)
+{
+    const struct areg_call *result = &call->machine.result;
+    const bool is_same = result->tag.z == open->base.z && result->tag.writer == open->base.writer;
+    open->has_failed = result->error != AREG_OK;
+    open->is_refused = result->error == AREG_ESTALE && result->txn->failure == AREG_ESTALE;
+    if (open->expected != TXN_NONE && (is_same ? open->is_refused : !result->error))
+        broken(sim, "condition", "the condition of try %u contradicts the tag that it has found", open->try);
+    if (!result->error)
+        txn_log_expect(sim, &sim->txns->log, open->try, open->plan.key, call, open->expected);
+}
+
 static void take_commit(struct sim *sim, const struct sim_call *call, const struct open_txn *open)
 {
     struct txn_log *log = &sim->txns->log;
@@ -387,6 +432,8 @@ static void take_commit(struct sim *sim, const struct sim_call *call, const stru
     enum history_status status = open->is_committing ? status_of(result->error) : HISTORY_FAIL;
     if (is_repeat) /* A commit of unknown outcome may find its own reply, but no tags. */
         status = is_own ? HISTORY_INFO : HISTORY_FAIL;
+    if (open->is_refused && !result->error && !is_repeat)
+        broken(sim, "condition", "try %u has committed, although its condition has failed", open->try);
     workload_count(&sim->report->decided.txns, result->error);
     sim->report->decided.txn_repeats += is_repeat;
     txn_log_end(sim, log, open->try, status);
@@ -467,17 +514,19 @@ static void check(struct sim *sim, struct sim_call *call)
         run_function(sim, call, open);
     else if (kind == AREG_CALL_TXN_GET)
         take_read(sim, call, open);
+    else if (kind == AREG_CALL_TXN_EXPECT)
+        take_condition(sim, call, open);
     else if (call_is_txn(kind))
         take_commit(sim, call, open);
     else if (kind == AREG_CALL_LEASE_RENEW)
         take_renewal(sim, call, open);
-    else
+    else if (open->plan.request == TXN_NONE)
         take_single(sim, call, open);
     open->outcome = result->error;
     open->tag = result->tag;
     if (open != &txns->passed)
         return;
-    if (kind == AREG_CALL_TXN_GET && !result->error)
+    if (kind != AREG_CALL_TXN_COMMIT && !result->error)
         CHECK(transaction_save(txns->loaded, &txns->saved) == AREG_OK);
     areg_txn_free(txns->loaded);
     txns->loaded = NULL;
@@ -543,4 +592,82 @@ void transactions_check_history(struct sim *sim)
 {
     if (sim->txns)
         txn_log_check(sim, &sim->txns->log);
+}
+
+void transactions_print_history(const struct sim *sim)
+{
+    if (sim->txns)
+        txn_log_print(sim, &sim->txns->log);
+}
+
+/* ---------------------------------------------------------------- disasters */
+
+/* Run until the call has ended, or until the keys have got so many more writes. */
+static enum areg_error run_for(struct sim *sim, struct txn_plan plan, uint32_t write_count)
+{
+    const uint64_t op_count_max = (uint64_t)sim->op_count + write_count;
+    transactions_begin(sim, 0, &plan);
+    while (!sim->is_broken && sim->clients[0].outstanding_count > 0 && sim->op_count < op_count_max &&
+           sim_step(sim, UINT64_MAX))
+        continue;
+    return transactions_outcome(sim, 0);
+}
+
+void transactions_leave_intents(struct sim *sim)
+{
+    if (!transactions_are_possible(sim, 0) || random_below(&sim->random, 4) == 0)
+        return;
+    struct txn_plan plan = draw_transaction(sim, false);
+    plan.puts |= 3 & ~plan.deletes;
+    plan.timeout_ms = 3000;
+    process_crash(sim, 0);
+    run_for(sim, plan, (uint32_t)draw_between(sim, 2, 8));
+    sim_pass(sim, draw_scale(sim, US, 8 * sim->weather.delay_max_ns));
+    process_crash(sim, 0);
+}
+
+/* A read of a lost key may also wait: for its intent, or for members that are gone. */
+void transactions_free_lost(struct sim *sim, uint32_t timeout_ms)
+{
+    for (uint32_t i = 0; transactions_are_possible(sim, 0) && !sim->is_broken; i++) {
+        struct txn_plan plan = {.kind = AREG_CALL_GET, .key = i % SIM_TXN_KEY_COUNT, .timeout_ms = timeout_ms};
+        plan.request = i < SIM_TXN_KEY_COUNT ? TXN_NONE : i - SIM_TXN_KEY_COUNT + 1;
+        if (plan.request > sim->txns->request_count)
+            return;
+        const enum areg_error error = run_for(sim, plan, UINT32_MAX);
+        if (error != AREG_ECORRUPT && !(error == AREG_EUNAVAIL && sim->nemesis.is_over))
+            continue;
+        if (error == AREG_ECORRUPT && plan.request == TXN_NONE)
+            losses_give_up(sim, sim->txns->log.key_first + plan.key);
+        losses_allow_force(sim);
+        plan.kind = AREG_CALL_DEL;
+        plan.is_forced = true;
+        if (run_for(sim, plan, UINT32_MAX) != AREG_OK && sim->nemesis.is_over)
+            broken(sim, "X4", "a forced delete (key %u, request %u) ended with %s", plan.key, plan.request,
+                   error_name(transactions_outcome(sim, 0)));
+    }
+}
+
+void transactions_put_all(struct sim *sim)
+{
+    struct sim_txns *txns = sim->txns;
+    if (!txns)
+        return;
+    slice_unref(&txns->saved);
+    txns->saved = (struct slice){0};
+    txns->request_count += 2; /* Clients also repeat the request before the newest one. */
+    txn_log_forget(&txns->log);
+    for (unsigned key = 0; key < SIM_TXN_KEY_COUNT && transactions_are_possible(sim, 0); key++)
+        run_in_time(sim, 0, (struct txn_plan){.kind = AREG_CALL_PUT, .key = key});
+}
+
+void transactions_begin_anew(struct sim *sim)
+{
+    const struct txn_log *log = sim->txns ? &sim->txns->log : NULL;
+    for (uint32_t i = log ? log->record_first : 0; log && i < log->record_count; i++) {
+        struct sim_op *put = &sim->ops[log->records[i].step - 1];
+        put->is_decided = true;
+        sim->keys[put->key_index].completed = put->tag;
+        decisions_begin_anew(sim, put);
+    }
 }

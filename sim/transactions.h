@@ -19,9 +19,11 @@ struct txn_plan {
     bool has_base;                      /* of a single write: the last tag that was seen */
     bool has_ttl;                       /* of a single put; otherwise it has one at random */
     unsigned reads[SIM_TXN_READ_COUNT]; /* one after the other, in each try */
+    bool has_condition;                 /* after the first read: `key` has the value that was seen last */
     unsigned puts;
     unsigned deletes;
-    uint32_t request; /* 0: none */
+    uint32_t request; /* 0: none. A get or a delete is then an admin's, of the request key */
+    bool is_forced;   /* an admin's delete */
     uint32_t timeout_ms;
 };
 
@@ -47,8 +49,19 @@ void transactions_watch_value(struct sim *sim, uint32_t key_index, struct slice 
 struct sim_op transactions_read(struct sim *sim, uint32_t client_index, uint32_t key_index);
 /** Without faults: read and list all keys, and then write them all at once. */
 void transactions_await(struct sim *sim);
-/** X1, at the end of a run. Also writes the operations to `options.history`. */
+/** X1, at the end of a run or before a lapse (sim/losses.h). */
 void transactions_check_history(struct sim *sim);
+/** Write the operations to `options.history`. */
+void transactions_print_history(const struct sim *sim);
+
+/** Before a disaster: perhaps let the first client die in the middle of a commit. */
+void transactions_leave_intents(struct sim *sim);
+/** `areg del KEY --force` for each key that the first client, which is idle, cannot read. */
+void transactions_free_lost(struct sim *sim, uint32_t timeout_ms);
+/** At the end of a lapse: put each key. Once the checks apply again, the history begins anew with these puts. */
+void transactions_put_all(struct sim *sim);
+void transactions_begin_anew(struct sim *sim);
+
 /** Before calls_free(). */
 void transactions_fini(struct sim *sim);
 

@@ -299,14 +299,13 @@ static void draw_map(struct sim_options *options)
 static void draw_transactions(struct sim_options *options)
 {
     struct random_source random = {.state = options->seed ^ UINT64_C(0x74786e73)};
-    const bool is_possible = options->has_ttls && !options->has_disaster && !options->has_map_disaster;
-    if (!is_possible || options->transactions == SIM_CALLS_ANY)
-        options->transactions = is_possible && random_below(&random, 3) == 0 ? SIM_CALLS_ON : SIM_CALLS_OFF;
+    if (!options->has_ttls || options->transactions == SIM_CALLS_ANY)
+        options->transactions = options->has_ttls && random_below(&random, 3) == 0 ? SIM_CALLS_ON : SIM_CALLS_OFF;
     if (options->transactions == SIM_CALLS_OFF)
         return;
     if (options->pool == SIM_POOL_NOT_PLAIN && (options->code.n == 0 || code_can_decide(options->code)))
         options->pool = SIM_POOL_DECIDED;
-    if (options->shard_count == 0)
+    if (options->shard_count == 0 && !options->has_disaster)
         options->shard_count = 1 + (unsigned)random_below(&random, 4);
     if (options->client_count == 0)
         options->client_count = 2 + (unsigned)random_below(&random, 5);

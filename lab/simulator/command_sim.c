@@ -464,8 +464,6 @@ static int settle_and_run(struct sim_flags *flags)
     enum plant plant;
     flags->is_transactional |= flags->has_transactions;
     flags->is_decided |= flags->has_calls || flags->is_transactional;
-    if (flags->has_transactions && flags->has_disaster)
-        return program_fail_usage("give --transactions or --disaster, not both");
     if (flags->has_calls && flags->has_disaster)
         return program_fail_usage("give --calls or --disaster, not both");
     if (!parse_options(flags, &options) || !parse_plant(flags->plant, &plant))

@@ -436,12 +436,22 @@ static void transactions_are_serializable_under_random_faults(void **state)
     plant_assert_none_found(&options, 6);
 }
 
+static void no_intent_is_shown_or_left_after_a_disaster(void **state)
+{
+    (void)state;
+    struct sim_options options = random_options();
+    options.has_disaster = true;
+    options.watchers = SIM_CALLS_ANY;
+    plant_assert_none_found(&options, 4);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(transactions_are_serializable_in_all_schedules),
         cmocka_unit_test(every_planted_bug_fails_its_schedule),
         cmocka_unit_test(transactions_are_serializable_under_random_faults),
+        cmocka_unit_test(no_intent_is_shown_or_left_after_a_disaster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
