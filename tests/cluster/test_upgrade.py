@@ -9,6 +9,7 @@ import os
 import pathlib
 import random
 import shutil
+import signal
 import sys
 import unittest
 from collections.abc import Iterator
@@ -20,6 +21,7 @@ import power
 RELEASE = "c87ab9eaba0add084500e2960b6b82216d96a94a"  # 0.1.0
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
 LAZY_LAB = harness.BIN_DIR.parent / "tests/cluster/lazy_lab"
+DYING_CLIENT = harness.BIN_DIR.parent / "tests/cluster/dying_client"
 PROGRAMS = ["areg", "areg-reconfig", "aregd"]
 BUILD_SECONDS_MAX = 400
 SKIPPED = 77
@@ -443,6 +445,26 @@ class Upgrade(Upgrades, unittest.TestCase):
                 self.assertIn(result.returncode, (4, 8), result)
             self.assertEqual(new.shard()["config"], before)
             self.assert_values(cluster.seeds, {b"k": b"before"})
+
+    def test_a_transaction_names_the_way_to_its_pool_and_an_old_client_gets_no_intent(self) -> None:
+        with self.old_cluster(3, "repl:3", "upgrade-txn", decided=True) as cluster:
+            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
+            harness.must(old.areg("put", "a", "old"))
+            for upgraded in ["s1", "s2"], ["s3"]:
+                refused = new.areg("txn", "put", "a", "lost", "put", "b", "lost")
+                self.assertEqual(refused.returncode, 2, refused)
+                self.assertIn("run: areg-reconfig " + " ".join(SWITCH), refused.stderr.decode())
+                self.assertIn(b"upgrade it first", new.reconfig(*SWITCH).stderr)
+                self.restart(cluster, harness.BIN_DIR, *upgraded)
+            self.assertEqual(harness.must(old.areg("get", "a")).stdout, b"old")
+            harness.must(new.reconfig(*SWITCH))
+            dying = harness.run([str(DYING_CLIENT), cluster.seeds, "default", "2", "2000", "a=new", "b=new"])
+            self.assertEqual(dying.returncode, -signal.SIGKILL, dying)
+            commands = (["get", "a"], ["put", "b", "lost"], ["ls"])
+            for client in [old.areg_begin(*command, "--timeout", 500) for command in commands]:
+                result = harness.finish(client, 30)
+                self.assertEqual((result.returncode, result.stdout), (4, b""), result)
+            self.assert_values(cluster.seeds, {b"a": b"old"})
 
     def test_old_clients_keep_their_pool_beside_transactional_ones(self) -> None:
         with harness.Clients("upgrade-beside") as new, contextlib.ExitStack() as stack:
