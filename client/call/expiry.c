@@ -17,10 +17,12 @@ bool expiry_has_lease(const struct machine *machine)
 const char *expiry_check_request(const struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
-    if (request->ttl_ms > 0 && kind != AREG_CALL_PUT && kind != AREG_CALL_TRANSACT && kind != AREG_CALL_TXN_COMMIT &&
-        (kind < AREG_CALL_CREATE || kind > AREG_CALL_INCREMENT))
+    const bool is_too_long = request->ttl_ms > TTL_MS_MAX || request->ttl_ms == AREG_FOREVER;
+    if (kind == AREG_CALL_TRANSACT || kind == AREG_CALL_TXN_COMMIT)
+        return is_too_long ? "keep must be at most 100 years: a request key always expires" : NULL;
+    if (request->ttl_ms > 0 && kind != AREG_CALL_PUT && (kind < AREG_CALL_CREATE || kind > AREG_CALL_INCREMENT))
         return "only a put, a create, an update and an increment take ttl_ms; a lease takes lease_ms";
-    if (request->ttl_ms > TTL_MS_MAX || request->ttl_ms == AREG_FOREVER)
+    if (is_too_long)
         return "a TTL must be between 1 ms and 100 years; to keep a key for ever, write it without a TTL";
     if (kind < AREG_CALL_LEASE_ACQUIRE || kind > AREG_CALL_LEASE_RELEASE)
         return NULL;

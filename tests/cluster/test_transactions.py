@@ -51,6 +51,11 @@ class Transactions(unittest.TestCase):
         self.assertEqual([result.get("value", "-") for result in results], ["41", "-", None, "-"])
         self.assertEqual(values("stock", "order"), [None, None])
 
+    def test_a_get_after_a_write_has_the_new_tag(self):
+        (old,) = txn("put", "own", "1")["results"]
+        before, written, after = txn("get", "own", "put", "own", "2", "get", "own")["results"]
+        self.assertEqual((before["tag"], after["tag"]), (old["tag"], written["tag"]))
+
     def test_a_repeated_command_succeeds_without_effect(self):
         steps = ["absent", "once", "put", "once", "1", "--request", "req/once", "--keep", "1h"]
         self.assertFalse(txn(*steps)["repeated"])
@@ -76,6 +81,7 @@ class Transactions(unittest.TestCase):
                       ["put", "k", "v", "ttl"], ["--keep", "1h"], ["--request", ""], ["get", "k", "--request", "r"],
                       ["--request", "first"], ["put", "k", "-", "put", "l", "-"]):  # fmt: skip
             self.refused(2, "put", "first", "1", *words)
+        self.assertIn("keep must be", self.refused(2, "put", "first", "1", "--request", "r", "--keep", "99999d"))
         many = [word for i in range(128) for word in ("put", f"many/{i}", "v")]
         self.assertIn(b"128 keys", cluster.areg("txn", "put", "first", "1", *many).stderr)
         self.assertIn(b"4 MiB", cluster.areg("txn", "put", "first", "1", "put", "k", "-", stdin=bytes(4 << 20)).stderr)

@@ -172,13 +172,19 @@ static enum exit_code transact(const struct call *call, struct areg_client *clie
 
 /* ---------------------------------------------------------------- results */
 
+/* A get after a write has read the new value, so it has the new tag, too. */
 static void take_new_tags(const struct plan *plan, const struct areg_call *result)
 {
-    for (struct step *step = plan->steps; step < plan->steps + plan->count; step++)
-        for (size_t i = 0; step->verb >= VERB_PUT && i < result->count; i++)
-            if (slice_equal(slice_borrow(result->keys[i].key, result->keys[i].key_bytes),
-                            slice_borrow(step->key, strlen(step->key))))
-                step->tag = result->keys[i].tag;
+    for (size_t i = 0; i < result->count; i++) {
+        const struct areg_key *key = &result->keys[i];
+        bool is_written = false;
+        for (struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
+            if (!slice_equal(slice_borrow(key->key, key->key_bytes), slice_borrow(step->key, strlen(step->key))))
+                continue;
+            is_written |= step->verb >= VERB_PUT;
+            step->tag = is_written ? key->tag : step->tag;
+        }
+    }
 }
 
 static void print_json(const struct plan *plan, bool is_repeat)
