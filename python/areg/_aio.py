@@ -239,6 +239,13 @@ class AsyncTransaction(transactions.BaseTransaction):
     commit = _awaitable(transactions.BaseTransaction._commit)
     _last: Call[Any] | None = None
 
+    async def __aenter__(self) -> AsyncTransaction:
+        return self
+
+    async def __aexit__(self, raised: type[BaseException] | None, *_: object) -> None:
+        if self._leave(raised):
+            await self.commit()
+
     async def _run(self, call: Call[T]) -> T:
         """The library takes one call of a transaction at a time. A lock could stay locked after an exception."""
         while self._last and self._last.is_open:
@@ -249,7 +256,7 @@ class AsyncTransaction(transactions.BaseTransaction):
 
 
 @public
-class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
+class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncTransaction]):
     """
     Like Client, for asyncio:
 
@@ -341,12 +348,6 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog]):
     fenced_put = _awaitable(registers.fenced_put)
     transact = _awaitable(transactions.transact)
     get_many = _awaitable(transactions.get_many)
-
-    def transaction(self, saved: c.Data | None = None, *, timeout: float | None = None) -> AsyncTransaction:
-        """A new transaction that you commit yourself, or one from save(). `timeout` is the default of its calls."""
-        txn = AsyncTransaction(self, timeout)
-        txn._open(saved)
-        return txn
 
     # Internals.
 

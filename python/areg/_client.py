@@ -226,6 +226,14 @@ class Transaction(transactions.BaseTransaction):
     get_many = _blocking(transactions.BaseTransaction._get_many)
     expect = _blocking(transactions.BaseTransaction._expect)
     commit = _blocking(transactions.BaseTransaction._commit)
+    __iter__ = None  # Python would try the keys 0, 1, ...
+
+    def __enter__(self) -> Transaction:
+        return self
+
+    def __exit__(self, raised: type[BaseException] | None, *_: object) -> None:
+        if self._leave(raised):
+            self.commit()
 
     def __getitem__(self, key: str | bytes) -> bytes:
         return self.read(key).data
@@ -238,7 +246,7 @@ class Transaction(transactions.BaseTransaction):
 
 
 @public
-class Client(BaseClient[Lock, Lease, Queue, Log]):
+class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     """
     Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
     the process's connections.
@@ -347,12 +355,6 @@ class Client(BaseClient[Lock, Lease, Queue, Log]):
     fenced_put = _blocking(registers.fenced_put)
     transact = _blocking(transactions.transact)
     get_many = _blocking(transactions.get_many)
-
-    def transaction(self, saved: c.Data | None = None, *, timeout: float | None = None) -> Transaction:
-        """A new transaction that you commit yourself, or one from save(). `timeout` is the default of its calls."""
-        txn = Transaction(self, timeout)
-        txn._open(saved)
-        return txn
 
     # Internals.
 

@@ -15,12 +15,14 @@ from ._calls import Call, Finalizer, JobCounts, Lookup
 from ._errors import Error, LeaseError, NoEffect, Stale
 from ._library import Data, Kind
 from ._registers import Listing, data_of, nothing, with_data
+from ._transactions import BaseTransaction
 
 T = TypeVar("T")
 L = TypeVar("L", bound="BaseLock")
 E = TypeVar("E", bound="BaseLease")
 Q = TypeVar("Q", bound="BaseQueue")
 G = TypeVar("G")
+X = TypeVar("X", bound=BaseTransaction)
 
 
 class JobStatus(NamedTuple):
@@ -325,11 +327,12 @@ def begin_keeping(call: Call[None], end: float, handle: Any) -> None:
     call.proceed(handle)
 
 
-class BaseClient(Generic[L, E, Q, G]):
+class BaseClient(Generic[L, E, Q, G, X]):
     _Lock: type[L]
     _Lease: type[E]
     _Queue: type[Q]
     _Log: Callable[..., G]
+    _Transaction: type[X]
 
     def lock(
         self,
@@ -370,3 +373,9 @@ class BaseClient(Generic[L, E, Q, G]):
     def log(self, name: str | bytes, *, timeout: float | None = None) -> G:
         """The log with this name. The first append creates it."""
         return self._Log(self, name, timeout)
+
+    def transaction(self, saved: Data | None = None, *, timeout: float | None = None) -> X:
+        """A new transaction, or one from save(), for `with` or commit(). `timeout` is the default of its calls."""
+        txn = self._Transaction(self, timeout)
+        txn._open(saved)
+        return txn

@@ -30,6 +30,10 @@ def _request_key(request: str | bytes | None, keep: float | None) -> bytes:
         raise InvalidArgument("the request key is empty: give a key, or None")
     if request is None and keep is not None:
         raise InvalidArgument("keep= needs request=: it is the TTL of the request key")
+    if keep is not None and not hasattr(keep, "__float__"):
+        raise TypeError(f"keep is a number of seconds, not {keep!r}")
+    if keep is not None and not keep > 0:
+        raise InvalidArgument("keep must be above 0 seconds")
     return name
 
 
@@ -48,9 +52,13 @@ class BaseTransaction:
     """
     Reads and writes of several keys, which take effect at one instant. Writes wait for the commit, and reads see them.
     A read raises Stale if a key that was read before has changed: the transaction then has a conflict.
+
+    A `with` block commits at its end, unless it has called commit(). If the block raises, nothing is written.
     """
 
     _unchecked_count = 0  # coroutines of expect() that have not run to their end
+    _needs_commit = True
+    _is_discarded = False
 
     def __init__(self, client: Any, timeout: float | None = None) -> None:
         self._client, self._at, self._timeout = client, ctypes.c_void_p(), timeout
@@ -72,7 +80,14 @@ class BaseTransaction:
     def _limit(self, timeout: float | None) -> float | None:
         return self._timeout if timeout is None else timeout
 
-    def _check_conditions(self) -> None:
+    def _leave(self, raised: type[BaseException] | None) -> bool:
+        """Whether the end of a `with` block must commit."""
+        self._is_discarded |= self._needs_commit and raised is not None
+        return self._needs_commit and raised is None
+
+    def _check_complete(self) -> None:
+        if self._is_discarded:
+            raise InvalidArgument("the transaction's with block has raised, so nothing was written: begin a new one")
         if self._unchecked_count:
             raise InvalidArgument("a condition is unchecked, so nothing was written: await each expect()")
 
@@ -90,7 +105,7 @@ class BaseTransaction:
 
     def save(self) -> bytes:
         """The tags that were read, and the writes, for transaction(saved) in any process. They are not encrypted."""
-        self._check_conditions()
+        self._check_complete()
         saved = ctypes.c_void_p()
         freer = Finalizer(functools.partial(lib.areg_value_free, saved))  # noqa: F841
         self._use(lib.areg_txn_save, saved)
@@ -135,9 +150,9 @@ class BaseTransaction:
 
         Raises Stale after a conflict or a failed expect(), unless `request` was committed before.
         """
-        self._check_conditions()
-        fields = {"txn": self._at, "ttl_ms": c.ttl_milliseconds(keep)}
-        call = Call(Kind.TXN_COMMIT, _request_key(request, keep), self._limit(timeout), data_of, **fields)
+        self._check_complete()
+        self._needs_commit, name = False, _request_key(request, keep)
+        call = Call(Kind.TXN_COMMIT, name, self._limit(timeout), data_of, txn=self._at, ttl_ms=c.ttl_milliseconds(keep))
         if reply is not None:
             with contextlib.suppress(Stale):  # The commit reports it, unless the request key has a reply.
                 self._set_reply(reply)
@@ -165,7 +180,7 @@ class _Transact(_Asking[Any]):
     def take_answer(self, answer: Any) -> None:
         if inspect.isawaitable(answer):  # Its code has not run, so the commit would lack its writes.
             raise TypeError("the function has returned an awaitable: await it, which needs AsyncClient")
-        self.txn._check_conditions()
+        self.txn._check_complete()
         if self.request.key_bytes and answer is not None:
             if not isinstance(answer, (bytes, bytearray, memoryview)):
                 raise TypeError(f"with a request, the function must return bytes or None, not {type(answer).__name__}")

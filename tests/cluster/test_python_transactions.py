@@ -97,6 +97,23 @@ class Blocking(Case):
         self.assert_values(None, None)
         self.assertNotIn(self.request, self.client)
 
+    def test_a_with_block_commits_at_its_end_unless_it_has_raised_or_committed(self) -> None:
+        with self.client.transaction() as txn:
+            txn[self.x] = b"1"
+            self.assert_values(None, None)
+        with self.client.transaction() as txn:
+            txn[self.y] = txn[self.x]
+            self.assertEqual(txn.commit(b"ok", request=self.request), b"ok")
+        with self.assertRaises(ZeroDivisionError), self.client.transaction() as txn:
+            txn[self.x] = b"lost"
+            raise ZeroDivisionError
+        for way_to_commit in (txn.commit, txn.save):
+            self.assertRaisesRegex(areg.InvalidArgument, "has raised", way_to_commit)
+        with self.assertRaises(areg.Stale), self.client.transaction() as txn:
+            txn[self.y] = txn[self.x] + b"lost"
+            self.client[self.x] = b"2"
+        self.assert_values(b"2", b"1")
+
     def test_a_conflict_restarts_the_function_even_if_that_hides_the_error(self) -> None:
         for hidden in ((), (areg.Stale,)):
             self.client.transact(writing({self.x: b"1", self.y: b"1"}))
@@ -221,6 +238,9 @@ class Blocking(Case):
         self.assertRaises(areg.InvalidArgument, self.client.transact, writing(write), request="")
         self.assertRaisesRegex(areg.InvalidArgument, "needs request", self.client.transact, writing(write), keep=60)
         self.assertRaisesRegex(areg.InvalidArgument, "needs request", self.client.transaction().commit, keep=60)
+        for keep, error in ((0, areg.InvalidArgument), (float("inf"), areg.InvalidArgument), ("1h", TypeError)):
+            self.assertRaisesRegex(error, "keep (must|is)", self.client.transact, self.fail, request="r", keep=keep)
+        self.assertRaisesRegex(TypeError, "not iterable", list, self.client.transaction())
         self.assertRaises(areg.InvalidArgument, self.client.transact, writing(write), request=self.y)
         self.assertRaises(areg.InvalidArgument, self.client.transact, writing(write | {"": b""}))
         self.assertRaises(areg.InvalidArgument, self.client.transact, lambda txn: (writing(write)(txn), txn.commit()))
@@ -299,6 +319,15 @@ class Async(Case, unittest.IsolatedAsyncioTestCase):
 
         await self.tasks.transact(copy)
         self.assert_values(b"new", b"new")
+
+    async def test_a_with_block_commits_at_its_end_unless_it_has_raised(self) -> None:
+        async with self.tasks.transaction() as txn:
+            txn[self.x] = await txn.get(self.y, b"1")
+        with self.assertRaises(asyncio.CancelledError):
+            async with self.tasks.transaction() as txn:
+                txn[self.y] = b"lost"
+                raise asyncio.CancelledError
+        self.assert_values(b"1", None)
 
     async def test_a_condition_without_await_stops_the_commit(self) -> None:
         def forget(txn: Any) -> None:
