@@ -327,8 +327,8 @@ static void note_stuck(struct expiry *expiry, struct deletion *deletion, struct 
     if (error == AREG_ECORRUPT)
         snprintf(
             text, sizeof expiry->status.stuck,
-            "key \"%s\" of a transaction is lost (pool %s), so its other keys stay locked. To give it up, which may "
-            "leave half of the transaction, run: areg del KEY --force",
+            "key \"%s\" of a transaction is lost, so it stays locked, perhaps with other keys. To free them, which may "
+            "leave half of the transaction, run: areg del KEY --force --pool %s",
             key_print(failed, key), cleanup->pool_name);
     else
         snprintf(text, sizeof expiry->status.stuck,

@@ -235,6 +235,7 @@ class Hosts(Faults):
             path.write_bytes(path.read_bytes().replace(b"<doomed>", b"<rotten>"))
         self.cluster.start_hosts()
         wait_until(lambda: b'key "a" of a transaction is lost' in self.cluster.reconfig("status").stdout, 20, "advice")
+        self.assertIn(b"run: areg del KEY --force --pool default\n", self.cluster.reconfig("status").stdout)
         self.assertEqual(self.cluster.areg("del", "a", "--force", "--prefix").returncode, 2)
         must(self.cluster.areg("del", "a", "--force"))
         self.assertEqual((self.client.get("a"), self.client.get("b")), (None, b"old"))
@@ -243,7 +244,9 @@ class Hosts(Faults):
     def test_a_forced_delete_does_not_wait(self) -> None:
         self.start(1, "repl:1")
         self.die(1, "a=new", "b=new", timer_ms=8000)
-        self.assertNotEqual(self.cluster.areg("del", "a", "--timeout", 100).returncode, 0)
+        refused = self.cluster.areg("del", "a", "--timeout", 300)
+        self.assertEqual(refused.returncode, 4)
+        self.assertIn(b"areg: del: a transaction has locked the key", refused.stderr)
         self.assertIn(b"key a: ", self.cluster.areg("ls", "--timeout", 1000).stderr)
         must(self.cluster.areg("del", "a", "--force"))
         self.assertNotIn("a", self.client)

@@ -74,8 +74,7 @@ enum exit_code cli_fail(const struct call *call, const struct areg_client *clien
     const char *detail = areg_detail(client);
     const char *colon = detail[0] ? ": " : "";
     if (error == AREG_EUNAVAIL)
-        return call_fail_error(call, error, "no quorum of hosts answered in time%s%s%s",
-                               call->command->is_write ? "; nothing was written" : "", colon, detail);
+        return cli_fail_why(call, error, detail);
     return call_fail_error(call, error, "%s%s%s%s", areg_strerror(error), colon, detail, cli_next_step(error));
 }
 
