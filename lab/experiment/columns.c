@@ -101,14 +101,14 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 
 /* ---------------------------------------------------------------- rows */
 
+/* Scripts may count columns, so new ones go last. */
 static const char head[] =
     "point,repeat,backend,code,n,k,delta,hosts,readers,writers,mixed,depth,keys,value_bytes,dist,rate_hz,"
-    "delay_min_us,delay_max_us,bandwidth_bytes_per_s,switched_off,events,pool,shards,"
-    "functions,crashes,op,ops,ok,failed,unknown,seconds,ops_per_s,"
+    "delay_min_us,delay_max_us,bandwidth_bytes_per_s,switched_off,events,op,ops,ok,failed,unknown,seconds,ops_per_s,"
     "min_us,mean_us,p50_us,p90_us,p99_us,p999_us,max_us,rounds_per_op,sent_values_per_op,received_values_per_op,"
     "stored_values_max,stored_values_rest,moved_values,packets_per_op,overhead_bytes_per_op,client_cpu_us_per_op,"
     "hosts_cpu_us_per_op,configuration_max,bound_rounds,bound_sent_values,bound_received_values,bound_stored_values,"
-    "bound_latency_us,disk_values_rest,partial_reads,repeated_effects,conflicts_per_op\n";
+    "bound_latency_us,disk_values_rest,partial_reads,repeated_effects,conflicts_per_op,pool,shards,functions,crashes\n";
 
 void columns_print_head(FILE *to)
 {
@@ -141,9 +141,8 @@ static void print_trial(const struct finished_trial *finished, FILE *to)
             trial->rate_hz);
     const double numbers[] = {(double)trial->delay_min_ns / 1e3, (double)trial->delay_max_ns / 1e3};
     print_numbers(numbers, 2, to);
-    fprintf(to, ",%" PRIu64 ",%s,%u,%s,%u", trial->bandwidth_bytes_per_s,
-            trial->switched_off[0] ? trial->switched_off : "none", trial->event_count, trial->pool, trial->shard_count);
-    fprintf(to, ",%s,%u", trial->functions[0] ? trial->functions : "none", trial->crash_percent);
+    fprintf(to, ",%" PRIu64 ",%s,%u", trial->bandwidth_bytes_per_s,
+            trial->switched_off[0] ? trial->switched_off : "none", trial->event_count);
 }
 
 static void print_latencies(const struct histogram *latency_ns, FILE *to)
@@ -161,13 +160,14 @@ static void print_latencies(const struct histogram *latency_ns, FILE *to)
 
 void columns_print_row(const struct finished_trial *finished, enum load_kind kind, FILE *to)
 {
+    const struct trial *trial = finished->trial;
     const struct measurement *measured = finished->measurement;
     const struct load_tally *tally = &measured->kinds[kind];
     const struct outcome_counts counts = bench_outcomes(tally);
     const struct bounds bounds = columns_bounds(finished, kind);
     print_trial(finished, to);
-    fprintf(to, ",%s,%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64, columns_op(finished->trial, kind).text, counts.all,
-            counts.ok, counts.failed, counts.unknown);
+    fprintf(to, ",%s,%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64, columns_op(trial, kind).text, counts.all, counts.ok,
+            counts.failed, counts.unknown);
     const double rates[] = {measured->seconds,
                             measured->seconds > 0 ? (double)counts.ok / measured->seconds : (double)NAN};
     print_numbers(rates, 2, to);
@@ -192,12 +192,13 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
         measured->disk_values_rest,
     };
     print_numbers(costs, sizeof costs / sizeof costs[0], to);
-    if (finished->trial->functions[0] && counts.all > 0)
+    if (trial->functions[0] && counts.all > 0)
         fprintf(to, ",%" PRIu64 ",%" PRIu64 ",%.7g", tally->partial_count, tally->repeated_count,
                 (double)tally->conflict_count / (double)counts.all);
     else
         fputs(",,,", to);
-    fputc('\n', to);
+    fprintf(to, ",%s,%u,%s,%u\n", trial->pool, trial->shard_count, trial->functions[0] ? trial->functions : "none",
+            trial->crash_percent);
 }
 
 void columns_print_text(const char *text, FILE *to)

@@ -155,9 +155,10 @@ def _has_words(table: Table, column: str) -> bool:
 
 
 def _find_parameters(points: Table) -> list[str]:
-    """All columns up to `op`; without it, those of known names or with words in them."""
+    """All columns up to `op`, and the later ones; without `op`, those of known names or with words in them."""
     if "op" in points.columns:
-        found = points.columns[: points.columns.index("op") + 1]
+        end = points.columns.index("op")
+        found = [*points.columns[:end], *(name for name in points.columns[end:] if name in LATER_PARAMETERS), "op"]
     else:
         found = [name for name in points.columns if name in PARAMETERS or _has_words(points, name)]
     return [name for name in found if name not in ("point", "repeat")]

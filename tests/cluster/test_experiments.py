@@ -126,7 +126,7 @@ class Measured(unittest.TestCase):
                              [("no-failures", "1", "0"), ("partial-reads", "0", "0"), ("repeated-effects", "0", "0")])
             self.assertIn("0 of 100 requests; the target is above 0", (run_dir / "report.html").read_text())
 
-    def test_results_without_the_later_parameters_can_be_compared_with_new_ones(self):
+    def test_columns_keep_their_places_and_former_results_can_be_compared_with_new_ones(self):
         with harness.Workspace("exp-former") as workspace:
             new, old = workspace.dir / "new", workspace.dir / "old"
             harness.must(exp("run", EXPERIMENTS / "simulated.cfg", "-o", new, "--repeats", 1, "-q"))
@@ -134,7 +134,8 @@ class Measured(unittest.TestCase):
             names = list(points[0])
             old.mkdir()
             with open(old / "points.csv", "w", encoding="utf-8", newline="") as file:
-                former = names[:names.index("pool")] + names[names.index("op"):]
+                former = names[:51]
+                self.assertEqual((former[21], former[-1]), ("op", "bound_latency_us"))  # as in release 0.1.0
                 table = csv.DictWriter(file, former, extrasaction="ignore")
                 table.writeheader()
                 table.writerows(points)
