@@ -273,7 +273,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->floor = TAG_ABOVE_ALL;
     ask->forgotten = TAG_ZERO;
     ask->quorum_ns = 0;
-    ask->decoded_ns = 0;
+    ask->decoded_ns = ask->late_ns = 0;
     ask->again_ns = UINT64_MAX;
     ask->chosen = -1;
     ask->is_complete = false;

@@ -200,6 +200,7 @@ struct ask {
     struct tag floor;     /* T0, so far: any tag >= it that decodes may be returned */
     uint64_t quorum_ns;   /* when the first q had answered; also PUT_DATA; 0: not yet */
     uint64_t decoded_ns;  /* when the value was decoded; 0: not yet */
+    uint64_t late_ns;     /* `quorum_ns` of the first round that waited for late fragments; 0: none yet */
     uint64_t again_ns;    /* when to ask all again; UINT64_MAX: not planned */
     unsigned candidate_count;
     unsigned candidate_room;

@@ -267,8 +267,12 @@ bool list_awaits_late(struct ask *ask, unsigned missing_count, uint64_t payload_
         const bool may_answer = voters_has(ask->due, i) || (member->is_awaited && member->sent_ns != 0);
         count += may_answer && member->wanted.want != WANT_TAGS;
     }
-    const uint64_t until_ns = ask->quorum_ns + ask_limit_patience_ns(ask, payload_bytes * ASK_SLOW_BYTE_NS);
-    if (count < missing_count || now_ns >= until_ns)
+    if (count < missing_count)
+        return false;
+    ask->late_ns = ask->late_ns ? ask->late_ns : ask->quorum_ns;
+    const uint64_t first_ns = ask_limit_patience_ns(ask, payload_bytes * ASK_SLOW_BYTE_NS);
+    const uint64_t until_ns = ask->quorum_ns + u64_max(first_ns, ask->quorum_ns - ask->late_ns);
+    if (now_ns >= until_ns)
         return false;
     ask->again_ns = UINT64_MAX;
     ask_wake_at(ask, until_ns);

@@ -144,6 +144,27 @@ static void on_a_slow_link_late_fragments_get_time_before_they_are_asked_for_aga
     script_close();
 }
 
+static void fragments_that_stay_late_are_asked_for_ever_less_often(void **state)
+{
+    (void)state;
+    script_open("repl:3");
+    script_hold_all(3);
+    script_begin_get(true);
+    unsigned fragment_count = 0;
+    for (unsigned i = 0; i < 6000; i++) { /* for 60 s */
+        const unsigned from = world.log_count;
+        const struct voters asked = script_take();
+        const struct voters late = script_asked_for_fragments(from);
+        for (unsigned j = 0; j < 3; j++)
+            if (voters_has(voters_minus(asked, late), j))
+                script_answer(j);
+        fragment_count += voters_count(late);
+        script_pass(10000000);
+    }
+    assert_in_range(fragment_count, 3 * 2, 3 * 16);
+    script_close();
+}
+
 static void one_that_can_not_be_reached_is_replaced_at_once(void **state)
 {
     (void)state;
@@ -636,6 +657,7 @@ int main(void)
         cmocka_unit_test(a_large_fragment_has_the_time_that_its_bytes_take),
         cmocka_unit_test(the_late_one_may_still_be_the_first_to_answer),
         cmocka_unit_test(on_a_slow_link_late_fragments_get_time_before_they_are_asked_for_again),
+        cmocka_unit_test(fragments_that_stay_late_are_asked_for_ever_less_often),
         cmocka_unit_test(one_that_can_not_be_reached_is_replaced_at_once),
         cmocka_unit_test(nobody_who_can_be_reached_is_no_reason_to_spin),
         cmocka_unit_test(a_busy_member_is_replaced_at_once),
