@@ -591,7 +591,7 @@ static bool strike_rot(struct sim *sim)
 {
     static struct stored_register found;
     const struct nemesis *nemesis = &sim->nemesis;
-    if (nemesis->rot_max == 0)
+    if (nemesis->rot_max == 0 || !nemesis_has_begun(sim))
         return true;
     const struct sequence *sequence =
         sim->sequences.count > 1 ? sim->keys[random_below(&sim->random, sim->key_count)].sequence : sim->sequence;
