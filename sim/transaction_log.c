@@ -116,7 +116,8 @@ void txn_log_end(struct sim *sim, struct txn_log *log, uint32_t number, enum his
         return;
     struct txn_try *try = txn_log_try(log, number);
     trace_note(sim, "try %u ends: %s", number, history_status_name(status));
-    if (status == HISTORY_FAIL && may_be_forgotten(sim, try)) /* Its call may have looked for the reply too late. */
+    /* A host's clock may have run ahead of the client's, and have ended the reply before the call looked for it. */
+    if (status == HISTORY_FAIL && may_be_forgotten(sim, try))
         status = HISTORY_INFO;
     try->has_failed = status == HISTORY_FAIL;
     try->end_ns = status == HISTORY_INFO ? UINT64_MAX : sim->now_ns;

@@ -40,6 +40,7 @@ struct transact {
     struct slice slot_keys[TXN_SLOT_COUNT]; /* lent by `op` */
     uint64_t freeing_end_ns;                /* 0: the commit is not freeing its keys */
     bool may_write_late;    /* a write without a lock had an unknown outcome, which no read can settle */
+    uint64_t reply_end_ns;  /* until then, the reply of a commit with an unknown outcome cannot expire */
     bool has_unknown_write; /* an operation of `op` has ended with AREG_EMAYBE before the deadline */
     struct slice turn_key;  /* counted; a key that an earlier try wanted to write */
 
@@ -73,11 +74,11 @@ static void name_key(const struct machine *machine, struct slice key, enum areg_
         memcpy(detail, named, (size_t)length + 1);
 }
 
-/* Whether the user must change something about the operation's key, or about its pool. */
+/* Whether the cause lies with the operation's key, its shard or its pool. */
 static bool is_about_key(enum areg_error error)
 {
-    return error != AREG_ENOTFOUND && error != AREG_ESTALE && error != AREG_EUNAVAIL && error != AREG_EMAYBE &&
-           error != AREG_ECANCELED && error != AREG_ENOMEM;
+    return error != AREG_ENOTFOUND && error != AREG_ESTALE && error != AREG_EMAYBE && error != AREG_ECANCELED &&
+           error != AREG_ENOMEM;
 }
 
 /* ---------------------------------------------------------------- operations of client/txn/ */
@@ -281,10 +282,15 @@ static void repeat_reply(struct machine *machine, struct slice stored)
     finish(machine, error, NULL);
 }
 
+static bool may_have_lost_reply(const struct machine *machine)
+{
+    return machine->may_have_effect && machine->time.now_ns >= machine->transact->reply_end_ns;
+}
+
 /* A read of the request key waits for its intent. So without a reply, an earlier commit with locks has failed. */
 static void note_no_reply(struct machine *machine)
 {
-    if (machine->may_have_effect && !machine->transact->may_write_late) {
+    if (machine->may_have_effect && !machine->transact->may_write_late && !may_have_lost_reply(machine)) {
         machine->may_have_effect = false;
         machine_detail(machine, AREG_ESTALE, "the commit was interrupted, and has no effect; begin a new transaction");
     }
@@ -325,6 +331,9 @@ static enum areg_error write_request(struct machine *machine)
         txn->reply = stored_reply_encode((struct slice){0});
     if (!txn->reply.owner)
         return machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+    if (!machine->may_have_effect)
+        machine->transact->reply_end_ns =
+            ns_after(machine->time.now_ns, u64_min(stored_reply(machine).ttl_ms, UINT32_MAX - 1));
     enum areg_error error = txn_expect(state, request, TAG_ZERO, &detail);
     if (!error && !PLANTED(PLANT_TXN_REQUEST_APART))
         error = txn_write_request(state, request, stored_reply(machine), &detail);
@@ -479,6 +488,9 @@ static void after_request(struct machine *machine, enum areg_error error, const 
         finish(machine, error, detail);
     } else if (request && request->old.exists) {
         repeat_reply(machine, request->old.bytes);
+    } else if (may_have_lost_reply(machine)) {
+        finish(machine, AREG_EMAYBE,
+               "the commit was interrupted, and its reply may have expired; choose a longer keep");
     } else {
         note_no_reply(machine);
         machine->result.count = 0;
@@ -599,7 +611,8 @@ void transact_begin(struct machine *machine)
         finish(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
         return;
     }
-    machine->transact->request = slice_ref(machine->key);
+    if (machine->request.kind != AREG_CALL_TXN_EXPECT)
+        machine->transact->request = slice_ref(machine->key);
     if (has_tries(machine))
         try_begin(machine);
     else

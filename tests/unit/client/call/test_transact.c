@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-static const struct machine_time now = {.now_ns = 1};
+static struct machine_time now = {.now_ns = 1};
 
 /* All keys are absent, and the write number `maybe_at` has an unknown outcome. Runs until a pause or the end. */
 static void drive(struct machine *machine, unsigned maybe_at)
@@ -71,11 +71,29 @@ static void a_reply_that_was_written_alone_may_still_arrive(void **state)
     assert_int_equal(give_up_after_maybe(false), AREG_EMAYBE);
 }
 
+static void a_request_key_that_may_have_expired_shows_nothing(void **state)
+{
+    (void)state;
+    const struct areg_call_request request = {.kind = AREG_CALL_TRANSACT, .key = "r", .key_bytes = 1, .ttl_ms = 10};
+    const struct machine_options options = {.timeout_ms = 1000, .uses_pool = true};
+    struct machine machine;
+    assert_int_equal(machine_init(&machine, &request, &options, now), AREG_OK);
+    drive(&machine, 0);
+    assert_int_equal(areg_txn_put(machine.result.txn, "k", 1, "v", 1, 0), AREG_OK);
+    machine_continue(&machine, now, AREG_WRITE, (struct slice){0});
+    now.now_ns += request.ttl_ms * 1000000;
+    drive(&machine, 3);
+    assert_int_equal(machine.result.state, AREG_CALL_ENDED);
+    assert_int_equal(machine.result.error, AREG_EMAYBE);
+    machine_fini(&machine);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_free_request_key_shows_that_a_commit_with_locks_has_failed),
         cmocka_unit_test(a_reply_that_was_written_alone_may_still_arrive),
+        cmocka_unit_test(a_request_key_that_may_have_expired_shows_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
