@@ -427,6 +427,14 @@ static void print_preparation_and_command(FILE *to, const struct next_step *next
     fputc('\n', to);
 }
 
+bool find_stuck_intent(const struct cluster_view *view, char text[STUCK_TEXT_BYTES])
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_text(host, FIGURE_EXPIRY_STUCK, text, STUCK_TEXT_BYTES) && text[0])
+            return true;
+    return false;
+}
+
 static void print_lost_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
     if (remedy->needs_rescue) {
@@ -436,6 +444,8 @@ static void print_lost_remedy(FILE *to, const struct next_step *next, const stru
         return;
     }
     fputs("write the lost registers anew (areg put, areg import --keep-existing), or delete them (areg del)", to);
+    char stuck[STUCK_TEXT_BYTES];
+    fputs(find_stuck_intent(next->view, stuck) ? "; a locked one needs areg del --force" : "", to);
     if (next->is_pending) {
         fputs(", then run: ", to);
         print_command(to, next, remedy);

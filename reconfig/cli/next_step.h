@@ -17,6 +17,10 @@ struct next_step {
     const char *pool;      /* the commands are limited to this pool; NULL: to none */
 };
 
+enum { STUCK_TEXT_BYTES = 512 };
+/** What the first host that knows of a key that stays locked says about it. */
+bool find_stuck_intent(const struct cluster_view *view, char text[STUCK_TEXT_BYTES]);
+
 /** What the members of a shard with a current configuration report. Members that do not answer get `if_down`. */
 struct shard_facts shard_facts_of(const struct cluster_view *view, const struct shard *shard, enum standing if_down);
 

@@ -42,7 +42,7 @@ class Transactions(unittest.TestCase):
         read = txn("get", "stock", "get", "order")["results"]
         self.assertEqual([result["tag"] for result in written], [result["tag"] for result in read])
         self.assertIn("ttl_ms", json.loads(cluster.areg("stat", "order", "--json").stdout))
-        self.assertIn('key "stock": ', self.refused(5, "del", "order", "if", "stock", old))
+        self.assertIn('conflict: key "stock": ', self.refused(5, "del", "order", "if", "stock", old))
         self.assertIn('key "order": ', self.refused(5, "absent", "order", "del", "stock"))
         self.assertIn("stock", self.refused(5, "del", "stock", "del", "order", "absent", "stock"))
         self.assertEqual(cluster.areg("txn", "get", "stock", "get", "none", "get", "order").stdout,

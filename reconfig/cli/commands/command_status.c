@@ -219,18 +219,14 @@ static void print_older_hosts(const struct cluster_view *view)
     fputs(count > 0 ? "\n" : "", stdout);
 }
 
-/* Each member of the key's shard names it, so one line is enough. */
 static void print_stuck_intent(const struct cluster_view *view)
 {
-    char text[512];
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        if (!host_text(host, FIGURE_EXPIRY_STUCK, text, sizeof text) || !text[0])
-            continue;
-        fputs("warning: ", stdout);
-        escape_print_message(stdout, text);
-        putchar('\n');
+    char text[STUCK_TEXT_BYTES];
+    if (!find_stuck_intent(view, text))
         return;
-    }
+    fputs("warning: ", stdout);
+    escape_print_message(stdout, text);
+    putchar('\n');
 }
 
 static void print_late_expiry(const struct cluster_view *view)
