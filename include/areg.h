@@ -218,8 +218,8 @@ AREG_API enum areg_error areg_clone(struct areg_client **copy, struct areg_clien
 /**
  * Close the handle. Operations in progress are completed first, with AREG_ECANCELED or AREG_EMAYBE; their callbacks run
  * inside this call, and cannot submit new ones. Calls are canceled as by areg_call_cancel(), and have one second to
- * give back their leases. Data for slow hosts is still sent, for up to one second. NULL is allowed. The call is ignored
- * inside callbacks of this handle, and inside any areg_free_fn.
+ * give back their leases. The last write of a commit, and data for slow hosts, each have up to one second, too. NULL is
+ * allowed. The call is ignored inside callbacks of this handle, and inside any areg_free_fn.
  */
 AREG_API void areg_close(struct areg_client *client);
 

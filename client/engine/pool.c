@@ -86,6 +86,8 @@ enum areg_error client_use_pool(struct client *client, const char *name)
         return AREG_EINVAL;
     if (client->inflight_count > 0 || client->watches.count > 0)
         return AREG_EBUSY;
+    if (client_is_trailing(client)) /* Its key is about to name another register. */
+        operation_give_up(client, client->trailing, AREG_ECANCELED);
     client->pool = (struct pool){0};
     snprintf(client->pool.name, sizeof client->pool.name, "%s", name ? name : "");
     client->search.old_serial = client->map ? u64_max(client->map->serial, client->news.serial) : 0;

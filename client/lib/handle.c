@@ -306,9 +306,9 @@ static void end_operations(struct areg_client *client)
 {
     calls_close(client);
     hub_lock(client);
-    /* A trailing write has no outcome that could end a sleep. */
+    /* A trailing write has no outcome that could end a sleep. Other operations must not go on meanwhile. */
     for (const uint64_t until_ns = clock_now_ns() + UINT64_C(1000000) * LINGER_MS;
-         client_is_trailing(client->engine) && clock_now_ns() < until_ns;) {
+         client_is_trailing(client->engine) && ticket_under_way(client) == 0 && clock_now_ns() < until_ns;) {
         hub_unlock(client);
         hub_take_interrupt(client);
         handle_run(client, clock_now_ns() + TRAILING_LOOK_NS);

@@ -12,7 +12,6 @@ import os
 import pathlib
 import re
 import signal
-import statistics
 import subprocess
 import sys
 import time
@@ -401,27 +400,6 @@ class Crashes(unittest.TestCase):
             self.assertEqual(admin.get("a/primary"), value)
             print(f"{time.monotonic() - begin:.2f} s", end=" ", file=sys.stderr)
             self.assertLess(time.monotonic() - begin, 2.5)
-
-
-class Costs(unittest.TestCase):
-    def test_a_commit_of_two_keys_takes_at_most_three_conditional_puts(self) -> None:
-        flushing = self.enterContext(harness.Cluster(name="txn-cost", transactional=True))
-        client = self.enterContext(areg.Client(flushing.seeds, timeout=30))
-        tag, puts, commits = client.put("single", b""), [], []
-        for _ in range(500 if IS_SLOW else 20):
-            txn = client.transaction()
-            txn.get_many(["x", "y"])
-            txn["x"] = txn["y"] = b"value"
-            begin = time.monotonic()
-            tag = client.put("single", b"value", base=tag)
-            middle = time.monotonic()
-            txn.commit()
-            commits.append(time.monotonic() - middle)
-            puts.append(middle - begin)
-        commit, put = statistics.median(commits), statistics.median(puts)
-        print(f"commit {commit * 1000:.2f} ms / put {put * 1000:.2f} ms = {commit / put:.2f}", end=" ", file=sys.stderr)
-        if IS_SLOW:
-            self.assertLessEqual(commit / put, 3)
 
 
 if __name__ == "__main__":

@@ -242,6 +242,15 @@ class Hosts(Faults):
         self.assertEqual((self.client.get("a"), self.client.get("b")), (None, b"old"))
         wait_until(lambda: b"is lost" not in self.cluster.reconfig("status").stdout, 20, "the warning ends")
 
+    def test_a_client_that_rests_or_closes_after_its_commit_leaves_nothing_to_the_hosts(self) -> None:
+        self.start(3, "repl:3")
+        with self.client.transaction() as txn:
+            txn["a"] = txn["b"] = b"rests"
+        self.assertEqual(self.open().get_many(["a", "b"]), [b"rests"] * 2)
+        must(self.cluster.areg("txn", "put", "a", "closes", "put", "b", "closes"))
+        self.assertEqual(self.open().get_many(["a", "b"]), [b"closes"] * 2)
+        self.assertEqual(self.total("completed"), 0)
+
     def test_a_forced_delete_does_not_wait(self) -> None:
         self.start(1, "repl:1")
         self.die(1, "a=new", "b=new", timer_ms=8000)

@@ -323,6 +323,15 @@ static void a_get_after_a_trailing_put_waits_for_it_and_takes_one_round(void **s
     assert_int_equal(world.done.rounds, 1);
 }
 
+static void a_change_of_the_pool_ends_a_trailing_put(void **state)
+{
+    (void)state;
+    world_submit(trailing_op(lock(put_old())), "k");
+    assert_true(client_next_done(world.client, &world.done));
+    assert_int_equal(client_use_pool(world.client, NULL), AREG_OK);
+    assert_false(client_is_trailing(world.client) || client_has_done(world.client));
+}
+
 static void a_put_that_is_large_or_needs_a_claim_does_not_trail(void **state)
 {
     (void)state;
@@ -435,6 +444,7 @@ int main(void)
         TEST(two_writes_after_a_lock_need_no_claim),
         TEST(a_trailing_put_answers_before_any_host_and_takes_no_room),
         TEST(a_get_after_a_trailing_put_waits_for_it_and_takes_one_round),
+        TEST(a_change_of_the_pool_ends_a_trailing_put),
         TEST(a_put_that_is_large_or_needs_a_claim_does_not_trail),
         TEST(an_overtaken_follow_up_put_claims),
         TEST(a_follow_up_put_loses_against_an_earlier_write),
