@@ -659,7 +659,9 @@ void decide_begin_rescue(struct client *client, struct operation *operation, str
 {
     struct decision *decision = &operation->decision;
     view_set(&decision->view, NULL);
+    /* Only a fetch shows damaged fragments. Without one, a lost value would displace its substitute. */
     *decision = (struct decision){.view = view_ref(operation->target),
+                                  .wants_value = operation->move.salvages_target,
                                   .newest = tag_max(operation->move.newest, version_floor),
                                   .version_floor = version_floor,
                                   .is_inherited = true,

@@ -484,6 +484,27 @@ static void a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target(
     }
 }
 
+/* Force gives each value a new version, so it needs the fragments. A claim alone shows no damage. */
+static void force_replaces_a_decided_value_whose_fragments_in_the_target_are_damaged(void **state)
+{
+    (void)state;
+    for (unsigned has_source = 0; has_source <= 1; has_source++) {
+        for (enum on_lost on_lost = has_source ? ON_LOST_KEEP : ON_LOST_DELETE; on_lost <= ON_LOST_DELETE; on_lost++) {
+            world_open_pool((struct pool){.is_decided = true}, "rs:5,3", "01234");
+            world_hold(0, has_source ? "01234" : "", "k", tag_of(100), values[0]);
+            const unsigned target = world_describe(0, "repl:3", "012");
+            world_install(target, "01234");
+            world_hold(target, "012", "k", tag_of(200), values[1]);
+            world_damage(target, "012", "k");
+            assert_int_equal(move(target, &(struct rescue_order){.is_forced = true, .on_lost = on_lost}), AREG_OK);
+            world_finalize(target, "01234");
+            assert_int_equal(get(), has_source ? AREG_OK : AREG_ENOTFOUND);
+            assert_true(!has_source || world_has_read(values[0]));
+            world_close();
+        }
+    }
+}
+
 static void the_older_value_may_be_one_that_only_the_target_has(void **state)
 {
     (void)state;
@@ -575,6 +596,7 @@ int main(void)
         cmocka_unit_test(a_rescue_replaces_a_lost_value_only_as_it_is_ordered),
         cmocka_unit_test(a_rescue_keeps_the_version_of_a_value_that_a_client_has_written_to_the_target),
         cmocka_unit_test(a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target),
+        cmocka_unit_test(force_replaces_a_decided_value_whose_fragments_in_the_target_are_damaged),
         cmocka_unit_test(the_older_value_may_be_one_that_only_the_target_has),
         cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
         cmocka_unit_test(force_takes_the_newest_whole_value_and_raises_decided_versions_once),
