@@ -365,6 +365,8 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
     if (mix->is_transacting && (bench->key_count < 2 || options->value_bytes_min < LOAD_ACCOUNT_BYTES))
         return program_fail_usage("a transfer needs at least 2 keys (--keys), and values of at least %d B (--value)",
                                   LOAD_ACCOUNT_BYTES);
+    if (mix->is_transacting && options->value_bytes_max > AREG_TXN_BYTES_MAX / 4)
+        return program_fail_usage("a transfer holds four values, so --value may be at most 1MiB");
     if (bench->history && options->value_bytes_min < LOAD_STAMP_BYTES)
         return program_fail_usage("a history needs values that differ: --value must be at least %d B",
                                   LOAD_STAMP_BYTES);

@@ -195,7 +195,8 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     else if (report->disasters.runs > report->disasters.without_lapse)
         fprintf(to, "verdict   no check failed; some checks were suspended during the recovery\n");
     else
-        fprintf(to, "verdict   every invariant held; linearizable by versions and by values\n");
+        fprintf(to, "verdict   every invariant held; linearizable by versions and by values%s\n",
+                report->decided.txn_runs ? "; strictly serializable" : "");
 }
 
 void campaign_report_text(const struct campaign_result *result, FILE *to)

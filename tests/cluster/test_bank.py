@@ -252,7 +252,8 @@ class Bench(unittest.TestCase):
     def test_the_mix_of_transactions_refuses_what_it_cannot_run(self) -> None:
         with harness.Cluster(1, "repl:1", "bench-plain", sync="none") as cluster:
             bench = [cluster.program("areg-lab"), "bench", "--seeds", cluster.seeds, "--mix", "t", "--ops", "5"]
-            for flags, text in (([], b"--transactional"), (["--keys=1"], b"2 keys"), (["--value=8"], b"16 B")):
+            for flags, text in (([], b"--transactional"), (["--keys=1"], b"2 keys"), (["--value=8"], b"16 B"),
+                                (["--value=2MiB"], b"1MiB")):  # fmt: skip
                 result = harness.run([*bench, "--no-fill", *flags])
                 self.assertNotEqual(result.returncode, 0)
                 self.assertIn(text, result.stderr)
