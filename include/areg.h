@@ -754,7 +754,7 @@ AREG_API enum areg_error areg_renew(struct areg_client *client, const void *key,
 /*
  * A transaction reads and writes several keys at one instant (docs/use/transactions.md). It keeps its writes until the
  * commit, and its reads see them. All keys are in transactional pools, and the written ones in the same pool; otherwise
- * AREG_EINVAL. AREG_ESTALE is a *conflict*: a key that was read has changed, and the transaction cannot commit.
+ * AREG_EINVAL. AREG_ESTALE is a *conflict*: a key has changed or was locked, and the transaction cannot commit.
  * Only one thread at a time may use a transaction.
  */
 

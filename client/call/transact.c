@@ -272,8 +272,10 @@ static void repeat_reply(struct machine *machine, struct slice stored)
     struct slice reply = {0};
     enum areg_error error = reveal(machine, machine->transact->request, stored, &plain);
     if (!error && !stored_reply_decode(plain, &reply))
-        error = machine_detail(machine, AREG_EINVAL,
-                               "it holds another value than a reply, so nothing was written; choose an unused key");
+        error =
+            machine_detail(machine, AREG_EINVAL,
+                           "it holds no reply that this client can read, so nothing was written. If the request ran "
+                           "with value keys, give them; otherwise choose an unused key");
     name_key(machine, machine->transact->request, error, machine->detail);
     machine_show(machine, reply);
     slice_unref(&plain);

@@ -2,6 +2,7 @@
 #include "client/txn/op.h"
 
 #include "core/key.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>
@@ -15,7 +16,7 @@ static void end(struct txn_op *op)
 static void note_conflict(struct txn_op *op)
 {
     txn_op_fail(op, AREG_ESTALE, "");
-    if (op->result.error != AREG_ESTALE)
+    if (op->result.error != AREG_ESTALE || (op->txn->has_conflict && op->result.detail[0]))
         return;
     op->result = (struct txn_result){
         .error = AREG_ESTALE,
@@ -30,6 +31,10 @@ static void note_abort(struct txn_op *op)
     if (!op->txn->has_conflict && op->txn->timer_ms < TXN_TIMER_MS_MAX)
         op->txn->timer_ms *= 2;
     note_conflict(op);
+    if (op->result.error == AREG_ESTALE)
+        snprintf(
+            op->result.detail, sizeof op->result.detail,
+            "the commit took so long that the hosts undid it; run it again. If that repeats, write smaller values");
 }
 
 static bool is_unchanged(const struct txn_item *item)
@@ -252,6 +257,16 @@ static enum areg_error list_others(struct txn_op *op)
     return AREG_OK;
 }
 
+/* Large values take longer to send, both for the commit and for a clean-up. */
+static uint32_t choose_timer_ms(struct txn_op *op)
+{
+    uint64_t bytes = 0;
+    for (const struct txn_item *item = op->items; item < txn_items_end(op); item++)
+        bytes += item->intent.old.bytes.bytes + item->intent.next.bytes.bytes;
+    const uint64_t more_ms = bytes * (TXN_TIMER_MS_MAX - TXN_TIMER_MS_MIN) / TXN_VALUE_BYTES_MAX;
+    return (uint32_t)u64_min(op->txn->timer_ms + more_ms, TXN_TIMER_MS_MAX);
+}
+
 static void lock(struct txn_op *op)
 {
     int64_t fetched_bytes = 0;
@@ -276,10 +291,12 @@ static void lock(struct txn_op *op)
             .next = item->key->next};
         item->version = item->known.version;
         item->old_tag = item->known.tag;
-        item->timer_ms = op->txn->timer_ms;
         item->planned = wants_first ? TXN_LOCK : TXN_NOTHING;
         wants_first = false;
     }
+    const uint32_t timer_ms = choose_timer_ms(op);
+    for (struct txn_item *item = op->items; item < txn_items_end(op); item++)
+        item->timer_ms = timer_ms;
     op->then = lock_rest;
 }
 

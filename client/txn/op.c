@@ -225,11 +225,9 @@ void txn_op_take(struct txn_op *op, unsigned slot, const struct client_done *don
     /* A stop has come too late, unless it is the reason why the write had no effect. */
     if (op->is_deciding && (!item->error || item->error == AREG_EMAYBE))
         op->result = (struct txn_result){0};
-    if (item->error && !op->result.error && !op->is_settled) {
-        /* Only the deciding write has an effect that applications can see. */
+    /* Only the deciding write has an effect that applications can see. */
+    if (item->error)
         txn_op_fail(op, item->error == AREG_EMAYBE && !op->is_deciding ? AREG_EUNAVAIL : item->error, done->detail);
-        op->result.denial = done->denial;
-    }
     advance(op);
 }
 

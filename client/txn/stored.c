@@ -13,7 +13,7 @@ enum {
     TAG_BYTES = 16,
     VALUE_HEAD_BYTES = 1 + 8 + 4,
     INTENT_HEAD_BYTES = MAGIC_BYTES + 1 + 8 + TAG_BYTES + 2 + 4 + 2 * VALUE_HEAD_BYTES,
-    SAVED_HEAD_BYTES = MAGIC_BYTES + 4,
+    SAVED_HEAD_BYTES = MAGIC_BYTES + 1,
     SAVED_KEY_BYTES_MAX = 2 + 4 + 2 * TAG_BYTES + VALUE_HEAD_BYTES, /* besides its name and new value */
 };
 
@@ -142,10 +142,7 @@ struct slice txn_save(const struct txn *txn)
         room_bytes += SAVED_KEY_BYTES_MAX + txn->keys[i].name.bytes + txn->keys[i].next.bytes.bytes;
     struct bytes_writer writer;
     struct buffer *buffer = begin(saved_magic, room_bytes, &writer);
-    bytes_put_u8(&writer, txn->has_conflict);
-    bytes_put_u8(&writer, txn->is_spent);
     bytes_put_u8(&writer, (uint8_t)txn->key_count);
-    bytes_put_u8(&writer, txn->request ? (uint8_t)(txn->request - txn->keys + 1) : 0);
     for (const struct txn_key *key = txn->keys; key < txn->keys + txn->key_count; key++) {
         bytes_put_text(&writer, key->name.at, key->name.bytes);
         bytes_put_u8(&writer, key->is_read);
@@ -186,20 +183,13 @@ enum areg_error txn_load(struct txn *txn, struct slice saved)
 {
     CHECK(txn->key_count == 0);
     struct bytes_reader reader = read_after(saved_magic, saved);
-    const bool has_conflict = get_flag(&reader);
-    const bool is_spent = get_flag(&reader);
     const unsigned key_count = bytes_get_u8(&reader);
-    const unsigned request_number = bytes_get_u8(&reader);
     enum areg_error error = AREG_OK;
     while (!error && txn->key_count < key_count)
         error = load_key(txn, &reader);
-    if (error || !bytes_reader_is_done(&reader) || request_number > key_count ||
-        (request_number && !txn->keys[request_number - 1].is_written)) {
+    if (error || !bytes_reader_is_done(&reader)) {
         txn_reset(txn);
         return error == AREG_ENOMEM ? error : AREG_EINVAL;
     }
-    txn->request = request_number ? &txn->keys[request_number - 1] : NULL;
-    txn->has_conflict = has_conflict;
-    txn->is_spent = is_spent;
     return AREG_OK;
 }

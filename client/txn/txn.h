@@ -83,7 +83,10 @@ const struct txn_key *txn_find(const struct txn *txn, struct slice key);
  */
 const struct txn_value *txn_get(const struct txn *txn, struct slice key, struct tag *tag);
 
-/** The keys, the tags that were read or expected, and the new values, as a counted slice. No owner: no memory. */
+/**
+ * The keys, the tags that were read or expected, and the new values, as a counted slice. No owner: no memory. The
+ * transaction must be open, without a conflict or a request key.
+ */
 struct slice txn_save(const struct txn *txn);
 /** Fill an empty transaction, which stays empty after AREG_EINVAL or AREG_ENOMEM. `saved` is borrowed. */
 enum areg_error txn_load(struct txn *txn, struct slice saved) MUST_USE;
@@ -98,7 +101,6 @@ struct txn_result {
      * otherwise a failed expectation. A clean-up ends with AREG_OK if its timer is no longer needed.
      */
     enum areg_error error;
-    enum denial denial;
     char detail[256];
     bool has_applied;     /* a clean-up has completed a commit */
     bool has_rolled_back; /* a clean-up has rolled its key back */

@@ -344,7 +344,7 @@ def text(bytes_or_none: bytes | None) -> str:
 def error_of(code: int, detail: bytes | None, tag: Tag | None = None, *, is_complete: bool = False) -> Error:
     """The exception for an outcome that is not AREG_OK. `is_complete`: the detail needs no introduction."""
     sentence, more = text(lib.areg_strerror(code)), text(detail)
-    is_complete |= more.startswith("a transaction has locked")  # The hosts did answer.
+    is_complete |= "a transaction has locked" in more  # The hosts did answer.
     message = more if more and (is_complete or more == sentence) else f"{sentence}: {more}" if more else sentence
     return BY_CODE.get(code, Error)(message, tag if tag and tag.z else None)
 

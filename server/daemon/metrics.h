@@ -259,7 +259,7 @@ static const struct metric METRICS[] = {
         "for how long the oldest of them has been due; above a few seconds, expired keys are still readable"),
     COUNTER("expiry.deleted", "", repair.expiry.deleted_count, "expired keys that this host has deleted"),
     COUNTER("expiry.failed", "", repair.expiry.failed_count, "deletes and clean-ups that failed, and are repeated"),
-    COUNTER("expiry.completed", "", repair.expiry.applied_count, "commits that this host has completed"),
+    COUNTER("expiry.completed", "", repair.expiry.applied_count, "locked keys that this host has committed"),
     COUNTER("expiry.rolled_back", "", repair.expiry.rolled_back_count, "locked keys that this host has rolled back"),
     TEXT(FIGURE_EXPIRY_STUCK, stuck_intent,
         "a key that stays locked, with the next step; empty: none, and for the roles `read` and `write`"),

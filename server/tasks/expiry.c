@@ -46,7 +46,8 @@ struct deletion {
     enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
     bool is_retry;
     bool is_intent;
-    uint64_t id; /* RUNNING: of the engine's operation */
+    uint32_t timer_ms; /* of an intent */
+    uint64_t id;       /* RUNNING: of the engine's operation */
     uint32_t shard;
     struct slice key; /* counted */
     struct tag tag;
@@ -150,7 +151,8 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
         return;
     if (is_retry && expiry->pass.late_s == 0)
         expiry->status.late_s = expiry->pass.late_s = (expiry->time_ms - timer->due_ms) / 1000;
-    const bool is_intent = lineage_attributes(due->entry.lineage).intent.timer_ms > 0;
+    const uint32_t timer_ms = lineage_attributes(due->entry.lineage).intent.timer_ms;
+    const bool is_intent = timer_ms > 0;
     expiry->pass.has_met_intent |= is_retry && is_intent;
     const bool is_replaced = due != &held.entries[held.entry_count - 1]; /* unless that write was abandoned */
     if (expiry->time_ms < expiry->rests_ms[joined->shard % REST_COUNT] ||
@@ -158,6 +160,7 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
         return;
     plan(expiry, &(struct deletion){.is_retry = is_retry,
                                     .is_intent = is_intent,
+                                    .timer_ms = timer_ms,
                                     .shard = joined->shard,
                                     .key = key,
                                     .tag = due->entry.tag,
@@ -305,7 +308,8 @@ static void submit_for_cleanup(struct expiry *expiry, struct deletion *deletion,
     cleanup->has_read = true;
     op.is_in_shard = true;
     op.shard = cleanup->shard;
-    op.deadline_ns = now_ns + DELETE_TIMEOUT_NS;
+    /* The timer grows with the values of the transaction. */
+    op.deadline_ns = now_ns + u64_max(DELETE_TIMEOUT_NS, 2 * MS * u64_min(deletion->timer_ms, TXN_TIMER_MS_MAX));
     op.context = &expiry->task;
     const bool is_placed = pool || slice_equal(op.key, deletion->key);
     const enum areg_error error = is_placed ? client_submit(client, now_ns, &op, &deletion->id) : AREG_EUNAVAIL;
@@ -327,8 +331,9 @@ static void note_stuck(struct expiry *expiry, struct deletion *deletion, struct 
     if (error == AREG_ECORRUPT)
         snprintf(
             text, sizeof expiry->status.stuck,
-            "key \"%s\" of a transaction is lost, so it stays locked, perhaps with other keys. To free them, which may "
-            "leave half of the transaction, run: areg del KEY --force --pool %s",
+            "key \"%s\" of a transaction is lost, so it stays locked, perhaps with other keys. Start the hosts that "
+            "are down. If none is, free the keys, which may leave half of the transaction. To do so, run: areg del KEY "
+            "--force --pool %s",
             key_print(failed, key), cleanup->pool_name);
     else
         snprintf(text, sizeof expiry->status.stuck,

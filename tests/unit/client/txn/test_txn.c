@@ -241,9 +241,20 @@ static void each_abort_by_a_host_doubles_the_timer_up_to_its_limit(void **state)
         struct txn_op *op = commit_both_for(LOCKED_STEP_COUNT + i % 2);
         assert_int_equal(registers.cells['y'].intent.timer_ms, i < 3 ? 1000U << i : 8000);
         assert_true(clean("y").has_rolled_back);
-        assert_int_equal(registers_run(&registers, op).error, AREG_ESTALE);
+        const struct txn_result result = registers_run(&registers, op);
+        assert_int_equal(result.error, AREG_ESTALE);
+        assert_non_null(strstr(result.detail, "the hosts undid it"));
         assert_true(txn->has_conflict && holds('x', "old x") && holds('y', "old y"));
     }
+}
+
+static void the_timer_of_each_key_grows_with_all_values(void **state)
+{
+    (void)state;
+    static const uint8_t large[TXN_VALUE_BYTES_MAX / 2];
+    assert_int_equal(put_bytes("z", slice_borrow(large, sizeof large)), AREG_OK);
+    txn_op_destroy(commit_both_for(6));
+    assert_int_equal(registers.cells['y'].intent.timer_ms, (TXN_TIMER_MS_MIN + TXN_TIMER_MS_MAX) / 2);
 }
 
 static void after_a_conflict_the_smallest_key_is_locked_alone(void **state)
@@ -357,15 +368,14 @@ static void a_loaded_transaction_commits_only_if_its_reads_still_hold(void **sta
         assert_int_equal(read_key("x"), AREG_OK);
         assert_int_equal(read_key("y"), AREG_OK);
         put("x", "new x");
-        const struct txn_value reply = {.exists = true, .bytes = text("reply"), .ttl_ms = 5};
-        assert_int_equal(txn_write_request(txn, text("z"), reply, &detail), AREG_OK);
         struct slice saved = txn_save(txn);
         txn_reset(txn);
         for (size_t bytes = 0; bytes < saved.bytes; bytes++)
             assert_int_equal(txn_load(txn, slice_borrow(saved.at, bytes)), AREG_EINVAL);
         assert_int_equal(txn_load(txn, slice_borrow(saved.at, saved.bytes)), AREG_OK);
         slice_unref(&saved);
-        assert_ptr_equal(txn->request, txn_find(txn, text("z")));
+        const struct txn_value reply = {.exists = true, .bytes = text("reply"), .ttl_ms = 5};
+        assert_int_equal(txn_write_request(txn, text("z"), reply, &detail), AREG_OK);
         if (i > 0)
             registers_put(&registers, i == 1 ? "x" : "y", text("other"));
         assert_int_equal(commit(), i > 0 ? AREG_ESTALE : AREG_OK);
@@ -387,6 +397,7 @@ int main(void)
         TEST(each_failure_of_each_step_has_a_true_outcome),
         TEST(a_cancellation_frees_even_a_lock_of_unknown_outcome),
         TEST(each_abort_by_a_host_doubles_the_timer_up_to_its_limit),
+        TEST(the_timer_of_each_key_grows_with_all_values),
         TEST(after_a_conflict_the_smallest_key_is_locked_alone),
         TEST(a_rollback_keeps_a_renewal_since_the_read),
         TEST(a_worker_frees_the_keys_that_it_can_reach),
