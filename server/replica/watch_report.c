@@ -243,15 +243,14 @@ static bool list_key(struct slice key, const struct stored_register *found, void
     const struct key_scan *scan = arg;
     struct watch_report *report = scan->report;
     struct watch_hint hint = {WATCH_HINT_KEY, .key = key};
-    if (found && found->entry_count > 0) {
-        const struct entry *newest = &found->entries[found->entry_count - 1].entry;
+    const struct entry *newest = found && found->entry_count > 0 ? &found->entries[found->entry_count - 1].entry : NULL;
+    /* The transaction of an intent may have been committed. A hint without a tag makes the watcher read the key. */
+    if (newest && lineage_attributes(newest->lineage).intent.timer_ms == 0) {
         hint.tag = lineage_visible_tag(newest->lineage, newest->tag);
         hint.is_tombstone = hint_shows_absence(newest);
-        /* The transaction of an intent may have been committed, so the watcher must read the key. */
-        hint.is_confirmed =
-            tag_compare(found->confirmed, newest->tag) >= 0 && lineage_attributes(newest->lineage).intent.timer_ms == 0;
+        hint.is_confirmed = tag_compare(found->confirmed, newest->tag) >= 0;
     }
-    if (!found || found->entry_count > 0 || !tag_is_zero(found->trimmed)) /* Otherwise it has only a promise. */
+    if (!found || newest || !tag_is_zero(found->trimmed)) /* Otherwise it has only a promise. */
         put(report, scan->of, hint);
     report->step_count++;
     report->has_more_keys = !has_room(report, WATCH_PAGE_BYTES_MAX);

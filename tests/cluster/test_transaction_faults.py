@@ -126,6 +126,14 @@ class KilledClients(Faults):
         self.client["watch/end"] = b""
         self.assertEqual((next(early).key, next(late).key), (b"watch/end", b"watch/end"))
 
+    def test_a_resumed_watch_is_current_only_after_an_earlier_commit(self) -> None:
+        key = f"resume/{COMMITTED}/a"
+        tag = self.prepare("resume", [COMMITTED])[key]
+        self.crash("resume", [COMMITTED])
+        watch = self.enterContext(self.client.watch(key, after=tag, wait=30))
+        self.assertEqual(next(watch)[:3], ("put", key.encode(), b"new"))
+        self.assertEqual(next(watch).kind, "current")
+
     def test_an_incremental_export_has_the_outcome(self) -> None:
         full, increment = self.cluster.dir / "full", self.cluster.dir / "increment"
         self.prepare("export")
