@@ -191,7 +191,15 @@ static void keep_page(const struct key_merge *merge, struct key_stream *stream, 
     stream_advance(stream);
 }
 
-/* A key whose intent is lost stays listed, like any other lost register. */
+static bool is_for_backup(const struct machine *machine)
+{
+    return machine->list_options.lists_deleted && !machine->scan;
+}
+
+/*
+ * A key whose intent is lost stays listed, like any other lost register. A backup also gets a key that stays locked.
+ * It gets both without a tag, because the old one would make them look unchanged.
+ */
 static void keep_stat(const struct machine *machine, struct key_stream *stream, const struct machine_outcome *outcome)
 {
     struct listed_key *head = &stream->head;
@@ -202,13 +210,16 @@ static void keep_stat(const struct machine *machine, struct key_stream *stream, 
     } else if (head->is_tombstone || !outcome->error) {
         head->tag = outcome->tag;
         head->value_bytes = outcome->done->value_bytes;
+    } else if (is_for_backup(machine)) {
+        *head = (struct listed_key){.key = head->key};
     }
 }
 
-static bool is_result_of_stat(const struct machine_outcome *outcome)
+static bool is_result_of_stat(const struct machine *machine, const struct machine_outcome *outcome)
 {
     return outcome->done && outcome->done->kind == CLIENT_STAT &&
-           (!outcome->error || outcome->error == AREG_ENOTFOUND || outcome->error == AREG_ECORRUPT);
+           (!outcome->error || outcome->error == AREG_ENOTFOUND || outcome->error == AREG_ECORRUPT ||
+            (outcome->error == AREG_EUNAVAIL && is_for_backup(machine)));
 }
 
 static void fail(struct machine *machine, const struct machine_outcome *outcome)
@@ -226,7 +237,7 @@ static void fail(struct machine *machine, const struct machine_outcome *outcome)
 static void after_page(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct key_merge *merge = machine->merge;
-    if (outcome->error && !is_result_of_stat(outcome)) {
+    if (outcome->error && !is_result_of_stat(machine, outcome)) {
         fail(machine, outcome);
         return;
     }
@@ -234,7 +245,7 @@ static void after_page(struct machine *machine, const struct machine_outcome *ou
     merge->asked[outcome->slot] = NULL;
     merge->asked_count--;
     stream->is_asked = false;
-    if (is_result_of_stat(outcome))
+    if (is_result_of_stat(machine, outcome))
         keep_stat(machine, stream, outcome);
     else
         keep_page(merge, stream, outcome->done);

@@ -259,6 +259,23 @@ class Hosts(Faults):
         self.assertEqual(self.open().get_many(["a", "b"]), [b"closes"] * 2)
         self.assertEqual(self.total("completed"), 0)
 
+    def test_an_export_names_a_key_that_stays_locked_and_has_all_others(self) -> None:
+        self.start(1, "repl:1")
+        before, full, increment = (self.cluster.dir / name for name in ("before", "full", "increment"))
+        self.client["locked"] = b"old"
+        self.client.export_to(before)
+        self.client["a"] = self.client["z"] = b"free"
+        self.die(1, "locked=new", "other=new", timer_ms=60000)
+        for file, options in (increment, ["--since", before]), (full, []):
+            result = self.cluster.areg("export", "-o", file, "--timeout", 400, *options)
+            self.assertEqual(result.returncode, 12, result.stderr)
+            self.assertRegex(result.stderr, b"locked.*: a transaction has locked the key")
+        must(self.cluster.areg("del", "locked", "--force"))
+        for file in full, increment:
+            del self.client["a"], self.client["z"]
+            self.cluster.areg("import", file, "--force")
+            self.assertEqual(self.client.get_many(["a", "locked", "z"]), [b"free", None, b"free"])
+
     def test_a_forced_delete_does_not_wait(self) -> None:
         self.start(1, "repl:1")
         self.die(1, "a=new", "b=new", timer_ms=8000)
