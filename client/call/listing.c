@@ -191,15 +191,7 @@ static void keep_page(const struct key_merge *merge, struct key_stream *stream, 
     stream_advance(stream);
 }
 
-static bool is_for_backup(const struct machine *machine)
-{
-    return machine->list_options.lists_deleted && !machine->scan;
-}
-
-/*
- * A key whose intent is lost stays listed, like any other lost register. A backup also gets a key that stays locked.
- * It gets both without a tag, because the old one would make them look unchanged.
- */
+/* After a failed stat, the key stays listed with the version of its lock, so an export sees it as changed. */
 static void keep_stat(const struct machine *machine, struct key_stream *stream, const struct machine_outcome *outcome)
 {
     struct listed_key *head = &stream->head;
@@ -210,16 +202,18 @@ static void keep_stat(const struct machine *machine, struct key_stream *stream, 
     } else if (head->is_tombstone || !outcome->error) {
         head->tag = outcome->tag;
         head->value_bytes = outcome->done->value_bytes;
-    } else if (is_for_backup(machine)) {
-        *head = (struct listed_key){.key = head->key};
+    } else {
+        head->has_size = false; /* The page has the size of the intent. */
     }
 }
 
+/* A lost intent is listed like any other lost register. Only a backup goes on after a key that stays locked. */
 static bool is_result_of_stat(const struct machine *machine, const struct machine_outcome *outcome)
 {
+    const bool is_backup = machine->list_options.lists_deleted && !machine->scan;
     return outcome->done && outcome->done->kind == CLIENT_STAT &&
            (!outcome->error || outcome->error == AREG_ENOTFOUND || outcome->error == AREG_ECORRUPT ||
-            (outcome->error == AREG_EUNAVAIL && is_for_backup(machine)));
+            (outcome->error == AREG_EUNAVAIL && is_backup));
 }
 
 static void fail(struct machine *machine, const struct machine_outcome *outcome)
