@@ -39,8 +39,8 @@ struct transact {
     unsigned next_slot;
     struct slice slot_keys[TXN_SLOT_COUNT]; /* lent by `op` */
     uint64_t freeing_end_ns;                /* 0: the commit is not freeing its keys */
-    bool may_write_late;    /* a write without a lock had an unknown outcome, which no read can settle */
     uint64_t reply_end_ns;  /* until then, the reply of a commit with an unknown outcome cannot expire */
+    bool may_write_late;    /* a write without a lock had an unknown outcome, which no read can settle */
     bool has_unknown_write; /* an operation of `op` has ended with AREG_EMAYBE before the deadline */
     struct slice turn_key;  /* counted; a key that an earlier try wanted to write */
 
