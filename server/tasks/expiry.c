@@ -29,6 +29,7 @@ enum {
     PAUSE_MS_PER_FAILURE = 10,
     VISITS_PER_PAUSE_MS = 10,
     REST_COUNT = 256,
+    CLEANUP_TIMEOUT_MS_MAX = 16000, /* of each operation */
 };
 
 struct cleanup {
@@ -46,7 +47,6 @@ struct deletion {
     enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
     bool is_retry;
     bool is_intent;
-    uint32_t timer_ms; /* of an intent */
     uint64_t id;       /* RUNNING: of the engine's operation */
     uint32_t shard;
     struct slice key; /* counted */
@@ -151,8 +151,7 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
         return;
     if (is_retry && expiry->pass.late_s == 0)
         expiry->status.late_s = expiry->pass.late_s = (expiry->time_ms - timer->due_ms) / 1000;
-    const uint32_t timer_ms = lineage_attributes(due->entry.lineage).intent.timer_ms;
-    const bool is_intent = timer_ms > 0;
+    const bool is_intent = lineage_attributes(due->entry.lineage).intent.timer_ms > 0;
     expiry->pass.has_met_intent |= is_retry && is_intent;
     const bool is_replaced = due != &held.entries[held.entry_count - 1]; /* unless that write was abandoned */
     if (expiry->time_ms < expiry->rests_ms[joined->shard % REST_COUNT] ||
@@ -160,7 +159,6 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
         return;
     plan(expiry, &(struct deletion){.is_retry = is_retry,
                                     .is_intent = is_intent,
-                                    .timer_ms = timer_ms,
                                     .shard = joined->shard,
                                     .key = key,
                                     .tag = due->entry.tag,
@@ -308,8 +306,9 @@ static void submit_for_cleanup(struct expiry *expiry, struct deletion *deletion,
     cleanup->has_read = true;
     op.is_in_shard = true;
     op.shard = cleanup->shard;
-    /* The timer grows with the values of the transaction. */
-    op.deadline_ns = now_ns + u64_max(DELETE_TIMEOUT_NS, 2 * MS * u64_min(deletion->timer_ms, TXN_TIMER_MS_MAX));
+    /* With large values or slow links, each try of the same length would time out. */
+    const uint64_t late_ms = u64_min(ago_ms(expiry, deletion->timer.due_ms), CLEANUP_TIMEOUT_MS_MAX);
+    op.deadline_ns = now_ns + u64_max(DELETE_TIMEOUT_NS, late_ms * MS);
     op.context = &expiry->task;
     const bool is_placed = pool || slice_equal(op.key, deletion->key);
     const enum areg_error error = is_placed ? client_submit(client, now_ns, &op, &deletion->id) : AREG_EUNAVAIL;
