@@ -185,6 +185,8 @@ CASES: dict[str, list[Case]] = {
     "Transaction.delete": [Case((NEW,))],
     "Transaction.save": [Case((), is_a("bytes"))],
     "Transaction.commit": [Case((b"reply",), b"reply")],
+    "Transaction.__enter__": [Case((), is_a("Transaction"))],
+    "Transaction.__exit__": [Case((None, None, None))],
     "Transaction.__getitem__": [Case(("fixed/1",), b"value")],
     "Transaction.__setitem__": [Case((NEW, b""))],
     "Transaction.__delitem__": [Case((NEW,))],
@@ -471,7 +473,7 @@ class Blocking(unittest.TestCase):
                 self.assertEqual(self.wait(subject.get("fixed/1")), b"value")
             self.wait(subject.close())
             self.wait_until(lambda: self.kept.lost.is_set() or bool(self.logged), "renewing has ended")
-        elif name in ("transact", "commit"):
+        elif name in ("transact", "commit", "__exit__"):
             self.assertEqual(*self.wait(self.client.get_many(["left", "right"])))
         elif name == "update":
             self.assertEqual(self.wait(subject.update(key, lambda _: b"next")), b"next")
