@@ -47,7 +47,7 @@ struct deletion {
     enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
     bool is_retry;
     bool is_intent;
-    uint64_t id;       /* RUNNING: of the engine's operation */
+    uint64_t id; /* RUNNING: of the engine's operation */
     uint32_t shard;
     struct slice key; /* counted */
     struct tag tag;
