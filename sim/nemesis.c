@@ -108,6 +108,12 @@ static void draw_links(struct sim *sim)
         calls_expect_value(sim, 1024 + 128 * sim->host_count + 64 * sim->cluster.shard_count);
 }
 
+/* A link may carry only half a piece in a round trip. */
+void nemesis_widen_pieces(struct sim *sim)
+{
+    sim->piece_bytes = u64_max(sim->piece_bytes, sim->weather.delay_max_ns / (100 * US));
+}
+
 void nemesis_init(struct sim *sim)
 {
     struct nemesis *nemesis = &sim->nemesis;

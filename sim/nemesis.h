@@ -21,6 +21,8 @@ struct nemesis {
 void nemesis_init(struct sim *sim);
 void nemesis_strike(struct sim *sim, enum fault fault);
 void nemesis_repair(struct sim *sim, enum fault fault, uint32_t whom, uint32_t what);
+/** Let each link carry some KiB a second. W3 and X4 set times that a slower one cannot keep. */
+void nemesis_widen_pieces(struct sim *sim);
 /** End all faults. Some hosts may stay down, within the code's tolerance. */
 void nemesis_heal(struct sim *sim);
 /** Whether all hosts of genesis have registered. Until then they need each other, so none may fail permanently. */

@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-#define BYTE_NS_MAX (100 * US)
-
 enum {
     ALL_KEYS = (1 << SIM_TXN_KEY_COUNT) - 1,
     REQUEST_COUNT_MAX = 10000,
@@ -75,8 +73,7 @@ static void *create(struct sim *sim)
     sim->txns->request_count = 1;
     sim->report->decided.txn_runs = 1;
     calls_expect_value(sim, sim->options.value_bytes_max + 256); /* An intent has two values of half that size. */
-    /* A link may carry only half a piece in a round trip. Listings need some KiB, and X4 limits their time. */
-    sim->piece_bytes = u64_max(sim->piece_bytes, sim->weather.delay_max_ns / BYTE_NS_MAX);
+    nemesis_widen_pieces(sim);
     return sim->txns;
 }
 

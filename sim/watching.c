@@ -30,6 +30,7 @@ void watching_init(struct sim *sim)
     if (sim->options.watchers == SIM_CALLS_OFF ||
         (sim->options.watchers == SIM_CALLS_ANY && random_below(&random, 3) > 0))
         return;
+    nemesis_widen_pieces(sim);
     /* With a map, the other clients change their pools. */
     for (uint32_t i = 0; i < (sim_has_map(sim) ? 1 : u64_min(sim->options.client_count, 3)); i++) {
         const uint32_t key_index = (uint32_t)random_below(&random, sim->options.key_count);
