@@ -257,6 +257,7 @@ struct request {
     struct slice
         descriptor;        /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
     bool may_exceed_quota; /* GET_TAG, CLAIM, PUT_DATA: the write needs only room on the disk */
+    uint32_t due_ms;       /* CLAIM, PUT_DATA: the time until its deadline, at least 1; 0: it has none, or is past it */
     /* HELLO, JOIN, PREPARE, ACCEPT, READ_MAP. Hosts before 0.2.0 skip both. */
     bool knows_maps;     /* false from releases before 0.2.0; then `map_serial` does not travel, except in READ_MAP */
     uint64_t map_serial; /* of the sender's map; 0: it has none */

@@ -4,7 +4,7 @@ add_custom_target(areg_revision BYPRODUCTS ${revision_file}
     COMMAND ${CMAKE_COMMAND} -DSOURCE_DIR=${PROJECT_SOURCE_DIR} -DOUTPUT=${revision_file}
             -P ${PROJECT_SOURCE_DIR}/scripts/cmake/WriteRevision.cmake)
 
-areg_folder(PROGRAM areg-lab SUBFOLDERS cluster experiment load report scale simulator
+areg_folder(PROGRAM areg-lab SUBFOLDERS cluster experiment load remote report scale simulator
             LIBRARIES areg_sim_scenario areg_client_cli libareg areg_net_crypto)
 target_sources(areg_lab PRIVATE ${revision_file})
 add_dependencies(areg_lab areg_revision)

@@ -606,6 +606,7 @@ struct op_request {
     size_t value_bytes;
     struct slice value;  /* PUT: borrowed; if empty, a value of `value_bytes` is generated */
     uint64_t timeout_ns; /* UINT64_MAX: none */
+    uint64_t due_ns;     /* from now on; 0: it has no deadline */
     bool has_base;
     struct tag base;
     bool has_after;         /* LIST: start after the key */

@@ -305,6 +305,7 @@ struct plant_info {
     bool needs_watchers;        /* it shows only to a watcher */
     bool needs_ttls;            /* it shows only with keys that expire */
     bool needs_transactions;    /* it shows only in a run with transactions */
+    bool has_own_test;          /* the tests of its feature find it */
 };
 
 const struct plant_info *plant_info(enum plant plant);

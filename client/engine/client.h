@@ -118,6 +118,7 @@ struct client_op {
     bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
     bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
     uint64_t deadline_ns;         /* UINT64_MAX: none */
+    uint64_t due_ns;              /* GET, STAT, PUT, DEL: hosts write in the order of this time; 0: none */
     bool is_in_shard;             /* GET, STAT, PUT, DEL: the register is in `shard`, whatever its key */
     uint32_t shard;               /* also for LIST and RECONFIGURE */
     struct slice after;           /* LIST: copied */

@@ -1,11 +1,41 @@
 #include "lab/experiment/trial.h"
 
+#include "core/check.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 bool trial_is_transacting(const struct trial *trial)
 {
     return strcmp(trial->functions, "transactions") == 0;
+}
+
+struct load_options trial_load_options(const struct trial *trial)
+{
+    enum { OP_TIMEOUT_MS = 10000 };
+    struct load_options options = {
+        .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
+        .pool = "",
+        .owns_cluster = true,
+        .reader_count = trial->reader_count,
+        .writer_count = trial->writer_count,
+        .mixed_count = trial->mixed_count,
+        .read_percent = trial->read_percent,
+        .is_updating = trial->is_updating,
+        .runs_functions = trial->functions[0] != 0,
+        .is_transacting = trial_is_transacting(trial),
+        .crash_percent = trial->crash_percent,
+        .value_bytes_min = trial->value_bytes,
+        .value_bytes_max = trial->value_bytes,
+        .depth = trial->depth,
+        .duration_ns = trial->duration_ns,
+        .op_count_max = trial->op_count_max,
+        .rate_hz = trial->rate_hz,
+        .timeout_ms = OP_TIMEOUT_MS,
+        .fills_first = true,
+    };
+    CHECK(key_choice_parse(trial->distribution, trial->key_count, &options.keys) == AREG_OK);
+    return options;
 }
 
 unsigned trial_load_count(const struct trial *trial)

@@ -23,6 +23,8 @@ enum {
     TRIAL_GROUP_SETTING_MAX = 16,
 };
 
+struct testbed;
+
 /** Real processes, the simulator, or the model of large clusters (lab/scale/scale.h). */
 enum experiment_backend { EXPERIMENT_LOCAL, EXPERIMENT_SIM, EXPERIMENT_SCALE };
 
@@ -48,16 +50,22 @@ struct trial {
     char pool[TRIAL_NAME_BYTES]; /* its kind, as from pool_kind_name() */
     unsigned shard_count;
     unsigned host_count;            /* members first, all others are spare: s1, s2, ... */
+    bool is_spread;                 /* the shards are spread over all hosts, so none is spare */
+    bool is_secure;                 /* hosts and clients have keys */
     bool syncs;                     /* hosts sync to disk before they answer */
     uint64_t delay_min_ns;          /* one-way delay of a message, added to the machine's own */
     uint64_t delay_max_ns;          /* in the simulator the whole delay; both 0: STUDY_DELAY_* of sim/study.h */
     uint64_t bandwidth_bytes_per_s; /* of each host, each way; 0: without limit */
+    uint64_t disk_bytes_per_s;      /* simulator only: of each host; 0: STUDY_DISK_BYTES_PER_S */
     uint64_t processing_ns;         /* simulator only: a host's CPU time for each request */
 
     unsigned reader_count; /* clients that only read */
     unsigned writer_count; /* clients that only write */
     unsigned mixed_count;  /* clients that do both, `read_percent` reads */
     unsigned read_percent;
+    bool is_updating; /* a read and a conditional write instead of each write; they count as LOAD_UPDATE */
+    uint64_t due_ns;  /* operations should end this long after they are due to begin; 0: no such goal */
+    bool hides_due;   /* hosts are not told that deadline, so it is only measured */
     unsigned depth;
     uint64_t key_count;
     size_t value_bytes;
@@ -75,8 +83,9 @@ struct trial {
     char switched_off[TRIAL_NAME_BYTES]; /* an optimisation, by its name in sim/study.h; "": none. Simulator only */
     unsigned event_count;
     struct trial_event events[TRIAL_EVENT_MAX];
-    const char *history_path; /* NULL: record no history */
-    const char *dir;          /* for the hosts' data; the caller removes it */
+    const struct testbed *testbed; /* NULL: all runs on this machine */
+    const char *history_path;      /* NULL: record no history */
+    const char *dir;               /* for the hosts' data; the caller removes it */
 
     struct scale_options scale; /* the backend "scale" uses this instead of the fields above */
 };
@@ -138,6 +147,8 @@ enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struc
                               char why[WHY_TEXT_BYTES]) MUST_USE;
 /** Whether requests of two functions use transactions. */
 bool trial_is_transacting(const struct trial *trial);
+/** The load of a valid trial, without `where`, `prefix` and `history`. */
+struct load_options trial_load_options(const struct trial *trial);
 /** The number of groups, or 1. */
 unsigned trial_load_count(const struct trial *trial);
 /** The shortest window of 1, 2, 5, 10, ... ms that gives at most 200 windows. */

@@ -30,7 +30,6 @@ enum {
     START_WAIT_MS = 20000,
     END_WAIT_MS = 5000,
     CHANGE_WAIT_MS = 60000, /* for a reconfiguration that is still running when the load ends */
-    OP_TIMEOUT_MS = 10000,
     REST_LOOK_MS = 1000,
     REST_PAUSE_MS = 50,
     REST_STILL_MS = 1000, /* storage is at rest when it has not shrunk for this long */
@@ -173,30 +172,9 @@ static enum areg_error start_load(struct local_trial *run, struct local_group *g
 {
     const struct trial *trial = group->trial;
     snprintf(group->prefix, sizeof group->prefix, "%s%s", trial->group, trial->group[0] ? "/" : "");
-    struct load_options options = {
-        .where = run->seeds,
-        .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
-        .pool = "",
-        .prefix = group->prefix,
-        .owns_cluster = true,
-        .reader_count = trial->reader_count,
-        .writer_count = trial->writer_count,
-        .mixed_count = trial->mixed_count,
-        .read_percent = trial->read_percent,
-        .runs_functions = trial->functions[0] != 0,
-        .is_transacting = trial_is_transacting(trial),
-        .crash_percent = trial->crash_percent,
-        .value_bytes_min = trial->value_bytes,
-        .value_bytes_max = trial->value_bytes,
-        .depth = trial->depth,
-        .duration_ns = trial->duration_ns,
-        .op_count_max = trial->op_count_max,
-        .rate_hz = trial->rate_hz,
-        .timeout_ms = OP_TIMEOUT_MS,
-        .fills_first = true,
-    };
-    if (key_choice_parse(trial->distribution, trial->key_count, &options.keys) != AREG_OK)
-        return why_fail(run->why, AREG_EINVAL, "there is no such distribution");
+    struct load_options options = trial_load_options(trial);
+    options.where = run->seeds;
+    options.prefix = group->prefix;
     if (trial->history_path && !(group->history = fopen(trial->history_path, "we")))
         return why_fail_io(run->why, "cannot write", trial->history_path);
     options.history = group->history;

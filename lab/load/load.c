@@ -205,6 +205,7 @@ void load_tally_add(struct load_tally *total, const struct load_tally *tally)
 {
     histogram_merge(&total->latency_ns, &tally->latency_ns);
     total->conflict_count += tally->conflict_count;
+    total->on_time_count += tally->on_time_count;
     total->partial_count += tally->partial_count;
     total->repeated_count += tally->repeated_count;
     for (unsigned error = 0; error <= AREG_EMAYBE; error++)

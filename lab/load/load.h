@@ -75,6 +75,7 @@ struct load_tally {
     uint64_t conflict_count; /* tries of transactions that were repeated */
     uint64_t partial_count;  /* requests that read only one of the two writes of another */
     uint64_t repeated_count; /* requests with a write that took effect twice */
+    uint64_t on_time_count;  /* operations that succeeded by their deadline */
 };
 
 struct load_window {

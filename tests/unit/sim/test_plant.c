@@ -29,7 +29,7 @@ static void every_planted_bug_is_found(void **state)
                          !plant_info(plant)->needs_reconfiguration && !plant_info(plant)->needs_decided &&
                              !plant_info(plant)->needs_roles && !plant_info(plant)->needs_restores &&
                              !plant_info(plant)->needs_disaster && !plant_info(plant)->needs_map &&
-                             !plant_info(plant)->needs_watchers);
+                             !plant_info(plant)->needs_watchers && !plant_info(plant)->has_own_test);
     const struct sim_options options = {.seed = search_seed()};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }

@@ -108,7 +108,7 @@ static void every_planted_bug_has_a_scenario(void **state)
     bool has_scenario[PLANT_COUNT] = {0};
     /* Scenarios have no TTLs. The schedules for these bugs are in test_expiry.c. */
     for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
-        has_scenario[plant] = plant_info((enum plant)plant)->needs_ttls;
+        has_scenario[plant] = plant_info((enum plant)plant)->needs_ttls || plant_info((enum plant)plant)->has_own_test;
     for (int i = 0; i < files->count; i++) {
         const struct scenario_report report = run_healthy(path_of(files, i, path));
         for (unsigned plant = 1; plant < PLANT_COUNT; plant++)
