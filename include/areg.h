@@ -1222,6 +1222,51 @@ AREG_API enum areg_error areg_import(struct areg_client *client, const char *pat
 AREG_API enum areg_error areg_import_check(const char *path, const struct areg_import_options *options,
                                            struct areg_backup_report *report) AREG_MUST_USE;
 
+/* ---------------------------------------------------------------- cache, sessions and deadlines */
+
+/**
+ * Give the handle a cache of `cache_bytes`, including keys and overhead; 0, the default, is none. Gets stay atomic: a
+ * cached value above 4 KiB is checked by a stat, and is not sent again. AREG_EINVAL in a callback, AREG_ENOMEM.
+ */
+AREG_API enum areg_error areg_cache_set(struct areg_client *client, size_t cache_bytes) AREG_MUST_USE;
+
+/** Room for a session's token and its final NUL. */
+#define AREG_SESSION_TEXT_BYTES 2800
+
+struct areg_session;
+
+/**
+ * Begin a session, whose reads need no message if the cache allows it. It sees its own writes, and the causes of every
+ * value that it has read. Use it on the thread of its handle, and only while that is open.
+ *
+ * @token       From areg_session_token() in any process, to continue that session; or NULL. Borrowed.
+ * @max_age_ms  Every value that it reads was the newest at most so long ago; 0: all reads are atomic.
+ * Returns     AREG_EINVAL (malformed token), AREG_ENOMEM; then `*session` is NULL.
+ */
+AREG_API enum areg_error areg_session_begin(struct areg_client *client, const char *token, uint32_t max_age_ms,
+                                            struct areg_session **session) AREG_MUST_USE;
+/** Like areg_get(), areg_put() and areg_del(). A write that ends with AREG_EMAYBE is no part of the session. */
+AREG_API enum areg_error areg_session_get(struct areg_session *session, const void *key, size_t key_bytes,
+                                          const struct areg_op_options *options, struct areg_value **value,
+                                          struct areg_tag *tag) AREG_MUST_USE;
+AREG_API enum areg_error areg_session_put(struct areg_session *session, const void *key, size_t key_bytes,
+                                          const void *data, size_t data_bytes, const struct areg_op_options *options,
+                                          struct areg_tag *tag) AREG_MUST_USE;
+AREG_API enum areg_error areg_session_del(struct areg_session *session, const void *key, size_t key_bytes,
+                                          const struct areg_op_options *options, struct areg_tag *tag) AREG_MUST_USE;
+/** Make all operations that have ended by now part of the session, such as a transaction beside it. */
+AREG_API void areg_session_include(struct areg_session *session);
+/** Print the token that continues this session, in base64; returns `text`. */
+AREG_API const char *areg_session_token(const struct areg_session *session, char text[AREG_SESSION_TEXT_BYTES]);
+/** NULL is allowed. */
+AREG_API void areg_session_free(struct areg_session *session);
+
+/**
+ * Operations and calls that the handle begins from now on should end within `due_ms` from now; 0: no deadline. Hosts
+ * write the earliest first. This never fails an operation. A call keeps the deadline of its beginning.
+ */
+AREG_API void areg_due_set(struct areg_client *client, uint32_t due_ms);
+
 /* ---------------------------------------------------------------- counters */
 
 enum areg_counter {
@@ -1238,7 +1283,10 @@ enum areg_counter {
     AREG_COUNT_OVERHEAD_RECEIVED,
     AREG_COUNT_RETRANSMITS, /* requests sent again because no answer came */
     AREG_COUNT_HEDGES,      /* fragments requested from one more host because another was slow */
-    AREG_COUNT_END
+    AREG_COUNT_END,         /* of the counters above; it keeps its number */
+
+    AREG_COUNT_CACHE_HITS = 32, /* gets that a stat has answered from the cache */
+    AREG_COUNT_SESSION_HITS,    /* gets of sessions that needed no message */
 };
 /** A counter of this handle since areg_open(); 0 if `counter` is unknown. */
 AREG_API uint64_t areg_counter(const struct areg_client *client, enum areg_counter counter);

@@ -158,7 +158,9 @@ static bool submit(struct handle_call *call)
                                .is_stat = machine->request.kind == AREG_CALL_STAT,
                                .is_as_stored = call_is_txn(machine->request.kind)};
     const char *detail;
-    const enum areg_error error = ticket_try_register(call->client, machine->step.op, how, &slot->ticket_id, &detail);
+    struct client_op op = machine->step.op;
+    op.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
+    const enum areg_error error = ticket_try_register(call->client, op, how, &slot->ticket_id, &detail);
     if (error) {
         machine_resume(machine, calls_time(), error, detail);
     } else {
@@ -403,6 +405,7 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
                                             .cipher = encryption_cipher(client),
                                             .listing = listing ? *listing : (struct list_options){0}};
     call->reference_count = 1;
+    call->due_ns = client->due_ns;
     ring_init(&call->attached, call);
     ring_init(&call->reported, call);
     ring_init(&call->queued, call);

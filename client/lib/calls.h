@@ -88,6 +88,7 @@ struct handle_call {
     bool has_turn;
     bool has_waited_for_turn;
     bool skips_turns;
+    uint64_t due_ns; /* the handle's, when the call began */
     uint64_t key_hash;
     struct handle_call *next_with_turn; /* in its bucket */
     struct ring turn_waiters;

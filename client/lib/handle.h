@@ -67,6 +67,9 @@ struct areg_client {
     struct random_source random;
     uint64_t lease_end_ns; /* for areg_lease_left_ms() */
     uint64_t lease_end_wall_ms;
+    uint64_t due_ns;     /* of areg_due_set(); 0: none */
+    uint64_t cache_hits; /* for areg_counter() */
+    uint64_t session_hits;
     uint32_t timeout_ms;
     char pool[POOL_NAME_BYTES_MAX + 1]; /* of areg_use_pool(); "": none */
     const char *new_pool;               /* handle_new_pool(), once it is known */

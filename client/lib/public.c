@@ -90,6 +90,10 @@ static uint64_t counted(const struct areg_client *client, enum areg_counter coun
         return engine->retransmits;
     case AREG_COUNT_HEDGES:
         return engine->hedges;
+    case AREG_COUNT_CACHE_HITS:
+        return client->cache_hits;
+    case AREG_COUNT_SESSION_HITS:
+        return client->session_hits;
     case AREG_COUNT_END:
         break;
     }
@@ -107,7 +111,7 @@ uint64_t areg_counter(const struct areg_client *client, enum areg_counter counte
 
 const char *areg_counter_name(enum areg_counter counter)
 {
-    static const char *const names[AREG_COUNT_END] = {
+    static const char *const names[] = {
         [AREG_COUNT_READS] = "reads",
         [AREG_COUNT_WRITES] = "writes",
         [AREG_COUNT_READ_ROUNDS] = "read_rounds",
@@ -121,6 +125,8 @@ const char *areg_counter_name(enum areg_counter counter)
         [AREG_COUNT_OVERHEAD_RECEIVED] = "overhead_received",
         [AREG_COUNT_RETRANSMITS] = "retransmits",
         [AREG_COUNT_HEDGES] = "hedges",
+        [AREG_COUNT_CACHE_HITS] = "cache_hits",
+        [AREG_COUNT_SESSION_HITS] = "session_hits",
     };
-    return (unsigned)counter < AREG_COUNT_END ? names[counter] : NULL;
+    return (unsigned)counter < sizeof names / sizeof *names ? names[counter] : NULL;
 }

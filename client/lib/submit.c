@@ -309,6 +309,7 @@ static enum areg_error submit_one(struct areg_client *client, const struct areg_
         .kind = kinds[request->op],
         .key = slice_borrow(request->key, request->key_bytes),
         .deadline_ns = handle_deadline_ns(client, request->timeout_ms),
+        .due_ns = client->due_ns,
     };
     if (request->base && (request->op == AREG_PUT || request->op == AREG_DEL)) {
         op.is_conditional = true;
@@ -414,6 +415,11 @@ enum areg_error areg_submit(struct areg_client *client, const struct areg_reques
         hub_rest(client, true);
     hub_unlock(client);
     return error;
+}
+
+void areg_due_set(struct areg_client *client, uint32_t due_ms)
+{
+    client->due_ns = due_ms == 0 || due_ms == AREG_FOREVER ? 0 : handle_deadline_ns(client, due_ms);
 }
 
 enum areg_error areg_cancel(struct areg_client *client, uint64_t id)
