@@ -408,9 +408,9 @@ static enum areg_error validate_plots(const config_setting_t *root, char *why)
 
 static enum areg_error load_root(struct loading *loading, const config_setting_t *root)
 {
-    static const char *const names[] = {
-        "title",   "question",     "backend", "cluster", "workload", "scale",        "sweep",  "events",
-        "repeats", "repeats_full", "checks",  "bounds",  "plots",    "switched_off", "groups", NULL};
+    static const char *const names[] = {"title", "question",     "backend", "cluster",      "workload", "scale",
+                                        "sweep", "events",       "repeats", "repeats_full", "checks",   "bounds",
+                                        "plots", "switched_off", "groups",  "targets",      NULL};
     struct experiment *experiment = loading->experiment;
     settings_defaults(&experiment->defaults);
     enum areg_error error = conf_check_names(root, names, loading->why);
