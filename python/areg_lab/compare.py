@@ -13,9 +13,9 @@ import random
 import re
 from typing import Any, NamedTuple
 
-from .quantity import is_cost, parameter_text, quantity_of, value_text
+from .quantity import ROUGH, is_cost, parameter_text, quantity_of, value_text
 from .run import (
-    LATER_PARAMETERS, RESAMPLE_COUNT, DataError, Interval, Row, Run, interval_95, median_range, repeats_of,
+    LATER_PARAMETERS, RESAMPLE_COUNT, DataError, Interval, Row, Run, has_rough, interval_95, median_range, repeats_of,
     resampled_medians, sample_of,
 )  # fmt: skip
 
@@ -30,6 +30,7 @@ class Line(NamedTuple):
     after: list[float]
     ratio: Interval
     change: str
+    rough: tuple[bool, bool]  # before and after
 
 
 class Metric(NamedTuple):
@@ -127,7 +128,8 @@ def _compare_metric(name: str, pairs: list[tuple[list[Row], list[Row]]], toleran
             middles.append(math.log(median_range(after).middle / median_range(before).middle))
             resamples.append([math.log(new / old) for old, new in zip(*medians)])
             ratio = Interval(*map(math.exp, interval_95(middles[-1], resamples[-1])))
-        lines.append(Line(rows[0][0], before, after, ratio, _verdict(name, ratio, tolerance)))
+        rough = (has_rough(rows[0], name), has_rough(rows[1], name))
+        lines.append(Line(rows[0][0], before, after, ratio, _verdict(name, ratio, tolerance), rough))
     overall = UNKNOWN
     if middles:
         means = [sum(logarithms) / len(middles) for logarithms in zip(*resamples)]
@@ -172,9 +174,12 @@ def print_text(comparison: Comparison) -> None:
         print(f"{metric.name:<{width}}  {'before':>10}  {'after':>10}  {'change':>9}  {'  95 % interval':<22}")
         for label, line in zip(labels, metric.lines):
             medians = [_median(sample) for sample in (line.before, line.after)]
-            cells = ["-" if median is None else value_text(kind, median * to_base) for median in medians]
+            cells = ["-" if median is None else "~" * is_rough + value_text(kind, median * to_base)
+                     for median, is_rough in zip(medians, line.rough)]  # fmt: skip
             print(f"{label:<{width}}  {cells[0]:>10}  {cells[1]:>10}{_ratio_text(line.ratio, line.change)}")
         print(f"{'geometric mean':<{width}}  {'':>10}  {'':>10}{_ratio_text(metric.ratio, metric.change)}\n")
+    if any(any(line.rough) for metric in comparison.metrics for line in metric.lines):
+        print(f"~ rough: {ROUGH}")
     tolerance = f"{comparison.tolerance * 100:g} %"
     if comparison.worse_count:
         print(f"{comparison.worse_count} figures are worse by more than {tolerance}")
@@ -204,6 +209,7 @@ def print_json(comparison: Comparison) -> None:
             "parameters": {name: line.row[name] for name in comparison.columns},
             "before_repeats": len(line.before), "after_repeats": len(line.after),
             "before": _median(line.before), "after": _median(line.after), **_ratio_json(line.ratio, line.change),
+            "rough": any(line.rough),
         } for line in metric.lines],
     } for metric in comparison.metrics]  # fmt: skip
     print(_json_text({"v": 1, "tolerance": comparison.tolerance, "worse": comparison.worse_count, "metrics": metrics}))

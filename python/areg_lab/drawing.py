@@ -38,6 +38,8 @@ LINES = ("-", (0, (5, 1.5)), (0, (3, 1, 1, 1)), (0, (1, 1)), (0, (7, 1, 1, 1, 1,
 HATCHES = ("", "/////", "...", "xxxx", "\\\\\\\\\\", "-----", "++++", "oo")
 INK = "#111111"
 BOUND = {"color": INK, "linewidth": 0.9, "linestyle": (0, (4, 2))}
+ROUGH_BAR = {"facecolor": "white", "linestyle": ":", "linewidth": 1.1}
+PNG_DOTS_PER_INCH = 300
 
 SETTINGS = {
     "font.size": 8, "axes.labelsize": 8, "axes.titlesize": 8, "legend.fontsize": 7.5, "xtick.labelsize": 7.5,
@@ -140,6 +142,9 @@ class _Panel:
             else:
                 self.axes.fill_between(xs, lows, highs, **band)
             self.axes.plot(xs, ys, gid=f"{self.name}-line-{index}", **style)
+            if rough := [point for point in points if point.is_rough]:
+                hollow = {**_line_style(index), "linestyle": "none", "markerfacecolor": "white", "markeredgewidth": 0.7}
+                self.axes.plot(*self.places(rough), gid=f"{self.name}-rough-{index}", **hollow)
         bounds, is_common = list(self.panel.bounds.items()), self.panel.has_common_bound
         for index, points in bounds[:1] if is_common else bounds:
             # A bound ends with the marker of its series.
@@ -154,10 +159,12 @@ class _Panel:
             xs, ys = [point.x + shift for point in points], [self.y.place(point.y) for point in points]
             for number, bar in enumerate(self.axes.bar(xs, ys, width, **_bar_style(index))):
                 bar.set_gid(f"{self.name}-bar-{index}-{number}")
+                if points[number].is_rough:
+                    bar.set(**ROUGH_BAR, edgecolor=COLOURS[index % 8])
             errors = self.errors(points)
             self.axes.errorbar(xs, ys, yerr=errors, fmt="none", ecolor=INK, elinewidth=0.8)
             self.axes.grid(False, axis="x")
-            texts = [number_text(value) for value in ys]
+            texts = ["~" * point.is_rough + number_text(value) for point, value in zip(points, ys)]
             if max(map(len, texts)) * CHARACTER_INCHES * 0.75 < width * inches / len(self.figure.names):
                 for x, y, error, text in zip(xs, ys, errors[1], texts):
                     top = y + (0 if math.isnan(error) else error)
@@ -197,6 +204,10 @@ def _legend_of(figure: Figure) -> list[Any]:
                        else Line2D([], [], label=label, **_line_style(index)))  # fmt: skip
     if any(panel.bounds for panel in figure.panels):
         handles.append(Line2D([], [], label="bound", **BOUND))
+    if figure.has_rough:
+        label = "too few samples"
+        handles.append(Patch(label=label, edgecolor=INK, **ROUGH_BAR) if is_bars else
+                       Line2D([], [], label=label, color=INK, linestyle="none", marker="o", markerfacecolor="white"))
     return handles
 
 
@@ -272,7 +283,7 @@ def _draw(figure: Figure) -> Any:
 
 
 class Drawn(NamedTuple):
-    """A drawn figure: its file contents by format ("svg", "pdf"), or the problem that prevented drawing."""
+    """A drawn figure: its file contents by format ("svg", "pdf", "png"), or the problem that prevented drawing."""
 
     kind: str
     title: str
@@ -294,6 +305,8 @@ def draw(run: Run, plot: dict[str, Any], formats: list[str]) -> Drawn:
                 file = io.BytesIO()
                 if name == "pdf":
                     FigureCanvasPdf(drawing).print_pdf(file, metadata={"Title": figure.title, "CreationDate": None})
+                elif name == "png":
+                    FigureCanvasAgg(drawing).print_figure(file, format="png", dpi=PNG_DOTS_PER_INCH)
                 else:
                     FigureCanvasSVG(drawing).print_svg(file, metadata={"Title": figure.title, "Date": None})
                 files[name] = file.getvalue()

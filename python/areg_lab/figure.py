@@ -12,7 +12,7 @@ import math
 import re
 from typing import Any, Dict, Iterable, NamedTuple, Set, Tuple
 
-from .quantity import cell_text, number_of, parameter_text, quantity_of
+from .quantity import PERCENTILES, ROUGH, cell_text, is_rough, number_of, parameter_text, quantity_of
 from .run import BOOTSTRAP_COUNT_MIN, DataError, Row, Run, Table, clean, median_interval, median_range
 
 GROUP_COUNT_MAX = 12  # series of a panel, and panels
@@ -29,6 +29,7 @@ class Point(NamedTuple):
     y: float
     low: float = math.nan
     high: float = math.nan
+    is_rough: bool = False  # a percentile of too few operations
 
 
 class Mark(NamedTuple):
@@ -69,6 +70,10 @@ class Figure:
     names: list[str]  # labels of a categorical x axis, at 0, 1, 2 ...; otherwise empty
     labels: list[str]  # of the series
     panels: list[Panel]
+
+    @property
+    def has_rough(self) -> bool:
+        return any(point.is_rough for panel in self.panels for points in panel.series.values() for point in points)
 
 
 class _Groups:
@@ -136,6 +141,15 @@ def _base(row: Row, column: str) -> float:
     return number if abs(number) < 1e100 else math.nan
 
 
+def _window_s(table: Table) -> dict[str, float]:
+    """The length of a timeline's windows, by point: the start of its second window."""
+    lengths: dict[str, float] = {}
+    for row in table.rows:
+        if (start := number_of(row.get("time_s", ""))) > 0:
+            lengths.setdefault(row.get("point", ""), start)
+    return lengths
+
+
 def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     """Raises DataError if the tables do not hold what is asked for."""
     table = _choose_table(run, plot)
@@ -155,6 +169,9 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     key_column, value_column = (y, x) if kind == "cdf" else (x, y)
     names: dict[str, int] = {}
     measured: _Measured = {}
+    rough: set[tuple[int, int, float]] = set()
+    window_s = _window_s(table)
+    op_counts = {(row.get("point"), row.get("repeat"), row.get("op")): row.get("ops", "") for row in points}
     for number, row in enumerate(points if table is run.points else table.rows):
         point = row if table is run.points else point_of.get(tuple(row[name] for name in shared))
         if not point or panels.index(point) >= GROUP_COUNT_MAX:
@@ -167,11 +184,17 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
             group = measured.setdefault((panels.index(point), series.index(point), key), set())
             # A set, so that a value repeated in several rows of one trial counts once.
             group.add((row.get("repeat", str(number)), _base(row, value_column), _base(point, plot["bound"])))
+            if kind == "timeline":
+                count = number_of(row.get("ops_per_s", "")) * window_s.get(row.get("point", ""), math.nan)
+            else:
+                count = number_of(op_counts.get((row.get("point"), row.get("repeat"), row.get("op")), ""))
+            if is_rough(key if kind == "cdf" else max(PERCENTILES.get(name, 0) for name in (x, y)) or 1, count):
+                rough.add((panels.index(point), series.index(point), key))
 
     title = clean(plot["title"]) or f"{quantity_of(y).label} against {quantity_of(x).label}"
     figure = Figure(kind, title[0].upper() + title[1:], "", x, y, plot["log_x"], plot["log_y"] and kind != "bars",
                     list(names), series.labels(), [Panel(title) for title in panels.labels()[:GROUP_COUNT_MAX]])
-    _add_points(figure, measured)
+    _add_points(figure, measured, rough)
     if len(panels.first) > GROUP_COUNT_MAX:
         figure.note += f" Only the first {GROUP_COUNT_MAX} panels are shown."
     if kind == "timeline":
@@ -180,7 +203,7 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     return figure
 
 
-def _add_points(figure: Figure, measured: _Measured) -> None:
+def _add_points(figure: Figure, measured: _Measured, rough: set[tuple[int, int, float]]) -> None:
     """Reduce repeats to medians and intervals, and describe the method in the figure's note."""
     is_cdf = figure.kind == "cdf"
     counts, hidden_count = set(), 0
@@ -197,7 +220,7 @@ def _add_points(figure: Figure, measured: _Measured) -> None:
         panel = figure.panels[panel_index]
         counts.add(len(sample))
         whole = Point(x, y, low, high) if len(sample) > 1 else Point(x, y)
-        panel.series.setdefault(series, []).append(whole)
+        panel.series.setdefault(series, []).append(whole._replace(is_rough=(panel_index, series, key) in rough))
         if limits:
             limit = median_range(limits).middle
             panel.bounds.setdefault(series, []).append(Point(limit, key) if is_cdf else Point(key, limit))
@@ -206,6 +229,8 @@ def _add_points(figure: Figure, measured: _Measured) -> None:
     figure.note = _note(figure.kind, min(counts - {0}), max(counts))
     if figure.kind != "bars" and not all(panel.has_common_bound for panel in figure.panels):
         figure.note += " A bound ends with its series' marker."
+    if figure.has_rough:
+        figure.note += f" {'Bars with a dotted outline' if figure.kind == 'bars' else 'Hollow markers'}: {ROUGH}."
     if hidden_count:
         figure.note += f" {hidden_count} points at 0 are not on this logarithmic scale."
 

@@ -10,12 +10,12 @@ import math
 from html import escape
 
 from .drawing import Drawn, inline
-from .quantity import cell_text, number_of, number_text, parameter_text, quantity_of, value_text
-from .run import Row, Run, Table, median_range, repeats_of, sample_of
+from .quantity import ROUGH, cell_text, number_of, number_text, parameter_text, quantity_of, value_text
+from .run import Row, Run, Table, has_rough, median_range, repeats_of, sample_of
 
 LINE_COUNT_MAX = 400  # rows of a summary table; the CSV files are complete
 CHECK_COUNT_MAX = 1000  # failed ones first
-COLUMN_COUNT_MAX = 16
+COLUMN_COUNT_MAX = 20
 
 # The columns of a summary table, in order, each with the bound that is shown in the same cell.
 USUAL_COLUMNS = {
@@ -23,10 +23,11 @@ USUAL_COLUMNS = {
     "max_us": "bound_latency_us", "rounds_per_op": "bound_rounds", "sent_values_per_op": "bound_sent_values",
     "received_values_per_op": "bound_received_values", "stored_values_max": "bound_stored_values",
     "stored_values_rest": "", "disk_values_rest": "", "moved_values": "",
-    "partial_reads": "", "repeated_effects": "", "conflicts_per_op": "",
+    "partial_reads": "", "repeated_effects": "", "conflicts_per_op": "", "causal_anomalies": "",
+    "on_time_share": "", "hit_share": "", "silent_share": "", "lost": "", "stored_values_mean": "",
 }  # fmt: skip
 
-ANOMALIES = ("partial_reads", "repeated_effects")  # shown even if all are 0
+ANOMALIES = ("partial_reads", "repeated_effects", "causal_anomalies", "on_time_share")  # shown even if all are 0
 
 STYLE = """html{font:16px/1.5 system-ui,sans-serif;color:#1c1e21;background:#fff}
 body{max-width:68rem;margin:2.5rem auto 5rem;padding:0 1.25rem}
@@ -149,7 +150,8 @@ def _measured(rows: list[Row], column: str) -> str:
     low, middle, high = (value_text(kind, value * to_base) for value in interval)
     title = f' title="{low} to {high}"' if interval.high > interval.low else ""
     bound = f"<small>bound {value_text(kind, median_range(bounds).middle * to_base)}</small>" if bounds else ""
-    return f'<td class="n" data-v="{interval.middle:.17g}"{title}>{middle}{bound}</td>'
+    mark = "~" if has_rough(rows, column) else ""
+    return f'<td class="n" data-v="{interval.middle:.17g}"{title}>{mark}{middle}{bound}</td>'
 
 
 def _measured_columns(run: Run) -> list[str]:
@@ -169,8 +171,9 @@ def _summary(run: Run) -> str:
              for kind, names in (("p", run.varied), ("n", measured)) for name in names]  # fmt: skip
     rows = ["".join([_parameter(rows[0], name) for name in run.varied] + [_measured(rows, name) for name in measured])
             for rows in groups[:LINE_COUNT_MAX]]  # fmt: skip
+    note = f" ~: {ROUGH}." if any(has_rough(run.points.rows, name) for name in measured) else ""
     text = _table(heads, rows, "Medians over the repeats of each point, and bounds where there are any; pointing at a "
-                  "figure shows the smallest and the largest.")  # fmt: skip
+                  "figure shows the smallest and the largest." + note)  # fmt: skip
     if len(groups) > LINE_COUNT_MAX:
         text += f'<p class="quiet">The first {LINE_COUNT_MAX} of {len(groups)} lines; points.csv has all.</p>'
     return text
@@ -195,7 +198,7 @@ def _check(check: Row, labels: dict[str, str]) -> str:
 
 
 def _checks(run: Run) -> str:
-    checks = sorted(run.tables["checks"].rows, key=_has_passed)
+    checks = sorted(run.tables["checks"].rows, key=lambda check: (_has_passed(check), check.get("check") != "target"))
     if not checks:
         return '<p class="quiet">This experiment checks nothing.</p>'
     passed_count = sum(map(_has_passed, checks))
@@ -206,8 +209,9 @@ def _checks(run: Run) -> str:
     text = _table(heads, [_check(check, labels) for check in checks[:CHECK_COUNT_MAX]])
     if len(checks) > CHECK_COUNT_MAX:
         text += f'<p class="quiet">{CHECK_COUNT_MAX} of {len(checks)} checks; checks.csv has all.</p>'
-    # The table is collapsed unless a check failed.
-    is_open = " open" if passed_count < len(checks) else ""
+    # The table is collapsed unless a check failed, or there are targets.
+    has_targets = any(check.get("check") == "target" for check in checks)
+    is_open = " open" if passed_count < len(checks) or has_targets else ""
     return f"<details{is_open}><summary>{passed_count} of {len(checks)} passed</summary>\n{text}</details>"
 
 
@@ -224,7 +228,7 @@ def _key_figures(run: Run) -> str:
                           for column in ("p50_us", "ops_per_s"))  # fmt: skip
         if not medians:
             continue
-        text = value_text("time", min(medians) * 1e-6)
+        text = "~" * any(has_rough(rows, "p50_us") for rows in own) + value_text("time", min(medians) * 1e-6)
         if max(medians) > min(medians):
             text += f" to {value_text('time', max(medians) * 1e-6)}"
         if rates and max(rates) > 0:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 FAILED, INVALID, NOT_FOUND, UNAVAILABLE = 1, 2, 3, 4
 SYSTEM_PYTHON = "/usr/bin/python3"  # has Debian's matplotlib, even if another Python comes first in PATH
-PLOT_NAME = re.compile(r"\d\d-(lines|bars|cdf|timeline)\.(svg|pdf)")
+PLOT_NAME = re.compile(r"\d\d-(lines|bars|cdf|timeline)\.(svg|pdf|png)")
 
 
 def fail(code: int, why: str) -> int:
@@ -91,7 +91,7 @@ def draw_runs(has_plots: bool, page: str, directories: list[str]) -> int:
         want = wanted[index] if index < len(wanted) else {}
         try:
             run = read_run(directory, want.get("plots"), want.get("problem"))
-            drawn = [draw(run, plot, ["svg", "pdf"] if has_plots else ["svg"]) for plot in run.plots]
+            drawn = [draw(run, plot, ["svg", "pdf", "png"] if has_plots else ["svg"]) for plot in run.plots]
             if has_plots:
                 if want.get("problem"):
                     fail(0, f"{want['problem']}; default plots are drawn instead")

@@ -54,7 +54,10 @@ LABELS = {
     "max_us": "largest latency", "sent_values_per_op": "values sent per operation",
     "received_values_per_op": "values received per operation", "stored_values_max": "fragments at most, in values",
     "stored_values_rest": "fragments at rest, in values", "disk_values_rest": "disk space at rest, in values",
-    "moved_values": "values moved by changes",
+    "moved_values": "values moved by changes", "stored_values_mean": "fragments on average, in values",
+    "on_time_share": "share of deadlines met", "hit_share": "share of reads from the cache", "lost": "lost updates",
+    "silent_share": "share of reads without a request", "due_us": "deadline", "hides_due": "order of writes",
+    "disk_bytes_per_s": "speed of a disk", "reads": "reads, in %",
     "overhead_bytes_per_op": "overhead bytes per operation",
     "client_cpu_us_per_op": "CPU of clients per operation", "hosts_cpu_us_per_op": "CPU of hosts per operation",
     "configuration_max": "last configuration", "bound_rounds": "bound of rounds",
@@ -69,8 +72,25 @@ PHRASES = {
     "value_bytes": "{}", "bandwidth_bytes_per_s": "{}", "hosts": "{} hosts", "readers": "{} readers",
     "writers": "{} writers", "mixed": "{} clients", "keys": "{} keys", "rate_hz": "{} a second", "depth": "depth {}",
     "delay_min_us": "delay at least {}", "delay_max_us": "delay {}", "n": "n = {}", "k": "k = {}",
-    "crashes": "{} % crash",
+    "crashes": "{} % crash", "reads": "{} % reads",
 }  # fmt: skip
+
+# Words for the values 0 and 1 of switches.
+SWITCHES = {
+    "hides_due": {"0": "by deadline", "1": "by arrival"}, "secure": {"0": "without keys", "1": "with keys"},
+    "spread": {"0": "on n hosts", "1": "on all hosts"},
+}  # fmt: skip
+
+
+# A percentile is rough if fewer operations lie beyond it. lab/load/bench_report.h has the same rule.
+TAIL_COUNT_MIN = 10
+PERCENTILES = {"p50_us": 0.5, "p90_us": 0.9, "p99_us": 0.99, "p999_us": 0.999}
+ROUGH = f"fewer than {TAIL_COUNT_MIN} operations lie beyond this percentile"
+
+
+def is_rough(share: float, count: float) -> bool:
+    """Whether the quantile `share` of `count` operations is rough. The maximum is exact; NAN is never rough."""
+    return share < 1 and count > 0 and count * (1 - share) < TAIL_COUNT_MIN - 1e-6
 
 
 def quantity_of(column: str) -> Quantity:
@@ -88,7 +108,7 @@ def quantity_of(column: str) -> Quantity:
 
 def is_cost(column: str) -> bool:
     """Whether a higher value is a worse one: a latency, not a throughput."""
-    gains = ("ops_per_s", "throughput", "available")
+    gains = ("ops_per_s", "throughput", "available", "on_time_share", "hit_share", "silent_share")
     return column not in ("ok", "ops") and not any(gain in column for gain in gains)
 
 
@@ -130,8 +150,8 @@ def number_of(cell: str) -> float:
 def cell_text(column: str, cell: str) -> str:
     """Format a cell, without its column's name: "64 KiB", "rs:5,3"."""
     number, quantity = number_of(cell), quantity_of(column)
-    if math.isnan(number):
-        return cell
+    if math.isnan(number) or column in SWITCHES:
+        return SWITCHES.get(column, {}).get(cell, cell)
     return number_text(number, 12) if quantity.kind == "plain" else value_text(quantity.kind, number * quantity.to_base)
 
 
@@ -139,6 +159,8 @@ def parameter_text(column: str, cell: str) -> str:
     """Describe a point by one of its parameters: "rs:5,3", "delta 8", "64 KiB", "10 keys"."""
     if column == "switched_off":
         return "nothing off" if cell in ("", "none") else f"{cell} off"
+    if column in SWITCHES:
+        return cell_text(column, cell)
     label = quantity_of(column).label
     if math.isnan(number_of(cell)):
         return cell or f"no {label}"

@@ -17,7 +17,7 @@ import re
 from collections import Counter
 from typing import Any, NamedTuple
 
-from .quantity import number_of
+from .quantity import PERCENTILES, is_rough, number_of
 
 Row = dict[str, str]
 
@@ -31,7 +31,10 @@ PARAMETERS = """backend code n k delta hosts readers writers mixed depth keys va
 registers clients switched_off delay_min_us delay_max_us shards pools bandwidth_bytes_per_s""".split()
 
 # Parameters that the tables of former releases lack, with the values that they had there.
-LATER_PARAMETERS = {"pool": "plain", "shards": "1", "functions": "none", "crashes": "0"}
+LATER_PARAMETERS = {
+    "pool": "plain", "shards": "1", "functions": "none", "crashes": "0", "spread": "0", "secure": "0",
+    "disk_bytes_per_s": "0", "due_us": "0", "hides_due": "0", "cache": "none",
+}  # fmt: skip
 
 NO_TEXT = re.compile("[^\t\n\r -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
@@ -205,6 +208,11 @@ def sample_of(rows: list[Row], column: str) -> list[float]:
     """The numbers in a column; other cells are skipped."""
     found = (number_of(row.get(column, "")) for row in rows)
     return [number for number in found if not math.isnan(number)]
+
+
+def has_rough(rows: list[Row], column: str) -> bool:
+    """Whether a column of points.csv is a percentile of too few operations in any of the rows."""
+    return any(is_rough(PERCENTILES.get(column, 1), count) for count in sample_of(rows, "ops"))
 
 
 class Interval(NamedTuple):
