@@ -77,7 +77,7 @@ static void check_failures(const struct finished_trial *finished, struct finding
 {
     uint64_t all = 0;
     uint64_t not_ok = 0;
-    for (unsigned kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
+    for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++) {
         const struct outcome_counts counts = bench_outcomes(&finished->measurement->kinds[kind]);
         all += counts.all;
         not_ok += counts.failed + counts.unknown;
@@ -112,7 +112,7 @@ static void weigh(struct finding *finding, double measured, double bound, const 
         return;
     finding->measured = measured;
     finding->bound = bound;
-    snprintf(finding->detail, DETAIL_BYTES, "%s of %ss", what, columns_kind_name(kind));
+    snprintf(finding->detail, DETAIL_BYTES, "%s of %ss", what, load_kind_name(kind));
 }
 
 static void check_bounds(const struct finished_trial *finished, struct finding *finding)

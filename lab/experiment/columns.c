@@ -9,26 +9,23 @@
 #include <math.h>
 #include <string.h>
 
-static const char *const kind_names[] = {[LOAD_READ] = "read", [LOAD_WRITE] = "write"};
-
-const char *columns_kind_name(enum load_kind kind)
-{
-    return kind_names[kind];
-}
-
 struct op_name columns_op(const struct trial *trial, enum load_kind kind)
 {
     struct op_name name;
     snprintf(name.text, sizeof name.text, "%s%s%s", trial->group, trial->group[0] ? "." : "",
-             trial->functions[0] ? "request" : columns_kind_name(kind));
+             trial->functions[0] ? "request" : load_kind_name(kind));
     return name;
 }
 
 bool columns_has(const struct trial *trial, enum load_kind kind)
 {
-    if (kind == LOAD_READ)
-        return trial->reader_count > 0 || (trial->mixed_count > 0 && trial->read_percent > 0);
-    return trial->writer_count > 0 || (trial->mixed_count > 0 && trial->read_percent < 100);
+    const unsigned percent = trial->read_percent;
+    const unsigned shifted = trial->shift.duration_ns > 0 ? trial->shift.read_percent : percent;
+    if (kind == (trial->is_transferring ? LOAD_MULTI_READ : LOAD_READ))
+        return trial->reader_count > 0 || (trial->mixed_count > 0 && percent + shifted > 0);
+    if (kind == (trial->is_transferring ? LOAD_TRANSFER : trial->is_updating ? LOAD_UPDATE : LOAD_WRITE))
+        return trial->writer_count > 0 || (trial->mixed_count > 0 && percent + shifted < 200);
+    return false;
 }
 
 /* ---------------------------------------------------------------- bounds */
@@ -75,7 +72,7 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 {
     const struct trial *trial = finished->trial;
     struct bounds bounds = {NAN, NAN, NAN, NAN, NAN};
-    if (strcmp(trial->pool, pool_kind_name(false, false)) != 0 || trial->functions[0])
+    if (strcmp(trial->pool, pool_kind_name(false, false)) != 0 || trial->functions[0] || kind > LOAD_WRITE)
         return bounds; /* the theorems are about plain registers */
     const struct spread spread = spread_of(trial);
     /* No operation can encounter more new configurations than the trial created. */
@@ -108,11 +105,17 @@ static const char head[] =
     "min_us,mean_us,p50_us,p90_us,p99_us,p999_us,max_us,rounds_per_op,sent_values_per_op,received_values_per_op,"
     "stored_values_max,stored_values_rest,moved_values,packets_per_op,overhead_bytes_per_op,client_cpu_us_per_op,"
     "hosts_cpu_us_per_op,configuration_max,bound_rounds,bound_sent_values,bound_received_values,bound_stored_values,"
-    "bound_latency_us,disk_values_rest,partial_reads,repeated_effects,conflicts_per_op,pool,shards,functions,crashes\n";
+    "bound_latency_us,disk_values_rest,partial_reads,repeated_effects,conflicts_per_op,pool,shards,functions,crashes,"
+    "spread,secure,disk_bytes_per_s,due_us,hides_due,stored_values_mean,lost,on_time_share,rough_percentiles\n";
 
 void columns_print_head(FILE *to)
 {
     fputs(head, to);
+}
+
+const char *columns_head(void)
+{
+    return head;
 }
 
 void columns_print_number(double number, FILE *to)
@@ -158,6 +161,22 @@ static void print_latencies(const struct histogram *latency_ns, FILE *to)
     print_numbers(numbers, 2 + QUANTILE_COUNT, to);
 }
 
+/* The columns from "spread" on. */
+static void print_features(const struct finished_trial *finished, const struct load_tally *tally, FILE *to)
+{
+    const struct trial *trial = finished->trial;
+    const uint64_t disk_bytes_per_s = trial->backend == EXPERIMENT_SIM ? trial->disk_bytes_per_s : 0;
+    const double stored_values_mean = finished->measurement->stored_values_mean;
+    fprintf(to, ",%d,%d,%" PRIu64 ",%.7g,%d,", trial->is_spread, trial->is_secure, disk_bytes_per_s,
+            (double)trial->due_ns / 1e3, trial->hides_due);
+    columns_print_number(stored_values_mean > 0 ? stored_values_mean : (double)NAN, to);
+    fprintf(to, ",%" PRIu64 ",", bench_outcomes(tally).lost);
+    if (trial->due_ns > 0 && tally->latency_ns.count > 0)
+        columns_print_number((double)tally->on_time_count / (double)tally->latency_ns.count, to);
+    fputc(',', to);
+    bench_print_rough(tally->latency_ns.count, "", "_us", " ", to);
+}
+
 void columns_print_row(const struct finished_trial *finished, enum load_kind kind, FILE *to)
 {
     const struct trial *trial = finished->trial;
@@ -172,10 +191,12 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
                             measured->seconds > 0 ? (double)counts.ok / measured->seconds : (double)NAN};
     print_numbers(rates, 2, to);
     print_latencies(&tally->latency_ns, to);
+    const double own_costs[] = {measured->rounds[kind], measured->sent_values[kind], measured->received_values[kind]};
+    if (kind <= LOAD_WRITE || measured->rounds[kind] > 0)
+        print_numbers(own_costs, 3, to);
+    else
+        fputs(",,,", to); /* the library counts only reads and writes */
     const double costs[] = {
-        measured->rounds[kind],
-        measured->sent_values[kind],
-        measured->received_values[kind],
         measured->stored_values_max,
         measured->stored_values_rest,
         measured->moved_values,
@@ -195,10 +216,14 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
     if (trial->functions[0] && counts.all > 0)
         fprintf(to, ",%" PRIu64 ",%" PRIu64 ",%.7g", tally->partial_count, tally->repeated_count,
                 (double)tally->conflict_count / (double)counts.all);
+    else if (trial->is_transferring && counts.all > 0)
+        fprintf(to, ",,,%.7g", (double)tally->conflict_count / (double)counts.all);
     else
         fputs(",,,", to);
-    fprintf(to, ",%s,%u,%s,%u\n", trial->pool, trial->shard_count, trial->functions[0] ? trial->functions : "none",
+    fprintf(to, ",%s,%u,%s,%u", trial->pool, trial->shard_count, trial->functions[0] ? trial->functions : "none",
             trial->crash_percent);
+    print_features(finished, tally, to);
+    fputc('\n', to);
 }
 
 void columns_print_text(const char *text, FILE *to)

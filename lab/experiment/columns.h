@@ -31,15 +31,15 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 
 /** Whether the trial's clients do operations of this kind: then it has a row. */
 bool columns_has(const struct trial *trial, enum load_kind kind);
-/** "read", "write". */
-const char *columns_kind_name(enum load_kind kind);
 
-/** The cell of the column `op`: "read", "write", "request", or with a group "bulk.read". */
+/** The cell of the column `op`: "read", "write", "update", "request", or with a group "bulk.read". */
 struct op_name {
     char text[2 * TRIAL_GROUP_NAME_BYTES];
 };
 struct op_name columns_op(const struct trial *trial, enum load_kind kind);
 
+/** The header line of points.csv. */
+const char *columns_head(void);
 /** Print the header line of points.csv. */
 void columns_print_head(FILE *to);
 void columns_print_row(const struct finished_trial *finished, enum load_kind kind, FILE *to);

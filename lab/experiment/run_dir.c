@@ -6,6 +6,7 @@
 #include "lab/cluster/local_cluster.h"
 #include "lab/experiment/checks.h"
 #include "lab/experiment/manifest.h"
+#include "lab/experiment/targets.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -69,7 +70,7 @@ static void print_latencies(const struct finished_trial *finished, FILE *to)
 {
     static const uint32_t high[] = {99500, 99900, 99950, 99990, 100000};
     enum { STEP = 2000, LAST = 98000 };
-    for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
+    for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++) {
         const struct histogram *latency_ns = &finished->measurement->kinds[kind].latency_ns;
         for (uint32_t at = 0; latency_ns->count > 0 && at <= 100000;) {
             const double latency_us =
@@ -91,7 +92,7 @@ static void print_timeline(const struct finished_trial *finished, FILE *to)
     const struct measurement *measured = finished->measurement;
     const double window_s = (double)measured->window_ns / 1e9;
     for (unsigned i = 0; i < measured->window_count; i++)
-        for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
+        for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++) {
             const struct trial_window *window = &measured->windows[i];
             if (!columns_has(finished->trial, kind))
                 continue;
@@ -123,7 +124,7 @@ static void print_events(const struct finished_trial *finished, FILE *to)
 
 static void print_points(const struct finished_trial *finished, FILE *to)
 {
-    for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++)
+    for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++)
         if (columns_has(finished->trial, kind))
             columns_print_row(finished, kind, to);
 }
@@ -184,6 +185,26 @@ static void print_rows(const struct run_dir *dir, enum run_file which, const str
         prints[which](finished, to);
 }
 
+static unsigned trial_count(const struct run_dir *dir)
+{
+    return dir->request->experiment->point_count * dir->request->experiment->repeats;
+}
+
+/* Targets compare points, so they are judged after the last trial, and anew whenever the run is opened. */
+static enum areg_error add_targets(const struct run_dir *dir, char why[WHY_TEXT_BYTES])
+{
+    char config[RUN_PATH_BYTES];
+    char points[RUN_PATH_BYTES];
+    char checks[RUN_PATH_BYTES];
+    if (dir->done_count < trial_count(dir))
+        return AREG_OK;
+    path_in(dir, "experiment.cfg", config);
+    path_in(dir, file_names[RUN_POINTS], points);
+    path_in(dir, file_names[RUN_CHECKS], checks);
+    const struct target_files files = {config, points, checks, .has_all_points = dir->request->options->set_count == 0};
+    return targets_judge(&files, why);
+}
+
 enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *finished, char why[WHY_TEXT_BYTES])
 {
     for (enum run_file which = 0; which < RUN_FILE_COUNT; which++) {
@@ -202,15 +223,10 @@ enum areg_error run_dir_add(struct run_dir *dir, const struct finished_trial *fi
     }
     dir->done[finished->point * dir->request->experiment->repeats + finished->repeat] = true;
     dir->done_count++;
-    return AREG_OK;
+    return add_targets(dir, why);
 }
 
 /* ---------------------------------------------------------------- continuing a run */
-
-static unsigned trial_count(const struct run_dir *dir)
-{
-    return dir->request->experiment->point_count * dir->request->experiment->repeats;
-}
 
 /* The index of the trial that a row belongs to; -1 if the row is malformed or out of range. */
 static int64_t trial_of_line(const struct run_dir *dir, enum run_file which, const char *line)
@@ -242,7 +258,8 @@ static unsigned expected_rows(const struct run_dir *dir, unsigned index)
         experiment_group_trial(experiment, index / experiment->repeats, group, &trial);
         if (experiment->backend == EXPERIMENT_SCALE)
             return scale_row_count(&trial.scale);
-        count += columns_has(&trial, LOAD_READ) + columns_has(&trial, LOAD_WRITE);
+        for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++)
+            count += columns_has(&trial, kind);
     }
     return count;
 }
@@ -284,7 +301,8 @@ static enum areg_error recover_file(const struct run_dir *dir, enum run_file whi
     const char *line = found ? line_end(found) : NULL;
     for (const char *next; is_ours && line && (next = line_end(line)); line = next) {
         const int64_t index = trial_of_line(dir, which, line);
-        if (index >= 0 && dir->done[index])
+        const bool is_target = which == RUN_CHECKS && strncmp(line, TARGET_CHECK ",", sizeof TARGET_CHECK) == 0;
+        if (index >= 0 && dir->done[index] && !is_target)
             fwrite(line, 1, (size_t)(next - line), kept);
     }
     enum areg_error error = fclose(kept) == 0 ? AREG_OK : AREG_ENOMEM;
@@ -405,6 +423,8 @@ static enum areg_error settle(struct run_dir *dir, char why[WHY_TEXT_BYTES])
         error = settle_config(dir, why);
     if (!error)
         error = recover(dir, why);
+    if (!error)
+        error = add_targets(dir, why);
     dir->is_complete = !error && manifest.is_complete && dir->done_count == trial_count(dir);
     return error;
 }

@@ -2,12 +2,14 @@
 
 #include "core/check.h"
 #include "core/cluster.h"
+#include "core/minmax.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "lab/experiment/events.h"
 #include "sim/study.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,6 +49,9 @@ static const struct setting settings[] = {
     {"cluster.pool", SETTING_TEXT, AT(pool), 0, 0},
     {"cluster.shards", SETTING_UNSIGNED, AT(shard_count), 1, SHARD_COUNT_MAX},
     {"cluster.hosts", SETTING_UNSIGNED, AT(host_count), 1, TRIAL_HOST_MAX},
+    {"cluster.spread", SETTING_SWITCH, AT(is_spread), 0, 0},
+    {"cluster.secure", SETTING_SWITCH, AT(is_secure), 0, 0},
+    {"cluster.disk", SETTING_RATE, AT(disk_bytes_per_s), 1000, UINT64_C(1) << 40},
     {"cluster.sync", SETTING_SWITCH, AT(syncs), 0, 0},
     {"cluster.delay", SETTING_DURATION, AT(delay_min_ns), 0, DELAY_NS_MAX},
     {"cluster.delay_max", SETTING_DURATION, AT(delay_max_ns), 0, DELAY_NS_MAX},
@@ -65,6 +70,15 @@ static const struct setting settings[] = {
     {"workload.ops", SETTING_COUNT, AT(op_count_max), 0, UINT64_C(1) << 40},
     {"workload.functions", SETTING_TEXT, AT(functions), 0, 0},
     {"workload.crashes", SETTING_UNSIGNED, AT(crash_percent), 0, 100},
+    {"workload.updates", SETTING_SWITCH, AT(is_updating), 0, 0},
+    {"workload.transfers", SETTING_SWITCH, AT(is_transferring), 0, 0},
+    {"workload.due", SETTING_DURATION, AT(due_ns), 0, LOAD_DUE_NS_MAX},
+    {"workload.hides_due", SETTING_SWITCH, AT(hides_due), 0, 0},
+    {"workload.shift_at", SETTING_DURATION, AT(shift.begin_ns), 0, RUN_NS_MAX},
+    {"workload.shift_for", SETTING_DURATION, AT(shift.duration_ns), 0, RUN_NS_MAX},
+    {"workload.shift_rate", SETTING_COUNT, AT(shift.rate_hz), 1, 10000000},
+    {"workload.shift_reads", SETTING_UNSIGNED, AT(shift.read_percent), 0, 100},
+    {"workload.shift_value", SETTING_BYTES, AT(shift.value_bytes), LOAD_ACCOUNT_BYTES, AREG_VALUE_BYTES_MAX},
     {"scale.study", SETTING_TEXT, AT(scale.study), 0, 0},
     {"scale.hosts", SETTING_UNSIGNED, AT(scale.host_count), 1, SCALE_HOST_MAX},
     {"scale.racks", SETTING_UNSIGNED, AT(scale.rack_count), 0, SCALE_HOST_MAX},
@@ -99,6 +113,7 @@ void settings_defaults(struct trial *trial)
         .syncs = true,
         .delay_max_ns = UINT64_MAX, /* the same as cluster.delay */
         .read_percent = 50,
+        .shift = {.read_percent = UINT_MAX}, /* the same as workload.reads */
         .depth = 1,
         .key_count = 64,
         .value_bytes = 64 << 10,
@@ -343,6 +358,46 @@ static enum areg_error validate_functions(const struct trial *trial, char why[WH
     return AREG_OK;
 }
 
+static enum areg_error validate_operations(const struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    if (trial->is_updating + trial->is_transferring + (trial->functions[0] != 0) > 1)
+        return why_fail(why, AREG_EINVAL, "choose one of workload.updates, transfers and functions");
+    if (trial->functions[0] && trial->due_ns > 0)
+        return why_fail(why, AREG_EINVAL, "functions have no deadlines: remove workload.due");
+    if (trial->backend != EXPERIMENT_LOCAL && (trial->is_updating || trial->due_ns > 0 || trial->is_spread))
+        return why_fail(why, AREG_EINVAL, "cluster.spread, workload.updates and due need backend = \"local\"");
+    if (!trial->is_transferring)
+        return AREG_OK;
+    if (trial->backend != EXPERIMENT_LOCAL || strcmp(trial->pool, pool_kind_name(true, true)) != 0)
+        return why_fail(why, AREG_EINVAL, "transfers need backend = \"local\" and cluster.pool = \"transactional\"");
+    if (trial->key_count < 2 || trial->value_bytes < LOAD_ACCOUNT_BYTES ||
+        u64_max(trial->value_bytes, trial->shift.value_bytes) > AREG_TXN_BYTES_MAX / 4)
+        return why_fail(why, AREG_EINVAL, "transfers need at least 2 keys, and values from %d B to 1 MiB",
+                        LOAD_ACCOUNT_BYTES);
+    return AREG_OK;
+}
+
+/* A shift keeps the settings that it does not name. */
+static enum areg_error settle_shift(struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    struct load_shift *shift = &trial->shift;
+    if (shift->read_percent == UINT_MAX)
+        shift->read_percent = trial->read_percent;
+    if (shift->rate_hz == 0)
+        shift->rate_hz = trial->rate_hz;
+    if (shift->value_bytes == 0)
+        shift->value_bytes = trial->value_bytes;
+    if (shift->duration_ns == 0)
+        return AREG_OK;
+    if (trial->backend != EXPERIMENT_LOCAL || trial->functions[0])
+        return why_fail(why, AREG_EINVAL, "a shift needs backend = \"local\", and a load without functions");
+    if (shift->rate_hz > 0 && trial->rate_hz == 0)
+        return why_fail(why, AREG_EINVAL, "workload.shift_rate needs workload.rate");
+    if (shift->begin_ns >= trial->duration_ns)
+        return why_fail(why, AREG_EINVAL, "workload.shift_at must be before the end of workload.run");
+    return AREG_OK;
+}
+
 static enum areg_error validate_load(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
     const unsigned client_count = trial->reader_count + trial->writer_count + trial->mixed_count;
@@ -408,7 +463,13 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
     }
     if (trial->delay_max_ns < trial->delay_min_ns)
         return why_fail(why, AREG_EINVAL, "cluster.delay_max is below cluster.delay");
+    if (trial->is_secure && trial->backend != EXPERIMENT_LOCAL)
+        return why_fail(why, AREG_EINVAL, "cluster.secure needs backend = \"local\"");
     enum areg_error error = validate_pool(trial, why);
+    if (!error)
+        error = settle_shift(trial, why);
+    if (!error)
+        error = validate_operations(trial, why);
     if (!error)
         error = validate_load(trial, why);
     return error ? error : validate_events(trial, why);

@@ -23,7 +23,7 @@ struct load_options trial_load_options(const struct trial *trial)
         .read_percent = trial->read_percent,
         .is_updating = trial->is_updating,
         .runs_functions = trial->functions[0] != 0,
-        .is_transacting = trial_is_transacting(trial),
+        .is_transacting = trial_is_transacting(trial) || trial->is_transferring,
         .crash_percent = trial->crash_percent,
         .value_bytes_min = trial->value_bytes,
         .value_bytes_max = trial->value_bytes,
@@ -33,6 +33,9 @@ struct load_options trial_load_options(const struct trial *trial)
         .rate_hz = trial->rate_hz,
         .timeout_ms = OP_TIMEOUT_MS,
         .fills_first = true,
+        .due_ns = trial->due_ns,
+        .hides_due = trial->hides_due,
+        .shift = trial->shift,
     };
     CHECK(key_choice_parse(trial->distribution, trial->key_count, &options.keys) == AREG_OK);
     return options;

@@ -20,7 +20,7 @@ enum {
     TRIAL_HOST_MAX = 64,
     TRIAL_GROUP_MAX = 8,
     TRIAL_GROUP_NAME_BYTES = 13,
-    TRIAL_GROUP_SETTING_MAX = 16,
+    TRIAL_GROUP_SETTING_MAX = 32,
 };
 
 struct testbed;
@@ -63,9 +63,10 @@ struct trial {
     unsigned writer_count; /* clients that only write */
     unsigned mixed_count;  /* clients that do both, `read_percent` reads */
     unsigned read_percent;
-    bool is_updating; /* a read and a conditional write instead of each write; they count as LOAD_UPDATE */
-    uint64_t due_ns;  /* operations should end this long after they are due to begin; 0: no such goal */
-    bool hides_due;   /* hosts are not told that deadline, so it is only measured */
+    bool is_updating;     /* a read and a conditional write instead of each write; they count as LOAD_UPDATE */
+    bool is_transferring; /* transactions: LOAD_TRANSFER instead of writes, LOAD_MULTI_READ instead of reads */
+    uint64_t due_ns;      /* operations should end this long after they are due to begin; 0: no such goal */
+    bool hides_due;       /* hosts are not told that deadline, so it is only measured */
     unsigned depth;
     uint64_t key_count;
     size_t value_bytes;
@@ -75,6 +76,7 @@ struct trial {
     uint64_t op_count_max;            /* UINT64_MAX: no limit */
     char functions[TRIAL_NAME_BYTES]; /* what requests of two functions use: "single", "transactions"; "": none */
     unsigned crash_percent;           /* of these requests */
+    struct load_shift shift;
 
     unsigned group_count; /* 0: the fields above are the only load */
     struct trial_group groups[TRIAL_GROUP_MAX];
@@ -116,6 +118,7 @@ struct measurement {
     double sent_values[LOAD_KIND_COUNT];      /* by clients, for each operation */
     double received_values[LOAD_KIND_COUNT];  /* by clients, for each operation */
     double stored_values_max;                 /* peak of the fragments on all hosts together, for each register */
+    double stored_values_mean;                /* their mean over the time of the load */
     double stored_values_rest;                /* at rest after the load */
     double disk_values_rest;                  /* then, all the space that the registers take on the disks */
     double moved_values;                      /* sent over the network by reconfigurations, for each register */

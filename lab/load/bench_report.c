@@ -29,6 +29,23 @@ struct outcome_counts bench_outcomes(const struct load_tally *tally)
     return counts;
 }
 
+static bool is_rough(uint64_t count, uint32_t per_100000)
+{
+    return count > 0 && per_100000 < 100000 && count < UINT64_C(100000) * BENCH_TAIL_COUNT_MIN / (100000 - per_100000);
+}
+
+void bench_print_rough(uint64_t count, const char *before, const char *after, const char *separator, FILE *to)
+{
+    static const struct {
+        uint32_t quantile;
+        const char *name;
+    } all[] = {{P50, "p50"}, {P90, "p90"}, {P99, "p99"}, {P99_9, "p999"}};
+    unsigned printed_count = 0;
+    for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++)
+        if (is_rough(count, all[i].quantile))
+            fprintf(to, "%s%s%s%s", printed_count++ ? separator : "", before, all[i].name, after);
+}
+
 static double ratio(double numerator, double denominator)
 {
     return denominator > 0 ? numerator / denominator : 0;
@@ -107,7 +124,7 @@ bool bench_generator_limits(const struct bench_result *result, char why[BENCH_WH
 struct kind_row {
     char kind[16];
     char rate[24];
-    char quantiles[4][UNITS_TEXT_BYTES];
+    char quantiles[4][1 + UNITS_TEXT_BYTES];
     char outcomes[5][24];
 };
 
@@ -139,8 +156,12 @@ void bench_table_row(const char *kind_name, const struct histogram *latency_ns, 
     struct kind_row row;
     snprintf(row.kind, sizeof row.kind, "  %s", kind_name);
     snprintf(row.rate, sizeof row.rate, "%.0f", ratio((double)counts->ok, seconds));
-    for (unsigned i = 0; i < sizeof quantiles / sizeof quantiles[0]; i++)
-        units_print_duration(histogram_quantile(latency_ns, quantiles[i]) / 1000 * 1000, row.quantiles[i]);
+    for (unsigned i = 0; i < sizeof quantiles / sizeof quantiles[0]; i++) {
+        char text[UNITS_TEXT_BYTES];
+        snprintf(row.quantiles[i], sizeof row.quantiles[i], "%s%s",
+                 is_rough(latency_ns->count, quantiles[i]) ? "~" : "",
+                 units_print_duration(histogram_quantile(latency_ns, quantiles[i]) / 1000 * 1000, text));
+    }
     for (unsigned i = 0; i < sizeof outcomes / sizeof outcomes[0]; i++)
         snprintf(row.outcomes[i], sizeof row.outcomes[i], "%" PRIu64, outcomes[i]);
     table_print(columns, &row, to);
@@ -202,12 +223,16 @@ void bench_report_text(const struct bench_result *result, FILE *to)
 {
     print_load(result, to);
     bench_table_head(to);
+    bool has_rough = false;
     for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++) {
         const struct load_tally *tally = &result->total.kinds[kind];
         const struct outcome_counts counts = bench_outcomes(tally);
         bench_table_row(load_kind_name(kind), &tally->latency_ns, &counts, result->seconds, to);
+        has_rough |= is_rough(counts.all, P99_9);
     }
     print_errors(result, to);
+    if (has_rough)
+        fprintf(to, "  ~ rough: fewer than %d operations lie beyond this percentile\n", BENCH_TAIL_COUNT_MIN);
     const struct costs costs = costs_of(result);
     fputc('\n', to);
     if (result->options->is_transacting)
@@ -241,6 +266,9 @@ void bench_json_outcomes(const struct histogram *latency_ns, const struct outcom
             counts->all, counts->ok, counts->not_found, counts->lost, counts->failed, counts->unknown,
             ratio((double)counts->ok, seconds), histogram_quantile(latency_ns, P50),
             histogram_quantile(latency_ns, P99), histogram_quantile(latency_ns, P99_9), latency_ns->max);
+    fputs(",\"rough\":[", to);
+    bench_print_rough(latency_ns->count, "\"", "_ns\"", ",", to);
+    fputc(']', to);
 }
 
 static void print_kind_json(const struct bench_result *result, enum load_kind kind, FILE *to)

@@ -16,6 +16,14 @@ struct outcome_counts {
 struct outcome_counts bench_outcomes(const struct load_tally *tally);
 
 /**
+ * A percentile is rough if fewer than this many operations lie beyond it: p99 needs 1,000 operations, p99.9 needs
+ * 10,000. python/areg_lab/quantity.py has the same rule.
+ */
+enum { BENCH_TAIL_COUNT_MIN = 10 };
+/** Print the names of the rough percentiles of `count` operations, like "p99", each between `before` and `after`. */
+void bench_print_rough(uint64_t count, const char *before, const char *after, const char *separator, FILE *to);
+
+/**
  * Print the table's header, and the row for one kind of operation unless there were none. The rate counts only
  * successful operations.
  */

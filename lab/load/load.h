@@ -32,6 +32,17 @@ enum {
 /* Keeps a load off the registers of users. It ends the key, so the prefix alone selects the pool and the rights. */
 #define LOAD_KEY_SUFFIX ".areg-bench"
 
+#define LOAD_DUE_NS_MAX UINT64_C(60000000000)
+
+/** A span of the run with another load on the same keys. */
+struct load_shift {
+    uint64_t begin_ns;    /* since the load began */
+    uint64_t duration_ns; /* 0: no shift */
+    uint64_t rate_hz;     /* of an open loop */
+    size_t value_bytes;
+    unsigned read_percent;
+};
+
 struct load_options {
     const char *where; /* as for areg_open() */
     struct areg_keys key_files;
@@ -53,6 +64,9 @@ struct load_options {
     uint64_t duration_ns;  /* UINT64_MAX: no limit */
     uint64_t op_count_max; /* UINT64_MAX: no limit */
     uint64_t rate_hz;      /* of all clients; 0: closed loop, each operation begins when an earlier one has ended */
+    struct load_shift shift;
+    uint64_t due_ns; /* operations should end this long after they are due to begin; 0: no deadline */
+    bool hides_due;  /* the deadline is only measured, and hosts are not told */
     uint32_t timeout_ms;
     bool fills_first;      /* write every key once before the measurement */
     FILE *history;         /* borrowed; or NULL */

@@ -153,6 +153,9 @@ void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_n
     struct load_tally *tally = &client->window.kinds[slot->kind];
     histogram_add(&tally->latency_ns, end_ns - slot->due_ns);
     tally->errors[error]++;
+    const uint64_t due_ns = client->shared->options.due_ns;
+    const bool is_answered = error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ESTALE;
+    tally->on_time_count += due_ns > 0 && is_answered && end_ns - slot->due_ns <= due_ns;
     pthread_mutex_unlock(&client->window_lock);
     if (client->free_count == 0)
         client->free_since_ns = end_ns;
@@ -189,9 +192,22 @@ static void complete(const struct areg_result *result, void *arg)
 
 /* ---------------------------------------------------------------- operations */
 
+/* The shift of the load at this time, or NULL. */
+static const struct load_shift *shift_at(const struct load_client *client, uint64_t at_ns)
+{
+    const struct load_shift *shift = &client->shared->options.shift;
+    if (shift->duration_ns == 0 || client->is_filling)
+        return NULL;
+    const uint64_t begin_ns = atomic_load(&client->shared->begin_ns) + shift->begin_ns;
+    return at_ns >= begin_ns && at_ns - begin_ns < shift->duration_ns ? shift : NULL;
+}
+
 /* Log-uniform: every order of magnitude is equally likely. */
 static size_t choose_value_bytes(struct load_client *client)
 {
+    const struct load_shift *shift = shift_at(client, client->turn_ns);
+    if (shift)
+        return shift->value_bytes;
     const size_t min = client->shared->options.value_bytes_min;
     const size_t max = client->shared->options.value_bytes_max;
     if (min == max)
@@ -411,7 +427,11 @@ static bool take_turn(struct load_shared *shared)
 
 static enum load_kind choose_kind(struct load_client *client)
 {
-    const bool reads = random_below(&client->random, 100) < client->read_percent;
+    const struct load_options *options = &client->shared->options;
+    const struct load_shift *shift = shift_at(client, client->turn_ns);
+    const bool is_mixed = client->index >= options->reader_count + options->writer_count;
+    const unsigned read_percent = shift && is_mixed ? shift->read_percent : client->read_percent;
+    const bool reads = random_below(&client->random, 100) < read_percent;
     if (client->shared->options.is_transacting)
         return reads ? LOAD_MULTI_READ : LOAD_TRANSFER;
     if (reads)
@@ -490,12 +510,21 @@ static void wait_and_run(struct load_client *client, uint64_t next_due_ns)
     run_handle(client, AREG_NO_WAIT);
 }
 
+/* In an open loop, the time from the operation that is due at `due_ns` to the client's next one. */
+static uint64_t interval_after(const struct load_client *client, uint64_t due_ns)
+{
+    const struct load_options *options = &client->shared->options;
+    const struct load_shift *shift = shift_at(client, due_ns);
+    return load_client_count(options) * UINT64_C(1000000000) / (shift ? shift->rate_hz : options->rate_hz);
+}
+
 /* Count as failed the operations that were due in an open loop but never got a slot, with their latency up to the end.
  * Otherwise a cluster that stalls at the end would look better than one that does not. */
-static void count_missed(struct load_client *client, uint64_t due_ns, uint64_t interval_ns, uint64_t end_ns)
+static void count_missed(struct load_client *client, uint64_t due_ns, uint64_t end_ns)
 {
     pthread_mutex_lock(&client->window_lock);
-    for (; due_ns < end_ns && take_turn(client->shared); due_ns += interval_ns) {
+    for (; due_ns < end_ns && take_turn(client->shared); due_ns += interval_after(client, due_ns)) {
+        client->turn_ns = due_ns;
         struct load_tally *tally = &client->window.kinds[choose_kind(client)];
         histogram_add(&tally->latency_ns, end_ns - due_ns);
         tally->errors[AREG_EBUSY]++;
@@ -523,6 +552,7 @@ static void run(struct load_client *client)
         /* Operations due before the end still begin, even if this thread wakes up just after the end. */
         for (unsigned room = client->free_count;
              room > 0 && (is_open ? due_ns <= now_ns && due_ns < end_ns : goes_on) && take_turn(shared); room--) {
+            client->turn_ns = is_open ? due_ns : now_ns;
             const enum load_kind kind = choose_kind(client);
             if (options->is_transacting)
                 begin_txn(client, kind, is_open ? due_ns : 0);
@@ -530,14 +560,14 @@ static void run(struct load_client *client)
                 batch_count = submit_if_large(client, batch_count + 1);
             else
                 break;
-            due_ns += is_open ? interval_ns : 0;
+            due_ns += is_open ? interval_after(client, due_ns) : 0;
         }
         submit(client, batch_count);
         if (goes_on)
             wait_and_run(client, due_ns);
     } while (goes_on);
     if (is_open)
-        count_missed(client, due_ns, interval_ns, now_ns < end_ns ? now_ns : end_ns);
+        count_missed(client, due_ns, now_ns < end_ns ? now_ns : end_ns);
     while (client->free_count < options->depth)
         run_handle(client, STOP_POLL_MS);
 }

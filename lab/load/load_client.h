@@ -67,6 +67,7 @@ struct load_client {
     unsigned read_percent;
     struct areg_client *handle;
     struct random_source random;
+    uint64_t turn_ns;    /* when the operation that is being chosen is due */
     uint64_t next_stamp; /* makes the next value unique among all clients */
     struct load_slot *slots;
     unsigned *free_slots; /* indices into `slots` */
