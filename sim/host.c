@@ -10,9 +10,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* The maximum number of requests in one commit. */
-enum { BATCH_REQUEST_MAX = 64 };
-
 bool host_is_up(const struct sim *sim, uint32_t host_index)
 {
     return sim->hosts[host_index].replica != NULL;
@@ -128,33 +125,24 @@ static void jobs_free(struct host_job *job)
     }
 }
 
-static struct host_job *job_create(const struct request *requests, unsigned count)
+static struct host_job *job_create(const struct request *requests, unsigned count, uint64_t now_ns)
 {
     struct host_job *job = malloc(sizeof *job + count * sizeof job->items[0]);
     CHECK(job != NULL);
-    *job = (struct host_job){.caller.client_index = PROCESS_NONE, .item_count = count};
+    *job = (struct host_job){.queued.arrived_ns = now_ns, .caller.client_index = PROCESS_NONE, .item_count = count};
     for (unsigned i = 0; i < count; i++) {
         job->items[i] = (struct host_job_item){.request = requests[i]};
         slice_ref(requests[i].payload);
+        queued_write_count(&job->queued, &requests[i]);
     }
     return job;
 }
 
-static void append(struct sim_host *host, struct host_job *job)
-{
-    if (host->last_job)
-        host->last_job->next = job;
-    else
-        host->first_job = job;
-    host->last_job = job;
-    host->waiting_count += job->item_count;
-}
-
 void host_queue_note(struct sim *sim, uint32_t host_index, const struct request *note)
 {
-    struct host_job *job = job_create(note, 1);
+    struct host_job *job = job_create(note, 1, host_now(sim, host_index));
     CHECK(note_copy(&job->items[0].request, &job->header, note) == AREG_OK);
-    append(&sim->hosts[host_index], job);
+    write_queue_add(&sim->hosts[host_index].jobs, &job->queued);
 }
 
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note)
@@ -163,23 +151,14 @@ void host_note(struct sim *sim, uint32_t host_index, const struct request *note)
     host_wake(sim, host_index);
 }
 
-/* Up to BATCH_REQUEST_MAX requests, the oldest jobs first. */
-static struct host_job *take_batch(struct sim_host *host)
+static void drop_jobs(struct sim_host *host)
 {
-    struct host_job *first = host->first_job;
-    struct host_job *last = NULL;
-    unsigned taken_count = 0;
-    while (host->first_job && (!last || taken_count + host->first_job->item_count <= BATCH_REQUEST_MAX)) {
-        last = host->first_job;
-        taken_count += last->item_count;
-        host->first_job = last->next;
-    }
-    if (last)
-        last->next = NULL;
-    if (!host->first_job)
-        host->last_job = NULL;
-    host->waiting_count -= taken_count;
-    return first;
+    struct write_batch all = {.message_count_max = UINT32_MAX, .bytes_max = UINT64_MAX};
+    jobs_free(host->batch);
+    for (struct queued_write *job; (job = write_queue_take(&host->jobs, &all, UINT64_MAX));)
+        jobs_free((struct host_job *)job);
+    host->batch = NULL;
+    host->jobs = (struct write_queue){0};
 }
 
 /* ---------------------------------------------------------------- replies */
@@ -358,8 +337,7 @@ static uint64_t batch_payload_bytes(const struct host_job *job)
 {
     uint64_t bytes = 0;
     for (; job; job = job->next)
-        for (unsigned i = 0; i < job->item_count; i++)
-            bytes += job->items[i].request.payload.bytes;
+        bytes += job->queued.bytes;
     return bytes;
 }
 
@@ -375,9 +353,10 @@ static void begin_batch(struct sim *sim, uint32_t host_index)
     if (host->txn)
         return;
     const bool sweeps = sweep_ns(sim, host_index) <= host_now(sim, host_index);
-    if (!host->first_job && !sweeps && !host->heartbeat.wants_commit)
+    if (!write_queue_oldest(&host->jobs) && !sweeps && !host->heartbeat.wants_commit)
         return;
-    host->batch = take_batch(host);
+    host->batch = batches_take(sim, host_index);
+    host->batch_begin_ns = host_now(sim, host_index);
     host->txn = host_begin(host, STORE_WRITE);
     for (struct host_job *job = host->batch; job; job = job->next)
         CHECK(handle_job(sim, host_index, job) == AREG_OK);
@@ -410,22 +389,23 @@ static void refuse_batch(struct sim *sim, struct host_job *jobs)
 /* Put the tasks' notes back at the front of the queue, because they are never resent. Returns the other jobs. */
 static struct host_job *keep_notes(struct sim_host *host, struct host_job *jobs)
 {
-    struct host_job *notes = NULL;
-    struct host_job *others = NULL;
-    struct host_job **notes_end = &notes;
-    struct host_job **others_end = &others;
-    for (struct host_job *job = jobs; job; job = job->next) {
-        struct host_job ***const end = job->caller.client_index == PROCESS_NONE ? &notes_end : &others_end;
-        **end = job;
-        *end = &job->next;
-        host->waiting_count += job->caller.client_index == PROCESS_NONE;
+    struct host_job *notes = NULL; /* the last one first */
+    for (struct host_job **link = &jobs, *job; (job = *link);) {
+        if (job->caller.client_index != PROCESS_NONE) {
+            link = &job->next;
+            continue;
+        }
+        *link = job->next;
+        job->next = notes;
+        notes = job;
     }
-    *others_end = NULL;
-    *notes_end = host->first_job;
-    host->first_job = notes;
-    for (struct host_job *job = notes; job; job = job->next)
-        host->last_job = job;
-    return others;
+    while (notes) {
+        struct host_job *note = notes;
+        notes = note->next;
+        note->next = NULL;
+        write_queue_put_back(&host->jobs, &note->queued);
+    }
+    return jobs;
 }
 
 static enum areg_error batch_commit(struct sim_host *host, struct store_txn *txn, const struct host_job *batch)
@@ -448,6 +428,9 @@ void host_commit(struct sim *sim, uint32_t host_index)
     host->batch = NULL;
     const enum areg_error error = batch_commit(host, txn, batch);
     sim->report->commit_count++;
+    if (error == AREG_OK && !host->has_lazy_commit)
+        write_queue_note_commit(&host->jobs, batch_payload_bytes(batch),
+                                host_now(sim, host_index) - host->batch_begin_ns);
     trace(sim, TRACE_COMMIT, host_index, error, 0, 0);
     replica_settle(host->replica, error == AREG_OK);
     const uint64_t serial = host->snapshot->map->serial;
@@ -535,17 +518,17 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
             watch_hosts_take(sim, from, &request);
         else if (message_is_read_only(request.kind))
             answer_read(sim, &request, from);
-        else if (host->waiting_count + write_count < sim->queue_max)
+        else if (host->jobs.message_count + write_count < sim->queue_max)
             writes[write_count++] = request;
         else if (request.kind != MESSAGE_CONFIRM)
             connection_answer(sim, from, &busy);
     }
     if (write_count > 0) {
-        struct host_job *job = job_create(writes, write_count);
+        struct host_job *job = job_create(writes, write_count, host_now(sim, from->host_index));
         job->caller = *from;
         job->turn = connection_begin_work(sim, from, write_count);
         job->header = slice_ref(packet->header);
-        append(host, job);
+        write_queue_add(&host->jobs, &job->queued);
     }
     connection_send_replies(sim, from);
     host_wake(sim, from->host_index);
@@ -617,10 +600,7 @@ void host_crash(struct sim *sim, uint32_t host_index)
             store_memory_tear(host->txn);
         host->txn = NULL;
     }
-    jobs_free(host->batch);
-    jobs_free(host->first_job);
-    host->batch = host->first_job = host->last_job = NULL;
-    host->waiting_count = 0;
+    drop_jobs(host);
     end_process(sim, host);
     heartbeats_stop(sim, host_index);
     agent_stop(sim, host_index);
@@ -694,8 +674,7 @@ void host_fini(struct sim *sim, uint32_t host_index)
 {
     struct sim_host *host = &sim->hosts[host_index];
     store_abort(host->txn);
-    jobs_free(host->batch);
-    jobs_free(host->first_job);
+    drop_jobs(host);
     end_process(sim, host);
     heartbeats_drop_disk(sim, host_index);
     close_disk(sim, host_index);

@@ -6,6 +6,7 @@
  *   network.c       packets in flight and network faults
  *   connection.c    the links at both ends of each connection
  *   host.c          a host: its disk, its writer, its process
+ *   batches.c       the choice of a host's batch, and Q1 and Q2
  *   addresses.c     the addresses of hosts, and their moves
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   agent.c         the client engine that runs a host's worker
@@ -51,6 +52,7 @@
 #include "net/wire/packet.h"
 #include "server/replica/config_snapshot.h"
 #include "server/replica/replica.h"
+#include "server/replica/write_queue.h"
 #include "server/store/store_memory.h"
 #include "server/tasks/tasks.h"
 #include "sim/access.h"
@@ -61,6 +63,7 @@
 #include "sim/disaster.h"
 #include "sim/expiry.h"
 #include "sim/heartbeats.h"
+#include "sim/invariants.h"
 #include "sim/losses.h"
 #include "sim/maps.h"
 #include "sim/nemesis.h"
@@ -280,9 +283,10 @@ struct host_job_item {
 
 /** Mutating requests of one packet, or a note of the host's own worker, waiting for the writer. */
 struct host_job {
-    struct host_job *next;
-    struct caller caller; /* client_index is PROCESS_NONE for a note of the worker */
-    unsigned turn;        /* from connection_begin_work() */
+    struct queued_write queued; /* its bytes are those of the payloads */
+    struct host_job *next;      /* in a batch */
+    struct caller caller;       /* client_index is PROCESS_NONE for a note of the worker */
+    unsigned turn;              /* from connection_begin_work() */
     bool is_answered;
     struct slice header;  /* the requests' keys point into it */
     struct slice replies; /* the encoded replies, sent after the commit */
@@ -332,9 +336,8 @@ struct sim_host {
     struct sim_clock clock;
     uint64_t paused_until_ns;
     uint64_t wake_ns; /* time of the scheduled wake-up; UINT64_MAX: none */
-    struct host_job *first_job;
-    struct host_job *last_job;
-    unsigned waiting_count; /* number of queued requests */
+    struct write_queue jobs;
+    uint64_t batch_begin_ns; /* by its clock */
     /* The batch that the disk is working on. */
     struct store_txn *txn;
     struct host_job *batch;
@@ -390,6 +393,8 @@ void host_commit(struct sim *sim, uint32_t host_index);
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** The same, for a caller that calls host_wake() later. */
 void host_queue_note(struct sim *sim, uint32_t host_index, const struct request *note);
+/** Remove the jobs of the next commit from the host's queue. */
+struct host_job *batches_take(struct sim *sim, uint32_t host_index);
 /** UINT32_MAX for a register of a log, and for a key with a flipped bit. */
 uint32_t host_key_index(const struct sim *sim, struct slice key);
 /** Read a register's committed state in one configuration. False: it is missing, or its record is corrupt. */
@@ -640,62 +645,6 @@ void workload_cancel(struct sim *sim, uint32_t client_index, uint32_t op_index);
 /** Mark the running operations of a crashed client as lost. */
 void workload_client_died(struct sim *sim, uint32_t client_index);
 struct history_op workload_history_op(const struct sim_op *op, bool *is_wanted);
-
-/* ---------------------------------------------------------------- invariants */
-
-/** The checksum of a value's fragment at one position, as first seen. Codes with the same k share it. */
-struct piece {
-    uint8_t k;
-    uint8_t position; /* 0 for whole copies */
-    uint32_t checksum;
-};
-
-/** The value that belongs to a tag, as first seen anywhere. */
-struct named {
-    struct tag tag; /* zero: empty slot */
-    uint32_t key_index;
-    uint32_t value_bytes;
-    uint64_t value_digest;
-    uint32_t flags;
-    bool is_completed;
-    struct tag_facts facts;
-    struct piece *pieces;
-    size_t piece_count;
-    size_t piece_room;
-};
-
-struct names {
-    struct named *table;
-    size_t count;
-    size_t room; /* a power of two */
-};
-
-/** Record a failed check, which ends the run. Only the first failure is kept. */
-void broken(struct sim *sim, const char *name, const char *format, ...) __attribute__((format(printf, 3, 4)));
-/** Record the entry's tag and value, and check that the tag had no other value before (I6). */
-struct named *watch_name(struct sim *sim, uint32_t key_index, const struct entry *entry);
-/** Check that a client has the right cluster identity (I3). */
-void watch_cluster(struct sim *sim, uint32_t client_index);
-/** Check a register on a host's disk (I7, I8, I10). `found` is NULL if the register does not exist. */
-void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
-                    const struct stored_register *found);
-/** Check that a tag is on disk before the host acknowledges it (I8). */
-void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag);
-/** Members of a configuration that have a tag, or may have had it: listed, or covered by `trimmed`. */
-struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag);
-/** Whether a quorum has this tag, or has a newer one. */
-bool watch_has_arrived(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag);
-/** Check that the run contains a cause for the operation's outcome. */
-void watch_outcome(struct sim *sim, const struct sim_op *op);
-/** Check that one client's writes to one register have increasing tags. */
-void watch_turn(struct sim *sim, const struct sim_op *op);
-/** Check the outcome of a conditional write against its base. */
-void watch_base(struct sim *sim, const struct sim_op *op);
-/** Check the tag and the value of a completed operation (I5, I11). */
-void watch_end(struct sim *sim, const struct sim_op *op);
-/** Returns NULL if the tag has not been seen yet. */
-struct named *names_find(const struct names *names, uint32_t key_index, struct tag tag);
-void names_fini(struct names *names);
 
 /* ---------------------------------------------------------------- the world */
 

@@ -90,6 +90,7 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
         .is_conditional = request->has_base,
         .expected_tag = request->base,
         .deadline_ns = op->deadline_ns,
+        .due_ns = request->due_ns ? now_ns + request->due_ns : 0,
         .shard = key->sequence->shard,
         .after = request->has_after ? slice_borrow(key->text, key->text_bytes) : (struct slice){0},
         .key_count_max = request->key_count_max ? request->key_count_max : KEY_PAGE_COUNT_MAX,
@@ -160,6 +161,16 @@ static struct tag draw_base(struct sim *sim, uint32_t key_index)
     return sim->keys[key_index].completed;
 }
 
+/* In one run of three, half of the operations have a deadline of 1 ms to 4 s. Other choices of a seed stay the same. */
+static uint64_t draw_due_ns(const struct sim *sim)
+{
+    struct random_source random = {sim->options.seed ^ UINT64_C(0xD0E5)};
+    if (random_below(&random, 3) > 0)
+        return 0;
+    random.state = random_next(&random) + sim->op_count;
+    return random_below(&random, 2) ? MS << random_below(&random, 13) : 0;
+}
+
 void workload_next(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
@@ -173,7 +184,8 @@ void workload_next(struct sim *sim, uint32_t client_index)
         return;
     struct op_request request = {.kind = draw_kind(sim),
                                  .key_index = (uint32_t)random_below(&sim->random, sim->options.key_count),
-                                 .timeout_ns = UINT64_MAX};
+                                 .timeout_ns = UINT64_MAX,
+                                 .due_ns = draw_due_ns(sim)};
     access_shape(sim, client_index, &request);
     pools_shape(sim, client_index, &request);
     disaster_shape(sim, &request);

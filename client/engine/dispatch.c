@@ -6,6 +6,7 @@
 
 #include "core/ablation.h"
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>
@@ -254,6 +255,14 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
         dispatch_denied(client, operation, now_ns);
 }
 
+/* The time is relative, so the clocks of client and host need not agree. */
+static uint32_t due_ms_of(const struct operation *operation, uint64_t now_ns)
+{
+    enum { NS_PER_MS = 1000000 };
+    return operation->due_ns > now_ns ? (uint32_t)u64_min((operation->due_ns - now_ns - 1) / NS_PER_MS + 1, UINT32_MAX)
+                                      : 0;
+}
+
 bool dispatch_next_send(struct client *client, struct operation *operation, uint64_t now_ns, struct client_send *send)
 {
     while (operation_is_asking(operation) && operation->ask.config && operation->ask.due.bits) {
@@ -278,6 +287,7 @@ bool dispatch_next_send(struct client *client, struct operation *operation, uint
         send->peer_index = peer_index;
         send->request.op = operation->id;
         send->request.key = request_has_key(&send->request) ? operation->key : (struct slice){0};
+        send->request.due_ms = due_ms_of(operation, now_ns);
         if (ask->is_new_value)
             operation->write.may_have_effect = true;
         count_moved(operation, member_index, send->request.payload);

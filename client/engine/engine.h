@@ -268,6 +268,7 @@ struct operation {
     struct slice key; /* counted */
     uint32_t shard;
     uint64_t deadline_ns;
+    uint64_t due_ns; /* as in struct client_op */
     bool needs_decided;
     bool needs_transactional;
     bool is_of_transaction;

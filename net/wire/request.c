@@ -230,20 +230,33 @@ static void get_tail(struct field_reader *reader, struct request *request)
         field_get_nil(reader, "an unexpected tag");
 }
 
-/* Two flags may follow the tail, and are left out from the end if they are not set. Older releases skip them. */
-static bool has_corrupt_flag(const struct request *request)
-{
-    return request->kind == MESSAGE_PUT_DATA && (request->put_data.replaces_corrupt || request->may_exceed_quota);
-}
-
 static bool needs_room(const struct request *request)
 {
     return request->kind == MESSAGE_GET_TAG || request->kind == MESSAGE_CLAIM || request->kind == MESSAGE_PUT_DATA;
 }
 
+static bool may_be_due(enum message_kind kind)
+{
+    return kind == MESSAGE_CLAIM || kind == MESSAGE_PUT_DATA;
+}
+
+/*
+ * Two flags and a deadline may follow the tail, and are left out from the end if they are not set. Older releases skip
+ * them.
+ */
+static bool has_due(const struct request *request)
+{
+    return may_be_due(request->kind) && request->due_ms > 0;
+}
+
 static bool has_quota_flag(const struct request *request)
 {
-    return needs_room(request) && request->may_exceed_quota;
+    return needs_room(request) && (request->may_exceed_quota || has_due(request));
+}
+
+static bool has_corrupt_flag(const struct request *request)
+{
+    return request->kind == MESSAGE_PUT_DATA && (request->put_data.replaces_corrupt || has_quota_flag(request));
 }
 
 /* These may end with the serial number of the sender's map, which older releases skip. */
@@ -304,7 +317,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     CHECK(request_problem(request) == NULL);
     const struct request_kind *kind = kind_of(request->kind);
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
-                                has_corrupt_flag(request) + has_quota_flag(request) +
+                                has_corrupt_flag(request) + has_quota_flag(request) + has_due(request) +
                                 body_field_count(parts_of(request)) + shows_map(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
@@ -321,7 +334,9 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     if (has_corrupt_flag(request))
         field_put_bool(writer, request->put_data.replaces_corrupt);
     if (has_quota_flag(request))
-        field_put_bool(writer, true);
+        field_put_bool(writer, request->may_exceed_quota);
+    if (has_due(request))
+        field_put_number(writer, request->due_ms);
     if (shows_map(request))
         field_put_number(writer, request->map_serial);
 }
@@ -361,6 +376,8 @@ void request_get(struct field_reader *reader, struct request *request)
         request->put_data.replaces_corrupt = field_get_bool(reader, "`replaces corrupt` is not a boolean");
     if (needs_room(request) && field_has_more(reader))
         request->may_exceed_quota = field_get_bool(reader, "`may exceed quota` is not a boolean");
+    if (may_be_due(request->kind) && field_has_more(reader))
+        request->due_ms = (uint32_t)field_get_number(reader, UINT32_MAX, "the deadline is not a 32-bit number");
     request->knows_maps = may_show_map(request) && field_has_more(reader);
     if (request->knows_maps)
         request->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");

@@ -108,7 +108,7 @@ static void take_done(struct service *service)
     const uint64_t now_ns = jobs ? clock_now_ns() : 0;
     for (struct job *job = jobs; job; job = job->next) {
         if (job->item_count == 0)
-            latency_add(&service->figures.writes, job->awaited_count, job->arrived_ns, now_ns);
+            latency_add(&service->figures.writes, job->awaited_count, job->queued.arrived_ns, now_ns);
         if (peer_link_of(job->from) && job->item_count > 0 && !atomic_load(&service->is_stopping))
             post_task_reply(service, job);
         if (peer_link_of(job->from))
@@ -296,7 +296,7 @@ static bool hand_over(struct service *service, struct peer *from, struct work_qu
         const unsigned awaited_count = job->awaited_count;
         job->is_admitted = link_has_pieces(link) && requests[0].payload.bytes > PIECE_BYTES_MAX;
         if (queue == service->jobs && awaited_count > 0)
-            job->delay_ns = peers_note_write(service->peers, from, job->bytes, service->now_ns);
+            job->delay_ns = peers_note_write(service->peers, from, job->queued.bytes, service->now_ns);
         job->turn = link_work_begin(link, awaited_count);
         if (awaited_count > 0)
             peer_hold(from);

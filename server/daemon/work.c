@@ -17,13 +17,13 @@ struct job *job_create(struct peer *from, const struct packet *packet, const str
     struct job *job = malloc(sizeof *job + request_count * sizeof job->items[0]);
     if (!job)
         return NULL;
-    *job = (struct job){.from = from, .arrived_ns = now_ns, .item_count = request_count};
+    *job = (struct job){
+        .queued = {.arrived_ns = now_ns, .bytes = packet->header.bytes}, .from = from, .item_count = request_count};
     job->header = slice_ref(packet->header);
-    job->bytes = packet->header.bytes;
     for (unsigned i = 0; i < request_count; i++) {
         job->items[i] = (struct job_item){.request = requests[i]};
         slice_ref(requests[i].payload);
-        job->bytes += requests[i].payload.bytes;
+        queued_write_count(&job->queued, &requests[i]);
         job->awaited_count += message_has_reply(requests[i].kind) || message_is_note(requests[i].kind);
     }
     return job;
@@ -61,12 +61,9 @@ enum { LARGE_BATCH_MESSAGE_COUNT = 64, LARGE_BATCH_BYTES = 256 << 10 };
 struct work_queue {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    struct job *first;
-    struct job **last; /* where the next one goes */
-    unsigned message_count;
+    struct write_queue waiting;
     uint64_t due_ns; /* the earliest time for a job that is not patient; UINT64_MAX: there is none */
     unsigned message_count_max;
-    uint64_t bytes;
     uint64_t bytes_max;      /* limit for jobs without `is_admitted` */
     uint64_t admitted_bytes; /* bytes of jobs with `is_admitted` */
     bool is_asleep;          /* the writer sleeps: the first job must wake it, even a patient one */
@@ -79,7 +76,6 @@ struct work_queue *work_queue_create(unsigned message_count_max, uint64_t bytes_
     struct work_queue *queue = calloc(1, sizeof *queue);
     if (!queue)
         return NULL;
-    queue->last = &queue->first;
     queue->due_ns = UINT64_MAX;
     queue->message_count_max = message_count_max;
     queue->bytes_max = bytes_max;
@@ -92,11 +88,25 @@ struct work_queue *work_queue_create(unsigned message_count_max, uint64_t bytes_
     return queue;
 }
 
+/** The lock is held. */
+static struct job *cut_batch(struct work_queue *queue)
+{
+    struct write_batch batch = {.message_count_max = BATCH_MESSAGE_COUNT_MAX, .bytes_max = BATCH_BYTES_MAX};
+    const uint64_t now_ns = clock_now_ns();
+    struct job *jobs;
+    for (struct job **link = &jobs; (*link = (struct job *)write_queue_take(&queue->waiting, &batch, now_ns));
+         link = &(*link)->next)
+        queue->admitted_bytes -= (*link)->is_admitted ? (*link)->queued.bytes : 0;
+    queue->due_ns = write_queue_oldest(&queue->waiting) ? 0 : UINT64_MAX; /* a backlog goes on at once */
+    return jobs;
+}
+
 void work_queue_destroy(struct work_queue *queue)
 {
     if (!queue)
         return;
-    jobs_destroy(queue->first);
+    while (write_queue_oldest(&queue->waiting))
+        jobs_destroy(cut_batch(queue));
     pthread_cond_destroy(&queue->changed);
     pthread_mutex_destroy(&queue->lock);
     free(queue);
@@ -112,31 +122,33 @@ void work_queue_set_limit(struct work_queue *queue, unsigned message_count_max)
 /** The lock is held. */
 static void append(struct work_queue *queue, struct job *job)
 {
-    job->next = NULL;
-    *queue->last = job;
-    queue->last = &job->next;
-    queue->message_count += job->item_count;
-    queue->bytes += job->bytes;
-    queue->admitted_bytes += job->is_admitted ? job->bytes : 0;
+    const struct queued_write *queued = &job->queued;
+    write_queue_add(&queue->waiting, &job->queued);
+    queue->admitted_bytes += job->is_admitted ? queued->bytes : 0;
     if (job_is_patient(job))
         return;
-    const bool is_large = queue->message_count >= LARGE_BATCH_MESSAGE_COUNT || queue->bytes >= LARGE_BATCH_BYTES;
-    queue->due_ns = u64_min(queue->due_ns, is_large || job->delay_ns == 0 ? 0 : job->arrived_ns + job->delay_ns);
+    const bool is_large =
+        queue->waiting.message_count >= LARGE_BATCH_MESSAGE_COUNT || queue->waiting.bytes >= LARGE_BATCH_BYTES;
+    /* A job with a deadline spends little of its time on waiting for others. */
+    const uint64_t delay_ns =
+        queued->deadline_ns ? u64_min(job->delay_ns, (queued->deadline_ns - queued->arrived_ns) / 8) : job->delay_ns;
+    queue->due_ns = u64_min(queue->due_ns, is_large || delay_ns == 0 ? 0 : queued->arrived_ns + delay_ns);
 }
 
 bool work_queue_offer(struct work_queue *queue, struct job *job)
 {
     pthread_mutex_lock(&queue->lock);
     /* An empty queue accepts any job, in case the configured limit is smaller than one packet. */
-    const bool has_room = job->is_admitted || queue->message_count == 0 ||
-                          (queue->message_count + job->item_count <= queue->message_count_max &&
-                           queue->bytes + job->bytes <= queue->bytes_max + queue->admitted_bytes);
+    const bool has_room = job->is_admitted || queue->waiting.message_count == 0 ||
+                          (queue->waiting.message_count + job->item_count <= queue->message_count_max &&
+                           queue->waiting.bytes + job->queued.bytes <= queue->bytes_max + queue->admitted_bytes);
     const bool is_taken = has_room && !queue->is_closed;
     const uint64_t due_before_ns = queue->due_ns;
     if (is_taken)
         append(queue, job);
     /* The writer never sleeps past the `due_ns` that it has seen, so only an earlier one needs a signal. */
-    const bool is_waking = queue->due_ns < due_before_ns || (queue->is_asleep && queue->first == job);
+    const bool is_waking =
+        queue->due_ns < due_before_ns || (queue->is_asleep && write_queue_oldest(&queue->waiting) == &job->queued);
     pthread_mutex_unlock(&queue->lock);
     if (is_waking)
         pthread_cond_signal(&queue->changed); /* after unlocking, so that the writer need not wait for the lock */
@@ -165,8 +177,9 @@ static void wait_for_reason(struct work_queue *queue, uint64_t wake_ns, uint64_t
     const uint64_t doze_end_ns = clock_now_ns() + patience_ns;
     while (!queue->is_closed && !queue->is_woken) {
         uint64_t until_ns = u64_min(wake_ns, queue->due_ns);
-        if (queue->first)
-            until_ns = u64_min(until_ns, queue->first->arrived_ns + patience_ns);
+        const struct queued_write *oldest = write_queue_oldest(&queue->waiting);
+        if (oldest)
+            until_ns = u64_min(until_ns, oldest->arrived_ns + patience_ns);
         const uint64_t now_ns = clock_now_ns();
         if (until_ns <= now_ns)
             return;
@@ -174,34 +187,6 @@ static void wait_for_reason(struct work_queue *queue, uint64_t wake_ns, uint64_t
         sleep_until(queue, queue->is_asleep ? until_ns : u64_min(until_ns, doze_end_ns));
         queue->is_asleep = false;
     }
-}
-
-/** Cut a batch off the front; the lock is held. */
-static struct job *cut_batch(struct work_queue *queue)
-{
-    struct job *batch = queue->first;
-    struct job **link = &queue->first;
-    unsigned message_count = 0;
-    uint64_t bytes = 0;
-    while (*link) {
-        const struct job *job = *link;
-        const bool fits =
-            message_count + job->item_count <= BATCH_MESSAGE_COUNT_MAX && bytes + job->bytes <= BATCH_BYTES_MAX;
-        if (!fits && job != batch)
-            break;
-        message_count += job->item_count;
-        bytes += job->bytes;
-        queue->admitted_bytes -= job->is_admitted ? job->bytes : 0;
-        link = &(*link)->next;
-    }
-    queue->first = *link;
-    *link = NULL;
-    if (!queue->first)
-        queue->last = &queue->first;
-    queue->due_ns = queue->first ? 0 : UINT64_MAX; /* a backlog goes on at once */
-    queue->message_count -= message_count;
-    queue->bytes -= bytes;
-    return batch;
 }
 
 bool work_queue_offer_note(struct work_queue *queue, const struct request *note)
@@ -222,11 +207,21 @@ bool work_queue_take(struct work_queue *queue, uint64_t wake_ns, uint64_t patien
 {
     pthread_mutex_lock(&queue->lock);
     wait_for_reason(queue, wake_ns, patience_ns);
-    *jobs = queue->first ? cut_batch(queue) : NULL;
+    *jobs = cut_batch(queue);
     const bool goes_on = *jobs || queue->is_woken || !queue->is_closed;
     queue->is_woken = false;
     pthread_mutex_unlock(&queue->lock);
     return goes_on;
+}
+
+void work_queue_note_commit(struct work_queue *queue, const struct job *jobs, uint64_t commit_ns)
+{
+    uint64_t bytes = 0;
+    for (const struct job *job = jobs; job; job = job->next)
+        bytes += job->queued.bytes;
+    pthread_mutex_lock(&queue->lock);
+    write_queue_note_commit(&queue->waiting, bytes, commit_ns);
+    pthread_mutex_unlock(&queue->lock);
 }
 
 void work_queue_wake(struct work_queue *queue)
@@ -248,7 +243,7 @@ void work_queue_close(struct work_queue *queue)
 void work_queue_figures(struct work_queue *queue, struct work_figures *figures)
 {
     pthread_mutex_lock(&queue->lock);
-    *figures = (struct work_figures){.message_count = queue->message_count, .bytes = queue->bytes};
+    *figures = (struct work_figures){.message_count = queue->waiting.message_count, .bytes = queue->waiting.bytes};
     pthread_mutex_unlock(&queue->lock);
 }
 

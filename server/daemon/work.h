@@ -7,6 +7,7 @@
 
 #include "core/message.h"
 #include "net/wire/packet.h"
+#include "server/replica/write_queue.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -23,15 +24,14 @@ struct peer;
 
 /** The mutating requests of one packet, or one request for a task. Keys and payloads are referenced, not copied. */
 struct job {
-    struct job *next;
-    struct peer *from;      /* NULL: this host itself */
-    unsigned turn;          /* of the link; the network thread's */
-    unsigned awaited_count; /* requests that get a reply: all except confirmations */
-    struct slice header;    /* counted; the requests' keys and lineages lie in it */
-    uint64_t bytes;         /* of header and payloads */
-    uint64_t arrived_ns;
-    uint64_t delay_ns;   /* how long it may wait to share a commit, though it needs a reply */
-    bool is_admitted;    /* room was reserved for its value, so the queue's limits do not apply */
+    struct queued_write queued; /* its bytes are those of header and payloads */
+    struct job *next;           /* in a batch */
+    struct peer *from;          /* NULL: this host itself */
+    unsigned turn;              /* of the link; the network thread's */
+    unsigned awaited_count;     /* requests that get a reply: all except confirmations */
+    struct slice header;        /* counted; the requests' keys and lineages lie in it */
+    uint64_t delay_ns;          /* how long it may wait to share a commit, though it needs a reply */
+    bool is_admitted;           /* room was reserved for its value, so the queue's limits do not apply */
     struct reply *reply; /* of a task, with a reference to its payload; NULL: none. The writer makes deliveries. */
     unsigned item_count;
     struct job_item items[];
@@ -51,7 +51,7 @@ void jobs_destroy(struct job *jobs);
 /** Release the payloads and the header, after all requests are handled. */
 void job_empty(struct job *job);
 
-/** A thread-safe FIFO queue of jobs. */
+/** A thread-safe queue of jobs, in the order of server/replica/write_queue.h. */
 struct work_queue;
 
 /** `bytes_max` limits the jobs without `is_admitted`. NULL if out of memory. */
@@ -65,11 +65,13 @@ bool work_queue_offer(struct work_queue *queue, struct job *job) MUST_USE;
 /** Offer a copy of a note (server/replica/note.h), as a job of the host itself. False also if out of memory. */
 bool work_queue_offer_note(struct work_queue *queue, const struct request *note);
 /**
- * Wait for a batch: a list of the oldest jobs, up to BATCH_*_MAX, which the caller then owns. Returns when a job that
+ * Wait for a batch: a list of the first jobs, up to BATCH_*_MAX, which the caller then owns. Returns when a job that
  * needs a reply has waited for its `delay_ns`, or at once if the batch is large; when a patient job has waited for
  * `patience_ns`; or at `wake_ns`, when the list may be empty. False: the queue is closed and empty.
  */
 bool work_queue_take(struct work_queue *queue, uint64_t wake_ns, uint64_t patience_ns, struct job **jobs);
+/** As write_queue_note_commit(). */
+void work_queue_note_commit(struct work_queue *queue, const struct job *jobs, uint64_t commit_ns);
 /** Let the present or the next work_queue_take() return at once, also without a job. */
 void work_queue_wake(struct work_queue *queue);
 /** Refuse further jobs, and wake the waiting thread. */

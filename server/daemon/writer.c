@@ -184,6 +184,7 @@ static enum areg_error commit(struct writer *writer, const struct attempt *attem
         histogram_add(&writer->figures.commits_us, (end_ns - begin_ns) / 1000);
         latency_add(&writer->figures.commits, 1, begin_ns, end_ns);
         pthread_mutex_unlock(&writer->lock);
+        work_queue_note_commit(writer->with.jobs, attempt->jobs, end_ns - attempt->now_ns);
     }
     return error;
 }

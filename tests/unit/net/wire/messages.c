@@ -199,6 +199,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->put_data.dead_min = request->put_data.entry.lineage.bytes ? random_tag(source) : TAG_ZERO;
         request->put_data.replaces_corrupt = random_bool(source);
         request->may_exceed_quota = random_bool(source);
+        request->due_ms = random_bool(source) ? (uint32_t)random_number(source, UINT32_MAX) : 0;
         request->payload = random_payload(source, AREG_VALUE_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_CONFIRM:
@@ -225,6 +226,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->adopt.entry = random_entry(source);
         break;
     case MESSAGE_CLAIM:
+        request->due_ms = random_bool(source) ? (uint32_t)random_number(source, UINT32_MAX) : 0;
         request->claim.ballot.z = 1 + random_number(source, TAG_Z_MAX - 2);
         request->claim.ballot.w = random_number(source, UINT64_MAX);
         request->claim.newest_max = random_tag(source);
@@ -501,6 +503,7 @@ static void assert_transfer_equal(const struct transfer *actual, const struct tr
 
 static void assert_request_body_equal(const struct request *actual, const struct request *expected)
 {
+    assert_int_equal(actual->due_ms, expected->due_ms);
     switch (expected->kind) {
     case MESSAGE_HELLO:
         assert_int_equal(actual->hello.wants_cluster, expected->hello.wants_cluster);

@@ -51,8 +51,9 @@ static void the_layout_is_as_documented(void **state)
         assert_int_equal(msgpack_unpack_next(&result, (char *)writer.at, writer.used_bytes, &offset),
                          MSGPACK_UNPACK_SUCCESS);
         assert_int_equal(offset, writer.used_bytes);
-        assert_int_equal(result.data.via.array.size, 9 + (sent.put_data.entry.lineage.bytes > 0) +
-                                                         (sent.may_exceed_quota ? 2 : sent.put_data.replaces_corrupt));
+        const unsigned flag_count = sent.may_exceed_quota ? 2 : sent.put_data.replaces_corrupt;
+        assert_int_equal(result.data.via.array.size,
+                         9 + (sent.put_data.entry.lineage.bytes > 0) + (sent.due_ms ? 3 : flag_count));
         const msgpack_object *fields = result.data.via.array.ptr;
         assert_int_equal(fields[0].via.u64, 4);
         assert_true(fields[1].via.u64 == sent.op);
@@ -150,7 +151,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[3 1 2 3 #16 #1 - - 2 [0 1 2 3] 4]",
         "[4 1 2 3 #16 #1 - - [[1 0] 0 0 0 0]]",
         "[4 1 2 3 #16 #1 - 16777216 [[1 0] 0xffffffffffffffff 16777216 0xffffffff 2]]",
-        "[4 1 2 3 #16 #1 - - [[1 0 5] 0 0 0 3 - [6]] f f [7]]",
+        "[4 1 2 3 #16 #1 - - [[1 0 5] 0 0 0 3 - [6]] f f 0xffffffff [7]]",
         "[5 1 2 3 #16 #1 - - [1 0]]",
         "[6 1 2 3 #16 #0 - - #0 #0 1]",
         "[6 1 2 3 #16 #0 - - #1024 #1024 1000]",
