@@ -50,7 +50,7 @@ static void the_order_is_that_of_a_search_for_the_earliest_due_time(void **state
 {
     (void)state;
     static struct model_packet packets[PACKET_COUNT];
-    struct random_source random = {test_seed()};
+    struct random_source random = test_random();
     for (unsigned round = 0; round < 200; round++) {
         struct write_queue queue = {0};
         uint64_t now_ns = 1;
