@@ -1,10 +1,10 @@
 #include "sim/study.h"
 
 #include "core/footprint.h"
-#include "sim/inside.h"
+#include "sim/layout.h"
+#include "sim/study_inside.h"
 #include "sim/study_words.h"
 
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +13,8 @@
 #define LISTS_ALONE (1u << ABLATION_CONFIRM | 1u << ABLATION_TWO_STEP_GET_DATA)
 
 _Static_assert((int)STUDY_HOST_MAX <= SIM_HOST_MAX && (int)STUDY_CLIENT_MAX == SIM_CLIENT_MAX &&
-                   (int)STUDY_KEY_MAX == SIM_KEY_MAX && (int)STUDY_DEPTH_MAX == SIM_DEPTH_MAX,
+                   (int)STUDY_KEY_MAX == SIM_KEY_MAX && (int)STUDY_DEPTH_MAX == SIM_DEPTH_MAX &&
+                   (int)STUDY_LOAD_MAX <= SIM_POOL_MAX,
                "the limits of a study must equal those of the simulator");
 
 /* Time for all processes to connect and for hosts to register. */
@@ -28,79 +29,10 @@ _Static_assert((int)STUDY_HOST_MAX <= SIM_HOST_MAX && (int)STUDY_CLIENT_MAX == S
 #define NEVER_NS (UINT64_MAX - 1)
 /* Cancellation is polled once in this many events. */
 enum { CANCEL_EVENT_COUNT = 4096 };
-/* Slots that match replies to a client's operations: all running ones, plus those that end within a round trip. */
-enum { SLOT_MAX = STUDY_DEPTH_MAX + 16 };
 
-/* The kinds of EVENT_STUDY. */
-enum study_step {
-    STEP_SUBMIT, /* whom: client; it may begin an operation */
-    STEP_ARRIVE, /* an open loop's next operation is due */
-    STEP_END,    /* no more operations start */
-    STEP_EVENT,  /* whom: index into the options' events */
-};
-
-/* A running operation, or an ended one that may still get replies. */
-struct study_slot {
-    uint32_t op_index; /* UINT32_MAX: none yet */
-    bool is_open;
-    struct study_op op;
-    struct config_id last_config; /* the configuration that it last asked for data */
-};
-
-struct study_client {
-    struct random_source random;
-    uint64_t turn;
-    unsigned open_count;
-    unsigned next_slot;
-    struct study_slot slots[SLOT_MAX];
-    /* Open loop: the due times of operations that are waiting to start. */
-    uint64_t *dues_ns;
-    size_t due_first;
-    size_t due_end;
-    size_t due_room;
-};
-
-enum study_phase {
-    PHASE_FILLING,
-    PHASE_LOAD,
-    PHASE_ENDING, /* no more operations start */
-    PHASE_OVER,
-};
-
-struct study {
-    const struct study_options *options;
-    struct study_report *report;
-    struct sim *sim;
-    struct sim_report sim_report;
-    struct listener listener;
-    enum study_phase phase;
-    uint64_t begin_ns;
-    uint64_t begun_count; /* operations of the load that have started or are waiting to start */
-    uint64_t due_ns;      /* when the next operation is due, counted from the start of the load */
-    struct random_source arrivals;
-    uint32_t filled_count;
-    struct study_client *clients;
-    uint64_t stored_bytes[STUDY_HOST_MAX];
-    uint64_t stored_sum_bytes;
-    uint64_t register_counts[STUDY_HOST_MAX];
-    uint32_t change_of[STUDY_EVENT_MAX]; /* RECONFIGURE: index of the running change, or CONFIG_NONE */
-    unsigned events_left;
-};
-
-static unsigned client_count(const struct study_options *options)
+static unsigned load_count(const struct study_options *options)
 {
-    return options->reader_count + options->writer_count + options->mixed_count;
-}
-
-/* The number of slots that one client uses; see SLOT_MAX. */
-static unsigned slot_count(unsigned depth)
-{
-    return depth + SLOT_MAX - STUDY_DEPTH_MAX;
-}
-
-static uint64_t since_begin_ns(const struct study *study)
-{
-    return study->sim->now_ns - study->begin_ns;
+    return options->load_count > 0 ? options->load_count : 1;
 }
 
 /* ---------------------------------------------------------------- options */
@@ -143,37 +75,67 @@ static bool has_directories(struct code code)
     return code_is_possible(code) && voters_count(code_holders(code)) < code.n;
 }
 
+struct rule {
+    bool is_wrong;
+    const char *sentence;
+};
+
+static bool keeps_rules(const struct rule *rules, size_t count, char why[STUDY_WHY_BYTES])
+{
+    for (size_t i = 0; i < count; i++) {
+        if (rules[i].is_wrong) {
+            snprintf(why, STUDY_WHY_BYTES, "%s", rules[i].sentence);
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool are_loads_valid(const struct study_options *options, char why[STUDY_WHY_BYTES])
+{
+    uint64_t client_count = 0;
+    uint64_t key_count = 0;
+    for (const struct study_options *load = options; load < options + load_count(options); load++) {
+        client_count += study_client_count(load);
+        key_count += load->key_count;
+        const struct rule rules[] = {
+            {study_client_count(load) < 1 || client_count > STUDY_CLIENT_MAX,
+             "the number of clients is zero or too large: the simulator has 256 for all groups together"},
+            {load->depth < 1 || load->depth > STUDY_DEPTH_MAX, "the depth is zero or too large"},
+            {load->key_count < 1 || key_count > STUDY_KEY_MAX,
+             "the number of registers is zero or too large: the simulator has 1024 for all groups together"},
+            {load->value_bytes > AREG_VALUE_BYTES_MAX, "values are too large"},
+            {load->read_percent > 100, "the share of reads is above 100 percent"},
+            {load->timeout_ns < 1, "the timeout must be above zero"},
+            {options->duration_ns == UINT64_MAX && load->op_count_max == UINT64_MAX,
+             "the load needs a duration or a number of operations"},
+        };
+        if (!keeps_rules(rules, sizeof rules / sizeof rules[0], why))
+            return false;
+    }
+    return true;
+}
+
 enum areg_error study_check(const struct study_options *options, char why[STUDY_WHY_BYTES])
 {
-    const struct {
-        bool is_wrong;
-        const char *sentence;
-    } rules[] = {
+    const struct rule rules[] = {
         {!code_is_possible(options->code), "the code is invalid"},
+        {options->is_decided && code_is_possible(options->code) && !code_can_decide(options->code),
+         "a decided pool needs a repl or rs code"},
         {options->delta > DELTA_MAX, "delta is too large"},
         {options->host_count < options->code.n, "too few hosts for the code"},
         {options->host_count > STUDY_HOST_MAX, "too many hosts for the simulator"},
-        {client_count(options) < 1 || client_count(options) > STUDY_CLIENT_MAX,
-         "the number of clients is zero or too large"},
-        {options->depth < 1 || options->depth > STUDY_DEPTH_MAX, "the depth is zero or too large"},
-        {options->key_count < 1 || options->key_count > STUDY_KEY_MAX, "the number of registers is zero or too large"},
-        {options->value_bytes > AREG_VALUE_BYTES_MAX, "values are too large"},
-        {options->read_percent > 100, "the share of reads is above 100 percent"},
-        {options->timeout_ns < 1, "the timeout must be above zero"},
-        {options->duration_ns == UINT64_MAX && options->op_count_max == UINT64_MAX,
-         "the load needs a duration or a number of operations"},
+        {options->load_count > STUDY_LOAD_MAX, "there are too many loads"},
+        {options->shard_count > SHARD_COUNT_MAX / (options->has_pools ? load_count(options) : 1),
+         "there are too many shards"},
         {options->delay_min_ns > options->delay_max_ns, "the minimum delay is above the maximum"},
         {options->commit_min_ns > options->commit_max_ns, "the minimum commit time is above the maximum"},
         {options->event_count > STUDY_EVENT_MAX, "there are too many events"},
         {has_directories(options->code) && options->switched_off & LISTS_ALONE,
          "confirm and two-step-get-data cannot be switched off for a code with directories"},
     };
-    for (unsigned i = 0; i < sizeof rules / sizeof rules[0]; i++) {
-        if (rules[i].is_wrong) {
-            snprintf(why, STUDY_WHY_BYTES, "%s", rules[i].sentence);
-            return AREG_EINVAL;
-        }
-    }
+    if (!keeps_rules(rules, sizeof rules / sizeof rules[0], why) || !are_loads_valid(options, why))
+        return AREG_EINVAL;
     for (unsigned i = 0; i < options->event_count; i++)
         if (check_event(options, &options->events[i], why) != AREG_OK)
             return AREG_EINVAL;
@@ -181,192 +143,7 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
     return AREG_OK;
 }
 
-/* ---------------------------------------------------------------- beginning operations */
-
-static enum client_op_kind choose_kind(const struct study_options *options, uint32_t client_index,
-                                       struct random_source *random)
-{
-    if (client_index < options->reader_count)
-        return CLIENT_GET;
-    if (client_index < options->reader_count + options->writer_count)
-        return CLIENT_PUT;
-    return random_below(random, 100) < options->read_percent ? CLIENT_GET : CLIENT_PUT;
-}
-
-static struct study_slot *free_slot(struct study_client *client, unsigned depth)
-{
-    CHECK(client->open_count < depth);
-    do
-        client->next_slot = (client->next_slot + 1) % slot_count(depth);
-    while (client->slots[client->next_slot].is_open);
-    return &client->slots[client->next_slot];
-}
-
-static void begin_op(struct study *study, uint32_t client_index, enum client_op_kind kind, uint32_t key_index,
-                     uint64_t due_ns)
-{
-    struct study_client *client = &study->clients[client_index];
-    struct study_slot *slot = free_slot(client, study->options->depth);
-    *slot = (struct study_slot){.op_index = study->sim->op_count,
-                                .is_open = true,
-                                .op = {.kind = kind,
-                                       .client = client_index,
-                                       .key_index = key_index,
-                                       .due_ns = due_ns,
-                                       .start_ns = since_begin_ns(study)}};
-    client->open_count++;
-    const struct op_request request = {.kind = kind,
-                                       .key_index = key_index,
-                                       .value_bytes = study->options->value_bytes,
-                                       .timeout_ns = study->options->timeout_ns};
-    const uint32_t op_index = workload_submit(study->sim, client_index, &request);
-    CHECK(op_index == slot->op_index);
-}
-
-static void begin_chosen(struct study *study, uint32_t client_index, uint64_t due_ns)
-{
-    const struct study_options *options = study->options;
-    struct study_client *client = &study->clients[client_index];
-    const enum client_op_kind kind = choose_kind(options, client_index, &client->random);
-    const uint64_t turn = client->turn++;
-    const uint64_t key_index = options->choose_key ? options->choose_key(turn, &client->random, options->choose_key_arg)
-                                                   : random_below(&client->random, options->key_count);
-    CHECK(key_index < options->key_count);
-    begin_op(study, client_index, kind, (uint32_t)key_index, due_ns);
-}
-
-/* Write the next register that is still empty. */
-static void fill_next(struct study *study, uint32_t client_index)
-{
-    if (study->filled_count < study->options->key_count)
-        begin_op(study, client_index, CLIENT_PUT, study->filled_count++, 0);
-}
-
-/* Start the client's next operation, if the client is below its depth. */
-static void submit_next(struct study *study, uint32_t client_index)
-{
-    const struct study_options *options = study->options;
-    struct study_client *client = &study->clients[client_index];
-    if (client->open_count == options->depth)
-        return;
-    if (study->phase == PHASE_FILLING) {
-        fill_next(study, client_index);
-    } else if (study->phase == PHASE_LOAD && options->rate_hz > 0) {
-        if (client->due_first < client->due_end)
-            begin_chosen(study, client_index, client->dues_ns[client->due_first++]);
-    } else if (study->phase == PHASE_LOAD && study->begun_count < options->op_count_max) {
-        study->begun_count++;
-        begin_chosen(study, client_index, since_begin_ns(study));
-    }
-}
-
-static void push_step(struct study *study, uint64_t at_ns, enum study_step what, uint32_t whom)
-{
-    sim_push(study->sim, at_ns, (struct event){.kind = EVENT_STUDY, .a = what, .b = whom});
-}
-
-/* ---------------------------------------------------------------- open loop */
-
-static uint64_t interval_ns(struct study *study)
-{
-    const uint64_t mean_ns = SECOND / study->options->rate_hz;
-    if (study->options->arrivals == STUDY_FIXED)
-        return mean_ns;
-    const double fraction = (double)((random_next(&study->arrivals) >> 11) + 1) / (double)(UINT64_C(1) << 53);
-    return (uint64_t)((double)mean_ns * -log(fraction));
-}
-
-static void add_due(struct study_client *client, uint64_t due_ns)
-{
-    CHECK(array_grow((void **)&client->dues_ns, client->due_end, &client->due_room, sizeof *client->dues_ns));
-    client->dues_ns[client->due_end++] = due_ns;
-}
-
-/* Round robin for fixed arrivals. Random for Poisson arrivals, so that each client's arrivals are Poisson, too. */
-static uint32_t choose_client(struct study *study)
-{
-    const unsigned count = client_count(study->options);
-    if (study->options->arrivals == STUDY_POISSON)
-        return (uint32_t)random_below(&study->arrivals, count);
-    return (uint32_t)(study->begun_count % count);
-}
-
-static void arrive(struct study *study)
-{
-    const uint32_t client_index = choose_client(study);
-    if (study->phase != PHASE_LOAD || study->begun_count >= study->options->op_count_max ||
-        study->due_ns >= study->options->duration_ns)
-        return;
-    study->begun_count++;
-    add_due(&study->clients[client_index], study->due_ns);
-    submit_next(study, client_index);
-    study->due_ns += interval_ns(study);
-    push_step(study, study->begin_ns + study->due_ns, STEP_ARRIVE, 0);
-}
-
-/* Count operations that were due but never started as failed. */
-static void count_missed(struct study *study)
-{
-    for (uint32_t i = 0; i < client_count(study->options); i++) {
-        struct study_client *client = &study->clients[i];
-        for (; client->due_first < client->due_end; client->due_first++) {
-            const uint64_t now_ns = since_begin_ns(study);
-            const struct study_op op = {.kind = choose_kind(study->options, i, &client->random),
-                                        .client = i,
-                                        .due_ns = client->dues_ns[client->due_first],
-                                        .start_ns = now_ns,
-                                        .end_ns = now_ns,
-                                        .error = AREG_EBUSY};
-            study->report->op_count++;
-            if (study->options->on_op)
-                study->options->on_op(&op, study->options->on_op_arg);
-        }
-    }
-}
-
-/* ---------------------------------------------------------------- measuring */
-
-static struct study_slot *slot_of(struct study *study, uint32_t client_index, uint64_t engine_id)
-{
-    struct study_client *client = &study->clients[client_index];
-    for (unsigned i = 0; i < slot_count(study->options->depth); i++) {
-        struct study_slot *slot = &client->slots[i];
-        if (slot->op_index < study->sim->op_count && study->sim->ops[slot->op_index].engine_id == engine_id)
-            return slot;
-    }
-    return NULL;
-}
-
-static bool is_of_load(const struct study *study, uint32_t client_index)
-{
-    return client_index < client_count(study->options);
-}
-
-static void note_request(uint32_t client_index, const struct request *request, void *arg)
-{
-    struct study *study = arg;
-    struct study_slot *slot = is_of_load(study, client_index) ? slot_of(study, client_index, request->op) : NULL;
-    if (!slot)
-        return;
-    slot->op.payload_bytes_sent += request->payload.bytes;
-    const bool is_about_data =
-        request->kind == MESSAGE_GET_TAG || request->kind == MESSAGE_GET_DATA || request->kind == MESSAGE_PUT_DATA;
-    if (!is_about_data || config_id_equal(request->config, slot->last_config))
-        return;
-    const struct config_id none = {{0}};
-    slot->op.lambda += !config_id_equal(slot->last_config, none);
-    slot->last_config = request->config;
-}
-
-static void note_reply(uint32_t client_index, const struct reply *reply, void *arg)
-{
-    struct study *study = arg;
-    struct study_slot *slot = is_of_load(study, client_index) ? slot_of(study, client_index, reply->op) : NULL;
-    if (slot && slot->is_open)
-        slot->op.payload_bytes_received += reply->payload.bytes;
-    else if (slot && study->phase != PHASE_FILLING)
-        study->report->late_payload_bytes[slot->op.kind == CLIENT_PUT] += reply->payload.bytes;
-}
+/* ---------------------------------------------------------------- storage */
 
 static void note_stored(struct study *study, uint32_t host_index)
 {
@@ -397,32 +174,6 @@ static void note_commit(uint32_t host_index, void *arg)
         study->report->stored_bytes_max = study->stored_sum_bytes;
 }
 
-static void note_end(uint32_t op_index, const struct client_done *done, void *arg)
-{
-    struct study *study = arg;
-    const uint32_t client_index = study->sim->ops[op_index].client_index;
-    struct study_client *client = &study->clients[client_index];
-    unsigned i = 0;
-    while (client->slots[i].op_index != op_index)
-        CHECK(++i < slot_count(study->options->depth));
-    struct study_slot *slot = &client->slots[i];
-    CHECK(slot->is_open);
-    slot->is_open = false;
-    client->open_count--;
-    if (study->phase != PHASE_FILLING) {
-        slot->op.end_ns = since_begin_ns(study);
-        slot->op.error = done->error;
-        slot->op.rounds = done->rounds;
-        slot->op.wrote_back = done->wrote_back;
-        study->report->op_count++;
-        study->report->load_ns = slot->op.end_ns;
-        if (study->options->on_op)
-            study->options->on_op(&slot->op, study->options->on_op_arg);
-    }
-    /* Start the next operation from an event, to avoid re-entering the engine. */
-    push_step(study, study->sim->now_ns, STEP_SUBMIT, client_index);
-}
-
 /* ---------------------------------------------------------------- events */
 
 static void refuse(struct study_outcome *outcome, enum areg_error error, const char *why)
@@ -432,27 +183,39 @@ static void refuse(struct study_outcome *outcome, enum areg_error error, const c
     snprintf(outcome->why, sizeof outcome->why, "%s", why);
 }
 
+static uint32_t submit_change(struct study *study, const struct wish *wish, uint32_t expected)
+{
+    const struct change_request request = {
+        .goal = RECONFIGURE_CHANGE, .wish = wish, .expected = expected, .timeout_ns = CHANGE_TIMEOUT_NS};
+    return reconfigurer_submit(study->sim, study->client_count, &request);
+}
+
+/* Change all shards at the same time. */
 static void reconfigure(struct study *study, unsigned event_index, struct study_outcome *outcome)
 {
     struct sim *sim = study->sim;
-    const uint32_t number = sim->sequence->numbers[sim->sequence->count - 1];
-    const struct config *base = &sim->configs[number]->config;
+    struct study_changes *changes = &study->changes[event_index];
     struct change change;
-    struct config wanted;
-    struct voters renewed;
     char why[CHANGE_WHY_BYTES];
     CHECK(study_words_read(study->options->events[event_index].words, &change, why) == AREG_OK);
     change.is_forced = true;
-    if (change_apply(&change, base, NULL, &wanted, &renewed, why) != CHANGE_POSSIBLE) {
-        refuse(outcome, AREG_EINVAL, why);
-        return;
+    changes->first = changes->end = sim->changes.count;
+    for (uint32_t shard = 0; shard < sim->cluster.shard_count; shard++) {
+        const uint32_t number = sequence_last(sequence_find_shard(sim, shard));
+        struct config wanted;
+        struct voters renewed;
+        if (change_apply(&change, &sim->configs[number]->config, NULL, &wanted, &renewed, why) != CHANGE_POSSIBLE) {
+            refuse(outcome, AREG_EINVAL, why);
+            return;
+        }
+        struct wish wish = reconfigurer_wish_of(sim, number);
+        wish.code = wanted.code;
+        wish.delta = wanted.delta;
+        wish.count = wanted.member_count;
+        for (unsigned i = 0; i < wish.count; i++)
+            wish.hosts[i] = study_words_host(study->options->host_count, &wanted.members[i].id);
+        changes->end = submit_change(study, &wish, number) + 1;
     }
-    struct wish wish = {.code = wanted.code, .delta = wanted.delta, .count = wanted.member_count};
-    for (unsigned i = 0; i < wish.count; i++)
-        wish.hosts[i] = study_words_host(study->options->host_count, &wanted.members[i].id);
-    const struct change_request request = {
-        .goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = number, .timeout_ns = CHANGE_TIMEOUT_NS};
-    study->change_of[event_index] = reconfigurer_submit(sim, client_count(study->options), &request);
 }
 
 /* Until the next event that resumes the host; for ever if there is none. */
@@ -474,7 +237,7 @@ static void do_event(struct study *study, unsigned event_index)
     struct study_outcome *outcome = &study->report->outcomes[event_index];
     struct sim *sim = study->sim;
     study->events_left--;
-    outcome->begin_ns = outcome->end_ns = since_begin_ns(study);
+    outcome->begin_ns = outcome->end_ns = study_now_ns(study);
     outcome->error = AREG_OK;
     if (event->kind == STUDY_RECONFIGURE) {
         reconfigure(study, event_index, outcome);
@@ -510,15 +273,13 @@ static void do_event(struct study *study, unsigned event_index)
 static void note_changes(struct study *study)
 {
     for (unsigned i = 0; i < study->options->event_count; i++) {
-        if (study->change_of[i] == CONFIG_NONE)
-            continue;
-        const struct sim_change *change = study->sim->changes.items[study->change_of[i]];
+        struct study_changes *changes = &study->changes[i];
         struct study_outcome *outcome = &study->report->outcomes[i];
-        if (!change->has_ended)
-            continue;
-        outcome->end_ns = change->end_ns - study->begin_ns;
-        outcome->error = change->error;
-        study->change_of[i] = CONFIG_NONE;
+        while (changes->first < changes->end && study->sim->changes.items[changes->first]->has_ended) {
+            const struct sim_change *change = study->sim->changes.items[changes->first++];
+            outcome->end_ns = u64_max(outcome->end_ns, change->end_ns - study->begin_ns);
+            outcome->error = outcome->error ? outcome->error : change->error;
+        }
     }
 }
 
@@ -527,15 +288,15 @@ static void step(uint32_t what, uint32_t whom, void *arg)
     struct study *study = arg;
     switch ((enum study_step)what) {
     case STEP_SUBMIT:
-        submit_next(study, whom);
+        study_submit(study, whom);
         break;
     case STEP_ARRIVE:
-        arrive(study);
+        study_arrive(study, whom);
         break;
     case STEP_END:
         if (study->phase == PHASE_LOAD)
             study->phase = PHASE_ENDING;
-        count_missed(study);
+        study_loads_miss(study);
         break;
     case STEP_EVENT:
         do_event(study, whom);
@@ -585,28 +346,37 @@ static void rest(struct study *study)
 static struct sim *create(struct study *study)
 {
     const struct study_options *options = study->options;
-    bool changes = options->host_count > options->code.n;
+    struct sim_layout layout = {0};
+    unsigned depth = 0;
+    for (unsigned i = 0; i < study->load_count; i++) {
+        layout.key_counts[options->has_pools ? i : 0] += options[i].key_count;
+        depth = (unsigned)u64_max(depth, options[i].depth);
+    }
+    bool changes = options->host_count > options->code.n || options->has_pools;
     for (unsigned i = 0; i < options->event_count; i++)
         changes |= options->events[i].kind == STUDY_RECONFIGURE;
     const struct sim_options sim_options = {
         .seed = options->seed,
+        .pool = options->is_decided ? SIM_POOL_DECIDED : SIM_POOL_PLAIN,
+        .is_transactional = options->is_transactional,
+        .pool_count = options->has_pools ? study->load_count : 1,
+        .shard_count = options->shard_count,
         .code = options->code,
         .host_count = options->code.n,
         .spare_count = options->host_count - options->code.n,
         .has_spares = true,
         .has_delta = true,
         .delta = options->delta,
-        .client_count = client_count(options),
-        .depth = options->depth,
+        .client_count = study->client_count,
+        .depth = depth,
         .reconfigurer_count = changes,
-        .key_count = options->key_count,
+        .key_count = study->key_count,
         .op_count = 1,
         .value_bytes_max = AREG_VALUE_BYTES_MAX,
         .has_faults = true,
         .faults = changes ? UINT32_C(1) << FAULT_RECONFIG : 0,
-        .history = options->history,
     };
-    struct sim *sim = sim_create(&sim_options, &study->sim_report);
+    struct sim *sim = sim_create_laid_out(&sim_options, &layout, &study->sim_report);
     sim->nemesis.is_over = true; /* No random reconfigurations. */
     sim->weather =
         (struct weather){.delay = options->delay_min_ns < options->delay_max_ns ? DELAY_UNIFORM : DELAY_CONSTANT,
@@ -621,25 +391,21 @@ static struct sim *create(struct study *study)
         sim->hosts[i].disk_min_ns = options->commit_min_ns;
         sim->hosts[i].disk_max_ns = options->commit_max_ns;
     }
-    sim->on_done = note_end;
+    sim->on_done = study_note_end;
     sim->on_done_arg = study;
-    study->listener = (struct listener){
-        .on_event = step, .on_request = note_request, .on_reply = note_reply, .on_commit = note_commit, .arg = study};
+    study->listener = (struct listener){.on_event = step,
+                                        .on_request = study_note_request,
+                                        .on_reply = study_note_reply,
+                                        .on_commit = note_commit,
+                                        .arg = study};
     sim->listener = &study->listener;
     return sim;
 }
 
-static void begin_all(struct study *study)
-{
-    for (uint32_t i = 0; i < client_count(study->options); i++)
-        for (unsigned j = 0; j < study->options->depth; j++)
-            push_step(study, study->sim->now_ns, STEP_SUBMIT, i);
-}
-
 static void fill(struct study *study)
 {
-    begin_all(study);
-    while (study->filled_count < study->options->key_count || study->sim->open_op_count > 0)
+    study_loads_begin(study);
+    while (!study_loads_are_over(study))
         if (!one_step(study, NEVER_NS))
             return;
     for (uint32_t i = 0; i < study->sim->op_count; i++)
@@ -648,34 +414,25 @@ static void fill(struct study *study)
                    error_name(study->sim->ops[i].error));
 }
 
-static bool is_load_over(const struct study *study)
+static void begin_load(struct study *study)
 {
     const struct study_options *options = study->options;
-    const bool has_begun_all = study->phase == PHASE_ENDING || study->begun_count >= options->op_count_max;
-    bool waits = false;
-    for (uint32_t i = 0; i < client_count(options); i++)
-        waits |= study->clients[i].due_first < study->clients[i].due_end;
-    return has_begun_all && !waits && study->sim->open_op_count == 0;
+    study->begin_ns = study->sim->now_ns;
+    study->phase = PHASE_LOAD;
+    study->report->stored_bytes_max = study->stored_sum_bytes;
+    if (options->duration_ns != UINT64_MAX)
+        study_push(study, study->begin_ns + options->duration_ns, STEP_END, 0);
+    for (unsigned i = 0; i < options->event_count; i++)
+        study_push(study, study->begin_ns + options->events[i].at_ns, STEP_EVENT, i);
+    study_loads_begin(study);
 }
 
-static void load(struct study *study)
+static void run_load(struct study *study)
 {
-    const struct study_options *options = study->options;
     const struct sim_report *counts = &study->sim_report;
     const struct sim_report before = *counts;
     struct study_report *report = study->report;
-    study->begin_ns = study->sim->now_ns;
-    study->phase = PHASE_LOAD;
-    report->stored_bytes_max = study->stored_sum_bytes;
-    if (options->duration_ns != UINT64_MAX)
-        push_step(study, study->begin_ns + options->duration_ns, STEP_END, 0);
-    for (unsigned i = 0; i < options->event_count; i++)
-        push_step(study, study->begin_ns + options->events[i].at_ns, STEP_EVENT, i);
-    if (options->rate_hz > 0)
-        push_step(study, study->begin_ns, STEP_ARRIVE, 0);
-    else if (options->duration_ns > 0)
-        begin_all(study);
-    while (!is_load_over(study) && one_step(study, NEVER_NS))
+    while (!study_loads_are_over(study) && one_step(study, NEVER_NS))
         ;
     report->packet_count = counts->network_packet_count - before.network_packet_count;
     report->header_bytes = counts->network_header_bytes - before.network_header_bytes;
@@ -685,6 +442,27 @@ static void load(struct study *study)
     study->phase = PHASE_OVER;
 }
 
+static void print_history(const struct sim *sim, const struct study_load *load)
+{
+    for (const struct sim_op *op = sim->ops; op < sim->ops + sim->op_count; op++) {
+        bool is_wanted;
+        const struct history_op printed = workload_history_op(op, &is_wanted);
+        const struct sim_key *key = &sim->keys[op->key_index];
+        if (is_wanted && op->key_index - load->key_first < load->options->key_count)
+            history_print(load->options->history, &printed, key->text, key->text_bytes);
+    }
+}
+
+/* Give a load the common figures of the first report. */
+static void share_report(const struct study *study, struct study_report *report)
+{
+    struct study_report shared = *study->report;
+    shared.load_ns = report->load_ns;
+    shared.op_count = report->op_count;
+    memcpy(shared.late_payload_bytes, report->late_payload_bytes, sizeof shared.late_payload_bytes);
+    *report = shared;
+}
+
 static void conclude(struct study *study)
 {
     struct study_report *report = study->report;
@@ -692,8 +470,6 @@ static void conclude(struct study *study)
     const struct sim_reconfigurations *changes = &study->sim_report.reconfigurations;
     if (!is_stopped(study))
         sim_check_history(sim);
-    if (study->options->history)
-        sim_print_history(sim);
     snprintf(report->broken, sizeof report->broken, "%s", study->sim_report.broken);
     snprintf(report->why, sizeof report->why, "%s", study->sim_report.why);
     report->digest = sim->digest;
@@ -704,41 +480,85 @@ static void conclude(struct study *study)
     report->moved_count = changes->registers_moved;
     report->admin_bytes = study->sim_report.admin_payload_bytes;
     report->configuration = sim->sequence->base;
+    for (const struct study_load *load = study->loads; load < study->loads + study->load_count; load++) {
+        share_report(study, load->report);
+        if (load->options->history)
+            print_history(sim, load);
+    }
 }
 
-void study_run(const struct study_options *options, struct study_report *report)
+struct study *study_open(const struct study_options *options, struct study_report *reports)
 {
     char why[STUDY_WHY_BYTES];
     CHECK(study_check(options, why) == AREG_OK);
-    *report = (struct study_report){0};
-    struct study study = {.options = options,
-                          .report = report,
-                          .arrivals = {options->seed ^ UINT64_C(0x5DEECE66D)},
-                          .events_left = options->event_count};
-    const unsigned count = client_count(options);
-    study.clients = calloc(count, sizeof *study.clients);
-    CHECK(study.clients != NULL);
-    for (uint32_t i = 0; i < count; i++) {
-        struct random_source seeds = {options->seed + i * UINT64_C(0x9E3779B97F4A7C15)};
-        study.clients[i].random.state = random_next(&seeds);
-        for (unsigned j = 0; j < SLOT_MAX; j++)
-            study.clients[i].slots[j].op_index = UINT32_MAX;
-    }
-    for (unsigned i = 0; i < STUDY_EVENT_MAX; i++)
-        study.change_of[i] = CONFIG_NONE;
+    struct study *study = calloc(1, sizeof *study);
+    CHECK(study != NULL);
+    study->options = options;
+    study->report = reports;
+    study->load_count = load_count(options);
+    study->events_left = options->event_count;
+    study_loads_init(study);
     ablation_set(options->switched_off);
-    study.sim = create(&study);
-    idle(&study, SETTLE_NS);
-    fill(&study);
-    rest(&study);
-    if (!is_stopped(&study))
-        load(&study);
-    if (!is_stopped(&study))
-        rest(&study);
-    conclude(&study);
-    sim_destroy(study.sim);
+    study->sim = create(study);
+    idle(study, SETTLE_NS);
+    fill(study);
+    rest(study);
+    if (!is_stopped(study))
+        begin_load(study);
+    return study;
+}
+
+void study_close(struct study *study)
+{
+    conclude(study);
+    sim_destroy(study->sim);
     ablation_set(0);
-    for (uint32_t i = 0; i < count; i++)
-        free(study.clients[i].dues_ns);
-    free(study.clients);
+    study_loads_fini(study);
+    free(study);
+}
+
+void study_run(const struct study_options *options, struct study_report *reports)
+{
+    struct study *study = study_open(options, reports);
+    if (!is_stopped(study))
+        run_load(study);
+    if (!is_stopped(study))
+        rest(study);
+    study_close(study);
+}
+
+/* ---------------------------------------------------------------- step by step */
+
+bool study_pass(struct study *study, uint64_t time_ns)
+{
+    idle(study, time_ns);
+    return !is_stopped(study);
+}
+
+static const struct sequence *sequence_of_load(const struct study *study, unsigned load_index)
+{
+    return study->sim->keys[study->loads[load_index].key_first].sequence;
+}
+
+struct study_pool study_pool(const struct study *study, unsigned load_index)
+{
+    const struct sequence *sequence = sequence_of_load(study, load_index);
+    const struct sim_change *change = study->loads[load_index].recoding;
+    return (struct study_pool){.code = study->sim->configs[sequence_base(sequence)]->config.code,
+                               .is_changing = (change && !change->has_ended) || sequence->base + 1 < sequence->count,
+                               .is_exhausted = sequence->config_count + 4 > CONFIG_COUNT_MAX};
+}
+
+void study_recode(struct study *study, unsigned load_index, struct code code)
+{
+    const struct study_pool pool = study_pool(study, load_index);
+    CHECK(study->options->has_pools && !pool.is_changing && !pool.is_exhausted && code.n <= study->options->host_count);
+    const uint32_t number = sequence_base(sequence_of_load(study, load_index));
+    struct wish wish = reconfigurer_wish_of(study->sim, number);
+    wish.code = code;
+    wish.count = code.n;
+    for (unsigned i = 0; i < wish.count; i++)
+        wish.hosts[i] = i;
+    const uint32_t change_index = submit_change(study, &wish, number);
+    study->loads[load_index].recoding = study->sim->changes.items[change_index];
 }

@@ -6,6 +6,8 @@
  * The same options give the same figures, bit for bit. Each client has its own random source, derived from the seed, so
  * studies of different clusters see the same operations.
  *
+ * A study has one or several loads. Each has its own clients and registers, its own options and its own report.
+ *
  * The phases are: connect and register; write every register once; wait until idle; run and measure the load; wait for
  * the remaining events; wait until idle again.
  */
@@ -27,6 +29,7 @@ enum {
     STUDY_CLIENT_MAX = 256,
     STUDY_DEPTH_MAX = 64,
     STUDY_KEY_MAX = 1024,
+    STUDY_LOAD_MAX = 8,
 };
 
 /*
@@ -76,7 +79,8 @@ enum study_arrivals {
 /** An operation that has ended, or that was due and could not begin before the end (AREG_EBUSY). */
 struct study_op {
     enum client_op_kind kind; /* CLIENT_GET, CLIENT_PUT */
-    unsigned client;
+    bool is_update;           /* a CLIENT_PUT; its times and costs include the read before it */
+    unsigned client;          /* clients and keys are counted within their load */
     uint64_t key_index;
     uint64_t due_ns; /* all times count from the start of the load; equals start_ns in a closed loop */
     uint64_t start_ns;
@@ -95,21 +99,31 @@ typedef void study_op_fn(const struct study_op *op, void *arg);
 
 /* ---------------------------------------------------------------- options */
 
+/**
+ * The options of one load. Those of the cluster, the events, `duration_ns` and `is_canceled` count only in the first.
+ */
 struct study_options {
+    unsigned load_count; /* the number of options in this array; 0 means 1 */
     uint64_t seed;
     struct code code;
     unsigned delta;
     unsigned host_count; /* members first, all others are spare: s1, s2, ...; at least code.n */
+    bool has_pools;      /* each load has a pool of its own; all pools begin alike */
+    bool is_decided;
+    bool is_transactional; /* implies `is_decided` */
+    unsigned shard_count;  /* of each pool; 0 means 1 */
 
     /* Clients: first those that only read, then those that only write, then those that do both. */
     unsigned reader_count;
     unsigned writer_count;
     unsigned mixed_count;
     unsigned read_percent; /* of mixed clients */
+    bool is_updating;      /* instead of a write: a read, then a conditional write with the tag that was read */
     unsigned depth;        /* concurrent operations of each client */
     unsigned key_count;
     size_t value_bytes;
     uint64_t timeout_ns; /* for each operation */
+    uint64_t due_ns;     /* hosts are told that an operation should end this long after it was due; 0: no deadline */
     uint64_t rate_hz;    /* open loop: operations of all clients together; 0: closed loop */
     enum study_arrivals arrivals;
     uint64_t duration_ns;  /* no operation begins later; UINT64_MAX: no limit */
@@ -139,7 +153,7 @@ struct study_options {
     void *on_op_arg;
     bool (*is_canceled)(void *arg); /* polled regularly during the run */
     void *is_canceled_arg;
-    FILE *history; /* receives the history */
+    FILE *history; /* receives the history of this load */
 };
 
 /** Set the model's parameters to the defaults above, and the timeout to 10 s. */
@@ -149,6 +163,7 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
 
 /* ---------------------------------------------------------------- results */
 
+/** The results of one load. `load_ns`, `op_count` and `late_payload_bytes` are its own; all others are common. */
 struct study_report {
     /* The failed check as named in docs/research/simulator.md, or "". After a failure the figures are invalid. */
     char broken[40];
@@ -163,7 +178,7 @@ struct study_report {
     uint64_t packet_count;          /* packets that any process sent over the network */
     uint64_t header_bytes;          /* their bytes, excluding values */
     uint64_t payload_bytes;         /* their bytes of values */
-    uint64_t late_payload_bytes[2]; /* received after the operation had ended: [0] reads, [1] writes */
+    uint64_t late_payload_bytes[3]; /* received after the operation had ended: reads, writes, updates */
     uint64_t stored_bytes_max;      /* peak of the fragment bytes on all hosts together */
 
     /* At the end. */
@@ -172,7 +187,7 @@ struct study_report {
     uint64_t moved_bytes;       /* fragment bytes that transfers sent or received over the network */
     uint64_t moved_count;       /* registers moved */
     uint64_t admin_bytes;       /* fragment bytes that passed through the admin's machine */
-    uint32_t configuration;     /* index of the last finalized configuration */
+    uint32_t configuration;     /* index of the last finalized configuration of the first shard */
     struct study_outcome outcomes[STUDY_EVENT_MAX]; /* one for each event */
 };
 
@@ -187,7 +202,38 @@ void ablation_set(unsigned switched_off);
 
 /* ---------------------------------------------------------------- the run */
 
-/** The options must have passed study_check(). Aborts if out of memory. */
-void study_run(const struct study_options *options, struct study_report *report);
+/** The options must have passed study_check(). There is one report for each load. Aborts if out of memory. */
+void study_run(const struct study_options *options, struct study_report *reports);
+
+/* ---------------------------------------------------------------- step by step */
+
+struct study;
+
+/**
+ * Like study_run(), but return when the load begins. Both arrays are borrowed until study_close(). Between steps, a
+ * load's `read_percent`, `value_bytes` and `due_ns` may change, and so may its `rate_hz` if it stays above 0.
+ */
+struct study *study_open(const struct study_options *options, struct study_report *reports);
+/** Run for this much virtual time. False: a check has failed, or the study is canceled. */
+bool study_pass(struct study *study, uint64_t time_ns);
+/** Check the history, complete the reports, and free the study. Running operations are abandoned. */
+void study_close(struct study *study);
+
+/** The state of a load's pool, which must have one shard. */
+struct study_pool {
+    struct code code; /* of the last finalized configuration */
+    bool is_changing;
+    bool is_exhausted; /* the simulator has no room for another change */
+};
+struct study_pool study_pool(const struct study *study, unsigned load_index);
+/** Begin to change the pool to this code on the first hosts. It must be neither changing nor exhausted. */
+void study_recode(struct study *study, unsigned load_index, struct code code);
+
+/** The operations that were due more than `limit_ns` ago, and have not ended. */
+struct study_overdue {
+    uint64_t count;
+    uint64_t age_max_ns;
+};
+struct study_overdue study_overdue(const struct study *study, unsigned load_index, uint64_t limit_ns);
 
 #endif

@@ -2,6 +2,7 @@
  * The simulated world: random numbers, virtual time, the event loop, and creation from the options and the seed.
  */
 #include "sim/inside.h"
+#include "sim/layout.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -363,7 +364,7 @@ static void draw_options(struct sim *sim)
     CHECK(options->reconfigurer_count <= SIM_RECONFIGURER_MAX);
 }
 
-/* A further pool has its own prefix, code and hosts. */
+/* A further pool has its own code and hosts. */
 static void draw_pool_after(struct sim *sim, unsigned position)
 {
     const struct sim_options *options = &sim->options;
@@ -371,8 +372,6 @@ static void draw_pool_after(struct sim *sim, unsigned position)
     struct pool *pool = &cluster->pools[position];
     const uint64_t first = random_below(&sim->random, options->host_count);
     const unsigned count_max = (SHARD_COUNT_MAX - options->shard_count) / (options->pool_count - 1);
-    snprintf(pool->name, sizeof pool->name, "g%u", position);
-    snprintf(pool->prefix, sizeof pool->prefix, "g%u/", position);
     pool->code = draw_code(sim);
     pool->is_decided = options->pool != SIM_POOL_PLAIN && random_below(&sim->random, 4) > 0;
     pool->is_transactional = pool->is_decided && options->is_transactional;
@@ -386,11 +385,19 @@ static void draw_pool_after(struct sim *sim, unsigned position)
         pool->member_hosts[i] = (uint8_t)((first + i) % options->host_count);
 }
 
-static void name_keys(struct sim *sim)
+static unsigned pool_of_key(const struct sim_layout *layout, uint32_t key_index)
+{
+    unsigned pool = 0;
+    for (; key_index >= layout->key_counts[pool]; pool++)
+        key_index -= layout->key_counts[pool];
+    return pool;
+}
+
+static void name_keys(struct sim *sim, const struct sim_layout *layout)
 {
     for (; sim->key_count < sim->options.key_count; sim->key_count++) {
         struct sim_key *key = &sim->keys[sim->key_count];
-        const unsigned pool = sim->key_count % sim->cluster.pool_count;
+        const unsigned pool = layout ? pool_of_key(layout, sim->key_count) : sim->key_count % sim->cluster.pool_count;
         const int used = pool ? snprintf(key->text, sizeof key->text, "g%u/", pool) : 0;
         key->text_bytes =
             (uint32_t)(used + snprintf(key->text + used, sizeof key->text - (size_t)used, "k%u", sim->key_count));
@@ -398,7 +405,7 @@ static void name_keys(struct sim *sim)
     }
 }
 
-static void found_cluster(struct sim *sim)
+static void found_cluster(struct sim *sim, const struct sim_layout *layout)
 {
     struct cluster *cluster = &sim->cluster;
     struct pool *pool = &cluster->pools[0];
@@ -419,8 +426,15 @@ static void found_cluster(struct sim *sim)
         if (i < sim->options.code.n)
             pool->member_hosts[i] = (uint8_t)i;
     }
-    for (unsigned i = 1; i < cluster->pool_count; i++)
-        draw_pool_after(sim, i);
+    for (unsigned i = 1; i < cluster->pool_count; i++) {
+        struct pool *further = &cluster->pools[i];
+        if (layout)
+            *further = *pool;
+        else
+            draw_pool_after(sim, i);
+        snprintf(further->name, sizeof further->name, "g%u", i);
+        snprintf(further->prefix, sizeof further->prefix, "g%u/", i);
+    }
     CHECK(cluster_settle(cluster, why) == AREG_OK);
 }
 
@@ -437,6 +451,12 @@ static uint64_t draw_think(struct sim *sim)
 }
 
 struct sim *sim_create(const struct sim_options *options, struct sim_report *report)
+{
+    return sim_create_laid_out(options, NULL, report);
+}
+
+struct sim *sim_create_laid_out(const struct sim_options *options, const struct sim_layout *layout,
+                                struct sim_report *report)
 {
     struct sim *sim = calloc(1, sizeof *sim);
     CHECK(sim != NULL);
@@ -470,8 +490,8 @@ struct sim *sim_create(const struct sim_options *options, struct sim_report *rep
         CHECK(sim->writers[i] != NULL);
         host_init(sim, i);
     }
-    found_cluster(sim);
-    name_keys(sim);
+    found_cluster(sim, layout);
+    name_keys(sim, layout);
     transactions_name_keys(sim);
     sequence_init(sim);
     nemesis_init(sim);

@@ -118,6 +118,101 @@ static void whoever_waits_can_give_it_up(void **state)
     close(pipe_fds[1]);
 }
 
+static void run_well(const struct trial *trials, struct measurement *results)
+{
+    char why[WHY_TEXT_BYTES];
+    const enum areg_error error = trial_run_sim(trials, -1, results, why);
+    assert_string_equal(why, "");
+    assert_int_equal(error, AREG_OK);
+}
+
+static uint64_t count_lines(int fd)
+{
+    char text[4096];
+    uint64_t count = 0;
+    for (ssize_t bytes; (bytes = read(fd, text, sizeof text)) > 0;)
+        for (ssize_t i = 0; i < bytes; i++)
+            count += text[i] == '\n';
+    return count;
+}
+
+static void groups_have_their_own_loads_results_and_histories(void **state)
+{
+    (void)state;
+    char paths[2][32] = {"/tmp/areg-trial-XXXXXX", "/tmp/areg-trial-XXXXXX"};
+    const int fds[2] = {mkstemp(paths[0]), mkstemp(paths[1])};
+    struct trial trials[2] = {make_trial("rs:5,3"), make_trial("rs:5,3")};
+    struct measurement results[2];
+    trials[0].reader_count = 0;
+    trials[1].writer_count = 0;
+    trials[1].key_count = 3;
+    trials[1].value_bytes = 300;
+    trials[1].rate_hz = 500;
+    for (unsigned i = 0; i < 2; i++) {
+        trials[i].group_count = 2;
+        trials[i].history_path = paths[i];
+    }
+    run_well(trials, results);
+    assert_int_equal(results[0].kinds[LOAD_READ].latency_ns.count, 0);
+    assert_int_equal(results[0].kinds[LOAD_WRITE].errors[AREG_OK], 2 * 250);
+    assert_int_equal(results[1].kinds[LOAD_READ].errors[AREG_OK], 50);
+    assert_int_equal(results[1].kinds[LOAD_WRITE].latency_ns.count, 0);
+    assert_true(results[0].sent_values[LOAD_WRITE] == 5.0 / 3 && results[1].received_values[LOAD_READ] == 1);
+    assert_int_equal(count_lines(fds[0]), 16 + 2 * 250);
+    assert_int_equal(count_lines(fds[1]), 3 + 50);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(results[i].stored_values_rest == 5.0 / 3);
+        measurement_fini(&results[i]);
+        close(fds[i]);
+        unlink(paths[i]);
+    }
+}
+
+/* One writer of fragments of 10,000 bytes: two rounds, and a commit of 1 ms and at most 0.36 ms more. */
+static void operations_are_on_time_until_the_disk_falls_behind(void **state)
+{
+    (void)state;
+    struct trial trial = make_trial("rs:5,3");
+    struct measurement result;
+    trial.reader_count = 0;
+    trial.writer_count = 1;
+    trial.syncs = true;
+    trial.disk_bytes_per_s = 10000000;
+    trial.due_ns = 3 * MS;
+    trial.rate_hz = 200;
+    run_well(&trial, &result);
+    assert_int_equal(result.kinds[LOAD_WRITE].on_time_count, 20);
+    measurement_fini(&result);
+    trial.rate_hz = 2000;
+    run_well(&trial, &result);
+    assert_int_equal(result.kinds[LOAD_WRITE].latency_ns.count, 200);
+    assert_in_range(result.kinds[LOAD_WRITE].on_time_count, 1, 3);
+    measurement_fini(&result);
+}
+
+static void updates_in_a_decided_pool_survive_a_change_of_all_shards(void **state)
+{
+    (void)state;
+    for (unsigned is_transactional = 0; is_transactional < 2; is_transactional++) {
+        struct trial trial = make_trial("rs:5,3");
+        struct measurement result;
+        snprintf(trial.pool, sizeof trial.pool, "%s", is_transactional ? "transactional" : "decided");
+        trial.shard_count = 4;
+        trial.is_updating = true;
+        trial.depth = 2;
+        trial.event_count = 1;
+        trial.events[0] = (struct trial_event){.at_ns = 30 * MS, .kind = STUDY_RECONFIGURE, .words = "recode repl:5"};
+        run_well(&trial, &result);
+        const struct load_tally *updates = &result.kinds[LOAD_UPDATE];
+        assert_int_equal(result.kinds[LOAD_WRITE].latency_ns.count, 0);
+        assert_true(updates->errors[AREG_OK] > 20 && updates->errors[AREG_ESTALE] > 0);
+        assert_true(result.rounds[LOAD_UPDATE] >= 3 && result.received_values[LOAD_UPDATE] >= 1);
+        assert_false(result.notes[0].has_failed);
+        assert_true(result.stored_values_rest == 5);
+        measurement_fini(&result);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -125,6 +220,9 @@ int main(void)
         cmocka_unit_test(events_are_noted_and_the_history_is_written),
         cmocka_unit_test(what_can_not_be_is_refused_with_a_reason),
         cmocka_unit_test(whoever_waits_can_give_it_up),
+        cmocka_unit_test(groups_have_their_own_loads_results_and_histories),
+        cmocka_unit_test(operations_are_on_time_until_the_disk_falls_behind),
+        cmocka_unit_test(updates_in_a_decided_pool_survive_a_change_of_all_shards),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
