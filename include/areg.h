@@ -301,7 +301,7 @@ AREG_API enum areg_error areg_submit(struct areg_client *client, const struct ar
 /**
  * Send, receive and run callbacks, until at least one operation has completed or `wait_ms` is over; with AREG_FOREVER
  * also until no operation is in progress. Returns the number of operations that completed; each step of a call
- * (areg_call_begin()) counts as one.
+ * (areg_call_begin()) counts as one, and so does the stat that finds a cached value outdated.
  */
 AREG_API size_t areg_run(struct areg_client *client, uint32_t wait_ms);
 /**
@@ -1226,7 +1226,7 @@ AREG_API enum areg_error areg_import_check(const char *path, const struct areg_i
 
 /**
  * Give the handle a cache of `cache_bytes`, including keys and overhead; 0, the default, is none. Gets stay atomic: a
- * cached value above 4 KiB is checked by a stat, and is not sent again. AREG_EINVAL in a callback, AREG_ENOMEM.
+ * cached value above 4 KiB is checked by a stat, and is not sent again. AREG_EINVAL in a callback.
  */
 AREG_API enum areg_error areg_cache_set(struct areg_client *client, size_t cache_bytes) AREG_MUST_USE;
 
@@ -1245,15 +1245,23 @@ struct areg_session;
  */
 AREG_API enum areg_error areg_session_begin(struct areg_client *client, const char *token, uint32_t max_age_ms,
                                             struct areg_session **session) AREG_MUST_USE;
-/** Like areg_get(), areg_put() and areg_del(). A write that ends with AREG_EMAYBE is no part of the session. */
+/** Like areg_get(), but the value may be as old as the session allows. */
 AREG_API enum areg_error areg_session_get(struct areg_session *session, const void *key, size_t key_bytes,
                                           const struct areg_op_options *options, struct areg_value **value,
                                           struct areg_tag *tag) AREG_MUST_USE;
+/** Like areg_put(). A write that ends with AREG_EMAYBE is no part of the session. */
 AREG_API enum areg_error areg_session_put(struct areg_session *session, const void *key, size_t key_bytes,
                                           const void *data, size_t data_bytes, const struct areg_op_options *options,
                                           struct areg_tag *tag) AREG_MUST_USE;
+/** Like areg_del(). */
 AREG_API enum areg_error areg_session_del(struct areg_session *session, const void *key, size_t key_bytes,
                                           const struct areg_op_options *options, struct areg_tag *tag) AREG_MUST_USE;
+/** For event loops: areg_session_get() if that needs no message. False: run an ordinary get, and note its tag. */
+AREG_API bool areg_session_cached(struct areg_session *session, const void *key, size_t key_bytes,
+                                  struct areg_value **value, struct areg_tag *tag) AREG_MUST_USE;
+/** Make an ordinary get or put part of the session. After a delete or an absent key, use areg_session_include(). */
+AREG_API void areg_session_note(struct areg_session *session, const void *key, size_t key_bytes,
+                                const struct areg_tag *tag);
 /** Make all operations that have ended by now part of the session, such as a transaction beside it. */
 AREG_API void areg_session_include(struct areg_session *session);
 /** Print the token that continues this session, in base64; returns `text`. */

@@ -1,6 +1,7 @@
 #include "client/lib/handle.h"
 
 #include "client/engine/moved.h"
+#include "client/lib/caching.h"
 #include "client/lib/calls.h"
 #include "client/lib/encryption.h"
 #include "client/lib/moved.h"
@@ -77,6 +78,7 @@ enum areg_error handle_add_moved(struct areg_client *client, const struct moved 
 
 static void handle_destroy(struct areg_client *client)
 {
+    caching_clear(client);
     calls_destroy(client);
     hub_leave(client, LINGER_MS);
     if (client->engine)
@@ -85,8 +87,10 @@ static void handle_destroy(struct areg_client *client)
     codec_destroy(client->codec);
     encryption_close(client->encryption);
     ticket_drop_kept(client);
-    for (uint32_t i = 0; ticket_under_way(client) > 0 && i < client->ticket_max; i++)
+    for (uint32_t i = 0; ticket_under_way(client) > 0 && i < client->ticket_max; i++) {
         slice_unref(&client->tickets[i].key); /* in a forked child, the parent's operations never end */
+        caching_free(client->tickets[i].use);
+    }
     free(client->kept);
     free(client->tickets);
     free(client);
@@ -276,6 +280,7 @@ enum areg_error areg_use_pool(struct areg_client *client, const char *name)
         return handle_detail(client, error, "operations are under way; wait for them, or use another handle");
     snprintf(client->pool, sizeof client->pool, "%s", name ? name : "");
     client->new_pool = NULL;
+    caching_clear(client);
     if (client->calls)
         admission_forget_cluster(client->calls);
     return handle_detail(client, AREG_OK, "");

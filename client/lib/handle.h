@@ -9,6 +9,7 @@
 #ifndef CLIENT_LIB_HANDLE_H
 #define CLIENT_LIB_HANDLE_H
 
+#include "client/call/cache.h"
 #include "client/engine/client.h"
 #include "client/lib/hub.h"
 #include "core/random.h"
@@ -26,11 +27,12 @@ struct ticket {
     outcome_fn *outcome; /* an internal callback; NULL: call the application's `done` */
     areg_done_fn *done;
     void *arg;
-    struct slice key;  /* of a GET whose value is to be decrypted; counted */
-    bool is_stat;      /* the caller wants only tag and size, also if the engine runs a GET */
-    bool is_as_stored; /* the value is neither encrypted nor decrypted */
-    bool is_shared;    /* map_run() owns it, and uses it for all operations of its job */
-    bool is_kept;      /* the operation has ended, and its outcome waits for areg_next() */
+    struct slice key;      /* of a GET whose value is to be decrypted; counted */
+    struct cache_use *use; /* owned; NULL: the operation bypasses the cache */
+    bool is_stat;          /* the caller wants only tag and size, also if the engine runs a GET */
+    bool is_as_stored;     /* the value is neither encrypted nor decrypted */
+    bool is_shared;        /* map_run() owns it, and uses it for all operations of its job */
+    bool is_kept;          /* the operation has ended, and its outcome waits for areg_next() */
     uint32_t generation;
     uint32_t next; /* number of the next ticket in the free list or the kept list */
 };
@@ -64,6 +66,7 @@ struct areg_client {
     struct code code;              /* of `codec` */
     struct encryption *encryption; /* NULL: values are stored as they are */
     struct calls *calls;           /* NULL: it has not begun any */
+    struct cache cache;
     struct random_source random;
     uint64_t lease_end_ns; /* for areg_lease_left_ms() */
     uint64_t lease_end_wall_ms;

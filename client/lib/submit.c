@@ -3,6 +3,7 @@
  */
 #include "client/lib/handle.h"
 
+#include "client/lib/caching.h"
 #include "client/lib/calls.h"
 #include "client/lib/encryption.h"
 #include "client/lib/value.h"
@@ -38,6 +39,8 @@ enum areg_error ticket_begin(struct areg_client *client, const struct client_op 
     CHECK(ticket->id == 0);
     struct client_op with_context = *op;
     with_context.context = ticket;
+    if (how->use && how->use->is_checking)
+        with_context.kind = CLIENT_STAT;
     uint64_t engine_id;
     hub_lock(client);
     const uint64_t now_ns = clock_now_ns();
@@ -118,12 +121,45 @@ static void keep_outcome(struct areg_client *client, struct ticket *ticket, stru
     client->last_kept = number;
 }
 
+/* The cached value is outdated, so the ticket goes on with its GET. False: it cannot, and `done` says why. */
+static bool read_anew(struct areg_client *client, struct ticket *ticket, struct client_done *done)
+{
+    struct client_op op = ticket->use->op;
+    op.context = ticket;
+    enum areg_error error = AREG_ECANCELED;
+    if (!ticket->use->is_canceled && !client->is_closing) {
+        hub_lock(client);
+        error = client_submit(client->engine, clock_now_ns(), &op, &ticket->engine_id);
+        hub_unlock(client);
+    }
+    done->error = error;
+    done->value_bytes = 0;
+    snprintf(done->detail, sizeof done->detail, "%s", areg_strerror(error));
+    return !error;
+}
+
+/* Decrypt the value, and tell the cache. */
+static void take_value(struct areg_client *client, const struct ticket *ticket, struct client_done *done)
+{
+    const bool is_wanted = (ticket->done || ticket->outcome) && !ticket->is_as_stored;
+    const bool is_sealed = client->encryption && (done->kind == CLIENT_GET || done->kind == CLIENT_STAT);
+    if (is_sealed && is_wanted)
+        encryption_reveal(client->encryption, handle_new_pool(client), ticket->key, done);
+    if (ticket->use && (is_wanted || !is_sealed))
+        caching_end(client, ticket->use, done);
+}
+
 static void tell_outcome(struct areg_client *client, struct ticket *ticket, struct client_done *done)
 {
     CHECK(ticket->id != 0 && ticket->engine_id == done->id);
-    const bool is_wanted = (ticket->done || ticket->outcome) && !ticket->is_as_stored;
-    if (client->encryption && is_wanted && (done->kind == CLIENT_GET || done->kind == CLIENT_STAT))
-        encryption_reveal(client->encryption, handle_new_pool(client), ticket->key, done);
+    done->rounds += ticket->use ? ticket->use->rounds : 0;
+    if (!ticket->use || !ticket->use->is_checking)
+        take_value(client, ticket, done);
+    else if (!caching_check(client, ticket->use, done) && read_anew(client, ticket, done))
+        return;
+    struct cache_use *use = ticket->use;
+    ticket->use = NULL;
+    caching_free(use);
     slice_unref(&ticket->key);
     if (!ticket->outcome && ticket->done == AREG_KEEP) {
         keep_outcome(client, ticket, done);
@@ -283,6 +319,7 @@ enum areg_error ticket_try_register(struct areg_client *client, struct client_op
 {
     if (how.is_stat && client->encryption && encryption_accepts_plain(client->encryption))
         op.kind = CLIENT_GET;
+    how.use = caching_begin(client, &op, &how);
     enum areg_error error;
     if (op.kind == CLIENT_PUT)
         error = begin_put(client, op, &how, id);
@@ -290,6 +327,8 @@ enum areg_error ticket_try_register(struct areg_client *client, struct client_op
         error = begin_decrypting_get(client, &op, how, id);
     else
         error = ticket_begin(client, &op, &how, id);
+    if (error)
+        caching_free(how.use);
     *detail = client->encryption ? encryption_sentence(error) : areg_strerror(error);
     return error;
 }
@@ -330,6 +369,8 @@ static enum areg_error submit_one(struct areg_client *client, const struct areg_
 
 static enum areg_error cancel(struct areg_client *client, const struct ticket *ticket)
 {
+    if (ticket->use)
+        ticket->use->is_canceled = true;
     hub_lock(client);
     const enum areg_error error = client_cancel(client->engine, clock_now_ns(), ticket->engine_id);
     hub_rest(client, true);

@@ -20,13 +20,14 @@ from ._errors import (
 )  # fmt: skip
 from ._leases import JobStatus
 from ._library import Entry, Host, Key, Size, Tag, Value, library_version
+from ._sessions import AsyncSession, Session
 from ._watch import Event
 
 __all__ = [
-    "AccessDenied", "AsyncClient", "AsyncJob", "AsyncLease", "AsyncLock", "AsyncLog", "AsyncQueue", "AsyncTransaction",
-    "AsyncWatch", "Busy", "Canceled", "Change", "Client", "Corrupt", "DELETE", "Entry", "Error", "Event", "Full",
-    "Host", "Incomplete", "InvalidArgument", "Job", "JobCounts", "JobStatus", "Key", "LEAVE", "Lease", "LeaseError",
-    "LocalFailure", "Lock", "Log", "MaybeApplied", "NoEffect", "NotFound", "OtherVersion", "OutOfMemory", "Pending",
-    "Problem", "Queue", "Record", "Report", "Size", "Stale", "Tag", "Tail", "TooBig", "Transaction", "Unavailable",
-    "Value", "Watch", "check_export", "library_version",
+    "AccessDenied", "AsyncClient", "AsyncJob", "AsyncLease", "AsyncLock", "AsyncLog", "AsyncQueue", "AsyncSession",
+    "AsyncTransaction", "AsyncWatch", "Busy", "Canceled", "Change", "Client", "Corrupt", "DELETE", "Entry", "Error",
+    "Event", "Full", "Host", "Incomplete", "InvalidArgument", "Job", "JobCounts", "JobStatus", "Key", "LEAVE", "Lease",
+    "LeaseError", "LocalFailure", "Lock", "Log", "MaybeApplied", "NoEffect", "NotFound", "OtherVersion", "OutOfMemory",
+    "Pending", "Problem", "Queue", "Record", "Report", "Session", "Size", "Stale", "Tag", "Tail", "TooBig",
+    "Transaction", "Unavailable", "Value", "Watch", "check_export", "library_version",
 ]  # fmt: skip

@@ -20,11 +20,12 @@ from . import _registers as registers
 from . import _transactions as transactions
 from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, STOP_SECONDS, Call, Finalizer, Handle, Record, Seeds, Work
-from ._calls import clone, like, public
+from ._calls import Due, clone, like, public
 from ._errors import Error, InvalidArgument, NotFound
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import Kind, lib
 from ._logs import BaseLog, Cursor, Reading
+from ._sessions import AsyncSession
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
@@ -278,10 +279,12 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         values: c.Path | None = None,
         timeout: float | None = None,
         inflight_max: int = 1024,
+        cache: int = 0,
     ) -> None:
         seeds = seeds if seeds is None or isinstance(seeds, (str, os.PathLike)) else list(seeds)
         keys = [path and pathlib.Path(path).absolute() for path in (secret, values)]
         self._options = seeds, pool, keys, timeout, inflight_max
+        self._cache_bytes = c.integer("cache", cache)
         self._handle, self._fd = Handle(), -1
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
@@ -293,7 +296,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
             raise RuntimeError("the client is open already: tasks share it within one 'async with'")
         self._loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
         try:
-            self._handle = Handle().open(*self._options)
+            self._handle = Handle().open(*self._options).with_cache(self._cache_bytes)
             self._fd = lib.areg_fd(self._handle.at)
             if self._fd < 0:
                 raise c.error_of(13, b"no descriptor is left")
@@ -348,6 +351,20 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
     fenced_put = _awaitable(registers.fenced_put)
     transact = _awaitable(transactions.transact)
     get_many = _awaitable(transactions.get_many)
+
+    def session(self, token: str | None = None, *, max_age: float = 1) -> AsyncSession:
+        """
+        Begin a session, or continue that of a token. It reads from the cache without a message, but sees its own writes
+        and the causes of all that it has read. A value was the newest at most `max_age` seconds ago.
+        """
+        return AsyncSession(self, token, max_age)
+
+    def due(self, seconds: float) -> Due:
+        """
+        Operations that this thread or task begins in the `with` block should end within `seconds` of its start. Hosts
+        write the earliest first; nothing fails because of it. In nested blocks, the earliest deadline counts.
+        """
+        return Due(self._handle, seconds)
 
     # Internals.
 

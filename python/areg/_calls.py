@@ -8,12 +8,14 @@ the main thread runs no Python inside a callback or a destructor, and a client a
 from __future__ import annotations
 
 import _thread
+import contextvars
 import ctypes
 import enum
 import functools
 import inspect
 import operator
 import os
+import time
 from collections.abc import Callable, Iterable
 from typing import Any, Final, Generic, NamedTuple, TypeVar, Union
 
@@ -94,9 +96,45 @@ class Handle:
         self.at.value = self._owned.value
         return self
 
+    def with_cache(self, cache_bytes: int) -> Handle:
+        check(lib.areg_cache_set(self.at, c.integer("cache", cache_bytes)), self.at)
+        return self
+
     def close(self) -> None:
         self.at.value = None
         self._closer = None
+
+
+# The deadlines of this thread or task, each with its handle.
+_DUES: contextvars.ContextVar[tuple[tuple[ctypes.c_void_p, float], ...]] = contextvars.ContextVar("dues", default=())
+
+
+class Due:
+    """The block of Client.due()."""
+
+    def __init__(self, handle: Handle, seconds: float) -> None:
+        self._at, self._due_ms = handle.at, c.milliseconds(seconds, "a deadline")
+
+    def __enter__(self) -> None:
+        self._outer = _DUES.get()
+        if 0 < self._due_ms < c.FOREVER:
+            _DUES.set((*self._outer, (self._at, time.monotonic() + self._due_ms / 1000)))
+
+    def __exit__(self, *_: object) -> None:
+        _DUES.set(self._outer)
+
+
+def _begin_due(handle: ctypes.c_void_p, call: Call[Any]) -> int:
+    """Begin a call with the earliest deadline of its handle. One that has passed is like none."""
+    now = time.monotonic()
+    left = min((end for at, end in _DUES.get() if at is handle), default=now) - now
+    try:
+        if handle and left > 0:
+            lib.areg_due_set(handle, c.milliseconds(left))
+        return int(lib.areg_call_begin(handle, ctypes.byref(call.request), ctypes.byref(call.at)))
+    finally:
+        if handle:
+            lib.areg_due_set(handle, 0)
 
 
 def clone(at: ctypes.c_void_p) -> Handle:
@@ -139,7 +177,9 @@ class Call(Finalizer, Generic[T]):
     def proceed(self, handle: ctypes.c_void_p) -> None:
         """Begin the call, or resume it after a pause."""
         self.is_open = True
-        if not self.at:
+        if not self.at and _DUES.get():
+            code = _begin_due(handle, self)
+        elif not self.at:
             code = lib.areg_call_begin(handle, ctypes.byref(self.request), ctypes.byref(self.at))
         elif self.at.contents.state != c.PAUSED:
             return

@@ -15,11 +15,12 @@ from . import _registers as registers
 from . import _transactions as transactions
 from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, Call, Finalizer, Handle, Record, Seeds, Work
-from ._calls import check, clone, like, public
+from ._calls import Due, check, clone, like, public
 from ._errors import Error, NotFound
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import lib
 from ._logs import BaseLog, Cursor, Reading
+from ._sessions import Session
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
@@ -261,6 +262,7 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
                   or $AREG_SECURITY_VALUES
     timeout       deadline in seconds, for operations without their own (default: 5)
     inflight_max  limit of concurrent operations (begin_read() and so on)
+    cache         bytes for a cache of values; reads stay atomic (default: none)
     """
 
     _Lock, _Lease, _Queue, _Log, _Event = Lock, Lease, Queue, Log, threading.Event
@@ -275,10 +277,11 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
         values: c.Path | None = None,
         timeout: float | None = None,
         inflight_max: int = 1024,
+        cache: int = 0,
     ) -> None:
         self._users: dict[int, int] = {}  # holds the thread that is using the handle
         self._works: set[Work[Any]] = set()
-        self._handle = Handle().open(seeds, pool, (secret, values), timeout, inflight_max)
+        self._handle = Handle().open(seeds, pool, (secret, values), timeout, inflight_max).with_cache(cache)
 
     def close(self) -> None:
         """Cancel the operations in progress, stop renewing leases, and release the connections."""
@@ -355,6 +358,20 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     fenced_put = _blocking(registers.fenced_put)
     transact = _blocking(transactions.transact)
     get_many = _blocking(transactions.get_many)
+
+    def session(self, token: str | None = None, *, max_age: float = 1) -> Session:
+        """
+        Begin a session, or continue that of a token. It reads from the cache without a message, but sees its own writes
+        and the causes of all that it has read. A value was the newest at most `max_age` seconds ago.
+        """
+        return Session(self, token, max_age)
+
+    def due(self, seconds: float) -> Due:
+        """
+        Operations that this thread or task begins in the `with` block should end within `seconds` of its start. Hosts
+        write the earliest first; nothing fails because of it. In nested blocks, the earliest deadline counts.
+        """
+        return Due(self._handle, seconds)
 
     # Internals.
 

@@ -416,7 +416,7 @@ class Ordinary(unittest.TestCase):
         for name in ("Client", "Lock", "Queue", "Job", "Log"):
             for owner in (getattr(areg, name), getattr(areg, f"Async{name}")):
                 for method, function in inspect.getmembers(owner, inspect.isfunction):
-                    if not method.startswith("_") and method != "close":
+                    if not method.startswith("_") and method not in ("close", "due", "session"):
                         self.assertIn("timeout", inspect.signature(function).parameters, function)
 
     def test_help_shows_the_names_and_results_of_methods(self) -> None:

@@ -136,6 +136,20 @@ CASES: dict[str, list[Case]] = {
     "Client.renew": [Case(("expiring", "1.1"), areg.Stale, {"ttl": SECONDS})],
     "Client.queue": [Case((NEW,), is_a("Queue"))],
     "Client.log": [Case((NEW,), is_a("Log"))],
+    "Client.due": [Case((SECONDS,), is_a("Due"))],
+    "Client.session": [Case((), is_a("Session")), Case(("no token",), areg.InvalidArgument)],
+    "Session.read": [Case(("fixed/1",), has_value)],
+    "Session.get": [Case((NEW, b"default"), b"default")],
+    "Session.put": [Case((NEW, b""), is_a("Tag"))],
+    "Session.delete": [Case((NEW,), is_a("Tag"))],
+    "Session.token": [Case((), is_a("str"))],
+    "Session.include": [Case()],
+    "Session.__enter__": [Case((), is_a("Session"))],
+    "Session.__exit__": [Case((None, None, None))],
+    "Session.__getitem__": [Case(("fixed/1",), b"value")],
+    "Session.__setitem__": [Case((NEW, b""))],
+    "Session.__delitem__": [Case((NEW,))],
+    "Session.__contains__": [Case((NEW,), False)],
     "Pending.done": [Case((), is_a("bool"))],
     "Pending.cancel": [Case()],
     "Pending.result": [Case((), has_value)],
@@ -311,7 +325,7 @@ class Blocking(unittest.TestCase):
         self.addCleanup(lambda: self.wait(self.client.close()))
 
     def new_client(self) -> Any:
-        return (areg.AsyncClient if self.is_async else areg.Client)(cluster.seeds, timeout=SECONDS)
+        return (areg.AsyncClient if self.is_async else areg.Client)(cluster.seeds, timeout=SECONDS, cache=1 << 20)
 
     def opened(self, client: Any) -> Any:
         return self.wait(client.__aenter__()) if self.is_async else client
@@ -375,6 +389,8 @@ class Blocking(unittest.TestCase):
         if owner == "Transaction":
             write_two(txn := self.client.transaction())
             return txn
+        if owner == "Session":
+            return self.client.session(max_age=SECONDS)
         if owner == "Pending":
             return self.client.begin_read("fixed/1")
         if owner == "Watch":
