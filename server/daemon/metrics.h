@@ -50,11 +50,11 @@ struct metrics {
     struct replica_counters replica;
     bool has_store, is_fenced, has_key; /* these have no rows: they decide which rows are reported */
     bool is_ready, can_decide, can_compact, has_lost_data, is_restored, can_mend, has_index;
-    uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, batch_age_us;
+    uint64_t format_version, protocol, history_max, uptime_s, commit_p50_us, commit_p99_us, batch_age_us, now_ns;
     int64_t scrub_age_s;
     double messages_per_batch;
     const char *host, *cluster, *genesis, *incarnation, *version, *sync, *fence_state, *limited_by;
-    const char *metrics_address;
+    const char *metrics_address, *clock_id;
     const char *security_state, *key, *cipher, *list_digest;
     const char *held_up, *stuck_intent;
     uint64_t map_serial, kept_tombstone_count;
@@ -122,6 +122,8 @@ static const struct metric METRICS[] = {
     TEXT(FIGURE_METRICS_ADDRESS, metrics_address, "where it serves `/metrics`, if it does; since 0.2.0"),
     GAUGE("is_ready", "", is_ready, "`true`: the host can serve, and `/readyz` says so; since 0.2.0"),
     GAUGE(FIGURE_UPTIME_S, "s", uptime_s, "time since the host's start"),
+    TEXT("clock_id", clock_id, "identifies the host's monotonic clock, for histories of several machines; since 0.2.0"),
+    GAUGE("now_ns", "", now_ns, "the time of that clock, in nanoseconds; since 0.2.0", .series = NO_SERIES),
     TEXT(FIGURE_SYNC, sync, "`batch`: acknowledged writes are on the disk; `none`: a power failure may lose them",
         .label = "sync"),
     GAUGE(FIGURE_HAS_LOST_DATA, "", has_lost_data,

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/os/clock.h"
+#include "core/os/clock_id.h"
 #include "core/text/json.h"
 #include "net/crypto/cipher.h"
 #include "server/daemon/readiness.h"
@@ -157,7 +158,9 @@ static void derive_host(struct metrics *sample, struct host *host, struct status
     sample->batch_age_us = host_batch_age_ns(host) / 1000;
     sample->can_decide = sample->can_compact = true;
     sample->history_max = HISTORY_COUNT_MAX;
-    sample->uptime_s = (clock_now_ns() - host->started_ns) / UINT64_C(1000000000);
+    sample->clock_id = take(add(texts, "%016" PRIx64, clock_id()));
+    sample->now_ns = clock_now_ns();
+    sample->uptime_s = (sample->now_ns - host->started_ns) / UINT64_C(1000000000);
     sample->has_lost_data = readiness_has_lost_data(host) || host_is_fenced(host);
     sample->fence_state = STATES[state];
     sample->can_mend = host->can_mend;
