@@ -3,6 +3,7 @@
  */
 #include "core/array.h"
 #include "core/text/json.h"
+#include "core/text/units.h"
 #include "lab/load/history_file.h"
 #include "lab/program.h"
 #include "sim/history/timeline.h"
@@ -47,13 +48,13 @@ static int refuse(const struct check *check, const char *path, uint32_t line_num
     return EXIT_CODE_UNREADABLE;
 }
 
-static enum areg_error add_op(struct check *check, const struct history_file *file, const char *path)
+static enum areg_error add_op(struct check *check, struct history_file *file, const char *path)
 {
     const size_t index = atomicity_counts(check->atomicity)->ops;
     if (!array_grow((void **)&check->places, index, &check->place_room, sizeof *check->places))
-        return AREG_ENOMEM;
+        return history_file_refuse(file, AREG_ENOMEM);
     check->places[index] = (struct line_place){path, file->line_number};
-    return atomicity_add(check->atomicity, &file->op, slice_borrow(file->key, file->key_bytes));
+    return history_file_add(file, check->atomicity);
 }
 
 /* Feed the files to the checkers. Prints any error, and returns an exit code. */
@@ -66,8 +67,8 @@ static int read_histories(struct check *check)
         while (!error && history_file_next(&file))
             error = add_op(check, &file, check->paths[i]);
         history_file_close(&file);
-        if (error || file.why[0])
-            return refuse(check, check->paths[i], file.line_number, error ? error_sentence(error) : file.why);
+        if (file.why[0])
+            return refuse(check, check->paths[i], file.line_number, file.why);
     }
     return EXIT_CODE_OK;
 }
@@ -81,7 +82,8 @@ static bool has_checker(const struct check *check, enum checker checker)
 static bool is_serial_complete(const struct check *check)
 {
     return atomicity_counts(check->atomicity)->txn_ops == 0 ||
-           (has_checker(check, CHECKER_VERSIONS) && check->verdict.serial.found.left_out_count == 0);
+           (has_checker(check, CHECKER_VERSIONS) && check->verdict.serial.found.left_out_count == 0 &&
+            !check->verdict.clocks.problem);
 }
 
 static uint64_t count_violations(const struct check *check)
@@ -97,6 +99,35 @@ static void print_counts(const struct atomicity_counts *counts)
            " deletes; %" PRIu64 " failed without effect, %" PRIu64 " of unknown outcome\n",
            counts->ops, counts->registers, counts->by_kind[HISTORY_READ], counts->by_kind[HISTORY_WRITE],
            counts->by_kind[HISTORY_DELETE], counts->by_status[HISTORY_FAIL], counts->by_status[HISTORY_INFO]);
+}
+
+static void print_clocks(const struct check *check)
+{
+    const struct clocks *clocks = atomicity_clocks(check->atomicity);
+    char bound[UNITS_TEXT_BYTES];
+    printf("%zu clocks", clocks->span_count);
+    if (!check->verdict.clocks.problem)
+        printf(", known to each other within %s", units_print_duration(check->verdict.clocks.bound_ns, bound));
+    for (size_t i = 0; i < clocks->span_count; i++) {
+        printf(i ? ", " : ": ");
+        if (clocks->spans[i].id)
+            printf("%016" PRIx64, clocks->spans[i].id);
+        else
+            printf("one without an id");
+    }
+    printf("\n");
+}
+
+/* What the reader of a violation must know about its times. */
+static void print_clock_note(const struct check *check)
+{
+    const struct clocks *clocks = atomicity_clocks(check->atomicity);
+    if (clocks_are_several(clocks) && check->verdict.clocks.reference_id)
+        printf("times are those of the clock %016" PRIx64 "; operations of other clocks are widened by their error\n",
+               check->verdict.clocks.reference_id);
+    else if (!clocks_are_several(clocks) && clocks_has_unnamed(clocks) &&
+             (clocks->span_count > 1 || check->path_count > 1))
+        printf("this verdict holds only if all lines are from one machine: some of them name no clock\n");
 }
 
 struct place_names {
@@ -130,7 +161,7 @@ static void print_serial(const struct check *check)
         uint32_t op_indices[2 * SERIAL_CYCLE_MAX];
         name_places(check, op_indices, timeline_serial_ops(finding, op_indices), &names);
         timeline_print_serial(stdout, check->atomicity, finding, names.places);
-    } else if (finding->found.left_out_count > 0) {
+    } else if (finding->found.left_out_count > 0 && !check->verdict.clocks.problem) {
         name_places(check, finding->found.left_out, 1, &names);
         printf("the transactions have no cycle, but versions do not give the place of %" PRIu32
                " operations, the first at %s\n",
@@ -190,11 +221,16 @@ static void print_text(const struct check *check)
             continue;
         if (check->verdict.opinions[i].violation.kind)
             print_violation(check, i);
-        else if (check->verdict.opinions[i].registers_passed < register_count)
+        else if (check->verdict.opinions[i].registers_passed < register_count && !check->verdict.clocks.problem)
             print_reservations(check, i);
     }
     if (atomicity_counts(check->atomicity)->txn_ops > 0)
         print_serial(check);
+    char sentence[CLOCK_SENTENCE_BYTES];
+    if (count_violations(check) > 0)
+        print_clock_note(check);
+    else if (check->verdict.clocks.problem)
+        printf("not judged: %s\n", clock_problem_sentence(&check->verdict.clocks, sentence));
 }
 
 /* ---------------------------------------------------------------- JSON */
@@ -213,7 +249,8 @@ static void print_json_ops(const struct check *check, const uint32_t *op_indices
         printf("%s{\"file\":", i ? "," : "");
         json_print_string(stdout, place.path, strlen(place.path));
         printf(",\"line\":%u,\"operation\":", place.line_number);
-        history_print_object(stdout, atomicity_op(check->atomicity, op_indices[i]), (const char *)key.at, key.bytes);
+        const struct history_op op = atomicity_recorded_op(check->atomicity, op_indices[i]);
+        history_print_object(stdout, &op, (const char *)key.at, key.bytes);
         printf("}");
     }
     printf("]");
@@ -252,6 +289,28 @@ static void print_json_opinion(const struct check *check, enum checker checker)
     printf("}");
 }
 
+static void print_json_clocks(const struct check *check)
+{
+    const struct clocks *clocks = atomicity_clocks(check->atomicity);
+    const struct clock_finding *finding = &check->verdict.clocks;
+    char sentence[CLOCK_SENTENCE_BYTES];
+    printf(",\"clocks\":[");
+    for (size_t i = 0; i < clocks->span_count; i++) {
+        printf("%s{\"clock_id\":", i ? "," : "");
+        if (clocks->spans[i].id)
+            printf("\"%016" PRIx64 "\"", clocks->spans[i].id);
+        else
+            printf("null");
+        printf(",\"ops\":%" PRIu64 "}", clocks->spans[i].op_count);
+    }
+    if (finding->problem) {
+        printf("],\"clock_bound_ns\":null");
+        json_print_next(stdout, "clock_problem", clock_problem_sentence(finding, sentence));
+    } else {
+        printf("],\"clock_bound_ns\":%" PRIu64, finding->bound_ns);
+    }
+}
+
 static void print_json(const struct check *check)
 {
     const struct atomicity_counts *counts = atomicity_counts(check->atomicity);
@@ -270,6 +329,8 @@ static void print_json(const struct check *check)
     }
     if (counts->txn_ops > 0)
         print_json_serial(check);
+    if (clocks_are_several(atomicity_clocks(check->atomicity)))
+        print_json_clocks(check);
     printf("}\n");
 }
 
@@ -283,16 +344,20 @@ static int check_histories(struct check *check, bool is_partial, bool expects_no
         return exit_code;
     const struct atomicity_counts *counts = atomicity_counts(check->atomicity);
     const unsigned flags = check->checkers | (is_partial ? ATOMICITY_PARTIAL : 0);
-    if (atomicity_check(check->atomicity, flags, &check->verdict) != AREG_OK)
+    if (atomicity_check_with_clocks(check->atomicity, flags, &check->verdict) != AREG_OK)
         return program_fail(AREG_ENOMEM, "out of memory");
     if (common->json)
         print_json(check);
     if (!common->json && !common->quiet)
         print_counts(counts);
+    if (!common->json && !common->quiet && clocks_are_several(atomicity_clocks(check->atomicity)))
+        print_clocks(check);
     if (!common->json && counts->ops > 0)
         print_text(check);
     if (count_violations(check) > 0)
         return EXIT_CODE_ERROR;
+    if (check->verdict.clocks.problem)
+        return EXIT_CODE_INCOMPLETE;
     if (check->verdict.registers_open || counts->ops == 0) {
         if (counts->ops == 0)
             program_fail(AREG_EIO, "there are no operations to check");
@@ -353,10 +418,12 @@ const struct command command_check = {
             "history. There are two independent checkers: one compares versions, the other values alone. For a\n"
             "violation, the operations that contradict each other are printed. \"-\" is stdin.\n\n"
             "A history with transactions must also be strictly serializable. This is checked by versions.\n\n"
+            "Histories of several machines carry measurements of their clocks, and the checkers allow for the\n"
+            "error. Without measurements, such a history is not judged.\n\n"
             "Exit codes:\n"
             "   0  linearizable, and at least one checker checked every register in full\n"
             "   1  a violation\n"
-            "  10  no violation, but not everything could be checked\n"
+            "  10  no violation, but not everything could be checked, or not judged\n"
             "  11  a file cannot be read\n\n"
             "With --json, a document is printed in every case.",
     .examples = "  areg-lab check load.jsonl\n"

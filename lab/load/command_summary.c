@@ -2,17 +2,22 @@
  * areg-lab summary: shows the latencies and outcomes in recorded histories, in total or for the last few seconds. The
  * files may still be growing.
  */
+#include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/os/clock_id.h"
 #include "lab/load/bench_report.h"
 #include "lab/load/history_file.h"
 #include "lab/program.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
 enum { KIND_COUNT = HISTORY_DELETE + 1 };
 
 struct summary {
+    bool is_recent; /* --last */
+    struct clocks clocks;
     uint64_t from_ns; /* operations that ended earlier are left out */
     uint64_t begin_ns;
     uint64_t end_ns;
@@ -70,6 +75,49 @@ static void count_op(struct summary *summary, const struct history_op *op, uint6
         summary->end_ns = op->end_ns;
 }
 
+static void note_clock(struct summary *summary, struct history_file *file)
+{
+    const uint64_t id = file->op.clock_id;
+    if (summary->is_recent && id && id != clock_id() && clock_id_is_shared()) {
+        snprintf(file->why, sizeof file->why,
+                 "the line is from another machine or boot; run summary there, or without --last");
+        return;
+    }
+    const enum areg_error error = clocks_add_op(&summary->clocks, &file->op);
+    history_file_refuse(file, error ? error : clocks_add_readings(&summary->clocks, id, &file->readings));
+}
+
+/* From the first start to the last end, in the time of the first clock. */
+static int find_span(struct summary *summary, double *span_ns)
+{
+    struct clocks *clocks = &summary->clocks;
+    *span_ns = summary->end_ns > summary->begin_ns ? (double)(summary->end_ns - summary->begin_ns) : 0;
+    if (!clocks_are_several(clocks) || summary->is_recent)
+        return EXIT_CODE_OK;
+    uint64_t contradicted_id;
+    if (clocks_refer_to(clocks, clocks->spans[0].id, &contradicted_id) != AREG_OK)
+        return program_fail(AREG_ENOMEM, "out of memory");
+    bool is_known = !contradicted_id;
+    uint64_t longest_ns = 0;
+    double begin_ns = (double)INFINITY;
+    double end_ns = -(double)INFINITY;
+    for (size_t i = 0; i < clocks->span_count; i++) {
+        const struct clock_span *span = &clocks->spans[i];
+        const uint64_t last_ns = u64_max(span->start_ns, span->end_ns);
+        const struct time_range first = clocks_convert(clocks, span, span->start_ns);
+        const struct time_range last = clocks_convert(clocks, span, last_ns);
+        is_known = is_known && time_range_is_known(first) && time_range_is_known(last);
+        longest_ns = u64_max(longest_ns, last_ns - span->start_ns);
+        begin_ns = fmin(begin_ns, ((double)first.earliest_ns + (double)first.latest_ns) / 2);
+        end_ns = fmax(end_ns, ((double)last.earliest_ns + (double)last.latest_ns) / 2);
+    }
+    *span_ns = is_known ? end_ns - begin_ns : (double)longest_ns;
+    if (!is_known)
+        fprintf(stderr,
+                "areg-lab: the clocks cannot be compared, so rates assume that all loads ran at the same time\n");
+    return EXIT_CODE_OK;
+}
+
 /* An incomplete last line is no error: it is still being written. */
 static int read_history(struct summary *summary, const char *path)
 {
@@ -84,6 +132,7 @@ static int read_history(struct summary *summary, const char *path)
     while (history_file_next(&file)) {
         written_ns = op->end_ns != UINT64_MAX ? op->end_ns : op->start_ns > written_ns ? op->start_ns : written_ns;
         count_op(summary, op, written_ns);
+        note_clock(summary, &file);
     }
     const long offset = ftell(file.stream);
     history_file_close(&file);
@@ -142,15 +191,19 @@ static enum exit_code run_summary(struct call *call)
         return program_fail(AREG_ENOMEM, "out of memory");
     const uint64_t now_ns = clock_now_ns();
     summary->from_ns = last_ns && last_ns < now_ns ? now_ns - last_ns : 0;
+    summary->is_recent = last_ns > 0;
     summary->begin_ns = UINT64_MAX;
     for (unsigned i = 0; !exit_code && i < call->word_count; i++)
         exit_code = read_history(summary, call->words[i]);
-    const uint64_t span_ns = summary->end_ns > summary->begin_ns ? summary->end_ns - summary->begin_ns : 0;
+    double span_ns = 0;
     if (!exit_code)
-        print_summary(summary, (double)(last_ns ? last_ns : span_ns) / 1e9,
+        exit_code = find_span(summary, &span_ns);
+    if (!exit_code)
+        print_summary(summary, (last_ns ? (double)last_ns : span_ns) / 1e9,
                       call->flags.json ? FORM_JSON
                       : as_csv         ? FORM_CSV
                                        : FORM_TABLE);
+    clocks_fini(&summary->clocks);
     free(summary);
     return exit_code;
 }
@@ -160,7 +213,7 @@ const struct command command_summary = {
     .summary = "show latencies and outcomes of recorded histories",
     .synopsis = "summary HISTORY... [FLAG...]",
     .text = "Show latencies and outcomes of histories recorded by bench. Several files count as one history. --last\n"
-            "shows only the last seconds of a run that is still in progress.",
+            "shows only the last seconds of a run that is still in progress on this machine.",
     .examples = "  areg-lab summary load.jsonl\n"
                 "  areg-lab summary --last 3s load-*.jsonl\n",
     .word_count_max = UINT16_MAX,

@@ -23,7 +23,7 @@ bool history_file_next(struct history_file *file)
         if (!line[strspn(line, " \t\r\n")] && (has_newline || (buffer[0] && feof(file->stream))))
             continue;
         if (history_parse(line, strlen(line), &file->op, file->key, &file->key_bytes, file->why) == AREG_OK)
-            return true;
+            return history_parse_readings(line, &file->op, &file->readings, file->why) == AREG_OK;
         const char *problem = NULL;
         if (strncmp(line, "\xff\xfe", 2) == 0 || strncmp(line, "\xfe\xff", 2) == 0)
             problem = "the file is in UTF-16: save it as UTF-8";
@@ -38,6 +38,23 @@ bool history_file_next(struct history_file *file)
     if (!file->why[0] && ferror(file->stream))
         snprintf(file->why, sizeof file->why, "%m");
     return false;
+}
+
+enum areg_error history_file_refuse(struct history_file *file, enum areg_error error)
+{
+    if (error == AREG_EBUSY)
+        snprintf(file->why, sizeof file->why,
+                 "the history has more than %d clocks, or 2^32 operations; give fewer files", CLOCKS_COUNT_MAX);
+    else if (error)
+        snprintf(file->why, sizeof file->why, "%s", error_sentence(error));
+    return error;
+}
+
+enum areg_error history_file_add(struct history_file *file, struct atomicity *atomicity)
+{
+    const enum areg_error error = atomicity_add(atomicity, &file->op, slice_borrow(file->key, file->key_bytes));
+    return history_file_refuse(file,
+                               error ? error : atomicity_add_readings(atomicity, file->op.clock_id, &file->readings));
 }
 
 void history_file_close(struct history_file *file)

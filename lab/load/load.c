@@ -161,6 +161,8 @@ enum areg_error load_create(struct load **created, const struct load_options *op
     CHECK(pthread_mutex_init(&load->stage_lock, NULL) == 0);
     CHECK(pthread_cond_init(&load->stage_changed, NULL) == 0);
     enum areg_error error = init_clients(load, why);
+    if (!error && options->history)
+        error = load_clock_create(&load->shared.clock, options, why);
     if (!error)
         error = start_threads(load, why);
     if (error)
@@ -273,6 +275,7 @@ void load_destroy(struct load *load)
         set_stage(load, STAGE_LEAVE);
     for (unsigned i = 0; i < load->thread_count; i++)
         pthread_join(load->threads[i], NULL);
+    load_clock_destroy(load->shared.clock);
     for (unsigned i = 0; i < load->client_count; i++)
         load_client_fini(&load->clients[i]);
     if (load->stage_over_fd >= 0)

@@ -98,7 +98,7 @@ void load_slot_record(const struct load_slot *slot, struct history_op op, const 
     op.start_ns = slot->start_ns;
     pthread_mutex_lock(&shared->history_lock);
     op.end_ns = op.status == HISTORY_INFO ? UINT64_MAX : clock_now_ns();
-    history_print(shared->options.history, &op, key, strlen(key));
+    load_clock_print(shared->clock, shared->options.history, op, key);
     pthread_mutex_unlock(&shared->history_lock);
 }
 

@@ -6,6 +6,7 @@
 
 #include "core/tag.h"
 #include "lab/load/load.h"
+#include "lab/load/load_clock.h"
 #include "sim/history/history.h"
 
 #include <areg.h>
@@ -32,6 +33,7 @@ struct load_shared {
     _Atomic uint64_t begin_ns;   /* start of the run, and of an open loop's schedule */
     _Atomic uint64_t end_ns;
     pthread_mutex_t history_lock;
+    struct load_clock *clock; /* NULL without a history */
 };
 
 /** The transaction of a slot. */

@@ -3,11 +3,17 @@
 #include "core/array.h"
 #include "core/check.h"
 #include "core/key.h"
+#include "core/minmax.h"
 #include "sim/history/value_order.h"
 #include "sim/history/version_order.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+struct recorded_times {
+    uint64_t start_ns;
+    uint64_t end_ns;
+};
 
 struct atomicity {
     struct history_op *ops;
@@ -22,6 +28,9 @@ struct atomicity {
     uint32_t *table;
     size_t table_room; /* a power of two */
     struct atomicity_counts counts;
+    struct clocks clocks;
+    struct recorded_times *recorded; /* of the operations whose times a check has converted */
+    size_t recorded_count;
 };
 
 struct atomicity *atomicity_create(void)
@@ -39,6 +48,8 @@ void atomicity_destroy(struct atomicity *atomicity)
     free(atomicity->table);
     free(atomicity->key_indices);
     free(atomicity->ops);
+    free(atomicity->recorded);
+    clocks_fini(&atomicity->clocks);
     free(atomicity);
 }
 
@@ -46,6 +57,21 @@ const struct history_op *atomicity_op(const struct atomicity *atomicity, uint32_
 {
     CHECK(op_index < atomicity->op_count);
     return &atomicity->ops[op_index];
+}
+
+struct history_op atomicity_recorded_op(const struct atomicity *atomicity, uint32_t op_index)
+{
+    struct history_op op = *atomicity_op(atomicity, op_index);
+    if (op_index < atomicity->recorded_count) {
+        op.start_ns = atomicity->recorded[op_index].start_ns;
+        op.end_ns = atomicity->recorded[op_index].end_ns;
+    }
+    return op;
+}
+
+const struct clocks *atomicity_clocks(const struct atomicity *atomicity)
+{
+    return &atomicity->clocks;
 }
 
 struct slice atomicity_key(const struct atomicity *atomicity, uint32_t op_index)
@@ -116,6 +142,9 @@ enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_
                     sizeof *atomicity->key_indices) ||
         !find_or_add_key(atomicity, key, &key_index))
         return AREG_ENOMEM;
+    const enum areg_error error = clocks_add_op(&atomicity->clocks, op);
+    if (error)
+        return error;
     atomicity->key_indices[atomicity->op_count] = key_index;
     atomicity->ops[atomicity->op_count++] = *op;
     struct atomicity_counts *counts = &atomicity->counts;
@@ -127,6 +156,12 @@ enum areg_error atomicity_add(struct atomicity *atomicity, const struct history_
     counts->by_kind[op->kind]++;
     counts->by_status[op->status]++;
     return AREG_OK;
+}
+
+enum areg_error atomicity_add_readings(struct atomicity *atomicity, uint64_t id,
+                                       const struct history_readings *readings)
+{
+    return clocks_add_readings(&atomicity->clocks, id, readings);
 }
 
 /* ---------------------------------------------------------------- checking */
@@ -227,4 +262,115 @@ enum areg_error atomicity_check(const struct atomicity *atomicity, unsigned flag
         .is_partial = flags & ATOMICITY_PARTIAL,
     };
     return serial_order_check(&history, &verdict->serial);
+}
+
+/* ---------------------------------------------------------------- several clocks */
+
+static bool keep_recorded_times(struct atomicity *atomicity)
+{
+    struct recorded_times *recorded = realloc(atomicity->recorded, atomicity->op_count * sizeof *recorded);
+    if (!recorded)
+        return false;
+    for (size_t i = atomicity->recorded_count; i < atomicity->op_count; i++)
+        recorded[i] = (struct recorded_times){atomicity->ops[i].start_ns, atomicity->ops[i].end_ns};
+    atomicity->recorded = recorded;
+    atomicity->recorded_count = atomicity->op_count;
+    return true;
+}
+
+/* A contradiction may show only with some references, but it puts all readings in doubt. */
+static enum areg_error find_problem(struct clocks *clocks, struct clock_finding *finding)
+{
+    for (size_t i = 0; i < clocks->span_count; i++) {
+        const uint64_t id = clocks->spans[i].id;
+        uint64_t contradicted_id;
+        const enum areg_error error = clocks_refer_to(clocks, id, &contradicted_id);
+        if (contradicted_id)
+            *finding =
+                (struct clock_finding){.problem = CLOCK_PROBLEM_CONTRADICTED, .problem_ids = {id, contradicted_id}};
+        if (error || contradicted_id)
+            return error;
+        for (size_t j = 0; j < clocks->span_count && !finding->problem; j++) {
+            const struct clock_span *other = &clocks->spans[j];
+            if (j != i && !time_range_is_known(clocks_convert(clocks, other, other->start_ns)))
+                *finding = (struct clock_finding){.problem = id && other->id ? CLOCK_PROBLEM_UNMEASURED
+                                                                             : CLOCK_PROBLEM_UNNAMED,
+                                                  .problem_ids = {id, other->id}};
+        }
+    }
+    return AREG_OK;
+}
+
+/* Times before the reference began all become 0. Equal times are concurrent, so this adds no order. */
+static uint64_t clamp_time(int64_t at_ns)
+{
+    return at_ns < 0 ? 0 : (uint64_t)at_ns;
+}
+
+/* Give all operations times of the reference, and raise the bound to what this has cost. */
+static void widen_ops(struct atomicity *atomicity, const struct clock_span *reference, struct clock_finding *finding)
+{
+    uint64_t least_ns = UINT64_MAX;
+    atomicity->counts.start_ns = UINT64_MAX;
+    for (size_t i = 0; i < atomicity->op_count; i++) {
+        struct history_op *op = &atomicity->ops[i];
+        const struct recorded_times recorded = atomicity->recorded[i];
+        op->start_ns = recorded.start_ns;
+        op->end_ns = recorded.end_ns;
+        if (op->clock_id != reference->id) {
+            const struct clock_span *span = clocks_find(&atomicity->clocks, op->clock_id);
+            struct time_range start = {INT64_MIN, INT64_MAX};
+            struct time_range end = start;
+            if (finding->problem != CLOCK_PROBLEM_CONTRADICTED) {
+                start = clocks_convert(&atomicity->clocks, span, recorded.start_ns);
+                end = recorded.end_ns == UINT64_MAX ? start : clocks_convert(&atomicity->clocks, span, recorded.end_ns);
+            }
+            const uint64_t latest_ns = end.latest_ns == INT64_MAX ? UINT64_MAX - 1 : clamp_time(end.latest_ns);
+            const uint64_t width_ns = u64_max((uint64_t)start.latest_ns - (uint64_t)start.earliest_ns,
+                                              (uint64_t)end.latest_ns - (uint64_t)end.earliest_ns);
+            op->start_ns = u64_min(clamp_time(start.earliest_ns), latest_ns);
+            op->end_ns = recorded.end_ns == UINT64_MAX ? UINT64_MAX : latest_ns;
+            least_ns = u64_min(least_ns, width_ns);
+            if (op->start_ns <= reference->end_ns && latest_ns >= reference->start_ns)
+                finding->bound_ns = u64_max(finding->bound_ns, width_ns);
+        }
+        atomicity->counts.start_ns = u64_min(atomicity->counts.start_ns, op->start_ns);
+    }
+    /* Runs that do not overlap have a bound, too. */
+    finding->bound_ns = u64_max(finding->bound_ns, least_ns);
+}
+
+static bool has_violation(const struct verdict *verdict)
+{
+    return verdict->registers_violated > 0 || verdict->serial.found.violation.kind != VIOLATION_NONE;
+}
+
+/* The first verdict with a violation counts; otherwise the first one that is incomplete. */
+enum areg_error atomicity_check_with_clocks(struct atomicity *atomicity, unsigned flags, struct verdict *verdict)
+{
+    struct clocks *clocks = &atomicity->clocks;
+    if (!clocks_are_several(clocks))
+        return atomicity_check(atomicity, flags, verdict);
+    struct clock_finding finding = {0};
+    *verdict = (struct verdict){0};
+    enum areg_error error = keep_recorded_times(atomicity) ? find_problem(clocks, &finding) : AREG_ENOMEM;
+    for (size_t i = 0; !error && i < clocks->span_count && !has_violation(verdict); i++) {
+        struct verdict next;
+        uint64_t contradicted_id;
+        finding.reference_id = clocks->spans[i].id;
+        error = clocks_refer_to(clocks, finding.reference_id, &contradicted_id);
+        if (error)
+            return error;
+        widen_ops(atomicity, &clocks->spans[i], &finding);
+        error = atomicity_check(atomicity, flags, &next);
+        if (has_violation(&next) || (verdict->registers_open == 0 && verdict->serial.found.left_out_count == 0))
+            *verdict = next;
+    }
+    verdict->clocks = finding;
+    if (finding.problem) {
+        verdict->registers_open = atomicity->key_count - verdict->registers_violated;
+        for (unsigned i = 0; i < CHECKER_COUNT; i++)
+            verdict->opinions[i].registers_passed = 0;
+    }
+    return error;
 }

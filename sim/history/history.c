@@ -65,6 +65,11 @@ static bool parse_optional_version(const struct json_field *field, bool *is_give
     return field->kind == JSON_NULL || (*is_given && parse_version(field, version));
 }
 
+static bool parse_clock_id(const struct json_field *field, uint64_t *clock_id)
+{
+    return field->kind == JSON_STRING && parse_hex(field->text, field->text_bytes, clock_id) && *clock_id != 0;
+}
+
 /* The index of the field's string in `names`, or -1. */
 static int find_name(const struct json_field *field, const char *const *names, unsigned name_count)
 {
@@ -87,6 +92,7 @@ enum seen {
     SEEN_BASE = 1 << 8,
     SEEN_FOUND = 1 << 9,
     SEEN_TXN = 1 << 10,
+    SEEN_CLOCK = 1 << 11,
     SEEN_REQUIRED = ((1 << 8) - 1) & ~SEEN_VERSION,
 };
 
@@ -134,6 +140,10 @@ static bool parse_field(const struct json_field *field, struct history_op *op, c
         *seen = SEEN_FOUND;
         return parse_optional_version(field, &op->is_refused, &op->version);
     }
+    if (json_name_is(field, "clock_id")) {
+        *seen = SEEN_CLOCK;
+        return field->kind == JSON_NULL || parse_clock_id(field, &op->clock_id);
+    }
     if (json_name_is(field, "start_ns")) {
         *seen = SEEN_START;
         return json_get_count(field, &op->start_ns) && op->start_ns < UINT64_MAX;
@@ -165,6 +175,8 @@ static const char *problem_of(const struct history_op *op)
         return "\"value_hash\" must not be null for a write";
     if (op->kind == HISTORY_DELETE && op->has_value)
         return "\"value_hash\" must be null for a delete";
+    if (op->clock_id && (op->end_ns == UINT64_MAX ? op->start_ns : op->end_ns) > HISTORY_CLOCK_NS_MAX)
+        return "times must be below 2^62 if there is a \"clock_id\"";
     if (op->has_base && op->kind == HISTORY_READ)
         return "\"cas_base\" must be null for a read";
     if (op->is_refused && (!op->has_base || op->status != HISTORY_FAIL || op->has_version))
@@ -205,9 +217,84 @@ enum areg_error history_parse(const char *line, size_t line_bytes, struct histor
     return AREG_EINVAL;
 }
 
-void history_print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes)
+/* ---------------------------------------------------------------- readings of other clocks */
+
+/* Fields that are missing keep their values. */
+static bool parse_reading(const char *object, size_t object_bytes, struct history_reading *reading)
 {
-    CHECK(problem_of(op) == NULL);
+    struct json_reader reader = json_reader_on(object, object_bytes);
+    struct json_field field;
+    bool is_valid = true;
+    while (is_valid && json_next(&reader, &field)) {
+        uint64_t *ns = json_name_is(&field, "now_ns")        ? &reading->now_ns
+                       : json_name_is(&field, "asked_ns")    ? &reading->asked_ns
+                       : json_name_is(&field, "answered_ns") ? &reading->answered_ns
+                                                             : NULL;
+        if (ns)
+            is_valid = json_get_count(&field, ns);
+        else if (json_name_is(&field, "clock_id"))
+            is_valid = parse_clock_id(&field, &reading->clock_id);
+    }
+    return is_valid && !reader.failed && reading->clock_id != 0 && reading->now_ns <= HISTORY_CLOCK_NS_MAX &&
+           reading->asked_ns <= reading->answered_ns && reading->answered_ns <= HISTORY_CLOCK_NS_MAX;
+}
+
+bool history_parse_clock(const char *object, struct history_reading *reading)
+{
+    struct history_reading parsed = {.now_ns = UINT64_MAX};
+    if (!parse_reading(object, strlen(object), &parsed))
+        return false;
+    reading->clock_id = parsed.clock_id;
+    reading->now_ns = parsed.now_ns;
+    return true;
+}
+
+enum areg_error history_parse_readings(const char *line, const struct history_op *op, struct history_readings *readings,
+                                       char why[HISTORY_WHY_BYTES])
+{
+    struct json_field field;
+    readings->count = 0;
+    /* Few lines have readings, and the first search is much faster than the second. */
+    if (!strstr(line, "\"clock_readings\"") || !json_find(line, "clock_readings", &field) || field.kind == JSON_NULL)
+        return AREG_OK;
+    struct json_reader reader = json_reader_on(field.text, field.text_bytes);
+    bool is_valid = op->clock_id != 0 && field.kind == JSON_NESTED;
+    while (is_valid && json_next_element(&reader, &field)) {
+        struct history_reading reading = {0, UINT64_MAX, UINT64_MAX, UINT64_MAX};
+        is_valid = readings->count < HISTORY_READINGS_MAX && field.kind == JSON_NESTED &&
+                   parse_reading(field.text, field.text_bytes, &reading);
+        if (is_valid)
+            readings->at[readings->count++] = reading;
+    }
+    if (is_valid && !reader.failed)
+        return AREG_OK;
+    snprintf(
+        why, HISTORY_WHY_BYTES,
+        "\"clock_readings\" needs \"clock_id\", and up to %d objects with clock_id, now_ns, asked_ns <= answered_ns",
+        HISTORY_READINGS_MAX);
+    return AREG_EINVAL;
+}
+
+static void print_readings(FILE *to, const struct history_readings *readings)
+{
+    for (unsigned i = 0; i < readings->count; i++) {
+        const struct history_reading *reading = &readings->at[i];
+        fprintf(to,
+                "%s{\"clock_id\":\"%016" PRIx64 "\",\"now_ns\":%" PRIu64 ",\"asked_ns\":%" PRIu64
+                ",\"answered_ns\":%" PRIu64 "}",
+                i ? "," : ",\"clock_readings\":[", reading->clock_id, reading->now_ns, reading->asked_ns,
+                reading->answered_ns);
+    }
+    if (readings->count > 0)
+        fputc(']', to);
+}
+
+/* ---------------------------------------------------------------- printing */
+
+static void print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes,
+                         const struct history_readings *readings)
+{
+    CHECK(problem_of(op) == NULL && (op->clock_id || readings->count == 0));
     fprintf(to, "{\"client\":%" PRIu64, op->client);
     if (op->txn)
         fprintf(to, ",\"txn\":%" PRIu64, op->txn);
@@ -226,12 +313,28 @@ void history_print_object(FILE *to, const struct history_op *op, const char *key
         fprintf(to, ",\"cas_base\":\"%s\"", history_print_version(op->base, text));
     if (op->is_refused)
         fprintf(to, ",\"cas_found\":\"%s\"", history_print_version(op->version, text));
+    if (op->clock_id)
+        fprintf(to, ",\"clock_id\":\"%016" PRIx64 "\"", op->clock_id);
+    print_readings(to, readings);
     fprintf(to, ",\"start_ns\":%" PRIu64, op->start_ns);
     if (op->end_ns != UINT64_MAX)
         fprintf(to, ",\"end_ns\":%" PRIu64, op->end_ns);
     else
         fprintf(to, ",\"end_ns\":null");
     fprintf(to, ",\"status\":\"%s\"}", status_names[op->status]);
+}
+
+void history_print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes)
+{
+    static const struct history_readings none;
+    print_object(to, op, key, key_bytes, &none);
+}
+
+void history_print_with_readings(FILE *to, const struct history_op *op, const char *key, size_t key_bytes,
+                                 const struct history_readings *readings)
+{
+    print_object(to, op, key, key_bytes, readings);
+    fputc('\n', to);
 }
 
 void history_print(FILE *to, const struct history_op *op, const char *key, size_t key_bytes)

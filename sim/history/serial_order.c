@@ -105,6 +105,8 @@ static int compare_members(const void *a, const void *b, void *arg)
     int result = compare_numbers(history->ops[i].client, history->ops[j].client);
     if (!result)
         result = compare_numbers(history->ops[i].txn, history->ops[j].txn);
+    if (!result)
+        result = compare_numbers(history->ops[i].clock_id, history->ops[j].clock_id);
     if (!result && history->ops[i].txn)
         result = compare_numbers(history->key_indices[i], history->key_indices[j]);
     if (!result && history->ops[i].txn)
@@ -123,7 +125,8 @@ static void group_txns(struct serial_order *order)
     for (size_t i = 0; i < history.op_count; i++) {
         const uint32_t op_index = order->sorted[i];
         const struct history_op *op = &history.ops[op_index];
-        if (!before || !op->txn || op->txn != before->txn || op->client != before->client) {
+        if (!before || !op->txn || op->txn != before->txn || op->client != before->client ||
+            op->clock_id != before->clock_id) {
             order->txns[order->txn_count++] = (struct txn){NONE, NONE, NONE};
             read_index = NONE;
         }

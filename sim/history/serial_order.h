@@ -1,9 +1,9 @@
 /*
  * Checks a history with transactions for strict serializability, by versions.
  *
- * Operations with the same `client` and `txn` form a transaction; every other operation is a transaction by itself. A
- * transaction lasts from its first start to its last end, and reads before it writes. Its completed reads always count.
- * Its writes count if one of them has completed or was read.
+ * Operations with the same `clock_id`, `client` and `txn` form a transaction; every other operation is a transaction by
+ * itself. A transaction lasts from its first start to its last end, and reads before it writes. Its completed reads
+ * always count. Its writes count if one of them has completed or was read.
  *
  * Versions order the writes of each key, so no search is needed. A must come before B if A ended before B began, or if
  * on some key B read A's write, or B overwrote a version that A wrote or read. A serial order exists if and only if

@@ -30,6 +30,25 @@ struct timeline {
     unsigned instant_count;
 };
 
+const char *clock_problem_sentence(const struct clock_finding *finding, char text[CLOCK_SENTENCE_BYTES])
+{
+    static const char *const reasons[] = {
+        [CLOCK_PROBLEM_UNMEASURED] = "were not measured against a common host. Record again, with hosts of release "
+                                     "0.2.0 or later that are up, or run all loads on one machine",
+        [CLOCK_PROBLEM_CONTRADICTED] = "have measurements that contradict each other: a machine was suspended, or its "
+                                       "clock drifts by more than 0.1 %. Correct this, and record again",
+    };
+    CHECK(finding->problem != CLOCK_PROBLEM_NONE);
+    if (finding->problem == CLOCK_PROBLEM_UNNAMED)
+        snprintf(text, CLOCK_SENTENCE_BYTES,
+                 "the history has several clocks, and some lines name none. Record again, with areg-lab of release "
+                 "0.2.0 or later on every machine");
+    else
+        snprintf(text, CLOCK_SENTENCE_BYTES, "the clocks %016" PRIx64 " and %016" PRIx64 " %s", finding->problem_ids[0],
+                 finding->problem_ids[1], reasons[finding->problem]);
+    return text;
+}
+
 const char *checker_name(enum checker checker)
 {
     return checker == CHECKER_VERSIONS ? "by versions" : "by values alone";

@@ -19,6 +19,11 @@
 /** "by versions", "by values alone". */
 const char *checker_name(enum checker checker);
 
+enum { CLOCK_SENTENCE_BYTES = 240 };
+
+/** Why the history is not judged, and what to do. The finding must have a problem. Returns `text`. */
+const char *clock_problem_sentence(const struct clock_finding *finding, char text[CLOCK_SENTENCE_BYTES]);
+
 /**
  * Print the violation that a checker has found.
  *

@@ -43,12 +43,16 @@ static void what_is_printed_reads_back(void **state)
 {
     (void)state;
     static const struct history_op ops[] = {
-        {7, HISTORY_WRITE, HISTORY_OK, true, 1, true, .version = {UINT64_MAX, UINT64_MAX}, .start_ns = 5, .end_ns = 5},
-        {0, HISTORY_WRITE, HISTORY_INFO, true, UINT64_MAX, false, .version = {0, 0}, .start_ns = 9,
-         .end_ns = UINT64_MAX},
-        {1, HISTORY_READ, HISTORY_OK, false, 0, true, .version = {0, 0}, .start_ns = 0, .end_ns = UINT64_MAX - 1},
-        {2, HISTORY_READ, HISTORY_FAIL, false, 0, false, .version = {0, 0}, .start_ns = 10, .end_ns = 11},
-        {3, HISTORY_DELETE, HISTORY_OK, false, 0, true, .version = {4, 0xabc}, .start_ns = 10, .end_ns = 11},
+        {7, HISTORY_WRITE, HISTORY_OK, true, .value_hash = 1, .has_version = true, .version = {UINT64_MAX, UINT64_MAX},
+         .start_ns = 5, .end_ns = 5},
+        {0, HISTORY_WRITE, HISTORY_INFO, true, .value_hash = UINT64_MAX, .has_version = false, .version = {0, 0},
+         .start_ns = 9, .end_ns = UINT64_MAX},
+        {1, HISTORY_READ, HISTORY_OK, false, .value_hash = 0, .has_version = true, .version = {0, 0}, .start_ns = 0,
+         .end_ns = UINT64_MAX - 1},
+        {2, HISTORY_READ, HISTORY_FAIL, false, .value_hash = 0, .has_version = false, .version = {0, 0}, .start_ns = 10,
+         .end_ns = 11},
+        {3, HISTORY_DELETE, HISTORY_OK, false, .value_hash = 0, .has_version = true, .version = {4, 0xabc},
+         .start_ns = 10, .end_ns = 11},
         {4, HISTORY_DELETE, HISTORY_FAIL, .start_ns = 10, .end_ns = 11, .txn = UINT64_MAX},
     };
     static const char key[] = "a \"key\"\n";
