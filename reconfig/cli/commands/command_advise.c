@@ -3,15 +3,13 @@
  * the workload.
  */
 #include "core/cli/table.h"
-#include "core/minmax.h"
 #include "core/text/append.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
+#include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/measure.h"
 #include "reconfig/cli/print.h"
-#include "reconfig/plan/advise.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -20,26 +18,16 @@
 #define WINDOW_NS UINT64_C(5000000000)
 #define WINDOW_NS_MAX UINT64_C(3600000000000)
 #define RATE_MAX UINT64_C(1000000000)
-#define DURATION_NS_MAX UINT64_C(60000000000)
-
-/** The value of a flag that was not given. */
-#define NOT_GIVEN UINT64_MAX
 
 struct advise_flags {
     uint64_t reads_per_s;
     uint64_t writes_per_s;
     uint64_t value_bytes;
     uint64_t key_count;
-    uint64_t client_count;
     uint64_t host_count;
-    uint64_t rtt_min_ns;
-    uint64_t rtt_max_ns;
-    uint64_t commit_min_ns;
-    uint64_t commit_max_ns;
-    const char *bandwidth;
-    const char *slo_p99;
     uint64_t tolerance;
     uint64_t window_ns;
+    struct advice_flags shared;
 };
 
 /** The inputs and the result of one run of advise. */
@@ -49,91 +37,18 @@ struct consultation {
     bool has_cluster;
     struct config current; /* configuration of the pool's first shard, if `has_cluster` */
     double moved_bytes;    /* total size of the values that a change moves; 0: unknown */
+    struct measured measured;
     struct workload workload;
     struct machines machines;
     struct advise_wish wish;
     struct advices advices;
 };
 
-/* ---------------------------------------------------------------- flags */
-
-/* "20ms", or milliseconds without a unit. */
-static bool parse_slo(const char *text, uint64_t *slo_ns)
-{
-    uint64_t milliseconds;
-    if (units_parse_count(text, &milliseconds) != AREG_OK)
-        return units_parse_duration(text, slo_ns) == AREG_OK && *slo_ns <= DURATION_NS_MAX;
-    *slo_ns = milliseconds * UINT64_C(1000000);
-    return milliseconds <= DURATION_NS_MAX / UINT64_C(1000000);
-}
-
-/* Apply the flags for a range. A minimum alone sets both ends; a maximum alone lowers the minimum if necessary. False
- * if the range is empty. */
-static bool settle_bounds(uint64_t min_ns, uint64_t max_ns, uint64_t *low_ns, uint64_t *high_ns)
-{
-    if (min_ns != NOT_GIVEN)
-        *low_ns = *high_ns = min_ns;
-    if (max_ns != NOT_GIVEN)
-        *high_ns = max_ns;
-    if (min_ns == NOT_GIVEN && max_ns != NOT_GIVEN)
-        *low_ns = u64_min(*low_ns, max_ns);
-    return *low_ns <= *high_ns;
-}
-
-static enum exit_code settle_machines(struct consultation *it)
-{
-    const struct advise_flags *flags = &it->flags;
-    struct machines *machines = &it->machines;
-    uint64_t rtt_min_ns = 2 * machines->delay_min_ns;
-    uint64_t rtt_max_ns = 2 * machines->delay_max_ns;
-    const bool is_sound =
-        settle_bounds(flags->rtt_min_ns, flags->rtt_max_ns, &rtt_min_ns, &rtt_max_ns) &&
-        settle_bounds(flags->commit_min_ns, flags->commit_max_ns, &machines->commit_min_ns, &machines->commit_max_ns);
-    if (!is_sound)
-        return call_fail_usage(it->admin->call,
-                               "--rtt must not exceed --rtt-max, and --commit must not exceed --commit-max");
-    machines->delay_min_ns = rtt_min_ns / 2;
-    machines->delay_max_ns = rtt_max_ns / 2;
-    if (flags->commit_min_ns != NOT_GIVEN || flags->commit_max_ns != NOT_GIVEN)
-        machines->commit_median_ns = machines->commit_min_ns + (machines->commit_max_ns - machines->commit_min_ns) / 2;
-    return EXIT_CODE_OK;
-}
-
-static enum exit_code settle_texts(struct consultation *it)
-{
-    if (it->flags.bandwidth && rate_parse(it->flags.bandwidth, &it->machines.bandwidth_bytes_per_s) != AREG_OK)
-        return call_fail_usage(it->admin->call, "--bandwidth takes a rate (\"125MB/s\") or none, not \"%s\"",
-                               it->flags.bandwidth);
-    if (it->flags.slo_p99 && !parse_slo(it->flags.slo_p99, &it->wish.p99_ns))
-        return call_fail_usage(it->admin->call,
-                               "--slo-p99 takes milliseconds, or a duration (\"800us\") of up to "
-                               "a minute, not \"%s\"",
-                               it->flags.slo_p99);
-    return EXIT_CODE_OK;
-}
-
 /* ---------------------------------------------------------------- the cluster */
 
 static bool needs_rates(const struct advise_flags *flags)
 {
     return flags->reads_per_s == NOT_GIVEN || flags->writes_per_s == NOT_GIVEN;
-}
-
-static void take_measured(struct consultation *it, const struct measured *measured)
-{
-    it->workload.reads_per_s = measured->reads_per_s;
-    it->workload.writes_per_s = measured->writes_per_s;
-    it->workload.value_bytes = measured->value_bytes;
-    it->workload.register_count = measured->register_count;
-    if (measured->round_trip_max_ns > 0) {
-        it->machines.delay_min_ns = measured->round_trip_min_ns / 2;
-        it->machines.delay_max_ns = measured->round_trip_max_ns / 2;
-    }
-    if (measured->commit_max_ns > 0) {
-        it->machines.commit_min_ns = measured->commit_median_ns / 2;
-        it->machines.commit_median_ns = measured->commit_median_ns;
-        it->machines.commit_max_ns = measured->commit_max_ns;
-    }
 }
 
 /* Take the configuration of the pool's first readable shard as that of all its shards. */
@@ -157,7 +72,6 @@ static enum exit_code find_current(struct consultation *it, const struct shards 
 
 static enum exit_code consult_shards(struct consultation *it, const struct shards *shards)
 {
-    struct measured measured;
     char window[UNITS_TEXT_BYTES];
     const bool watches = needs_rates(&it->flags);
     enum exit_code code = find_current(it, shards);
@@ -166,18 +80,17 @@ static enum exit_code consult_shards(struct consultation *it, const struct shard
     if (watches)
         call_say(it->admin->call, "measuring the load for %s; --reads-per-s and --writes-per-s make this unnecessary",
                  units_print_duration(it->flags.window_ns, window));
-    code = measure(it->admin, shards, it->current.code, watches ? it->flags.window_ns : 0, &measured);
+    code = measure(it->admin, shards, it->current.code, watches ? it->flags.window_ns : 0, &it->measured);
     if (code)
         return code;
-    if (watches && !measured.has_rates)
+    if (watches && !it->measured.has_rates)
         return call_fail(it->admin->call, EXIT_CODE_UNAVAILABLE,
                          "no host reported its load: give --reads-per-s and --writes-per-s");
     if (watches && it->admin->inquiry->cluster->pool_count > 1)
         call_say(it->admin->call, "the measured load is that of all pools together");
     if (it->admin->inquiry->cluster->pool_count > 1)
         call_say(it->admin->call, "the size of values is a mean over all pools; to set it, give --value");
-    take_measured(it, &measured);
-    it->moved_bytes = (double)measured.register_count * (double)measured.value_bytes;
+    it->moved_bytes = (double)it->measured.register_count * (double)it->measured.value_bytes;
     return EXIT_CODE_OK;
 }
 
@@ -211,6 +124,8 @@ static void settle_workload(struct consultation *it)
 {
     const struct advise_flags *flags = &it->flags;
     struct workload *workload = &it->workload;
+    *workload = advice_workload(&flags->shared, &it->measured);
+    it->machines = advice_machines(&flags->shared, &it->measured);
     if (flags->reads_per_s != NOT_GIVEN)
         workload->reads_per_s = (double)flags->reads_per_s;
     if (flags->writes_per_s != NOT_GIVEN)
@@ -219,8 +134,8 @@ static void settle_workload(struct consultation *it)
         workload->value_bytes = flags->value_bytes;
     if (flags->key_count != NOT_GIVEN)
         workload->register_count = flags->key_count;
-    workload->client_count = (unsigned)flags->client_count;
     workload->is_decided = it->has_cluster && it->current.is_decided;
+    it->wish.p99_ns = flags->shared.p99_ns;
     it->wish.tolerance = (unsigned)flags->tolerance;
     it->wish.host_count_max = flags->host_count != NOT_GIVEN ? (unsigned)flags->host_count : it->current.member_count;
 }
@@ -467,14 +382,9 @@ static enum exit_code refuse(const struct consultation *it)
 static enum exit_code consult(struct consultation *it)
 {
     it->has_cluster = call_names_cluster(it->admin->call);
-    it->machines = machines_usual();
     enum exit_code code = check_given(it);
-    if (!code)
-        code = settle_texts(it);
     if (!code && it->has_cluster)
         code = consult_cluster(it);
-    if (!code)
-        code = settle_machines(it);
     if (code)
         return code;
     settle_workload(it);
@@ -490,12 +400,9 @@ static enum exit_code consult(struct consultation *it)
 static enum exit_code run_advise(struct call *call)
 {
     struct consultation it = {.admin = call->own,
-                              .flags = {NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, 0, NOT_GIVEN, NOT_GIVEN, NOT_GIVEN,
-                                        NOT_GIVEN, NOT_GIVEN, NULL, NULL, 1, WINDOW_NS}};
+                              .flags = {NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, NOT_GIVEN, 1, WINDOW_NS, {0}}};
     struct advise_flags *to = &it.flags;
     const struct flag flags[] = {
-        {"slo-p99", 0, FLAG_TEXT, &to->slo_p99, "TIME",
-         "required 99th percentile of the latency of reads and of writes", 0, 0},
         {"tolerate", 0, FLAG_COUNT, &to->tolerance, "F", "how many failed hosts must be tolerated (default: 1)", 0,
          MEMBER_COUNT_MAX},
         {"hosts", 0, FLAG_COUNT, &to->host_count, "N", "available hosts (default: those of the pool)", 1,
@@ -507,23 +414,11 @@ static enum exit_code run_advise(struct call *call)
         {"value", 0, FLAG_BYTES, &to->value_bytes, "SIZE", "size of a value (default: that of values being written)", 0,
          AREG_VALUE_BYTES_MAX},
         {"keys", 0, FLAG_COUNT, &to->key_count, "N", "registers in use (default: those of the pool)", 1, UINT32_MAX},
-        {"clients", 0, FLAG_COUNT, &to->client_count, "N",
-         "clients that share the load (default: enough that none limits it)", 0, UINT32_MAX},
-        {"rtt", 0, FLAG_DURATION, &to->rtt_min_ns, "DURATION", "shortest round trip (default: measured from here)", 0,
-         DURATION_NS_MAX},
-        {"rtt-max", 0, FLAG_DURATION, &to->rtt_max_ns, "DURATION", "longest round trip (default: measured, or --rtt)",
-         0, DURATION_NS_MAX},
-        {"bandwidth", 0, FLAG_TEXT, &to->bandwidth, "RATE",
-         "bandwidth of each machine (default: 1250MB/s, which is 10 Gbit/s)", 0, 0},
-        {"commit", 0, FLAG_DURATION, &to->commit_min_ns, "DURATION",
-         "shortest commit of a host (default: measured by the hosts)", 0, DURATION_NS_MAX},
-        {"commit-max", 0, FLAG_DURATION, &to->commit_max_ns, "DURATION",
-         "longest commit of a host (default: measured, or --commit)", 0, DURATION_NS_MAX},
         {"window", 0, FLAG_DURATION, &to->window_ns, "DURATION", "how long the load is measured (default: 5s)", 1000000,
          WINDOW_NS_MAX},
         {0}};
     enum exit_code code;
-    return call_parse(call, flags, &code) ? consult(&it) : code;
+    return advice_flags_parse(call, flags, &to->shared, &code) ? consult(&it) : code;
 }
 
 const struct command command_advise = {
