@@ -98,8 +98,10 @@ void past_fini(struct past *past)
     *past = (struct past){0};
 }
 
-bool past_last_change(const struct past *past, const struct admin *admin, const struct shard *shard,
-                      struct config *made, struct config *before)
+enum wanted_change { ANY_BY_ADMIN, OF_CODE };
+
+static bool find_change(const struct past *past, const struct admin *admin, const struct shard *shard,
+                        enum wanted_change wanted, struct config *made, struct config *before)
 {
     const struct shard_past *known = &past->at[shards_position(past->shards, shard->shard)];
     *made = shard->current;
@@ -110,11 +112,25 @@ bool past_last_change(const struct past *past, const struct admin *admin, const 
         if (!(is_genesis && config_id_equal(before->id, made->parent)) &&
             !(age < known->count && config_decode(known->chain[age], before) == AREG_OK))
             return false;
-        if (!config_is_compaction(made))
+        if (wanted == OF_CODE ? !code_equal(made->code, before->code) : !config_is_compaction(made))
             return true;
         *made = *before;
     }
     return false;
+}
+
+bool past_last_change(const struct past *past, const struct admin *admin, const struct shard *shard,
+                      struct config *made, struct config *before)
+{
+    return find_change(past, admin, shard, ANY_BY_ADMIN, made, before);
+}
+
+bool past_last_recode(const struct past *past, const struct admin *admin, const struct shard *shard,
+                      struct config *made)
+{
+    struct config before;
+    return find_change(past, admin, shard, OF_CODE, made, &before) ||
+           made->index > (config_is_compaction(made) ? 1 : 0);
 }
 
 /* ---------------------------------------------------------------- asking hosts what they have */

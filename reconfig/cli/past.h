@@ -35,6 +35,12 @@ enum exit_code past_gather(struct past *past, const struct admin *admin, const s
  */
 bool past_last_change(const struct past *past, const struct admin *admin, const struct shard *shard,
                       struct config *made, struct config *before);
+/**
+ * The configuration that has given the shard its present code. If the history does not reach it, then the oldest known
+ * one, which is no older. False: the code has never changed.
+ */
+bool past_last_recode(const struct past *past, const struct admin *admin, const struct shard *shard,
+                      struct config *made);
 
 /**
  * Give the members of `next`, the successors of some shards' current configurations, what they lack of these shards'

@@ -1,7 +1,5 @@
 #include "reconfig/cli/signals.h"
 
-#include "core/cli/exit_code.h"
-
 #include <signal.h>
 #include <string.h>
 #include <sys/signalfd.h>
@@ -9,6 +7,8 @@
 
 static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
 static const char *_Atomic exit_text;
+static _Atomic int exit_status;
+static bool was_taken;
 
 static void list_signals(sigset_t *set)
 {
@@ -35,7 +35,14 @@ int signals_open(void)
 bool signals_take(int signal_fd)
 {
     struct signalfd_siginfo signal;
-    return signal_fd >= 0 && read(signal_fd, &signal, sizeof signal) == (ssize_t)sizeof signal;
+    const bool has_arrived = signal_fd >= 0 && read(signal_fd, &signal, sizeof signal) == (ssize_t)sizeof signal;
+    was_taken |= has_arrived;
+    return has_arrived;
+}
+
+bool signals_were_taken(void)
+{
+    return was_taken;
 }
 
 void signals_close(int signal_fd)
@@ -52,13 +59,19 @@ static void exit_at_once(int number)
     (void)number;
     const char *text = exit_text;
     (void)!write(STDERR_FILENO, text, strlen(text));
-    _exit(EXIT_CODE_UNKNOWN_OUTCOME);
+    _exit(exit_status);
 }
 
 void signals_exit_with(const char *text)
 {
+    signals_exit_as(EXIT_CODE_UNKNOWN_OUTCOME, text);
+}
+
+void signals_exit_as(enum exit_code code, const char *text)
+{
     struct sigaction action = {.sa_handler = text ? exit_at_once : SIG_DFL};
     list_signals(&action.sa_mask);
+    exit_status = (int)code;
     if (text)
         exit_text = text;
     for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++)

@@ -78,7 +78,8 @@ static void choose(const struct workload *workload, const struct advise_wish *wi
     advices->best = advices->nearest = -1;
     for (int i = 0; i < (int)advices->count; i++) {
         struct advice *advice = &advices->at[i];
-        const double needed_ns = p99_of(workload, &advice->forecast) * (1 + P99_MARGIN);
+        advice->p99_ns = p99_of(workload, &advice->forecast);
+        const double needed_ns = advice->p99_ns * (1 + P99_MARGIN);
         advice->is_fast_enough =
             advice->forecast.utilisation < 1 && (wish->p99_ns == 0 || needed_ns <= (double)wish->p99_ns);
         if (advice->is_fast_enough && advices->best < 0)
@@ -90,7 +91,7 @@ static void choose(const struct workload *workload, const struct advise_wish *wi
 
 static void add(const struct advise_wish *wish, struct code code, struct advices *advices)
 {
-    if (code_tolerance(code) < wish->tolerance)
+    if (code_tolerance(code) < wish->tolerance || code.n < wish->host_count_min)
         return;
     for (unsigned i = 0; i < advices->count; i++)
         if (code_equal(advices->at[i].code, code))

@@ -14,6 +14,7 @@ struct advise_wish {
     unsigned host_count_max; /* 1..MEMBER_COUNT_MAX */
     unsigned tolerance;      /* failed hosts that must be tolerated */
     uint64_t p99_ns;         /* latency limit for reads and writes; 0: none */
+    unsigned host_count_min; /* narrower codes are left out */
 };
 
 /** The predictions for one code. */
@@ -27,6 +28,7 @@ struct advice {
     double mean_bytes; /* weighted by the workload's reads and writes */
     double moved;      /* network bytes for each byte of a value when changing to this code; negative: unknown */
     struct forecast forecast;
+    double p99_ns; /* the forecast that must meet the limit: the higher one of the operations in the workload */
     bool is_fast_enough;
 };
 

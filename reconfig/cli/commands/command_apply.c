@@ -188,6 +188,44 @@ enum exit_code apply_run(struct admin *admin, struct edit_flags *flags)
     return code;
 }
 
+struct recode {
+    struct code code;
+    uint64_t serial; /* of the map for which the code was chosen */
+};
+
+static enum exit_code make_recode(struct edit *edit)
+{
+    const struct recode *recode = edit->arg;
+    if (edit->base->serial != recode->serial)
+        return admin_fail_write(edit->admin, &(struct map_outcome){.error = AREG_ESTALE});
+    return edit_verdict(edit, map_edit_set_code(&edit->made, edit->pool_name, recode->code));
+}
+
+enum exit_code apply_code(struct admin *admin, struct shards *shards, struct code code, struct edit_flags *flags)
+{
+    if (shards_founded_map(shards)) {
+        const struct recode recode = {code, shards->map->serial};
+        struct edit edit = {.admin = admin,
+                            .flags = flags,
+                            .pool_name = admin->pool_name,
+                            .is_apply = true,
+                            .is_once = true,
+                            .make = make_recode,
+                            .arg = &recode};
+        return edit_run(&edit);
+    }
+    bool has_pending = false;
+    bool has_other_code = false;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
+        has_pending |= shard->is_selected && shard->has_pending;
+        has_other_code |= shard->is_selected && !code_equal(last->code, code);
+    }
+    struct apply apply = {.admin = admin, .flags = flags, .change = {.has_code = true, .code = code}};
+    const enum exit_code outcome = has_pending ? resume_pending(admin, shards) : EXIT_CODE_OK;
+    return outcome || !has_other_code ? outcome : change_configs(&apply, shards);
+}
+
 static enum exit_code run_either(struct call *call)
 {
     struct edit_flags flags;

@@ -293,7 +293,7 @@ static double prepare(struct admin *admin, const struct shards *shards)
     return sum;
 }
 
-static enum exit_code finish(struct admin *admin, struct shards *shards)
+enum exit_code resume_pending(struct admin *admin, struct shards *shards)
 {
     struct runs runs;
     enum exit_code code = runs_init(&runs, admin, shards->count);
@@ -352,7 +352,7 @@ static enum exit_code resume(struct admin *admin, struct shards *shards, const s
     code = code ? code : settle_code;
     if (count_pending(shards) > 0) {
         (void)set_pace(admin, shards, pace); /* hosts that are down are reported, and others do their work */
-        const enum exit_code finish_code = finish(admin, shards);
+        const enum exit_code finish_code = resume_pending(admin, shards);
         return finish_code ? finish_code : code;
     }
     if (admin->call->flags.json)

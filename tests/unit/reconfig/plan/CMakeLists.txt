@@ -3,3 +3,7 @@ areg_unit_tests(LIBRARIES areg_reconfig_plan m)
 target_link_libraries(test_reconfig_plan_advice PRIVATE areg_sim)
 target_sources(test_reconfig_plan_advice PRIVATE advised.c)
 set_property(TEST unit.reconfig.plan.advice APPEND PROPERTY LABELS repeats)
+# Its own build of the decision has the planted bugs.
+target_sources(test_reconfig_plan_autopilot PRIVATE ${PROJECT_SOURCE_DIR}/reconfig/plan/autopilot.c)
+target_compile_definitions(test_reconfig_plan_autopilot PRIVATE AREG_PLANTED)
+target_link_options(test_reconfig_plan_autopilot PRIVATE LINKER:--wrap=forecast_make)

@@ -1,0 +1,395 @@
+/* areg-reconfig autopilot: measures one pool again and again, and changes its code as reconfig/plan/autopilot.h
+ * decides. */
+#include "client/health/balance.h"
+#include "client/health/findings.h"
+#include "core/map_pools.h"
+#include "core/minmax.h"
+#include "core/os/clock.h"
+#include "core/text/json.h"
+#include "reconfig/cli/advice_flags.h"
+#include "reconfig/cli/checks.h"
+#include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/past.h"
+#include "reconfig/cli/print.h"
+#include "reconfig/cli/signals.h"
+#include "reconfig/plan/autopilot.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MINUTE_NS UINT64_C(60000000000)
+#define HOUR_NS (60 * MINUTE_NS)
+
+/* One run of the command. */
+struct flight {
+    struct admin *admin;
+    struct advice_flags advice;
+    struct edit_flags edit;
+    uint64_t every_ns;
+    uint64_t tolerance;
+    uint64_t host_count;
+    bool is_dry;
+    bool counts_shared;
+    char pool_name[POOL_NAME_BYTES_MAX + 1];
+
+    struct autopilot pilot;
+    struct autopilot_facts facts;
+    bool has_open_change; /* the change to `open_code` has begun, and its end was not seen */
+    struct code open_code;
+
+    /* The last change of the pool's code, according to the history. */
+    uint64_t history_sum;     /* sum_indexes() when the history was read; UINT64_MAX: never */
+    struct config recoded;    /* its index is 0 if there was none */
+    uint64_t recoded_seen_ns; /* when it had the age below, by the monotonic clock */
+    uint64_t recoded_age_ns;
+};
+
+/* Print one line, and tell a signal what it would leave behind. `code` is zeroed while no shard can be read. */
+static void tell(const struct flight *it, const char *action, struct code code, const char *reason)
+{
+    const struct workload *load = &it->facts.workload;
+    char time[TIME_TEXT_BYTES];
+    char text[CODE_TEXT_BYTES] = "unknown";
+    if (it->has_open_change)
+        signals_exit_with("areg-reconfig: autopilot: interrupted; a change may be incomplete (no data is lost): to "
+                          "complete it, start the autopilot again\n");
+    else
+        signals_exit_as(EXIT_CODE_OK, "areg-reconfig: autopilot: stopped; it has no change in progress\n");
+    print_time(clock_wall_ns(), time);
+    if (code.n > 0)
+        code_print(code, text);
+    if (it->admin->call->flags.json) {
+        printf("{\"v\":1,\"time\":\"%s\",\"pool\":\"%s\",\"action\":\"%s\",\"code\":\"%s\",\"reads_per_s\":%.6g,"
+               "\"writes_per_s\":%.6g,\"value_bytes\":%" PRIu64 ",",
+               time, it->pool_name, action, text, load->reads_per_s, load->writes_per_s, load->value_bytes);
+        json_print_member(stdout, "reason", reason, strlen(reason));
+        puts("}");
+    } else {
+        printf("%s  %.0f reads/s, %.0f writes/s  %s %s: %s\n", time, load->reads_per_s, load->writes_per_s, action,
+               text, reason);
+    }
+    fflush(stdout);
+}
+
+/* ---------------------------------------------------------------- the facts */
+
+/* It grows with every change of the pool's shards. */
+static uint64_t sum_indexes(const struct shards *shards)
+{
+    uint64_t sum = 0;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        sum += shard->is_selected ? 2 * (uint64_t)shard->current.index + shard->has_pending : 0;
+    return sum;
+}
+
+static const struct config *first_config(const struct flight *it, const struct shards *shards)
+{
+    return &shards_find(shards, it->admin->inquiry->pool->shard_first)->current;
+}
+
+static bool is_by_autopilot(const struct config *config)
+{
+    return strncmp(config->reason, AUTOPILOT_REASON, strlen(AUTOPILOT_REASON)) == 0;
+}
+
+/*
+ * The author's clock may be wrong. So its time counts only for a change before our start, and never as later than the
+ * start. A later change counts from when we see it.
+ */
+static enum exit_code read_history(struct flight *it, const struct shards *shards)
+{
+    const bool is_first = it->history_sum == UINT64_MAX;
+    struct config newest = {0};
+    struct config made;
+    struct past past;
+    const enum exit_code code = past_gather(&past, it->admin, shards);
+    for (const struct shard *shard = shards->at; !code && shard < shards->at + shards->count; shard++) {
+        if (shard->is_selected && shard->has_pending && !code_equal(shard->pending.code, shard->current.code))
+            made = shard->pending;
+        else if (!shard->is_selected || !past_last_recode(&past, it->admin, shard, &made))
+            continue;
+        if (made.time_ns >= newest.time_ns)
+            newest = made;
+    }
+    past_fini(&past);
+    it->history_sum = sum_indexes(shards);
+    if (!is_first && newest.time_ns == it->recoded.time_ns)
+        return code;
+    const uint64_t now_ns = clock_wall_ns();
+    it->recoded = newest;
+    it->recoded_seen_ns = clock_now_ns();
+    it->recoded_age_ns = is_first ? now_ns - u64_min(newest.time_ns, now_ns) : 0;
+    /* The default follows an admin's choice, but not our own: a faster code may also tolerate more. */
+    if (it->tolerance == NOT_GIVEN && (is_first || !is_by_autopilot(&newest)))
+        it->pilot.wish.tolerance = code_tolerance(newest.index > 0 ? newest.code : first_config(it, shards)->code);
+    return code;
+}
+
+/* Hosts of the pool that are no members now may become members, so they must be up, too. */
+static bool is_healthy(const struct flight *it, const struct cluster_view *view)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    char why[OBSTACLE_TEXT_BYTES];
+    for (unsigned i = 0; map && i < map->host_count; i++)
+        if (map_pool_may_use(map, map_pool_named(map, it->pool_name), i) && host_is_obstacle(map, i, view, why))
+            return false;
+    return view->shards.unknown_count == 0 && findings_worst_health(view) == HEALTH_GOOD;
+}
+
+/* Without a map, only a command completes a change. The autopilot does so only for the changes of autopilots. */
+static enum autopilot_state find_state(const struct flight *it, const struct cluster_view *view)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    bool is_settled = !map || (map_is_founded(map) && !map->is_paused);
+    bool is_abandoned = !map && is_by_autopilot(&it->recoded);
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (!shard->is_selected)
+            continue;
+        is_settled &= !shard->has_pending && code_equal(shard->current.code, it->facts.current.code) &&
+                      (!map || map_is_content_with(map, &shard->current));
+        if (shard->has_pending)
+            is_abandoned &= is_by_autopilot(&shard->pending) &&
+                            shard_health(shard, view->hosts, view->host_count, NULL, 0).change <= CHANGE_UNKNOWN;
+    }
+    return is_settled ? AUTOPILOT_SETTLED : is_abandoned ? AUTOPILOT_ABANDONED : AUTOPILOT_CHANGING;
+}
+
+/* Without a map, the pool's hosts are its members, so n stays. */
+static void limit_hosts(struct flight *it, const struct map *map)
+{
+    const unsigned count =
+        map ? map_pool_host_count(map, map_pool_named(map, it->pool_name)) : it->facts.current.code.n;
+    it->pilot.wish.host_count_min = map ? 1 : count;
+    it->pilot.wish.host_count_max = map ? (unsigned)u64_min(u64_max(count, 1), it->host_count) : count;
+}
+
+static enum exit_code check_pool(const struct flight *it, const struct shards *shards)
+{
+    struct map *map = handle_map(it->admin->inquiry->client);
+    const bool is_dropped = map && map_has_dropped(map, it->admin->inquiry->pool->shard_first);
+    map_unref(map);
+    if (is_dropped)
+        return call_fail(it->admin->call, EXIT_CODE_NOT_FOUND,
+                         "pool %s has been deleted; for the other pools, run: areg-reconfig pool list", it->pool_name);
+    return shards_check_access(it->admin, shards);
+}
+
+/* Measure for one period, and then take the view. Call view_drop() in any case. */
+static enum exit_code find_facts(struct flight *it, struct cluster_view *view)
+{
+    struct admin *admin = it->admin;
+    struct autopilot_facts *facts = &it->facts;
+    struct measured measured = {0};
+    struct shards before;
+    inquiry_renew(admin->inquiry);
+    enum exit_code code = admin_look(admin, &before);
+    if (!code && before.unknown_count == 0)
+        code = measure(admin, &before, first_config(it, &before)->code, it->every_ns, &measured);
+    else if (!code)
+        inquiry_pause(admin->inquiry, it->every_ns);
+    const uint64_t sum_before = sum_indexes(&before);
+    shards_fini(&before);
+    if (!code)
+        code = admin_take_view(admin, VIEW_MEMBERS, view);
+    if (!code)
+        code = check_pool(it, &view->shards);
+    if (!code && view->shards.unknown_count == 0 && sum_indexes(&view->shards) != it->history_sum)
+        code = read_history(it, &view->shards);
+    if (code)
+        return code;
+    hosts_take_facts(view->hosts, view->host_count);
+    *facts = (struct autopilot_facts){
+        .current = *first_config(it, &view->shards),
+        .unfinished = it->recoded.code,
+        .since_change_ns =
+            it->recoded.index > 0 ? it->recoded_age_ns + clock_now_ns() - it->recoded_seen_ns : UINT64_MAX,
+        .window_ns = it->every_ns,
+        .workload = advice_workload(&it->advice, &measured),
+        .machines = advice_machines(&it->advice, &measured),
+    };
+    facts->workload.is_decided = facts->current.is_decided;
+    facts->state = !is_healthy(it, view)                      ? AUTOPILOT_DEGRADED
+                   : sum_indexes(&view->shards) != sum_before ? AUTOPILOT_CHANGING
+                                                              : find_state(it, view);
+    if (facts->state == AUTOPILOT_SETTLED && measured.is_shared && !it->counts_shared)
+        facts->state = AUTOPILOT_SHARED;
+    limit_hosts(it, shards_founded_map(&view->shards));
+    return EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- changing */
+
+/* Stdout is for the decisions, so the report of the change goes to stderr, as text. */
+static enum exit_code apply_aside(struct flight *it, struct shards *shards, const struct autopilot_decision *decision)
+{
+    struct common_flags *flags = &it->admin->call->flags;
+    const bool is_json = flags->json;
+    char reason[REASON_BYTES_MAX + 1];
+    snprintf(reason, sizeof reason, AUTOPILOT_REASON "%s", decision->reason);
+    struct edit_flags edit = it->edit;
+    edit.reason = reason;
+    const int stdout_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+    if (stdout_fd < 0)
+        return admin_fail(it->admin, AREG_EIO);
+    dup2(STDERR_FILENO, STDOUT_FILENO);
+    flags->json = false;
+    inquiry_renew(it->admin->inquiry);
+    const enum exit_code code = apply_code(it->admin, shards, decision->code, &edit);
+    flags->json = is_json;
+    fflush(stdout);
+    dup2(stdout_fd, STDOUT_FILENO);
+    close(stdout_fd);
+    return code;
+}
+
+static void close_change(struct flight *it)
+{
+    it->has_open_change = false;
+    tell(it, "changed", it->open_code, "every shard has this code");
+}
+
+/* Only a signal or a denied key ends the command. After other failures, the next measurement shows what is left. */
+static enum exit_code change(struct flight *it, struct shards *shards, const struct autopilot_decision *decision)
+{
+    it->has_open_change = true;
+    it->open_code = decision->code;
+    tell(it, decision->action == AUTOPILOT_CHANGE ? "change" : "resume", decision->code, decision->reason);
+    const enum exit_code code = apply_aside(it, shards, decision);
+    if (code == EXIT_CODE_OK) {
+        close_change(it);
+        return code;
+    }
+    /* Without a map, some shards may have changed before another one has failed. */
+    it->has_open_change = code == EXIT_CODE_UNKNOWN_OUTCOME || sum_indexes(shards) != it->history_sum;
+    tell(it, it->has_open_change ? "unfinished" : "failed", decision->code, exit_code_name(code));
+    if (signals_were_taken() && it->has_open_change && !shards_founded_map(shards))
+        call_warn(it->admin->call, "to change the remaining shards, too, start the autopilot again");
+    return signals_were_taken() || code == EXIT_CODE_DENIED ? code : EXIT_CODE_OK;
+}
+
+static enum exit_code act(struct flight *it, struct shards *shards)
+{
+    if (it->has_open_change && (it->facts.state == AUTOPILOT_SETTLED || it->facts.state == AUTOPILOT_SHARED)) {
+        it->has_open_change = false;
+        if (code_equal(it->facts.current.code, it->open_code))
+            close_change(it);
+    }
+    const struct autopilot_decision decision = autopilot_decide(&it->pilot, &it->facts);
+    if (decision.action >= AUTOPILOT_CHANGE && !it->is_dry)
+        return change(it, shards, &decision);
+    const char *name = decision.action == AUTOPILOT_KEEP   ? "keep"
+                       : decision.action == AUTOPILOT_WAIT ? "wait"
+                                                           : "propose";
+    tell(it, name, decision.code, decision.reason);
+    return EXIT_CODE_OK;
+}
+
+/* ---------------------------------------------------------------- the command */
+
+static enum exit_code choose_pool(struct flight *it)
+{
+    struct admin *admin = it->admin;
+    const struct map *map = admin->inquiry->map;
+    unsigned count = 0;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (map_pool_is_chosen(pool, admin->pool_name)) {
+            admin->inquiry->pool = &pool->pool;
+            count++;
+        }
+    if (count != 1)
+        return call_fail_usage(admin->call, "name one pool with --pool; to see them, run: areg-reconfig pool list");
+    memcpy(it->pool_name, admin->inquiry->pool->name, sizeof it->pool_name);
+    admin->pool_name = it->pool_name;
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code prepare(struct flight *it)
+{
+    struct admin *admin = it->admin;
+    struct shards shards = {0};
+    it->pilot.wish = (struct advise_wish){.p99_ns = it->advice.p99_ns, .tolerance = (unsigned)it->tolerance};
+    if (it->advice.p99_ns == 0)
+        return call_fail_usage(admin->call, "give the latency limit, as in --slo-p99 20ms");
+    enum exit_code code = admin_parse_rate(admin, "--rate", it->edit.rate, &it->edit.bytes_per_s);
+    if (!code)
+        code = admin_open(admin);
+    if (!code)
+        code = choose_pool(it);
+    if (!code)
+        code = admin_look(admin, &shards);
+    if (!code && !it->is_dry)
+        code = shards_check_admin(admin, &shards);
+    if (!code)
+        code = check_pool(it, &shards);
+    if (!code && shards.unknown_count == 0)
+        code = read_history(it, &shards);
+    if (!code)
+        tell(it, "start", first_config(it, &shards)->code, "measuring the load");
+    shards_fini(&shards);
+    return code;
+}
+
+static enum exit_code run_autopilot(struct call *call)
+{
+    struct flight it = {.admin = call->own,
+                        .every_ns = MINUTE_NS,
+                        .tolerance = NOT_GIVEN,
+                        .host_count = MEMBER_COUNT_MAX,
+                        .pilot.cooldown_ns = HOUR_NS,
+                        .history_sum = UINT64_MAX};
+    const struct flag flags[] = {
+        {"tolerate", 0, FLAG_COUNT, &it.tolerance, "F",
+         "how many failed hosts must be tolerated (default: as many as now)", 1, MEMBER_COUNT_MAX},
+        {"hosts", 0, FLAG_COUNT, &it.host_count, "N", "with a map, the largest n of a code (default: the pool's hosts)",
+         3, MEMBER_COUNT_MAX},
+        {"every", 0, FLAG_DURATION, &it.every_ns, "DURATION", "how long each measurement takes (default: 1m)",
+         MINUTE_NS / 600, HOUR_NS},
+        {"cooldown", 0, FLAG_DURATION, &it.pilot.cooldown_ns, "DURATION",
+         "how long to wait after a change of the code (default: 1h)", 0, HOUR_NS * 24 * 365},
+        {"rate", 0, FLAG_TEXT, &it.edit.rate, "RATE",
+         "limit each host's transfer rate, as in \"20 MiB/s\" (default: no limit, or the map's)", 0, 0},
+        {"shared", 0, FLAG_SWITCH, &it.counts_shared, NULL,
+         "count the load of other pools on the same hosts as this pool's", 0, 0},
+        {"dry-run", 0, FLAG_SWITCH, &it.is_dry, NULL, "only print the decisions", 0, 0},
+        {"json", 0, FLAG_SWITCH, &call->flags.json, NULL, "print one JSON object on each line", 0, 0},
+        {0}};
+    enum exit_code code;
+    if (!advice_flags_parse(call, flags, &it.advice, &code))
+        return code;
+    code = prepare(&it);
+    while (!code && !signals_were_taken() && !ferror(stdout)) {
+        struct cluster_view view = {0};
+        code = find_facts(&it, &view);
+        if (!code)
+            code = act(&it, &view.shards);
+        view_drop(&view);
+    }
+    it.admin->pool_name = NULL;
+    return code;
+}
+
+const struct command command_autopilot = {
+    .name = "autopilot",
+    .synopsis = "autopilot [FLAG...] --slo-p99 TIME",
+    .summary = "keep a pool on the cheapest code that is fast enough",
+    .text =
+        "Measure one pool like advise, again and again, and change its code when three measurements in a row call for\n"
+        "the same one: the present code is predicted to miss --slo-p99, or the new one stores 10 % less. It waits "
+        "while\n"
+        "the pool is degraded, changing or almost idle, and during the cooldown. The pool keeps its kind and its "
+        "hosts;\n"
+        "without a map, it also keeps n.\n\n"
+        "Each line has an action, a code and a reason. The actions are start, keep, wait, propose (with --dry-run),\n"
+        "change, resume (of an interrupted change), changed, unfinished and failed. Details of changes go to "
+        "stderr.\n\n"
+        "Exit code: 0 stopped by a signal, 3 no such pool, 4 hosts do not answer at the start, 6 stopped during a\n"
+        "change, 7 no admin's key.",
+    .examples =
+        "  areg-reconfig autopilot --pool photos --slo-p99 20ms --tolerate 2 --dry-run\n"
+        "  areg-reconfig autopilot --slo-p99 20ms --bandwidth 125MB/s --cooldown 6h --rate \"20 MiB/s\" --json\n",
+    .timeout_ms = TIMEOUT_MS_LONG,
+    .run = run_autopilot,
+};

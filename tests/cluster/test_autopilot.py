@@ -1,0 +1,156 @@
+"""areg-reconfig autopilot on real clusters under load."""
+
+import json
+import os
+import select
+import signal
+import time
+import unittest
+
+import harness
+from harness import Cluster, must
+
+KEYS = ["--keys", 64, "--value", "24KiB"]
+# With these delays, reads meet the limit with every code for five hosts, and writes only with repl:5.
+FLAGS = ["--slo-p99", "122ms", "--rtt", "2ms", "--rtt-max", "80ms", "--commit", "100us", "--every", "200ms"]
+
+
+class Autopilot:
+    """A running autopilot, and the lines that it has printed."""
+
+    def __init__(self, cluster, *flags):
+        self.process = cluster.reconfig_begin("autopilot", "--json", *FLAGS, *flags)
+        self.lines = []
+        self._unread = b""
+
+    def expect(self, action, reason=""):
+        """Read on until a line has this action and this text in its reason."""
+        deadline = time.monotonic() + 60
+        while True:
+            while b"\n" not in self._unread:
+                is_ready = select.select([self.process.stdout], [], [], max(0, deadline - time.monotonic()))[0]
+                assert is_ready and time.monotonic() < deadline, (action, reason, self.lines[-5:])
+                more = os.read(self.process.stdout.fileno(), 4096)
+                assert more, (action, reason, self.lines[-5:], self.process.stderr.read())
+                self._unread += more
+            text, self._unread = self._unread.split(b"\n", 1)
+            line = json.loads(text)
+            self.lines.append(line)
+            if line.get("action") == action and reason in line["reason"]:
+                return line
+
+    def changes(self):
+        return [line["code"] for line in self.lines if line["action"] == "change"]
+
+    def stop(self):
+        self.process.send_signal(signal.SIGINT)
+        return harness.finish(self.process, 30)
+
+
+def load(cluster, mix, *flags):
+    return cluster.bench_begin("--mix", mix, *KEYS, "--clients", 2, "--run", "1h", *flags)
+
+
+def configs(cluster, pool="default"):
+    shards = json.loads(cluster.reconfig("status", "--json").stdout)["shards"]
+    return [shard["config"] for shard in shards if shard["pool"] == pool]
+
+
+def codes(cluster, pool="default"):
+    return {config["code"] for config in configs(cluster, pool)}
+
+
+class AutopilotTest(unittest.TestCase):
+    def test_the_code_follows_a_load_that_shifts_twice_and_no_operation_fails(self):
+        with Cluster(5, "repl:5", shards=2, sync="none") as cluster:
+            cluster.bench("--mix", "w", *KEYS, "--dist", "in-turn", "--clients", 1, "--ops", 64)
+            pilot = Autopilot(cluster, "--tolerate", 1, "--cooldown", 0, "--bandwidth", "none")
+            pilot.expect("wait", "too little load")
+            histories = [cluster.dir / "reads.jsonl", cluster.dir / "writes.jsonl"]
+            reads = load(cluster, "c", "--history", histories[0])
+            self.assertEqual(pilot.expect("changed")["code"], "rs:5,3")
+            writes = load(cluster, "w", "--rate", 100, "--first-client", 2, "--history", histories[1])
+            self.assertEqual(pilot.expect("changed")["code"], "repl:5")
+            cluster.bench_end(writes)
+            self.assertEqual(pilot.expect("changed")["code"], "rs:5,3")
+            pilot.expect("keep")
+            self.assertIn(b"no change in progress", must(pilot.stop()).stderr)
+            self.assertEqual(pilot.changes(), ["rs:5,3", "repl:5", "rs:5,3"])
+            self.assertEqual(codes(cluster), {"rs:5,3"})
+            self.assertIn(b"autopilot: rs:5,3 (predicted p99", must(cluster.reconfig("history")).stdout)
+
+            # A new autopilot takes the cooldown from the history, and so passes over a change that keeps the code.
+            must(cluster.reconfig("apply", "delta", 4))
+            pilot = Autopilot(cluster, "--tolerate", 2, "--bandwidth", "none")
+            pilot.expect("wait", "the cooldown ends in")
+            cluster.bench_end(reads)
+            cluster.check(*histories, flags=["--expect-no-failures"])
+
+    def test_it_waits_for_a_host_that_is_down_and_completes_its_interrupted_change(self):
+        with Cluster(5, "repl:5", shards=20, sync="none") as cluster:
+            reads = load(cluster, "c")
+            dry = Autopilot(cluster, "--tolerate", 1, "--dry-run", "--bandwidth", "none")
+            cautious = Autopilot(cluster, "--bandwidth", "none")
+            self.assertEqual(dry.expect("propose")["code"], "rs:5,3")
+            self.assertEqual(cautious.expect("keep")["code"], "repl:5")
+            must(dry.stop())
+            must(cautious.stop())
+            self.assertEqual(codes(cluster), {"repl:5"})
+
+            cluster.kill("s5")
+            pilot = Autopilot(cluster, "--tolerate", 1, "--rate", "1 kB/s", "--bandwidth", "none")
+            for _ in range(4):
+                pilot.expect("wait", "not healthy")
+            self.assertEqual(pilot.changes(), [])
+            cluster.start_hosts("s5")
+            pilot.expect("change")
+            harness.wait_until(lambda: b"slices" in cluster.reconfig("progress").stdout, 30, "a pending change")
+            stopped = pilot.stop()
+            self.assertEqual(stopped.returncode, 6)
+            self.assertIn(b"start the autopilot again", stopped.stderr)
+            self.assertIn("repl:5", codes(cluster))
+
+            must(cluster.reconfig("throttle", "none"))
+            pilot = Autopilot(cluster)
+            pilot.expect("resume")
+            pilot.expect("changed")
+            self.assertEqual(codes(cluster), {"rs:5,3"})
+            cluster.bench_end(reads)
+
+    def test_with_a_map_it_uses_the_hosts_of_its_pool_until_that_is_deleted(self):
+        with Cluster(6, "rs:5,3", sync="none") as cluster:
+            hosts = ["s2", "s3", "s4", "s5", "s6"]
+            on = ",".join(hosts)
+            must(cluster.reconfig("pool", "create", "photos", "--code", "repl:3", "--shards", 2, "--on", on))
+            self.assertEqual(cluster.reconfig("autopilot", *FLAGS).returncode, 2)
+            must(cluster.areg("put", "other", "pool"))
+            reads = load(cluster, "c", "--pool", "photos")
+            flags = ["--pool", "photos", "--slo-p99", "1s", "--bandwidth", "none"]
+            pilot = Autopilot(cluster, *flags)
+            pilot.expect("wait", "--shared")
+            must(pilot.stop())
+
+            pilot = Autopilot(cluster, *flags, "--shared")
+            self.assertEqual(pilot.expect("changed")["code"], "rs:5,3")
+            for config in configs(cluster, "photos"):
+                self.assertCountEqual([member["id"] for member in config["members"]], hosts)
+            self.assertIn(b"transactional", must(cluster.reconfig("pool", "list")).stdout)
+            cluster.bench_end(reads)
+            must(cluster.reconfig("pool", "delete", "photos", "--yes"))
+            ended = harness.finish(pilot.process, 90)
+            self.assertEqual(ended.returncode, 3)
+            self.assertIn(b"pool photos has been deleted", ended.stderr)
+
+    def test_it_refuses_bad_flags_and_a_key_that_is_no_admins(self):
+        with Cluster(3, "repl:3", sync="none", secure=True) as cluster:
+            for flags in ([], ["--slo-p99", "soon"], [*FLAGS, "--rate", "fast"], [*FLAGS, "--tolerate", 0]):
+                self.assertEqual(cluster.reconfig("autopilot", *flags).returncode, 2, flags)
+            self.assertEqual(cluster.reconfig("autopilot", *FLAGS, "--pool", "none").returncode, 3)
+            must(cluster.reconfig("allow", "add", "app", harness.keygen(cluster.dir, "app"), "--role", "write"))
+            refused = cluster.with_key("app").reconfig("autopilot", *FLAGS)
+            self.assertEqual(refused.returncode, 7)
+            self.assertIn(b"needs the role admin", refused.stderr)
+
+
+if __name__ == "__main__":
+    harness.main()
