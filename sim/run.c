@@ -7,6 +7,7 @@
 #include "sim/admin.h"
 #include "sim/history/atomicity.h"
 #include "sim/history/timeline.h"
+#include "sim/sessions.h"
 
 /* After the faults end, operations must end within this time. It covers several of a client's longest waits, with its
  * clock at half speed. */
@@ -317,6 +318,7 @@ static void run_without_faults(struct sim *sim)
 void sim_run(const struct sim_options *options, struct sim_report *report)
 {
     struct sim *sim = sim_create(options, report);
+    struct sim_sessions *sessions = sessions_create(sim);
     sim->is_submitting = true;
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
         process_drain(sim, i);
@@ -335,4 +337,5 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
     report->trace_digest = sim->digest;
     report->virtual_ns = sim->now_ns - SECOND;
     sim_destroy(sim);
+    sessions_free(sessions);
 }

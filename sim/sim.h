@@ -115,6 +115,7 @@ struct sim_options {
     enum sim_call_use calls;
     enum sim_call_use watchers;     /* some clients watch keys (sim/watching.h), in any pool */
     enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/transactions.h) */
+    bool has_sessions;              /* clients have caches, and chains of sessions use them (sim/sessions.h) */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */
     enum sim_map_use map;
@@ -199,6 +200,14 @@ struct sim_watch_counts {
     uint64_t compared; /* keys whose last events were compared with a read (W2) */
 };
 
+/** Counts of runs with caches. */
+struct sim_session_counts {
+    uint64_t runs;
+    uint64_t checked; /* gets that a stat has answered from a cache */
+    uint64_t hits;    /* reads of sessions without a message, each checked against K1 and K2 */
+    uint64_t tokens;
+};
+
 /** Counts of runs with roles. */
 struct sim_role_counts {
     uint64_t runs;
@@ -277,6 +286,7 @@ struct sim_report {
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
     struct sim_watch_counts watches;
+    struct sim_session_counts sessions;
     struct sim_role_counts roles;
     struct sim_copies copies;
     struct sim_disasters disasters;
@@ -305,6 +315,7 @@ struct plant_info {
     bool needs_watchers;        /* it shows only to a watcher */
     bool needs_ttls;            /* it shows only with keys that expire */
     bool needs_transactions;    /* it shows only in a run with transactions */
+    bool needs_sessions;        /* it shows only to a session */
     bool has_own_test;          /* the tests of its feature find it */
 };
 

@@ -208,3 +208,17 @@ void cache_take(struct cache *cache, const struct cache_sighting *sighting, cons
     cache->count++;
     cache->used_bytes += entry->charged_bytes;
 }
+
+const struct cached *cache_end(struct cache *cache, const struct cache_sighting *sighting,
+                               const struct cache_outcome *outcome)
+{
+    if (outcome->error == AREG_EUNAVAIL || outcome->error == AREG_ECANCELED)
+        return NULL; /* it had no effect, and has learned nothing */
+    if (!outcome->error && outcome->kind == CLIENT_STAT)
+        return cache_confirm(cache, sighting);
+    if (outcome->error || !outcome->pieces)
+        cache_drop(cache, sighting->name);
+    else
+        cache_take(cache, sighting, outcome->pieces, outcome->piece_count);
+    return NULL;
+}

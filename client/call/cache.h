@@ -51,6 +51,13 @@ struct cache_sighting {
     uint64_t ended_ns;
 };
 
+struct cache_outcome {
+    enum client_op_kind kind;
+    enum areg_error error;
+    const struct slice *pieces; /* of a GET or PUT; NULL: it has no value that a get would return */
+    unsigned piece_count;
+};
+
 /** The key must be valid. */
 struct cache_name cache_name_of(const char *pool, struct slice key);
 bool cache_name_equal(struct cache_name a, struct cache_name b);
@@ -66,5 +73,8 @@ const struct cached *cache_confirm(struct cache *cache, const struct cache_sight
 /** After a get or a put. The counted pieces are referenced. Without room or memory, the value is not cached. */
 void cache_take(struct cache *cache, const struct cache_sighting *sighting, const struct slice *pieces,
                 unsigned piece_count);
+/** After any operation on the key: one of the three above, or nothing. Returns the entry that a stat has confirmed. */
+const struct cached *cache_end(struct cache *cache, const struct cache_sighting *sighting,
+                               const struct cache_outcome *outcome);
 
 #endif

@@ -110,18 +110,12 @@ bool caching_check(struct areg_client *client, struct cache_use *use, struct cli
 
 void caching_end(struct areg_client *client, const struct cache_use *use, const struct client_done *done)
 {
-    if (done->error == AREG_EUNAVAIL || done->error == AREG_ECANCELED)
-        return; /* it had no effect, and has learned nothing */
     const struct cache_sighting sighting = sighting_of(use, done);
+    struct cache_outcome outcome = {done->kind, done->error, NULL, done->kind == CLIENT_PUT ? 1 : done->piece_count};
+    if (use->is_taken)
+        outcome.pieces = done->kind == CLIENT_PUT ? &use->value : done->pieces;
     value_hold();
-    if (!done->error && done->kind == CLIENT_STAT)
-        cache_confirm(&client->cache, &sighting);
-    else if (done->error || !use->is_taken)
-        cache_drop(&client->cache, use->name);
-    else if (done->kind == CLIENT_PUT)
-        cache_take(&client->cache, &sighting, &use->value, 1);
-    else
-        cache_take(&client->cache, &sighting, done->pieces, done->piece_count);
+    cache_end(&client->cache, &sighting, &outcome);
     value_release();
 }
 

@@ -153,6 +153,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
     options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
+    options->has_sessions = may_watch;
     return true;
 }
 
@@ -322,6 +323,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.pool = pool_for(plant);
     campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.shards = SIM_SHARDS_GIVEN;
+    campaign.sim.has_sessions = plant_info(plant)->needs_sessions;
     campaign.sim.map = plant_info(plant)->needs_map || flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
@@ -476,6 +478,7 @@ static int settle_and_run(struct sim_flags *flags)
         options.restores = SIM_RESTORES_ON;
     if (plant_info(plant)->needs_calls)
         options.calls = SIM_CALLS_ON;
+    options.has_sessions |= plant_info(plant)->needs_sessions;
     if (plant_info(plant)->needs_watchers)
         options.watchers = SIM_CALLS_ON;
     if (plant_info(plant)->needs_ttls || plant_info(plant)->needs_transactions)

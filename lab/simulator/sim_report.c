@@ -112,6 +112,15 @@ static void print_watches(const struct sim_watch_counts *counts, FILE *to)
                 counts->runs, counts->changes, counts->outages, counts->compared);
 }
 
+static void print_sessions(const struct sim_session_counts *counts, FILE *to)
+{
+    if (counts->runs > 0)
+        fprintf(to,
+                "sessions  runs %" PRIu64 "; hits after a stat %" PRIu64 ", without a message %" PRIu64
+                "; tokens passed %" PRIu64 "\n",
+                counts->runs, counts->checked, counts->hits, counts->tokens);
+}
+
 static void print_roles(const struct sim_role_counts *counts, FILE *to)
 {
     if (counts->runs == 0)
@@ -166,6 +175,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_reconfigurations(&report->reconfigurations, to);
     print_decided(&report->decided, to);
     print_watches(&report->watches, to);
+    print_sessions(&report->sessions, to);
     print_roles(&report->roles, to);
     print_maps(&report->maps, to);
     print_disasters(&report->disasters, to);
@@ -256,6 +266,13 @@ static void print_watches_json(const struct sim_watch_counts *counts, FILE *to)
             counts->runs, counts->changes, counts->outages, counts->compared);
 }
 
+static void print_sessions_json(const struct sim_session_counts *counts, FILE *to)
+{
+    fprintf(to,
+            ",\"sessions\":{\"runs\":%" PRIu64 ",\"checked\":%" PRIu64 ",\"hits\":%" PRIu64 ",\"tokens\":%" PRIu64 "}",
+            counts->runs, counts->checked, counts->hits, counts->tokens);
+}
+
 static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
 {
     fprintf(to,
@@ -299,6 +316,7 @@ static void print_counts_json(const struct sim_report *report, FILE *to)
     print_reconfigurations_json(&report->reconfigurations, to);
     print_decided_json(&report->decided, to);
     print_watches_json(&report->watches, to);
+    print_sessions_json(&report->sessions, to);
     print_roles_json(&report->roles, to);
     print_disasters_json(&report->disasters, to);
     print_maps_json(&report->maps, to);
