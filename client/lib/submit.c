@@ -420,7 +420,7 @@ static enum areg_error submit_all(struct areg_client *client, const struct areg_
     }
     uint32_t begun = TICKET_NONE; /* list of the tickets begun, newest first */
     for (size_t i = 0; i < count; i++) {
-        uint64_t id;
+        uint64_t id = 0;
         const enum areg_error error = submit_one(client, &requests[i], &id);
         if (error) {
             withdraw(client, begun);
