@@ -4,6 +4,7 @@
 #include "client/health/findings.h"
 #include "core/address.h"
 #include "core/check.h"
+#include "core/map_pools.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/forecast.h"
@@ -181,6 +182,15 @@ static enum exit_code check_pool(struct edit *edit)
     return EXIT_CODE_OK;
 }
 
+static void check_racks(struct edit *edit)
+{
+    const char *rack = map_pool_fatal_rack(edit->made.map, map_pool_named(edit->made.map, edit->pool_name));
+    if (rack && !map_pool_fatal_rack(edit->base, map_pool_named(edit->base, edit->pool_name)))
+        problems_add(&edit->problems, EXIT_CODE_REFUSED,
+                     "pool %s would stop tolerating the loss of rack %s: raise --tolerate, or lower --hosts",
+                     edit->pool_name, rack);
+}
+
 static enum exit_code prepare(struct edit *edit)
 {
     struct admin *admin = edit->admin;
@@ -199,6 +209,8 @@ static enum exit_code prepare(struct edit *edit)
         call_warn(admin->call, "some shards are unavailable, and may need a rescue; see: areg-reconfig status");
     if (!code && edit->is_apply)
         code = check_as_apply(edit);
+    if (!code && edit->keeps_racks)
+        check_racks(edit);
     if (!code && edit->base->serial == 0)
         founding_check(&edit->view, &edit->problems);
     if (!code)

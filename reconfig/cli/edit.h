@@ -18,6 +18,7 @@ struct edit {
     bool fails_on_overflow; /* exit like status if a newcomer has run out of room; otherwise only warn */
     bool needs_effect;      /* an edit that changes nothing is refused */
     bool is_once;           /* an edit by another admin is a conflict; otherwise the edit is made anew */
+    bool keeps_racks;       /* it is refused if the pool `pool_name` would stop tolerating the loss of a rack */
     const char *pool_name;  /* the one pool that it changes; NULL: any */
     /* Apply the command to `made`. It is called again after the founding, and after a conflict. */
     enum exit_code (*make)(struct edit *edit);

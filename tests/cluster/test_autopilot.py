@@ -79,7 +79,7 @@ class AutopilotTest(unittest.TestCase):
             self.assertEqual(codes(cluster), {"rs:5,3"})
             self.assertIn(b"autopilot: rs:5,3 (predicted p99", must(cluster.reconfig("history")).stdout)
 
-            # A new autopilot takes the cooldown from the history, and so passes over a change that keeps the code.
+            # A new autopilot takes the cooldown from the history, also from behind a later change.
             must(cluster.reconfig("apply", "delta", 4))
             pilot = Autopilot(cluster, "--tolerate", 2, "--bandwidth", "none")
             pilot.expect("wait", "the cooldown ends in")
@@ -88,6 +88,7 @@ class AutopilotTest(unittest.TestCase):
 
     def test_it_waits_for_a_host_that_is_down_and_completes_its_interrupted_change(self):
         with Cluster(5, "repl:5", shards=20, sync="none") as cluster:
+            must(cluster.reconfig("apply", "delta", 4))  # It keeps the code, so no cooldown follows.
             reads = load(cluster, "c")
             dry = Autopilot(cluster, "--tolerate", 1, "--dry-run", "--bandwidth", "none")
             cautious = Autopilot(cluster, "--bandwidth", "none")
@@ -140,6 +141,14 @@ class AutopilotTest(unittest.TestCase):
             ended = harness.finish(pilot.process, 90)
             self.assertEqual(ended.returncode, 3)
             self.assertIn(b"pool photos has been deleted", ended.stderr)
+
+    def test_it_keeps_a_pool_tolerating_the_loss_of_a_rack(self):
+        with Cluster(5, "repl:3", shards=2, sync="none", spare=False, racks=3) as cluster:
+            load(cluster, "c")
+            pilot = Autopilot(cluster, "--slo-p99", "1s", "--bandwidth", "none", "--cooldown", 0)
+            self.assertEqual(pilot.expect("failed", "refused")["code"], "rs:5,3")
+            self.assertIn(b"would stop tolerating the loss of rack", pilot.stop().stderr)
+            self.assertEqual(codes(cluster), {"repl:3"})
 
     def test_it_refuses_bad_flags_and_a_key_that_is_no_admins(self):
         with Cluster(3, "repl:3", sync="none", secure=True) as cluster:
