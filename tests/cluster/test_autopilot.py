@@ -1,5 +1,6 @@
-"""areg-reconfig autopilot on real clusters under load."""
+"""areg-reconfig autopilot on real clusters under load. Some tests run only with AREG_TEST_SLOW=1."""
 
+import contextlib
 import json
 import os
 import select
@@ -8,6 +9,7 @@ import time
 import unittest
 
 import harness
+from disasters import slow
 from harness import Cluster, must
 
 KEYS = ["--keys", 64, "--value", "24KiB"]
@@ -86,7 +88,7 @@ class AutopilotTest(unittest.TestCase):
             cluster.bench_end(reads)
             cluster.check(*histories, flags=["--expect-no-failures"])
 
-    def test_it_waits_for_a_host_that_is_down_and_completes_its_interrupted_change(self):
+    def test_a_dry_run_changes_nothing_and_an_interrupted_change_is_completed(self):
         with Cluster(5, "repl:5", shards=20, sync="none") as cluster:
             must(cluster.reconfig("apply", "delta", 4))  # It keeps the code, so no cooldown follows.
             reads = load(cluster, "c")
@@ -98,12 +100,7 @@ class AutopilotTest(unittest.TestCase):
             must(cautious.stop())
             self.assertEqual(codes(cluster), {"repl:5"})
 
-            cluster.kill("s5")
             pilot = Autopilot(cluster, "--tolerate", 1, "--rate", "1 kB/s", "--bandwidth", "none")
-            for _ in range(4):
-                pilot.expect("wait", "not healthy")
-            self.assertEqual(pilot.changes(), [])
-            cluster.start_hosts("s5")
             pilot.expect("change")
             harness.wait_until(lambda: b"slices" in cluster.reconfig("progress").stdout, 30, "a pending change")
             stopped = pilot.stop()
@@ -142,6 +139,34 @@ class AutopilotTest(unittest.TestCase):
             self.assertEqual(ended.returncode, 3)
             self.assertIn(b"pool photos has been deleted", ended.stderr)
 
+    @slow
+    def test_it_waits_for_a_host_that_is_down(self):
+        with Cluster(5, "repl:5", sync="none") as cluster:
+            cluster.kill("s5")
+            load(cluster, "c")
+            pilot = Autopilot(cluster, "--tolerate", 1, "--bandwidth", "none")
+            for _ in range(4):
+                pilot.expect("wait", "not healthy")
+            self.assertEqual(pilot.changes(), [])
+            cluster.start_hosts("s5")
+            self.assertEqual(pilot.expect("changed")["code"], "rs:5,3")
+
+    @slow
+    def test_it_goes_on_after_a_change_is_refused_for_lack_of_space(self):
+        with contextlib.ExitStack() as stack:
+            cluster = stack.enter_context(harness.Clients("full"))
+            addresses = {f"s{i}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(1, 6)}
+            harness.start_genesis(stack, cluster, addresses, "--quota", "48MiB", "--sync", "none")
+            cluster.bench("--mix", "w", "--keys", 48, "--value", "1MiB", "--prefix", "large", "--dist", "in-turn",
+                          "--clients", 1, "--ops", 48)  # fmt: skip
+            load(cluster, "c")
+            pilot = Autopilot(cluster, "--tolerate", 2, "--slo-p99", "1m", "--bandwidth", "none")
+            for _ in range(2):
+                self.assertEqual(pilot.expect("failed", "refused")["code"], "repl:5")
+            must(pilot.stop())
+            self.assertEqual(codes(cluster), {"rs:5,3"})
+
+    @slow
     def test_it_keeps_a_pool_tolerating_the_loss_of_a_rack(self):
         with Cluster(5, "repl:3", shards=2, sync="none", spare=False, racks=3) as cluster:
             load(cluster, "c")
