@@ -31,7 +31,7 @@ enum {
 };
 
 static const char state_name[] = "state.jsonl";
-static const char genesis_name[] = "genesis.conf";
+static const char genesis_name[] = LOCAL_GENESIS_NAME;
 
 const char *local_file_path(const struct local_cluster *cluster, const char *name, char path[LOCAL_PATH_BYTES])
 {
@@ -41,7 +41,15 @@ const char *local_file_path(const struct local_cluster *cluster, const char *nam
 
 /* ---------------------------------------------------------------- ports */
 
-static bool port_is_free(uint16_t port)
+static void print_address(uint32_t ip, uint16_t port, char address[ADDRESS_BYTES_MAX + 1])
+{
+    char text[INET_ADDRSTRLEN];
+    inet_ntop(AF_INET, &(struct in_addr){htonl(ip ? ip : INADDR_LOOPBACK)}, text, sizeof text);
+    snprintf(address, ADDRESS_BYTES_MAX + 1, "tcp://%s:%u", text, port);
+}
+
+/* `ip` is as in struct local_part. */
+static bool port_is_free(uint32_t ip, uint16_t port)
 {
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
@@ -50,7 +58,7 @@ static bool port_is_free(uint16_t port)
     const int yes = 1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
     const struct sockaddr_in address = {
-        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(ip ? ip : INADDR_LOOPBACK)};
     const bool is_free = bind(fd, (const struct sockaddr *)&address, sizeof address) == 0 && listen(fd, 1) == 0;
     close(fd);
     return is_free;
@@ -75,9 +83,11 @@ static uint16_t ephemeral_port_min(void)
 static bool port_is_taken(const struct local_cluster *cluster, uint16_t port)
 {
     char address[ADDRESS_BYTES_MAX + 1];
-    snprintf(address, sizeof address, "tcp://127.0.0.1:%u", port);
+    char inner[ADDRESS_BYTES_MAX + 1];
+    print_address(cluster->ip, port, address);
+    print_address(0, port, inner);
     for (unsigned i = 0; i < HOST_COUNT_MAX; i++)
-        if (strcmp(cluster->hosts[i].address, address) == 0 || strcmp(cluster->hosts[i].listens_at, address) == 0 ||
+        if (strcmp(cluster->hosts[i].address, address) == 0 || strcmp(cluster->hosts[i].listens_at, inner) == 0 ||
             cluster->hosts[i].metrics_port == port)
             return true;
     return false;
@@ -92,7 +102,7 @@ static uint16_t pick_port(const struct local_cluster *cluster)
         if (getrandom(&random, sizeof random, 0) != sizeof random)
             return 0;
         const uint16_t port = (uint16_t)(PORT_MIN + random % range);
-        if (!port_is_taken(cluster, port) && port_is_free(port))
+        if (!port_is_taken(cluster, port) && port_is_free(0, port) && (!cluster->ip || port_is_free(cluster->ip, port)))
             return port;
     }
     return 0;
@@ -104,7 +114,7 @@ static bool pick_address(const struct local_cluster *cluster, char address[ADDRE
     address[0] = 0;
     const uint16_t port = pick_port(cluster);
     if (port)
-        snprintf(address, ADDRESS_BYTES_MAX + 1, "tcp://127.0.0.1:%u", port);
+        print_address(cluster->ip, port, address);
     return port != 0;
 }
 
@@ -144,8 +154,8 @@ bool local_host_port_is_free(const struct local_host *host)
 {
     const char *colon = strrchr(host->listens_at[0] ? host->listens_at : host->address, ':');
     CHECK(colon != NULL);
-    return port_is_free((uint16_t)strtoul(colon + 1, NULL, 10)) &&
-           (!host->metrics_port || port_is_free(host->metrics_port));
+    return port_is_free(0, (uint16_t)strtoul(colon + 1, NULL, 10)) &&
+           (!host->metrics_port || port_is_free(0, host->metrics_port));
 }
 
 /* ---------------------------------------------------------------- files */
@@ -452,7 +462,9 @@ enum areg_error local_cluster_begin_anew(struct local_cluster *cluster, const st
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (local_file_is_in_the_way(cluster, cluster->hosts[i].id.text, why))
             return AREG_EINVAL;
-        if (!pick_ports(cluster, &cluster->hosts[i]))
+        if (options->addresses)
+            memcpy(cluster->hosts[i].address, options->addresses[i], sizeof cluster->hosts[i].address);
+        else if (!pick_ports(cluster, &cluster->hosts[i]))
             return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
     }
     enum areg_error error = local_keys_create(cluster, 0, why);
@@ -500,6 +512,33 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
     if (error)
         local_cluster_close(cluster);
     return error;
+}
+
+enum areg_error local_cluster_create_part(struct local_cluster *cluster, const char *dir,
+                                          const struct local_options *options, struct local_part part,
+                                          char why[LOCAL_WHY_BYTES])
+{
+    char address[ADDRESS_BYTES_MAX + 1];
+    *cluster = (struct local_cluster){.lock_fd = -1,
+                                      .code = options->code,
+                                      .is_secure = options->is_secure,
+                                      .is_part = true,
+                                      .ip = part.ip,
+                                      .bond = PROCESS_ENDS_WITH_US};
+    if (!realpath(dir, cluster->dir))
+        return why_fail_io(why, "cannot find", dir);
+    snprintf(cluster->sync, sizeof cluster->sync, "%s", options->sync);
+    snprintf(cluster->aregd, sizeof cluster->aregd, "%s", options->aregd);
+    print_address(part.ip, 0, address);
+    *strrchr(address, ':') = 0;
+    for (unsigned i = part.first; i < options->host_count; i += part.step) {
+        struct local_host *host = &cluster->hosts[cluster->host_count++];
+        snprintf(host->id.text, sizeof host->id.text, "s%u", i + 1);
+        if (!pick_ports(cluster, host))
+            return why_fail(why, AREG_EIO, "cannot listen at %s: it is no address of this machine, or has no free port",
+                            address);
+    }
+    return AREG_OK;
 }
 
 enum areg_error local_cluster_look(struct local_cluster *cluster, const char *dir, char why[LOCAL_WHY_BYTES])

@@ -29,6 +29,7 @@
 #include <linux/limits.h>
 #include <stdio.h>
 
+#define LOCAL_GENESIS_NAME "genesis.conf"
 #define LOCAL_TARGETS_NAME "targets.json"
 #define LOCAL_SPREAD_LOG_NAME "_spread.log"
 
@@ -52,6 +53,8 @@ struct local_cluster {
     bool has_pools;        /* a transactional pool beside the plain one */
     bool is_secure;
     bool has_metrics;
+    bool is_part; /* see local_cluster_create_part(); not saved */
+    uint32_t ip;  /* of a part */
     unsigned host_count;
     struct local_host hosts[HOST_COUNT_MAX];
     enum process_bond bond; /* for hosts started from now on; not saved */
@@ -72,6 +75,14 @@ struct local_options {
     unsigned shard_count; /* of the default pool */
     const char *sync;
     const char *aregd;
+    char (*addresses)[ADDRESS_BYTES_MAX + 1]; /* of hosts that run elsewhere; NULL: pick ports of 127.0.0.1 */
+};
+
+/** The hosts at the positions `first`, `first + step`, and so on. */
+struct local_part {
+    unsigned first;
+    unsigned step;
+    uint32_t ip; /* at which they listen, in host byte order; 0: 127.0.0.1 */
 };
 
 enum { LOCAL_WHY_BYTES = WHY_TEXT_BYTES, LOCAL_PATH_BYTES = PATH_MAX + 64 };
@@ -86,6 +97,13 @@ enum { LOCAL_WHY_BYTES = WHY_TEXT_BYTES, LOCAL_PATH_BYTES = PATH_MAX + 64 };
 enum areg_error local_cluster_create(struct local_cluster *cluster, const char *dir,
                                      const struct local_options *options, uint32_t wait_ms,
                                      char why[LOCAL_WHY_BYTES]) MUST_USE;
+/**
+ * Pick ports for some hosts of a cluster, which end with us. The caller puts genesis.conf, allow.conf and their key
+ * files into `dir`, which exists. AREG_EIO.
+ */
+enum areg_error local_cluster_create_part(struct local_cluster *cluster, const char *dir,
+                                          const struct local_options *options, struct local_part part,
+                                          char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Lock and read an existing cluster. Errors as for local_cluster_create(), and AREG_ENOTFOUND. */
 enum areg_error local_cluster_open(struct local_cluster *cluster, const char *dir, uint32_t wait_ms,
                                    char why[LOCAL_WHY_BYTES]) MUST_USE;

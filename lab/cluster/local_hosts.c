@@ -70,8 +70,7 @@ static enum areg_error start_one(struct local_cluster *cluster, unsigned host_in
     return error;
 }
 
-/* The last line of a program's log, which usually explains why it exited. */
-static void last_log_line(const char *path, char *line, size_t room_bytes)
+void local_last_log_line(const char *path, char *line, size_t room_bytes)
 {
     line[0] = 0;
     FILE *log = fopen(path, "re");
@@ -79,7 +78,7 @@ static void last_log_line(const char *path, char *line, size_t room_bytes)
         return;
     char next[512];
     while (fgets(next, sizeof next, log)) {
-        next[strcspn(next, "\n")] = 0;
+        next[strcspn(next, "\r\n")] = 0;
         if (next[0])
             snprintf(line, room_bytes, "%.*s", (int)room_bytes - 1, next);
     }
@@ -102,7 +101,7 @@ static enum areg_error await_ready(struct local_cluster *cluster, unsigned host_
     char line[200];
     char path[LOCAL_PATH_BYTES];
     log_path(cluster, host_index, path);
-    last_log_line(path, line, sizeof line);
+    local_last_log_line(path, line, sizeof line);
     snprintf(why, LOCAL_WHY_BYTES, "%s %s: %s", host->id.text,
              count > 0 ? "ended before it was ready" : "was not ready in time", line[0] ? line : "its log is empty");
     return count > 0 ? AREG_EIO : AREG_EUNAVAIL;
@@ -134,7 +133,7 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
 {
     bool is_started[HOST_COUNT_MAX] = {false};
     int ready_fds[HOST_COUNT_MAX];
-    enum areg_error error = local_keys_publish(cluster, why);
+    enum areg_error error = cluster->is_part ? AREG_OK : local_keys_publish(cluster, why);
     if (!error && cluster->is_secure)
         announce_added(cluster, wanted);
     for (unsigned i = 0; !error && i < cluster->host_count; i++) {
@@ -212,7 +211,7 @@ static enum areg_error spread_pool(const struct local_cluster *cluster, char *po
         kill(process.pid, SIGKILL);
     if (waitpid(process.pid, &status, 0) == process.pid && status == 0)
         return AREG_OK;
-    last_log_line(log, line, sizeof line);
+    local_last_log_line(log, line, sizeof line);
     return is_interrupted ? why_fail(why, AREG_ECANCELED, "interrupted")
                           : why_fail(why, AREG_EIO, "cannot spread the pool %s: %s", pool, line);
 }

@@ -32,4 +32,7 @@ enum areg_error local_hosts_spread(struct local_cluster *cluster, int interrupt_
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,
                                     unsigned *killed_count, char why[LOCAL_WHY_BYTES]) MUST_USE;
 
+/** The last line of a program's log, which usually explains why it exited; "" if there is none. */
+void local_last_log_line(const char *path, char *line, size_t room_bytes);
+
 #endif

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -210,9 +211,17 @@ static char **environment_without_keys(void)
     return kept;
 }
 
+/* The descriptors of a new process; -1: none. */
+struct streams {
+    int in_fd;
+    int out_fd;
+    int error_fd;
+    int ready_fd;
+};
+
 /* Runs in the child, so it may call only functions that are safe after fork(). */
 _Noreturn static void become(char *const argv[], char *const variables[], enum process_bond bond, pid_t parent,
-                             int log_fd, int ready_fd)
+                             struct streams streams)
 {
     if (bond == PROCESS_ENDS_WITH_US)
         prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -225,48 +234,71 @@ _Noreturn static void become(char *const argv[], char *const variables[], enum p
     signal(SIGQUIT, SIG_DFL);
     signal(SIGPIPE, SIG_DFL);
     setsid();
-    const int empty_fd = open("/dev/null", O_RDONLY);
-    if (empty_fd < 0 || dup2(empty_fd, STDIN_FILENO) < 0 || dup2(log_fd, STDOUT_FILENO) < 0 ||
-        dup2(log_fd, STDERR_FILENO) < 0)
+    const int in_fd = streams.in_fd < 0 ? open("/dev/null", O_RDONLY) : streams.in_fd;
+    const int ready_fd = streams.ready_fd;
+    if (in_fd < 0 || dup2(in_fd, STDIN_FILENO) < 0 || dup2(streams.out_fd, STDOUT_FILENO) < 0 ||
+        dup2(streams.error_fd, STDERR_FILENO) < 0)
         _exit(127);
-    if (ready_fd == PROCESS_READY_FD ? fcntl(ready_fd, F_SETFD, 0) < 0 : dup2(ready_fd, PROCESS_READY_FD) < 0)
+    if (ready_fd >= 0 &&
+        (ready_fd == PROCESS_READY_FD ? fcntl(ready_fd, F_SETFD, 0) < 0 : dup2(ready_fd, PROCESS_READY_FD) < 0))
         _exit(127);
-    close_range(PROCESS_READY_FD + 1, ~0U, 0);
+    close_range(PROCESS_READY_FD + (ready_fd >= 0), ~0U, 0);
     execve(argv[0], argv, variables);
     dprintf(STDERR_FILENO, "%s: %s\n", argv[0], strerror(errno));
     _exit(127);
 }
 
-enum areg_error process_spawn(char *const argv[], const char *log_path, enum process_bond bond, struct process *process,
-                              int *ready_fd)
+/* Closes the log and `pair[1]`, which belong to the new process. After a failure, it also closes `pair[0]`. */
+static enum areg_error spawn(char *const argv[], enum process_bond bond, struct streams streams, const int pair[2],
+                             struct process *process)
 {
-    *process = (struct process){0};
-    int pipe_fds[2];
-    const int log_fd = open(log_path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-    if (log_fd < 0)
-        return AREG_EIO;
-    if (pipe2(pipe_fds, O_CLOEXEC) < 0) {
-        close(log_fd);
-        return AREG_EIO;
-    }
     const pid_t parent = getpid();
     char **variables = environment_without_keys();
-    const pid_t pid = variables ? fork() : -1;
+    const pid_t pid = variables && pair[0] >= 0 && streams.error_fd >= 0 ? fork() : -1;
     if (pid == 0)
-        become(argv, variables, bond, parent, log_fd, pipe_fds[1]);
+        become(argv, variables, bond, parent, streams);
     const int cause = errno;
+    const int unused_fds[] = {streams.error_fd == pair[1] ? -1 : streams.error_fd, pair[1], pid < 0 ? pair[0] : -1};
     free(variables);
-    close(log_fd);
-    close(pipe_fds[1]);
-    if (pid < 0) {
-        close(pipe_fds[0]);
-        errno = cause;
+    for (unsigned i = 0; i < sizeof unused_fds / sizeof unused_fds[0]; i++)
+        if (unused_fds[i] >= 0)
+            close(unused_fds[i]);
+    *process = (struct process){0};
+    errno = cause;
+    if (pid < 0)
         return AREG_EIO;
-    }
     /* An unreaped child keeps its entry in /proc, even if it has exited already. */
     struct process_stat stat = {0};
     CHECK(read_stat(pid, &stat));
     *process = (struct process){.pid = pid, .started_ticks = stat.started_ticks};
-    *ready_fd = pipe_fds[0];
     return AREG_OK;
+}
+
+static int open_log(const char *path)
+{
+    return open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+}
+
+enum areg_error process_spawn(char *const argv[], const char *log_path, enum process_bond bond, struct process *process,
+                              int *ready_fd)
+{
+    int pair[2] = {-1, -1};
+    const int log_fd = pipe2(pair, O_CLOEXEC) == 0 ? open_log(log_path) : -1;
+    const enum areg_error error = spawn(argv, bond, (struct streams){-1, log_fd, log_fd, pair[1]}, pair, process);
+    *ready_fd = error ? -1 : pair[0];
+    return error;
+}
+
+enum areg_error process_spawn_talking(const char *const argv[], const char *log_path, struct process *process, int *fd)
+{
+    int pair[2] = {-1, -1};
+    const union {
+        const char *const *given;
+        char *const *passed; /* execve() changes nothing */
+    } words = {argv};
+    const bool has_pair = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0;
+    const struct streams streams = {pair[1], pair[1], has_pair && log_path ? open_log(log_path) : pair[1], -1};
+    const enum areg_error error = spawn(words.passed, PROCESS_ENDS_WITH_US, streams, pair, process);
+    *fd = error ? -1 : pair[0];
+    return error;
 }

@@ -60,5 +60,11 @@ enum process_bond {
  */
 enum areg_error process_spawn(char *const argv[], const char *log_path, enum process_bond bond, struct process *process,
                               int *ready_fd) MUST_USE;
+/**
+ * Start a process that ends with us, and whose stdin and stdout are the other end of the socket `fd`. Its stderr is
+ * appended to `log_path`, or joins stdout if that is NULL. Otherwise like process_spawn().
+ */
+enum areg_error process_spawn_talking(const char *const argv[], const char *log_path, struct process *process,
+                                      int *fd) MUST_USE;
 
 #endif

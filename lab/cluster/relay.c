@@ -443,9 +443,11 @@ static void *run(void *arg)
 
 /* ---------------------------------------------------------------- creation and destruction */
 
-static bool listen_on(struct route *route)
+static bool listen_on(struct route *route, uint32_t ip)
 {
     struct sockaddr_in address = loopback(route->from_port);
+    if (ip)
+        address.sin_addr.s_addr = htonl(ip);
     socklen_t address_bytes = sizeof address;
     const int fd = route->listener.fd = open_socket();
     if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof address) < 0 || listen(fd, SOMAXCONN) < 0 ||
@@ -468,8 +470,8 @@ static enum areg_error open_all(struct relay *relay, const struct relay_options 
             .from_port = options->routes[i].from_port,
             .to_port = options->routes[i].to_port,
         };
-        if (!listen_on(route))
-            return why_fail(why, AREG_EIO, "cannot listen on 127.0.0.1:%u: %s", route->from_port, strerror(errno));
+        if (!listen_on(route, options->ip))
+            return why_fail(why, AREG_EIO, "cannot listen on port %u: %s", route->from_port, strerror(errno));
     }
     set_accepting(relay, true);
     sigset_t all;

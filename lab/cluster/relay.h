@@ -21,7 +21,7 @@ enum {
 
 struct relay;
 
-/** Forwards one port of 127.0.0.1 to another. */
+/** Forwards one port to a port of 127.0.0.1. */
 struct relay_route {
     uint16_t from_port; /* 0: pick a free one */
     uint16_t to_port;   /* while nothing listens there, incoming connections are closed */
@@ -30,6 +30,7 @@ struct relay_route {
 struct relay_options {
     const struct relay_route *routes; /* copied */
     unsigned route_count;             /* 1 to RELAY_ROUTE_COUNT_MAX */
+    uint32_t ip;                      /* at which it listens, in host byte order; 0: 127.0.0.1 */
     /* Delays are uniform in this range, and longer where that is needed to keep the order. */
     uint64_t delay_min_ns;
     uint64_t delay_max_ns;

@@ -2,8 +2,10 @@
 #include "core/cli/table.h"
 #include "core/text/json.h"
 #include "core/text/suggest.h"
+#include "core/text/units.h"
 #include "lab/experiment/run.h"
 #include "lab/program.h"
+#include "lab/remote/agent.h"
 #include "lab/report/report.h"
 
 #include <dirent.h>
@@ -121,6 +123,8 @@ static int run_order(const struct exp_flags *exp, struct experiment_order order,
     if (error == AREG_ECANCELED)
         program_fail(error, "interrupted; to continue, repeat the command%s%s", exp->dir ? "" : " with -o ",
                      exp->dir ? "" : dir);
+    else if (error == AREG_EUNAVAIL && order.request.experiment->defaults.testbed)
+        program_fail(error, "to continue, repeat the command%s%s", exp->dir ? "" : " with -o ", exp->dir ? "" : dir);
     return !error ? EXIT_CODE_OK : error == AREG_EINVAL ? EXIT_CODE_USAGE : EXIT_CODE_ERROR;
 }
 
@@ -304,6 +308,16 @@ static int list(const struct exp_flags *exp)
 
 /* ---------------------------------------------------------------- the command */
 
+/* Only areg-lab itself runs this action, over ssh. */
+static int run_agent(const struct call *call)
+{
+    uint64_t timeout_ms;
+    if (call->word_count < 2 || units_parse_count(call->words[1], &timeout_ms) != AREG_OK || timeout_ms > INT32_MAX)
+        return program_fail_usage("the agent is started by areg-lab exp run, on the machines of a testbed");
+    const int signal_fd = program_open_signals();
+    return signal_fd < 0 ? EXIT_CODE_ERROR : agent_run((uint32_t)timeout_ms, signal_fd);
+}
+
 static int run_action(struct exp_flags *exp, const struct call *call)
 {
     static const char *const actions[] = {"run", "list", "paper", NULL};
@@ -314,6 +328,10 @@ static int run_action(struct exp_flags *exp, const struct call *call)
     const char *action = call->words[0];
     const bool is_run = strcmp(action, "run") == 0;
     const bool is_list = strcmp(action, "list") == 0;
+    if (strcmp(action, "agent") == 0)
+        return run_agent(call);
+    exp->options.keeps_models = !is_run;
+    exp->options.asks_cluster = !is_list;
     if (program_choose(action, actions, "unknown action", "") < 0)
         return EXIT_CODE_USAGE;
     if (is_run && call->word_count < 2)
@@ -356,6 +374,10 @@ static enum exit_code run_exp(struct call *call)
         {"repeats", 0, FLAG_COUNT, &exp.repeats, "N", "trials of each point (default: as the file says)", 1,
          EXPERIMENT_REPEAT_MAX},
         {"seed", 0, FLAG_COUNT, &exp.seed, "N", "seed of the first repeat (default: 1)", 0, 0},
+        {"testbed", 0, FLAG_TEXT, &exp.options.testbed_path, "FILE",
+         "run on the machines or the cluster that this file names (docs/research/testbeds.md)", 0, 0},
+        {"real", 0, FLAG_SWITCH, &exp.options.is_real, NULL, "with run: use real processes instead of the simulator", 0,
+         0},
         {"configs", 0, FLAG_TEXT, &exp.configs, "DIR",
          "directory of the experiments for list and paper (default: those of this installation)", 0, 0},
         {0},

@@ -14,6 +14,7 @@ static const char *const kind_names[] = {
     [STUDY_PAUSE] = "pause",
     [STUDY_RESUME] = "resume",
     [STUDY_RECONFIGURE] = "reconfigure",
+    [EVENT_AUTOPILOT] = "autopilot",
     NULL,
 };
 enum { WORD_COUNT_MAX = 4 * MEMBER_COUNT_MAX };
@@ -25,10 +26,18 @@ const char *event_kind_name(enum study_event_kind kind)
 
 const char *event_print(const struct trial_event *event, char text[TRIAL_NOTE_BYTES])
 {
-    const bool is_change = event->kind == STUDY_RECONFIGURE;
+    const bool is_change = event->kind >= STUDY_RECONFIGURE;
     snprintf(text, TRIAL_NOTE_BYTES, "%s %.*s", event_kind_name(event->kind), TRIAL_NOTE_BYTES - 16,
              is_change ? event->words : event->host);
     return text;
+}
+
+unsigned events_count_autopilots(const struct trial *trial)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < trial->event_count; i++)
+        count += trial->events[i].kind == EVENT_AUTOPILOT;
+    return count;
 }
 
 unsigned event_host_number(const char *id)
@@ -127,7 +136,7 @@ static enum areg_error load_event(const config_setting_t *group, struct trial_ev
     if (config_setting_type(group) != CONFIG_TYPE_GROUP)
         return conf_blame(group, why, "an event must be a group { at = \"2s\"; do = \"kill\"; host = \"s3\"; }");
     enum areg_error error = load_kind(group, event, why);
-    const bool is_change = !error && event->kind == STUDY_RECONFIGURE;
+    const bool is_change = !error && event->kind >= STUDY_RECONFIGURE;
     if (!error)
         error = conf_check_names(group, is_change ? words_names : host_names, why);
     if (!error)
@@ -139,7 +148,7 @@ static enum areg_error load_event(const config_setting_t *group, struct trial_ev
                           at);
     if (is_change) {
         error = conf_get_text(group, (struct conf_text){"words", NULL, TRIAL_WORDS_BYTES - 1}, event->words, why);
-        return error ? error : validate_change(group, event, why);
+        return error || event->kind == EVENT_AUTOPILOT ? error : validate_change(group, event, why);
     }
     error = conf_get_text(group, (struct conf_text){"host", NULL, HOST_ID_BYTES_MAX}, event->host, why);
     if (!error && event_host_number(event->host) == 0)

@@ -5,6 +5,10 @@
 #include "core/cli/conf.h"
 #include "lab/experiment/trial.h"
 
+/** An event that the simulator does not have: `words` are flags of areg-reconfig autopilot. */
+#define EVENT_AUTOPILOT ((enum study_event_kind)(STUDY_RECONFIGURE + 1))
+unsigned events_count_autopilots(const struct trial *trial);
+
 /** Read the list `events` of a file, if there is one, into `trial`. AREG_EINVAL: "FILE:LINE: sentence". */
 enum areg_error events_load(const config_setting_t *root, struct trial *trial, char why[CONF_WHY_BYTES]) MUST_USE;
 

@@ -5,6 +5,8 @@
 #include "core/cluster.h"
 #include "core/text/suggest.h"
 #include "lab/experiment/events.h"
+#include "lab/experiment/targets.h"
+#include "lab/remote/running.h"
 #include "lab/report/figure_spec.h"
 #include "sim/study.h"
 
@@ -32,6 +34,7 @@ const char *experiment_backend_name(enum experiment_backend backend)
 struct loading {
     const struct experiment_options *options;
     struct experiment *experiment;
+    struct trial real;    /* the settings of a running cluster, if it was asked */
     unsigned blamed_line; /* the line to report if a point is invalid */
     char *why;
 };
@@ -317,6 +320,10 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
     if (trial->event_count > experiment->defaults.event_count)
         snprintf(why, WHY_TEXT_BYTES, "the file has only %u events, not %u", experiment->defaults.event_count,
                  trial->event_count);
+    else if (events_count_autopilots(trial) > (experiment->backend == EXPERIMENT_LOCAL))
+        snprintf(why, WHY_TEXT_BYTES, "the event autopilot needs backend = \"local\", and may occur only once");
+    else if (events_count_autopilots(trial) > 0 && (experiment->bounds || (experiment->checks & CHECK_WITHIN_BOUNDS)))
+        snprintf(why, WHY_TEXT_BYTES, "the autopilot's codes are not known beforehand, so there are no bounds");
     else if (ablation_parse(trial->switched_off, &switched_off) != AREG_OK)
         snprintf(why, WHY_TEXT_BYTES, "there is no optimisation \"%s\" to switch off", trial->switched_off);
     else if (trial->switched_off[0] && experiment->backend != EXPERIMENT_SIM)
@@ -348,7 +355,8 @@ static enum areg_error validate_points(struct loading *loading)
         char trial_why[WHY_TEXT_BYTES];
         char label[EXPERIMENT_LABEL_BYTES];
         apply_sweeps(experiment, point, i % load_count, &trial);
-        if (validate_trial(experiment, &trial, trial_why) == AREG_OK)
+        if (validate_trial(experiment, &trial, trial_why) == AREG_OK &&
+            (!loading->real.testbed || running_validate(&loading->real, &trial, trial_why) == AREG_OK))
             continue;
         experiment_label(experiment, point, label);
         return why_fail(loading->why, AREG_EINVAL, "%.300s:%u: %s%.250s%s%s%s%s", experiment->path,
@@ -406,16 +414,43 @@ static enum areg_error validate_plots(const config_setting_t *root, char *why)
     return error;
 }
 
+static enum areg_error load_testbed(struct loading *loading, const config_setting_t *root)
+{
+    const struct experiment_options *options = loading->options;
+    struct experiment *experiment = loading->experiment;
+    const config_setting_t *group = config_setting_get_member(root, "testbed");
+    const bool has_testbed = group || options->testbed_path;
+    if ((!has_testbed && !options->is_real) || (options->keeps_models && experiment->backend != EXPERIMENT_LOCAL))
+        return AREG_OK;
+    if (experiment->backend == EXPERIMENT_SCALE)
+        return conf_blame(config_setting_get_member(root, "backend"), loading->why,
+                          "the backend \"scale\" is a model, so it cannot run with real processes or on a testbed");
+    experiment->backend = EXPERIMENT_LOCAL;
+    if (!has_testbed)
+        return AREG_OK;
+    enum areg_error error = options->testbed_path
+                                ? testbed_load_file(options->testbed_path, &experiment->testbed, loading->why)
+                                : testbed_load(group, &experiment->testbed, loading->why);
+    experiment->defaults.testbed = &experiment->testbed;
+    if (!error && options->asks_cluster && testbed_is_running(&experiment->testbed)) {
+        error = running_describe(&experiment->testbed, &experiment->defaults, loading->why);
+        loading->real = experiment->defaults;
+    }
+    return error;
+}
+
 static enum areg_error load_root(struct loading *loading, const config_setting_t *root)
 {
     static const char *const names[] = {"title", "question",     "backend", "cluster",      "workload", "scale",
                                         "sweep", "events",       "repeats", "repeats_full", "checks",   "bounds",
-                                        "plots", "switched_off", "groups",  "targets",      NULL};
+                                        "plots", "switched_off", "groups",  "targets",      "testbed",  NULL};
     struct experiment *experiment = loading->experiment;
     settings_defaults(&experiment->defaults);
     enum areg_error error = conf_check_names(root, names, loading->why);
     if (!error)
         error = load_words(loading, root);
+    if (!error)
+        error = load_testbed(loading, root);
     if (!error)
         error = load_group(loading, root, "cluster");
     if (!error)
@@ -436,6 +471,8 @@ static enum areg_error load_root(struct loading *loading, const config_setting_t
         error = load_bits(root, "bounds", bound_names, &experiment->bounds, loading->why);
     if (!error)
         error = validate_plots(root, loading->why);
+    if (!error)
+        error = targets_validate(root, loading->why);
     if (!error)
         error = load_sweeps(loading, root);
     for (unsigned i = 0; !error && i < loading->options->set_count; i++)

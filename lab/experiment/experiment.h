@@ -9,6 +9,7 @@
 #define LAB_EXPERIMENT_EXPERIMENT_H
 
 #include "lab/experiment/settings.h"
+#include "lab/remote/testbed.h"
 
 #include <linux/limits.h>
 
@@ -59,8 +60,12 @@ struct experiment_set {
 };
 
 struct experiment_options {
-    bool is_full;     /* use the `full` values of sweeps, and `repeats_full` */
-    unsigned repeats; /* 0: as the file says */
+    bool is_full;             /* use the `full` values of sweeps, and `repeats_full` */
+    unsigned repeats;         /* 0: as the file says */
+    const char *testbed_path; /* replaces the file's testbed; NULL: none */
+    bool is_real;             /* real processes instead of the simulator; a testbed implies it */
+    bool keeps_models;        /* instead, the simulator and the model stay on this machine */
+    bool asks_cluster;        /* a running cluster is asked for its settings */
     unsigned set_count;
     struct experiment_set sets[EXPERIMENT_SET_MAX];
 };
@@ -74,7 +79,8 @@ struct experiment {
     unsigned repeats;
     unsigned checks;
     unsigned bounds;
-    struct trial defaults; /* before sweeps and settings_settle() are applied */
+    struct trial defaults;  /* before sweeps and settings_settle() are applied */
+    struct testbed testbed; /* `defaults` points to it, if there is one */
     unsigned sweep_count;
     struct sweep sweeps[EXPERIMENT_SWEEP_MAX];
     unsigned point_count;

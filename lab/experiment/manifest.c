@@ -1,5 +1,6 @@
 #include "lab/experiment/manifest.h"
 
+#include "codec/checksum.h"
 #include "core/cli/file.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
@@ -14,7 +15,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-enum { MANIFEST_BYTES_MAX = 64 << 10, MANIFEST_PATH_BYTES = PATH_MAX + 32 };
+enum { MANIFEST_BYTES_MAX = 2 << 20, MANIFEST_PATH_BYTES = PATH_MAX + 32 };
 
 void manifest_print_sets(const struct experiment_options *options, char *to, size_t room_bytes)
 {
@@ -105,6 +106,8 @@ static void print_manifest(const struct run_dir *dir, bool is_complete, double s
     fprintf(to, ",\n\"versions\":{\"areg\":\"%s\",\"compiler\":\"gcc %s\",\"libc\":\"glibc %s\"}", areg_version(),
             __VERSION__, gnu_get_libc_version());
     print_machine(to);
+    fputs(",\n\"testbed\":", to);
+    testbed_print_json(experiment->defaults.testbed, to);
     print_string("begun", dir->begun, to);
     fprintf(to, ",\n\"seconds\":%.1f,\n\"complete\":%s}\n", seconds, is_complete ? "true" : "false");
 }
@@ -133,6 +136,10 @@ static bool take_field(const struct json_field *field, struct manifest *manifest
         return json_get_string(field, manifest->begun, sizeof manifest->begun);
     if (json_name_is(field, "revision"))
         return json_get_string(field, manifest->revision, sizeof manifest->revision);
+    if (json_name_is(field, "backend"))
+        return json_get_string(field, manifest->backend, sizeof manifest->backend);
+    if (json_name_is(field, "testbed") && field->kind == JSON_NESTED)
+        manifest->testbed_hash = checksum_value(slice_borrow(field->text, field->text_bytes));
     if (json_name_is(field, "quick"))
         manifest->is_full = field->kind == JSON_FALSE;
     if (json_name_is(field, "complete"))
@@ -140,6 +147,21 @@ static bool take_field(const struct json_field *field, struct manifest *manifest
     if (json_name_is(field, "seconds"))
         manifest->seconds = strtod(field->text, NULL); /* stops at the delimiter after the number */
     return true;
+}
+
+bool manifest_has_same_place(const struct manifest *manifest, const struct experiment *experiment)
+{
+    char *text = NULL;
+    size_t text_bytes = 0;
+    uint64_t hash = 0;
+    FILE *to = experiment->defaults.testbed ? open_memstream(&text, &text_bytes) : NULL;
+    if (to) {
+        testbed_print_json(experiment->defaults.testbed, to);
+        hash = file_close(to) ? checksum_value(slice_borrow(text, text_bytes)) : 0;
+    }
+    free(text);
+    return hash == manifest->testbed_hash &&
+           strcmp(manifest->backend, experiment_backend_name(experiment->backend)) == 0;
 }
 
 enum areg_error manifest_read(const char *dir_path, struct manifest *manifest, char why[WHY_TEXT_BYTES])

@@ -5,6 +5,7 @@
 #include "core/os/clock.h"
 #include "core/text/units.h"
 #include "lab/cluster/local_hosts.h"
+#include "lab/experiment/manifest.h"
 #include "lab/program.h"
 #include "lab/report/report.h"
 
@@ -75,7 +76,7 @@ static void show_bar(const struct running *running, unsigned point)
 
 static void tell_latencies(const struct finished_trial *finished)
 {
-    for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
+    for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++) {
         const struct histogram *latency_ns = &finished->measurement->kinds[kind].latency_ns;
         char p50[UNITS_TEXT_BYTES];
         char p99[UNITS_TEXT_BYTES];
@@ -301,6 +302,14 @@ enum areg_error experiment_run(const struct experiment_order *order, struct expe
     if (error) {
         program_fail(error, "%s", why);
         return error;
+    }
+    struct manifest manifest;
+    if (manifest_read(running.dir.path, &manifest, why) == AREG_OK && !manifest_has_same_place(&manifest, experiment)) {
+        program_fail(AREG_EINVAL, "the run in %s was begun with another testbed or backend; its manifest.json has them",
+                     running.dir.path);
+        running.dir.done_count = 0; /* keeps run_dir_close() from rewriting the manifest */
+        run_dir_close(&running.dir);
+        return AREG_EINVAL;
     }
     running.begun_with = running.dir.done_count;
     running.begun_ns = clock_now_ns();

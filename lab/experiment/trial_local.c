@@ -1,19 +1,18 @@
 /*
- * Runs a trial with real processes. Hosts run in the trial's directory, behind a relay if messages are to be delayed.
- * Clients run in this process, and faults are injected with signals. No started process outlives this program, however
- * it ends.
+ * Runs a trial with real processes, on this machine or on a testbed; lab/remote/fleet.h hides the difference. Changes
+ * of the configuration always run here. No started process outlives this program, however it ends.
  */
 #include "core/check.h"
 #include "core/cli/file.h"
-#include "core/cluster.h"
 #include "core/os/clock.h"
+#include "core/text/json_reader.h"
 #include "lab/cluster/local_hosts.h"
-#include "lab/cluster/relay.h"
 #include "lab/experiment/columns.h"
 #include "lab/experiment/events.h"
 #include "lab/experiment/trial.h"
 #include "lab/experiment/trial_watch.h"
 #include "lab/program.h"
+#include "lab/remote/running.h"
 
 #include <errno.h>
 #include <math.h>
@@ -27,7 +26,8 @@
 #define MS UINT64_C(1000000)
 
 enum {
-    START_WAIT_MS = 20000,
+    AUTOPILOT_LOOK_MS = 20,
+    PORT_TRIES_MAX = 5,
     END_WAIT_MS = 5000,
     CHANGE_WAIT_MS = 60000, /* for a reconfiguration that is still running when the load ends */
     REST_LOOK_MS = 1000,
@@ -39,47 +39,32 @@ enum {
     CHANGE_ARGUMENT_MAX = TRIAL_WORDS_BYTES / 2 + 16,
 };
 
-_Static_assert((int)LOAD_WHY_BYTES <= (int)WHY_TEXT_BYTES, "the messages of the load fit");
-
-/* What clients do, in the order of their indices. */
-enum duty { DUTY_READ, DUTY_WRITE, DUTY_MIXED, DUTY_COUNT };
-
-struct local_group {
-    const struct trial *trial;
-    struct measurement *result;
-    char prefix[TRIAL_GROUP_NAME_BYTES + 1];
-    FILE *history;
-    struct load_counters counters_before[DUTY_COUNT];
-    struct load_counters counters[DUTY_COUNT];
+/* A running areg-reconfig. */
+struct admin {
+    struct process process;
+    int fd; /* readable when it has ended; -1: none is running */
+    unsigned note;
+    char log[LOCAL_PATH_BYTES];
 };
 
 struct local_trial {
     const struct trial *trial; /* of the first group, like `result` */
     struct measurement *result;
     unsigned group_count;
-    struct local_group groups[TRIAL_GROUP_MAX];
-    struct load *loads[TRIAL_GROUP_MAX];
-    int interrupt_fd;
+    int interrupt_fd; /* also readable after the loss of a machine */
     char *why;
-    char aregd[PATH_MAX];
-    char reconfig[PATH_MAX];
-    struct local_cluster cluster;
-    bool has_cluster;
-    struct relay *relay;
-    char *seeds;
+    struct fleet *fleet;
+    const struct local_cluster *cluster; /* NULL: it is running already */
     struct trial_watch *watch;
     double empty_host_bytes; /* what a host uses of its disk before the load; NAN: unknown */
     uint64_t begin_ns;
-    /* Readings from before the load, and the CPU time of hosts killed since. */
-    uint64_t client_cpu_before_ns;
-    uint64_t hosts_cpu_before_ns;
-    uint64_t hosts_cpu_lost_ns;
     /* Events. */
     unsigned next_event;
     uint64_t silent_hosts; /* killed or paused, a bit for each */
-    struct process change; /* the running areg-reconfig */
-    int change_fd;         /* -1: none is running */
-    unsigned change_note;
+    struct admin change;
+    struct admin autopilot;
+    size_t autopilot_read_bytes;         /* of its log */
+    struct trial_note *autopilot_change; /* NULL: it has none under way */
     uint64_t moved_bytes;
     unsigned finalized_count;
 };
@@ -91,102 +76,6 @@ static enum areg_error await(struct local_trial *run, int fd, uint32_t wait_ms, 
     poll(fds, 2, (int)wait_ms);
     *is_there = fds[0].revents != 0;
     return fds[1].revents ? why_fail(run->why, AREG_ECANCELED, "interrupted") : AREG_OK;
-}
-
-/* ---------------------------------------------------------------- the cluster */
-
-static enum areg_error start_relay(struct local_trial *run)
-{
-    const struct trial *trial = run->trial;
-    struct relay_route routes[TRIAL_HOST_MAX];
-    if (trial->delay_max_ns == 0 && trial->bandwidth_bytes_per_s == 0)
-        return AREG_OK;
-    for (unsigned i = 0; i < run->cluster.host_count; i++) {
-        uint16_t listen_port;
-        if (!local_cluster_listen_apart(&run->cluster, i, &listen_port))
-            return why_fail(run->why, AREG_EIO, "no free port on 127.0.0.1");
-        const char *colon = strrchr(run->cluster.hosts[i].address, ':');
-        routes[i] = (struct relay_route){.from_port = (uint16_t)strtoul(colon + 1, NULL, 10), .to_port = listen_port};
-    }
-    const struct relay_options options = {
-        .routes = routes,
-        .route_count = run->cluster.host_count,
-        .delay_min_ns = trial->delay_min_ns,
-        .delay_max_ns = trial->delay_max_ns,
-        .bytes_per_s = trial->bandwidth_bytes_per_s,
-        .seed = trial->seed,
-    };
-    return relay_create(&run->relay, &options, run->why);
-}
-
-static enum areg_error start_cluster(struct local_trial *run)
-{
-    const struct trial *trial = run->trial;
-    const struct local_options options = {
-        .host_count = trial->host_count,
-        .code = trial->code,
-        .delta = trial->delta,
-        .is_decided = strcmp(trial->pool, pool_kind_name(false, false)) != 0,
-        .is_transactional = strcmp(trial->pool, pool_kind_name(true, true)) == 0,
-        .shard_count = trial->shard_count,
-        .sync = trial->syncs ? "batch" : "none",
-        .aregd = run->aregd,
-    };
-    if (!program_find("aregd", run->aregd) || !program_find("areg-reconfig", run->reconfig))
-        return why_fail(run->why, AREG_EINVAL, "aregd or areg-reconfig was found neither beside areg-lab nor in PATH");
-    enum areg_error error = local_cluster_create(&run->cluster, trial->dir, &options, END_WAIT_MS, run->why);
-    if (error)
-        return error;
-    run->has_cluster = true;
-    run->cluster.bond = PROCESS_ENDS_WITH_US;
-    error = start_relay(run);
-    if (error)
-        return error;
-    unsigned failed_index;
-    /* The relay has already bound its ports, so a start with a relay cannot retry with other ports. */
-    error = run->relay
-                ? local_hosts_start(&run->cluster, NULL, START_WAIT_MS, run->interrupt_fd, &failed_index, run->why)
-                : local_hosts_start_new(&run->cluster, &options, START_WAIT_MS, run->interrupt_fd, run->why);
-    if (error)
-        return error;
-    run->seeds = local_cluster_seeds(&run->cluster, NULL);
-    return run->seeds ? AREG_OK : why_fail(run->why, AREG_ENOMEM, "out of memory");
-}
-
-static uint64_t hosts_cpu_ns(const struct local_trial *run)
-{
-    uint64_t sum_ns = 0;
-    for (unsigned i = 0; i < run->cluster.host_count; i++)
-        sum_ns += process_cpu_ns(run->cluster.hosts[i].process);
-    return sum_ns;
-}
-
-static uint64_t client_cpu_ns(const struct local_trial *run)
-{
-    return clock_read_ns(CLOCK_PROCESS_CPUTIME_ID) - (run->relay ? relay_cpu_ns(run->relay) : 0);
-}
-
-/* ---------------------------------------------------------------- the load */
-
-static enum areg_error start_load(struct local_trial *run, struct local_group *group, struct load **load)
-{
-    const struct trial *trial = group->trial;
-    snprintf(group->prefix, sizeof group->prefix, "%s%s", trial->group, trial->group[0] ? "/" : "");
-    struct load_options options = trial_load_options(trial);
-    options.where = run->seeds;
-    options.prefix = group->prefix;
-    if (trial->history_path && !(group->history = fopen(trial->history_path, "we")))
-        return why_fail_io(run->why, "cannot write", trial->history_path);
-    options.history = group->history;
-    enum areg_error error = load_create(load, &options, run->why);
-    if (error)
-        return error;
-    for (bool is_filled = false; !is_filled;) {
-        error = await(run, load_fd(*load), 1000, &is_filled);
-        if (error)
-            return error;
-    }
-    return load_fill_outcome(*load, run->why);
 }
 
 /* ---------------------------------------------------------------- changes of configuration */
@@ -212,51 +101,104 @@ static void fail_note(struct trial_note *note, const char *why)
     snprintf(note->text + used, sizeof note->text - used, ": failed: %.*s", (int)strcspn(why, "\n"), why);
 }
 
-static void print_change_log(const struct local_trial *run, char path[LOCAL_PATH_BYTES])
+/* Start areg-reconfig with the words of an event. It takes the hosts' addresses from genesis. */
+static enum areg_error start_admin(struct local_trial *run, const struct trial_event *event, struct admin *admin)
 {
-    snprintf(path, LOCAL_PATH_BYTES, "%s/change-%u.log", run->cluster.dir, run->change_note);
-}
-
-/* Start areg-reconfig apply, which takes the hosts' addresses from genesis. */
-static enum areg_error begin_change(struct local_trial *run, const struct trial_event *event)
-{
-    char log[LOCAL_PATH_BYTES];
+    char program[PATH_MAX];
     char plans[LOCAL_PATH_BYTES];
     char words[TRIAL_WORDS_BYTES];
-    char *arguments[CHANGE_ARGUMENT_MAX] = {run->reconfig, (char[]){"apply"}};
+    char *arguments[CHANGE_ARGUMENT_MAX] = {program,
+                                            event->kind == EVENT_AUTOPILOT ? (char[]){"autopilot"} : (char[]){"apply"}};
     unsigned count = 2;
     char *left = words;
+    if (!program_find("areg-reconfig", program))
+        return why_fail(run->why, AREG_EINVAL, "areg-reconfig was found neither beside areg-lab nor in PATH");
     snprintf(words, sizeof words, "%s", event->words);
     for (char *word; (word = strsep(&left, " "));)
         if (word[0])
             arguments[count++] = word;
-    snprintf(plans, sizeof plans, "%s/plans", run->cluster.dir);
-    char *const flags[] = {(char[]){"--json"}, (char[]){"--seeds"}, run->seeds, (char[]){"--plans"}, plans};
+    local_file_path(run->cluster, "plans", plans);
+    char *where = local_cluster_where(run->cluster);
+    char *const flags[] = {(char[]){"--json"}, (char[]){"--seeds"}, where, (char[]){"--plans"}, plans};
     for (unsigned i = 0; i < sizeof flags / sizeof flags[0]; i++)
         arguments[count++] = flags[i];
     CHECK(count < CHANGE_ARGUMENT_MAX);
-    run->change_note = run->result->note_count;
+    admin->note = run->result->note_count;
     begin_note(run, event);
-    print_change_log(run, log);
-    if (process_spawn(arguments, log, PROCESS_ENDS_WITH_US, &run->change, &run->change_fd) != AREG_OK)
-        return why_fail(run->why, AREG_EIO, "areg-reconfig cannot be started");
-    return AREG_OK;
+    snprintf(admin->log, sizeof admin->log, "%s/change-%u.log", run->cluster->dir, admin->note);
+    const bool has_started =
+        where && process_spawn(arguments, admin->log, PROCESS_ENDS_WITH_US, &admin->process, &admin->fd) == AREG_OK;
+    free(where);
+    return has_started ? AREG_OK : why_fail(run->why, AREG_EIO, "areg-reconfig cannot be started");
+}
+
+static void kill_admin(struct admin *admin)
+{
+    if (admin->fd < 0)
+        return;
+    (void)!process_signal(admin->process, SIGKILL);
+    process_await_end(admin->process, END_WAIT_MS);
+    close(admin->fd);
+    admin->fd = -1;
+}
+
+/* Each change gets a note, as long as the events' own notes have room. */
+static void take_decision(struct local_trial *run, const char *line)
+{
+    char action[TRIAL_NAME_BYTES];
+    struct trial_event change = {.kind = EVENT_AUTOPILOT, .words = "recode "};
+    const size_t used = strlen(change.words);
+    struct json_field field;
+    if (!json_find(line, "action", &field) || !json_get_string(&field, action, sizeof action) ||
+        !json_find(line, "code", &field) || !json_get_string(&field, change.words + used, sizeof change.words - used))
+        return;
+    if (strcmp(action, "change") == 0 && run->result->note_count < 2 * TRIAL_EVENT_MAX - run->trial->event_count)
+        run->autopilot_change = begin_note(run, &change);
+    const bool has_changed = strcmp(action, "changed") == 0;
+    run->finalized_count += has_changed;
+    if (!run->autopilot_change || (!has_changed && strcmp(action, "failed") != 0))
+        return;
+    run->autopilot_change->end_ns = since_begin_ns(run);
+    if (!has_changed)
+        fail_note(run->autopilot_change, "the change was refused");
+    run->autopilot_change = NULL;
+}
+
+/* Read the new lines of the autopilot. It is a failure if it has exited by itself. */
+static void follow_autopilot(struct local_trial *run)
+{
+    const bool has_exited = !process_is_there(run->autopilot.process);
+    char line[WHY_TEXT_BYTES];
+    char *next = NULL;
+    size_t room_bytes = 0;
+    FILE *log = fopen(run->autopilot.log, "re");
+    if (log && fseek(log, (long)run->autopilot_read_bytes, SEEK_SET) == 0)
+        for (ssize_t bytes; (bytes = getline(&next, &room_bytes, log)) > 0 && next[bytes - 1] == '\n';) {
+            run->autopilot_read_bytes += (size_t)bytes;
+            take_decision(run, next);
+        }
+    if (log)
+        fclose(log);
+    free(next);
+    if (!has_exited)
+        return;
+    local_last_log_line(run->autopilot.log, line, sizeof line);
+    fail_note(&run->result->notes[run->autopilot.note], line);
+    kill_admin(&run->autopilot);
 }
 
 static void end_change(struct local_trial *run)
 {
     static const char bytes_name[] = "\"bytes\":";
-    char log[LOCAL_PATH_BYTES];
     size_t log_bytes;
     int status = -1;
-    struct trial_note *note = &run->result->notes[run->change_note];
-    close(run->change_fd);
-    run->change_fd = -1;
-    while (waitpid(run->change.pid, &status, 0) < 0 && errno == EINTR) {
+    struct trial_note *note = &run->result->notes[run->change.note];
+    close(run->change.fd);
+    run->change.fd = -1;
+    while (waitpid(run->change.process.pid, &status, 0) < 0 && errno == EINTR) {
     }
     note->end_ns = since_begin_ns(run);
-    print_change_log(run, log);
-    char *text = file_read(log, SIZE_MAX, &log_bytes);
+    char *text = file_read(run->change.log, SIZE_MAX, &log_bytes);
     const char *said = text ? text : "";
     const char *bytes = strstr(said, "\"results\":"); /* one for each shard */
     while (bytes && (bytes = strstr(bytes + 1, bytes_name)))
@@ -271,11 +213,16 @@ static void end_change(struct local_trial *run)
 /* Record as failed the events that did not finish in time, or had not begun when the load ended. */
 static void note_undone(struct local_trial *run)
 {
-    if (run->change_fd >= 0) {
-        struct trial_note *note = &run->result->notes[run->change_note];
+    if (run->change.fd >= 0) {
+        struct trial_note *note = &run->result->notes[run->change.note];
         note->end_ns = since_begin_ns(run);
         fail_note(note, "it did not finish in time");
     }
+    if (run->autopilot_change) {
+        run->autopilot_change->end_ns = since_begin_ns(run);
+        fail_note(run->autopilot_change, "it did not finish in time");
+    }
+    kill_admin(&run->autopilot);
     for (; run->next_event < run->trial->event_count; run->next_event++)
         fail_note(begin_note(run, &run->trial->events[run->next_event]), "the load ended before the event could begin");
 }
@@ -284,31 +231,13 @@ static void note_undone(struct local_trial *run)
 
 static enum areg_error do_event(struct local_trial *run, const struct trial_event *event)
 {
-    if (event->kind == STUDY_RECONFIGURE)
-        return begin_change(run, event);
-    const int index = local_cluster_find(&run->cluster, event->host);
+    if (event->kind >= STUDY_RECONFIGURE)
+        return start_admin(run, event, event->kind == EVENT_AUTOPILOT ? &run->autopilot : &run->change);
+    const int index = local_cluster_find(run->cluster, event->host);
     if (index < 0)
         return why_fail(run->why, AREG_EINVAL, "an event names a host that does not exist");
-    const struct process process = run->cluster.hosts[index].process;
     struct trial_note *note = begin_note(run, event);
-    enum areg_error error = AREG_OK;
-    char why[LOCAL_WHY_BYTES];
-    bool wanted[HOST_COUNT_MAX] = {false};
-    unsigned failed_index;
-    switch (event->kind) {
-    case STUDY_KILL:
-        run->hosts_cpu_lost_ns += process_cpu_ns(process);
-        error = process_signal(process, SIGKILL);
-        if (!error && !process_await_end(process, END_WAIT_MS))
-            error = AREG_EIO;
-        break;
-    case STUDY_START:
-        wanted[index] = true;
-        error = local_hosts_start(&run->cluster, wanted, START_WAIT_MS, run->interrupt_fd, &failed_index, why);
-        break;
-    default:
-        error = process_signal(process, event->kind == STUDY_PAUSE ? SIGSTOP : SIGCONT);
-    }
+    const enum areg_error error = fleet_act(run->fleet, event->kind, (unsigned)index);
     note->end_ns = since_begin_ns(run);
     if (!error && (event->kind == STUDY_KILL || event->kind == STUDY_PAUSE))
         run->silent_hosts |= UINT64_C(1) << index;
@@ -327,7 +256,7 @@ static const struct trial_event *next_event(const struct local_trial *run)
     if (run->next_event == run->trial->event_count)
         return NULL;
     const struct trial_event *event = &run->trial->events[run->next_event];
-    return event->kind == STUDY_RECONFIGURE && run->change_fd >= 0 ? NULL : event;
+    return event->kind == STUDY_RECONFIGURE && run->change.fd >= 0 ? NULL : event;
 }
 
 static int wait_ms_until(uint64_t at_ns, uint64_t now_ns)
@@ -342,29 +271,25 @@ static int wait_ms_until(uint64_t at_ns, uint64_t now_ns)
 /* Trigger the events, until all loads and any running reconfiguration have ended. */
 static enum areg_error direct(struct local_trial *run)
 {
-    unsigned ended_count = 0;
-    uint64_t deadline_ns = UINT64_MAX;
-    while (ended_count < run->group_count || (run->change_fd >= 0 && clock_now_ns() < deadline_ns)) {
-        const struct trial_event *event = ended_count < run->group_count ? next_event(run) : NULL;
-        const uint64_t now_ns = since_begin_ns(run);
-        struct pollfd fds[2 + TRIAL_GROUP_MAX] = {{.fd = run->interrupt_fd, .events = POLLIN},
-                                                  {.fd = run->change_fd, .events = POLLIN}};
-        for (unsigned i = 0; i < run->group_count; i++)
-            fds[2 + i] =
-                (struct pollfd){.fd = run->result[i].seconds > 0 ? -1 : load_fd(run->loads[i]), .events = POLLIN};
-        poll(fds, 2 + run->group_count, wait_ms_until(event ? event->at_ns : UINT64_MAX, now_ns));
+    uint64_t deadline_ns = UINT64_MAX; /* set when the loads have ended */
+    while (deadline_ns == UINT64_MAX ||
+           ((run->change.fd >= 0 || run->autopilot_change) && clock_now_ns() < deadline_ns)) {
+        const bool is_loaded = deadline_ns == UINT64_MAX;
+        const struct trial_event *event = is_loaded ? next_event(run) : NULL;
+        const int wait_ms = wait_ms_until(event ? event->at_ns : UINT64_MAX, since_begin_ns(run));
+        struct pollfd fds[] = {{.fd = run->interrupt_fd, .events = POLLIN},
+                               {.fd = run->change.fd, .events = POLLIN},
+                               {.fd = is_loaded ? trial_watch_fd(run->watch) : -1, .events = POLLIN}};
+        poll(fds, 3, run->autopilot.fd >= 0 && wait_ms > AUTOPILOT_LOOK_MS ? AUTOPILOT_LOOK_MS : wait_ms);
         if (fds[0].revents)
             return why_fail(run->why, AREG_ECANCELED, "interrupted");
+        if (run->autopilot.fd >= 0)
+            follow_autopilot(run);
         if (fds[1].revents) {
             end_change(run);
             continue;
         }
-        for (unsigned i = 0; i < run->group_count; i++) {
-            if (!fds[2 + i].revents)
-                continue;
-            run->result[i].seconds = (double)since_begin_ns(run) / 1e9;
-            if (++ended_count < run->group_count)
-                continue;
+        if (fds[2].revents) {
             event = NULL;
             trial_watch_end(run->watch);
             deadline_ns = clock_now_ns() + CHANGE_WAIT_MS * MS;
@@ -387,77 +312,66 @@ static double ratio(double a, double b)
     return b > 0 ? a / b : (double)NAN;
 }
 
-static void sum_duties(const struct trial *trial, struct load *load, struct load_counters duties[DUTY_COUNT])
-{
-    const unsigned counts[DUTY_COUNT] = {trial->reader_count, trial->writer_count, trial->mixed_count};
-    unsigned first = 0;
-    for (unsigned i = 0; i < DUTY_COUNT; i++) {
-        load_sum_counters_of(load, first, counts[i], &duties[i]);
-        first += counts[i];
-    }
-}
-
 /* The increase of a counter during the load, summed over the duties whose bits are set in `duties`. */
-static double counted(const struct local_group *group, unsigned duties, enum areg_counter counter)
+static double counted(const struct load_counters counters[DUTY_COUNT], unsigned duties, enum areg_counter counter)
 {
     double sum = 0;
     for (unsigned i = 0; i < DUTY_COUNT; i++)
         if (duties >> i & 1)
-            sum += (double)(group->counters[i].values[counter] - group->counters_before[i].values[counter]);
+            sum += (double)counters[i].values[counter];
     return sum;
 }
 
-/* Byte counters do not distinguish reads from writes, so some results are NAN with mixed clients. */
-static void sum_kind(struct local_group *group, enum load_kind kind)
+/*
+ * Counters do not tell a client's kinds of operations apart, so some results are NAN with mixed clients. Returns the
+ * number of operations.
+ */
+static double sum_kind(const struct trial *trial, const struct load_counters counters[DUTY_COUNT], enum load_kind kind,
+                       struct measurement *result)
 {
-    const bool is_read = kind == LOAD_READ;
-    const struct trial *trial = group->trial;
-    struct measurement *result = group->result;
-    const double value_bytes = (double)trial->value_bytes;
+    const bool is_read = kind == LOAD_READ || kind == LOAD_MULTI_READ;
+    const bool is_single = kind <= LOAD_WRITE && !trial->functions[0];
     const unsigned own = 1u << (is_read ? DUTY_READ : DUTY_WRITE) | 1u << DUTY_MIXED;
-    const bool is_mixed = trial->mixed_count > 0 && columns_has(trial, LOAD_READ) && columns_has(trial, LOAD_WRITE);
-    const double ops = counted(group, own, is_read ? AREG_COUNT_READS : AREG_COUNT_WRITES);
-    result->rounds[kind] = ratio(counted(group, own, is_read ? AREG_COUNT_READ_ROUNDS : AREG_COUNT_WRITE_ROUNDS), ops);
+    unsigned kind_count = 0;
+    for (enum load_kind other = LOAD_READ; other < LOAD_KIND_COUNT; other++)
+        kind_count += columns_has(trial, other);
+    const bool is_mixed = trial->mixed_count > 0 && kind_count > 1;
+    const double whole_ops = (double)result->kinds[kind].latency_ns.count;
+    const double ops = is_single ? counted(counters, own, is_read ? AREG_COUNT_READS : AREG_COUNT_WRITES) : whole_ops;
+    const double value_bytes = ops * (double)trial->value_bytes;
+    const double read_rounds = counted(counters, own, AREG_COUNT_READ_ROUNDS);
+    const double write_rounds = counted(counters, own, AREG_COUNT_WRITE_ROUNDS);
+    result->rounds[kind] = is_single                          ? ratio(is_read ? read_rounds : write_rounds, ops)
+                           : kind == LOAD_UPDATE && !is_mixed ? ratio(read_rounds + write_rounds, ops)
+                                                              : (double)NAN;
     result->sent_values[kind] =
-        is_mixed ? (double)NAN : ratio(counted(group, own, AREG_COUNT_BYTES_SENT), ops * value_bytes);
-    result->received_values[kind] =
-        is_mixed && !is_read ? (double)NAN : ratio(counted(group, own, AREG_COUNT_BYTES_RECEIVED), ops * value_bytes);
+        is_mixed ? (double)NAN : ratio(counted(counters, own, AREG_COUNT_BYTES_SENT), value_bytes);
+    result->received_values[kind] = is_mixed && kind != LOAD_READ
+                                        ? (double)NAN
+                                        : ratio(counted(counters, own, AREG_COUNT_BYTES_RECEIVED), value_bytes);
+    return !columns_has(trial, kind) ? 0 : trial->is_updating ? whole_ops : ops;
 }
 
-/* Returns the number of operations. */
-static double sum_group(struct local_group *group, struct load *load)
+static enum areg_error sum_counters(struct local_trial *run)
 {
     enum { ALL = (1 << DUTY_COUNT) - 1 };
-    struct measurement *result = group->result;
-    sum_duties(group->trial, load, group->counters);
-    sum_kind(group, LOAD_READ);
-    sum_kind(group, LOAD_WRITE);
-    double ops = counted(group, ALL, AREG_COUNT_READS) + counted(group, ALL, AREG_COUNT_WRITES);
-    if (group->trial->functions[0]) { /* an operation is a whole request */
-        const double request_bytes =
-            (double)group->trial->value_bytes * (double)result->kinds[LOAD_WRITE].latency_ns.count;
-        ops = (double)result->kinds[LOAD_WRITE].latency_ns.count;
-        result->rounds[LOAD_WRITE] = NAN;
-        result->sent_values[LOAD_WRITE] = ratio(counted(group, ALL, AREG_COUNT_BYTES_SENT), request_bytes);
-        result->received_values[LOAD_WRITE] = ratio(counted(group, ALL, AREG_COUNT_BYTES_RECEIVED), request_bytes);
+    struct site_sums sums;
+    double all_ops = 0;
+    const enum areg_error error = fleet_sum(run->fleet, &sums);
+    for (unsigned i = 0; i < run->group_count; i++) {
+        const struct load_counters *counters = sums.counters[i];
+        double ops = 0;
+        for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++)
+            ops += sum_kind(&run->trial[i], counters, kind, &run->result[i]);
+        run->result[i].packets_per_op = ratio(counted(counters, ALL, AREG_COUNT_PACKETS_SENT), ops);
+        run->result[i].overhead_bytes_per_op = ratio(counted(counters, ALL, AREG_COUNT_OVERHEAD_SENT) +
+                                                         counted(counters, ALL, AREG_COUNT_OVERHEAD_RECEIVED),
+                                                     ops);
+        all_ops += ops;
     }
-    result->packets_per_op = ratio(counted(group, ALL, AREG_COUNT_PACKETS_SENT), ops);
-    result->overhead_bytes_per_op =
-        ratio(counted(group, ALL, AREG_COUNT_OVERHEAD_SENT) + counted(group, ALL, AREG_COUNT_OVERHEAD_RECEIVED), ops);
-    return ops;
-}
-
-static void sum_counters(struct local_trial *run)
-{
-    struct measurement *result = run->result;
-    double ops = 0;
-    for (unsigned i = 0; i < run->group_count; i++)
-        ops += sum_group(&run->groups[i], run->loads[i]);
-    const uint64_t client_ns = client_cpu_ns(run);
-    const uint64_t hosts_ns = hosts_cpu_ns(run) + run->hosts_cpu_lost_ns;
-    result->client_cpu_us_per_op = ratio((double)(client_ns - run->client_cpu_before_ns) / 1e3, ops);
-    result->hosts_cpu_us_per_op =
-        ratio(hosts_ns > run->hosts_cpu_before_ns ? (double)(hosts_ns - run->hosts_cpu_before_ns) / 1e3 : 0, ops);
+    run->result->client_cpu_us_per_op = ratio((double)sums.clients_cpu_ns / 1e3, all_ops);
+    run->result->hosts_cpu_us_per_op = run->cluster ? ratio((double)sums.hosts_cpu_ns / 1e3, all_ops) : (double)NAN;
+    return error;
 }
 
 /* The bytes of one value for each key of each group. */
@@ -473,6 +387,7 @@ static double data_bytes_of(const struct local_trial *run)
 static void share_figures(const struct measurement *first, struct measurement *other)
 {
     other->stored_values_max = first->stored_values_max;
+    other->stored_values_mean = first->stored_values_mean;
     other->stored_values_rest = first->stored_values_rest;
     other->disk_values_rest = first->disk_values_rest;
     other->moved_values = first->moved_values;
@@ -481,24 +396,16 @@ static void share_figures(const struct measurement *first, struct measurement *o
     other->configuration_max = first->configuration_max;
 }
 
-static void destroy_loads(struct local_trial *run)
-{
-    for (unsigned i = 0; i < run->group_count; i++)
-        if (run->loads[i])
-            load_stop(run->loads[i]);
-    for (unsigned i = 0; i < run->group_count; i++) {
-        load_destroy(run->loads[i]);
-        run->loads[i] = NULL;
-    }
-}
-
 static enum areg_error start_watch(struct local_trial *run)
 {
-    const enum areg_error error = trial_watch_create(&run->watch, run->seeds, run->why);
-    if (error)
+    const enum areg_error error = trial_watch_create(&run->watch, run->fleet, run->why);
+    if (error || !run->cluster)
         return error;
-    const struct trial_store store = trial_watch_look(run->watch, START_WAIT_MS);
+    const struct trial_store store = trial_watch_look(run->watch, SITE_START_MS);
     run->empty_host_bytes = ratio((double)store.used_bytes, store.answer_count);
+    if (store.answer_count == 0 && run->trial->testbed)
+        return why_fail(run->why, AREG_EUNAVAIL, "no host answers, such as %s: run areg-lab where it reaches the hosts",
+                        run->cluster->hosts[0].address);
     return AREG_OK;
 }
 
@@ -518,7 +425,7 @@ static enum areg_error await_rest(struct local_trial *run)
     uint64_t still_since_ns = begin_ns;
     uint64_t least_bytes = UINT64_MAX;
     double disk_bytes = NAN;
-    const unsigned host_count = run->cluster.host_count - (unsigned)__builtin_popcountll(run->silent_hosts);
+    const unsigned host_count = run->cluster->host_count - (unsigned)__builtin_popcountll(run->silent_hosts);
     struct trial_store store;
     for (;;) {
         store = trial_watch_look(run->watch, REST_LOOK_MS);
@@ -547,26 +454,23 @@ static enum areg_error await_rest(struct local_trial *run)
 static enum areg_error measure(struct local_trial *run)
 {
     struct measurement *result = run->result;
-    for (unsigned i = 0; i < run->group_count; i++)
-        sum_duties(&run->trial[i], run->loads[i], run->groups[i].counters_before);
-    run->client_cpu_before_ns = client_cpu_ns(run);
-    run->hosts_cpu_before_ns = hosts_cpu_ns(run);
     run->begin_ns = clock_now_ns();
-    for (unsigned i = 0; i < run->group_count; i++)
-        load_begin(run->loads[i]);
-    enum areg_error error = trial_watch_begin(run->watch, run->trial, run->loads, result);
-    if (error)
-        return why_fail(run->why, error, "out of memory");
-    error = direct(run);
+    enum areg_error error = fleet_begin(run->fleet, trial_watch_window_ns(run->trial));
+    if (!error && trial_watch_begin(run->watch, run->trial, result) != AREG_OK)
+        error = why_fail(run->why, AREG_ENOMEM, "out of memory");
+    if (!error)
+        error = direct(run);
+    if (!error)
+        error = sum_counters(run);
     if (error)
         return error;
-    sum_counters(run);
-    /* Closing the clients sends their outstanding confirmations. */
-    destroy_loads(run);
     const uint64_t configuration = trial_watch_configuration(run->watch);
     result->configuration_max = configuration > run->finalized_count ? configuration : run->finalized_count;
-    result->moved_values = ratio((double)run->moved_bytes, data_bytes_of(run));
-    error = await_rest(run);
+    result->moved_values =
+        run->autopilot_read_bytes > 0 ? (double)NAN : ratio((double)run->moved_bytes, data_bytes_of(run));
+    result->stored_values_mean = ratio(trial_watch_mean_bytes(run->watch), data_bytes_of(run));
+    result->stored_values_max = result->stored_values_rest = result->disk_values_rest = NAN;
+    error = run->cluster ? await_rest(run) : AREG_OK;
     for (unsigned i = 1; i < run->group_count; i++)
         share_figures(result, &result[i]);
     return error;
@@ -574,58 +478,49 @@ static enum areg_error measure(struct local_trial *run)
 
 /* ---------------------------------------------------------------- the trial */
 
-/* Release everything, also after an incomplete start. */
-static void clean_up(struct local_trial *run)
+/* Another process may take a host's port before the host does. */
+static enum areg_error start_fleet(struct local_trial *run, int interrupt_fd)
 {
-    char why[LOCAL_WHY_BYTES];
-    unsigned ended_count;
-    unsigned killed_count;
-    trial_watch_destroy(run->watch);
-    if (run->change_fd >= 0) {
-        if (process_signal(run->change, SIGKILL) == AREG_OK)
-            process_await_end(run->change, END_WAIT_MS);
-        close(run->change_fd);
+    enum areg_error error = fleet_create(&run->fleet, run->trial, interrupt_fd, run->why);
+    for (unsigned i = 1; error == AREG_EBUSY && i < PORT_TRIES_MAX; i++) {
+        fleet_destroy(run->fleet);
+        file_remove_tree(run->trial->dir);
+        error = fleet_create(&run->fleet, run->trial, interrupt_fd, run->why);
     }
-    destroy_loads(run);
-    if (run->has_cluster) {
-        /* Hosts that cannot be stopped now are killed when this process exits. */
-        if (local_hosts_end_all(&run->cluster, END_WAIT_MS, &ended_count, &killed_count, why) != AREG_OK)
-            why[0] = 0;
-        local_cluster_close(&run->cluster);
-    }
-    relay_destroy(run->relay);
-    free(run->seeds);
+    if (error)
+        return error;
+    run->interrupt_fd = fleet_stop_fd(run->fleet);
+    run->cluster = fleet_cluster(run->fleet);
+    return start_watch(run);
 }
 
 enum areg_error trial_run_local(const struct trial *trials, int interrupt_fd, struct measurement *results,
                                 char why[WHY_TEXT_BYTES])
 {
-    CHECK(trials->host_count <= TRIAL_HOST_MAX);
-    const unsigned group_count = trial_load_count(trials);
-    struct local_trial *run = calloc(1, sizeof *run);
-    memset(results, 0, group_count * sizeof *results);
+    struct local_trial run = {.trial = trials,
+                              .result = results,
+                              .group_count = trial_load_count(trials),
+                              .why = why,
+                              .change.fd = -1,
+                              .autopilot.fd = -1};
+    memset(results, 0, run.group_count * sizeof *results);
     why[0] = 0;
-    if (!run)
-        return AREG_ENOMEM;
-    *run = (struct local_trial){.trial = trials,
-                                .result = results,
-                                .group_count = group_count,
-                                .interrupt_fd = interrupt_fd,
-                                .why = why,
-                                .change_fd = -1};
-    for (unsigned i = 0; i < group_count; i++)
-        run->groups[i] = (struct local_group){.trial = &trials[i], .result = &results[i]};
-    enum areg_error error = start_cluster(run);
+    CHECK(trials->host_count <= TRIAL_HOST_MAX || testbed_is_running(trials->testbed));
+    enum areg_error error = start_fleet(&run, interrupt_fd);
+    const bool has_keys = !error && !run.cluster;
     if (!error)
-        error = start_watch(run);
-    for (unsigned i = 0; !error && i < group_count; i++)
-        error = start_load(run, &run->groups[i], &run->loads[i]);
+        error = fleet_fill(run.fleet);
     if (!error)
-        error = measure(run);
-    clean_up(run);
-    for (unsigned i = 0; i < group_count; i++)
-        if (run->groups[i].history && !file_close(run->groups[i].history) && !error)
-            error = why_fail_io(why, "cannot write", trials[i].history_path);
-    free(run);
+        error = measure(&run);
+    error = fleet_explain(run.fleet, error);
+    if (run.watch)
+        fleet_stop(run.fleet);
+    trial_watch_destroy(run.watch);
+    kill_admin(&run.change);
+    kill_admin(&run.autopilot);
+    fleet_destroy(run.fleet);
+    char keys_why[WHY_TEXT_BYTES];
+    if (has_keys && running_remove_keys(trials, keys_why) != AREG_OK)
+        program_fail(AREG_EIO, "%s", keys_why);
     return error;
 }

@@ -1,18 +1,21 @@
 #include "lab/experiment/trial_watch.h"
 
-#include "core/check.h"
 #include "core/figures.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
+#include "lab/cluster/local_keys.h"
 
 #include <areg.h>
 
+#include <math.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
 #include <time.h>
+#include <unistd.h>
 
 #define MS UINT64_C(1000000)
 
@@ -24,12 +27,14 @@ enum {
 
 struct trial_watch {
     struct areg_client *handle;
-    struct load *const *loads;
+    struct fleet *fleet;
+    int ended_fd;
     struct measurement *results;
     unsigned load_count;
-    struct load_window window; /* the last one */
+    struct fleet_window window; /* the last one */
     struct trial_store store;
-    uint64_t begin_ns;
+    double byte_seconds; /* the stored fragments, summed over `seconds` */
+    double seconds;
     uint64_t configuration;
     _Atomic bool is_over;
     unsigned thread_count;
@@ -38,29 +43,21 @@ struct trial_watch {
 
 /* ---------------------------------------------------------------- windows */
 
-static void take_window_of(struct trial_watch *watch, struct load *load, struct measurement *result)
+static void take_window_of(struct trial_watch *watch, const struct load_window *window, struct measurement *result)
 {
-    struct load_window *window = &watch->window;
-    load_take_window(load, window);
     if (result->window_count < TRIAL_WINDOW_MAX)
         result->window_count++;
     struct trial_window *to = &result->windows[result->window_count - 1];
     watch->configuration = u64_max(watch->configuration, window->configuration);
-    for (enum load_kind kind = LOAD_READ; kind <= LOAD_WRITE; kind++) {
+    for (enum load_kind kind = LOAD_READ; kind < LOAD_KIND_COUNT; kind++) {
         const struct load_tally *tally = &window->kinds[kind];
-        const uint64_t ok_count = tally->errors[AREG_OK] + tally->errors[AREG_ENOTFOUND];
+        const uint64_t ok_count = tally->errors[AREG_OK] + tally->errors[AREG_ENOTFOUND] + tally->errors[AREG_ESTALE];
         load_tally_add(&result->kinds[kind], tally);
         to->op_counts[kind] += tally->latency_ns.count;
         to->failed_counts[kind] += tally->latency_ns.count - ok_count;
         to->p50_ns[kind] = histogram_quantile(&tally->latency_ns, 50000);
         to->p99_ns[kind] = histogram_quantile(&tally->latency_ns, 99000);
     }
-}
-
-static void take_window(struct trial_watch *watch)
-{
-    for (unsigned i = 0; i < watch->load_count; i++)
-        take_window_of(watch, watch->loads[i], &watch->results[i]);
 }
 
 static void sleep_until(uint64_t until_ns)
@@ -72,13 +69,15 @@ static void sleep_until(uint64_t until_ns)
 static void *take_windows(void *arg)
 {
     struct trial_watch *watch = arg;
-    for (uint64_t count = 1; !atomic_load(&watch->is_over); count++) {
-        const uint64_t until_ns = watch->begin_ns + count * watch->results->window_ns;
-        for (uint64_t now_ns; (now_ns = clock_now_ns()) < until_ns && !atomic_load(&watch->is_over);)
-            sleep_until(until_ns - now_ns < LOOK_PAUSE_MS * MS ? until_ns : now_ns + LOOK_PAUSE_MS * MS);
-        if (!atomic_load(&watch->is_over))
-            take_window(watch);
-    }
+    do {
+        if (!fleet_await_window(watch->fleet, &watch->window))
+            return NULL;
+        for (unsigned i = 0; i < watch->load_count; i++) {
+            take_window_of(watch, &watch->window.groups[i], &watch->results[i]);
+            watch->results[i].seconds = (double)watch->window.ended_ns[i] / 1e9;
+        }
+    } while (!watch->window.is_last);
+    eventfd_write(watch->ended_fd, 1);
     return NULL;
 }
 
@@ -112,8 +111,14 @@ struct trial_store trial_watch_look(struct trial_watch *watch, uint32_t wait_ms)
 static void *look_at_stores(void *arg)
 {
     struct trial_watch *watch = arg;
-    while (!atomic_load(&watch->is_over)) {
-        trial_watch_look(watch, LOOK_WAIT_MS);
+    uint64_t last_ns = clock_now_ns();
+    while (watch->handle && !atomic_load(&watch->is_over)) {
+        const struct trial_store store = trial_watch_look(watch, LOOK_WAIT_MS);
+        const uint64_t now_ns = clock_now_ns();
+        const double seconds = store.answer_count > 0 ? (double)(now_ns - last_ns) / 1e9 : 0;
+        watch->byte_seconds += (double)store.bytes * seconds;
+        watch->seconds += seconds;
+        last_ns = now_ns;
         sleep_until(clock_now_ns() + LOOK_PAUSE_MS * MS);
     }
     return NULL;
@@ -121,26 +126,42 @@ static void *look_at_stores(void *arg)
 
 /* ---------------------------------------------------------------- starting and stopping */
 
-enum areg_error trial_watch_create(struct trial_watch **created, const char *seeds, char why[WHY_TEXT_BYTES])
+enum areg_error trial_watch_create(struct trial_watch **created, struct fleet *fleet, char why[WHY_TEXT_BYTES])
 {
+    const struct local_cluster *cluster = fleet_cluster(fleet);
     struct trial_watch *watch = calloc(1, sizeof *watch);
     *created = watch;
     if (!watch)
-        return AREG_ENOMEM;
+        return why_fail(why, AREG_ENOMEM, "out of memory");
+    watch->fleet = fleet;
+    watch->ended_fd = eventfd(0, EFD_CLOEXEC);
+    if (watch->ended_fd < 0)
+        return why_fail(why, AREG_EIO, "out of descriptors");
+    if (!cluster)
+        return AREG_OK;
+    char secret[LOCAL_PATH_BYTES];
+    char *seeds = local_cluster_seeds(cluster, NULL);
     const struct areg_options options = {.detail = why, .detail_bytes = WHY_TEXT_BYTES};
-    return areg_open_with_keys(&watch->handle, seeds, &options, &(struct areg_keys){.secret = "", .values = ""});
+    const struct areg_keys keys = {
+        .secret = cluster->is_secure ? local_key_path(cluster, LOCAL_ADMIN_NAME, secret) : "", .values = ""};
+    const enum areg_error error = seeds ? areg_open_with_keys(&watch->handle, seeds, &options, &keys)
+                                        : why_fail(why, AREG_ENOMEM, "out of memory");
+    free(seeds);
+    return error;
 }
 
-enum areg_error trial_watch_begin(struct trial_watch *watch, const struct trial *trial, struct load *const *loads,
-                                  struct measurement *results)
+uint64_t trial_watch_window_ns(const struct trial *trial)
+{
+    return u64_max(trial_window_ns(trial->duration_ns), WINDOW_MS_MIN * MS);
+}
+
+enum areg_error trial_watch_begin(struct trial_watch *watch, const struct trial *trial, struct measurement *results)
 {
     static void *(*const runs[])(void *) = {take_windows, look_at_stores};
-    watch->loads = loads;
     watch->results = results;
     watch->load_count = trial_load_count(trial);
-    watch->begin_ns = clock_now_ns();
     for (struct measurement *result = results; result < results + watch->load_count; result++) {
-        result->window_ns = u64_max(trial_window_ns(trial->duration_ns), WINDOW_MS_MIN * MS);
+        result->window_ns = trial_watch_window_ns(trial);
         result->windows = calloc(TRIAL_WINDOW_MAX, sizeof *result->windows);
         if (!result->windows)
             return AREG_ENOMEM;
@@ -153,18 +174,21 @@ enum areg_error trial_watch_begin(struct trial_watch *watch, const struct trial 
     return AREG_OK;
 }
 
-static void join(struct trial_watch *watch)
+void trial_watch_end(struct trial_watch *watch)
 {
     atomic_store(&watch->is_over, true);
     while (watch->thread_count > 0)
         pthread_join(watch->threads[--watch->thread_count], NULL);
 }
 
-void trial_watch_end(struct trial_watch *watch)
+int trial_watch_fd(const struct trial_watch *watch)
 {
-    CHECK(watch->loads != NULL);
-    join(watch);
-    take_window(watch);
+    return watch->ended_fd;
+}
+
+double trial_watch_mean_bytes(const struct trial_watch *watch)
+{
+    return watch->seconds > 0 ? watch->byte_seconds / watch->seconds : (double)NAN;
 }
 
 uint64_t trial_watch_configuration(const struct trial_watch *watch)
@@ -176,7 +200,9 @@ void trial_watch_destroy(struct trial_watch *watch)
 {
     if (!watch)
         return;
-    join(watch);
+    trial_watch_end(watch);
+    if (watch->ended_fd >= 0)
+        close(watch->ended_fd);
     areg_close(watch->handle);
     free(watch);
 }

@@ -1,0 +1,191 @@
+"""areg-lab exp on several machines: each is a network namespace with a real sshd, and a clock of its own."""
+
+import contextlib
+import csv
+import json
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+
+import harness
+import machines
+
+SSHD = "/usr/sbin/sshd"
+HOSTILE = "-a b'\"$(touch pwned);\n`touch pwned`\\"
+HEAD = 'title = "t"; checks = [ "linearizable", "no-failures" ];\n'
+CLUSTER = 'cluster : { code = "rs:3,1"; sync = false; };\n'
+LOAD = 'workload : { readers = 2; writers = 1; keys = 4; value = "1KiB"; rate = 100; run = "%s"; };\n'
+
+
+def rows(run_dir, name):
+    with open(run_dir / name, encoding="utf-8", newline="") as file:
+        return list(csv.DictReader(file))
+
+
+class Testbed:
+    """Machine i has the address 10.9.0.i, and its clock is 3 i hours ahead. areg-lab runs beside their bridge."""
+
+    def __init__(self, stack, count):
+        self.dir = stack.enter_context(harness.Workspace("testbed")).dir
+        self.inside = ["nsenter", f"--net={machines.start_network(stack)}"]
+        self.shell("ip link set lo up && ip address add 10.9.0.254/24 dev br0")
+        harness.must(harness.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.dir / "key"]))
+        self.base = self.dir / HOSTILE
+        self.base.mkdir()
+        (self.base / "bin").symlink_to(harness.BIN_DIR.resolve())
+        (self.dir / "sshd.conf").write_text(
+            f"HostKey {self.dir}/key\nAuthorizedKeysFile {self.dir}/key.pub\nStrictModes no\nPidFile none\n"
+            "KexAlgorithms curve25519-sha256\nLogLevel INFO\n")
+        (self.dir / "ssh.conf").write_text(
+            f"IdentityFile {self.dir}/key\nUserKnownHostsFile {self.dir}/known\nLogLevel ERROR\n")
+        (self.dir / "known").write_text("10.9.0.* " + (self.dir / "key.pub").read_text())
+        self.networks = [self.boot(stack, number) for number in range(1, count + 1)]
+
+    def shell(self, script):
+        harness.must(harness.run([*self.inside, "sh", "-c", script]))
+
+    def boot(self, stack, number):
+        script = f'mount -t tmpfs none /run && mkdir /run/sshd && ip link set lo up && exec {SSHD} -D -e -f "$0"'
+        sshd = machines.start(stack, ["unshare", "--net", "--mount", "--time", f"--monotonic={number * 10800}",
+                                      "sh", "-c", script, str(self.dir / "sshd.conf")])
+        assert b"listening" in sshd.stderr.readline()
+        self.shell(f"ip link add m{number} type veth peer name eth0 netns {sshd.pid} && "
+                   f"ip link set m{number} master br0 up && nsenter --net -t {sshd.pid} "
+                   f"sh -c 'ip address add 10.9.0.{number}/24 dev eth0 && ip link set eth0 up'")
+        return os.readlink(f"/proc/{sshd.pid}/ns/net")
+
+    def command(self, experiment, hosts, clients, *flags, timeout="60s", more="", programs=None):
+        def listed(numbers):
+            return ", ".join(f'{{ ssh = "10.9.0.{n}"; address = "10.9.0.{n}"; }}' if isinstance(n, int) else n
+                             for n in numbers)
+        (self.dir / "testbed.cfg").write_text(
+            f'testbed : {{ ssh_config = "ssh.conf"; timeout = "{timeout}"; {more}\n'
+            f'programs = {json.dumps(str(programs or self.base / "bin"))};\n'
+            f'dir = {json.dumps(str(self.base / "data"))};\n'
+            f"hosts = ( {listed(hosts)} ); clients = ( {listed(clients)} ); }};\n")
+        if "\n" in experiment:
+            (self.dir / "exp.cfg").write_text(experiment)
+            experiment = self.dir / "exp.cfg"
+        return [*self.inside, harness.program("areg-lab"), "exp", "run", experiment, "--testbed",
+                self.dir / "testbed.cfg", "-o", self.dir / "run", *flags]
+
+    def leftovers(self):
+        found = list(self.base.glob("data/*"))
+        for process in pathlib.Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if os.readlink(process / "ns/net") in self.networks and "areg" in (process / "comm").read_text():
+                    found.append(process)
+        return found
+
+    def await_load(self):
+        harness.wait_until(lambda: any(b'"read"' in path.read_bytes() for path in self.base.glob("data/*/history-*")),
+                           60, "the load runs")
+
+
+class OnMachines(unittest.TestCase):
+    def make(self, count):
+        stack = contextlib.ExitStack()
+        self.addCleanup(stack.close)
+        bed = Testbed(stack, count)
+        return bed, bed.dir / "run"
+
+    def test_hosts_clients_and_events_run_on_their_machines_and_leave_nothing(self):
+        bed, run_dir = self.make(3)
+        events = ('events = ( { at = "100ms"; do = "kill"; host = "s2"; }, { at = "200ms"; do = "start"; host = "s2"; '
+                  '}, { at = "300ms"; do = "reconfigure"; words = "replace s3 s4"; } );\n')
+        harness.must(harness.run(bed.command(HEAD + CLUSTER + LOAD % "3s" + events, [1, 2], [2, 3], "--set",
+                                             "cluster.secure=true", "--set", "cluster.delay=2ms"), seconds_max=120))
+        self.assertEqual(bed.leftovers(), [])
+        points = rows(run_dir, "points.csv")
+        self.assertAlmostEqual(sum(int(row["ok"]) for row in points), 300, delta=3)
+        self.assertEqual(round(sum(float(row["ops_per_s"]) * 0.05 for row in rows(run_dir, "timeline.csv"))),
+                         sum(int(row["ops"]) for row in points))
+        for row in points:
+            self.assertEqual(row["configuration_max"], "1")
+            self.assertGreater(float(row["min_us"]), 4000)
+            self.assertGreater(float(row["hosts_cpu_us_per_op"]), 0)
+            self.assertGreater(float(row["stored_values_mean"]), 1)
+        self.assertEqual(len(rows(run_dir, "events.csv")), 3)
+        history = [json.loads(line) for line in (run_dir / "history-0-0.jsonl").read_text().splitlines()]
+        self.assertEqual({op["client"] for op in history if "client" in op}, {0, 1, 2})
+        told = json.loads((run_dir / "manifest.json").read_text())["testbed"]
+        self.assertEqual([machine["ssh"] for machine in told["clients"]], ["10.9.0.2", "10.9.0.3"])
+        other = harness.run(bed.command(HEAD + CLUSTER + LOAD % "3s" + events, [1], [2], "--set",
+                                        "cluster.secure=true", "--set", "cluster.delay=2ms"))
+        self.assertIn(b"was begun with another testbed", other.stderr)
+
+    def test_ctrl_c_a_kill_and_a_lost_machine_leave_nothing_and_the_run_continues(self):
+        bed, run_dir = self.make(3)
+        experiment = HEAD + CLUSTER + LOAD % "3s"
+        for ending in (signal.SIGINT, signal.SIGKILL, None):
+            run = harness.start(bed.command(experiment, [1, 2, 3], [1], timeout="60s" if ending else "3s"))
+            bed.await_load()
+            if ending:
+                run.send_signal(ending)
+            else:
+                bed.shell("ip link set m2 nomaster")
+            result = harness.finish(run, 60)
+            self.assertNotEqual(result.returncode, 0)
+            if ending == signal.SIGINT:
+                self.assertEqual(bed.leftovers(), [])
+            harness.wait_until(lambda: not bed.leftovers(), 30, "the machines clean up")
+        self.assertIn(b"machine 10.9.0.2 is lost", result.stderr)
+        bed.shell("ip link set m2 master br0")
+        harness.must(harness.run(bed.command(experiment, [1, 2, 3], [1]), seconds_max=120))
+        self.assertEqual(len(rows(run_dir, "points.csv")), 2)
+
+    def test_a_machine_that_cannot_be_used_is_named_with_the_reason(self):
+        bed, run_dir = self.make(1)
+        (bed.dir / "areg-lab").write_text("#!/bin/sh\necho welcome; echo areg-lab agent 0.0.1; exec cat >/dev/null\n")
+        (bed.dir / "areg-lab").chmod(0o755)
+        dash = f'{{ ssh = "-oProxyCommand=touch {bed.dir}/pwned"; address = "10.9.0.1"; }}'
+        for host, programs, said in ((1, bed.dir / "none", "none/areg-lab"), (1, bed.dir, "has areg-lab 0.0.1, but"),
+                                     (dash, None, "cannot start areg-lab on machine -oProxy"),
+                                     ('{ ssh = "10.9.0.1"; address = "10.9.0.7"; }', None, "no address of this")):
+            result = harness.run(bed.command(HEAD + CLUSTER + LOAD % "1s", [host], [], programs=programs))
+            self.assertIn(said, result.stderr.decode())
+            self.assertEqual((result.returncode, bed.leftovers()), (1, []))
+            shutil.rmtree(run_dir)
+        self.assertFalse((bed.dir / "pwned").exists())
+
+    def test_a_running_cluster_keeps_its_keys_and_its_settings(self):
+        bed, run_dir = self.make(0)
+        with harness.Cluster(hosts=3, code="repl:3") as cluster:
+            harness.must(cluster.areg("put", "k0", "mine"))
+            more = f'running : {{ seeds = "{cluster.seeds}"; }};'
+            refused = harness.run(bed.command(HEAD + CLUSTER + LOAD % "300ms", [], [], more=more)[2:])
+            self.assertIn(b"add --set cluster.code=repl:3", refused.stderr)
+            harness.must(harness.run(bed.command(HEAD + LOAD % "300ms", [], [], more=more)[2:], seconds_max=120))
+            self.assertEqual({(row["code"], row["stored_values_max"]) for row in rows(run_dir, "points.csv")},
+                             {("repl:3", "")})
+            self.assertEqual(cluster.areg("ls").stdout.split(), [b"k0"])
+            self.assertEqual(cluster.areg("get", "k0").stdout, b"mine")
+
+    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow")
+    def test_an_experiment_of_the_paper_on_eight_machines_is_linearizable_and_a_falsified_history_is_not(self):
+        bed, run_dir = self.make(8)
+        harness.must(harness.run(bed.command("readers", range(1, 6), range(6, 9), "--set", "cluster.delay=5ms",
+                                             "--repeats", "1"), seconds_max=600))
+        self.assertEqual({row["passed"] for row in rows(run_dir, "checks.csv")}, {"1"})
+        path = sorted(run_dir.glob("history-*"))[-1]
+        lines = [json.loads(line) for line in path.read_text().splitlines()]
+        starts = [op["start_ns"] for op in lines if "start_ns" in op]
+        self.assertGreater(max(starts) - min(starts), 5 * 3600e9)
+        harness.must(harness.run([harness.program("areg-lab"), "check", path]))
+        last = [op for op in lines if op.get("op") == "read"][-1]
+        first = next(op for op in lines if op.get("op") == "write" and op["key"] == last["key"])
+        last.update({name: first[name] for name in ("value_hash", "version")})
+        path.write_text("".join(json.dumps(op) + "\n" for op in lines))
+        result = harness.run([harness.program("areg-lab"), "check", path])
+        self.assertIn(b"not linearizable", (result.stdout + result.stderr).lower())
+
+
+if __name__ == "__main__":
+    if not os.path.exists(SSHD) or os.geteuid() != 0 or subprocess.call(["unshare", "--net", "--time", "true"]) != 0:
+        print("skipped: it needs sshd, and root with namespaces")
+        sys.exit(77)
+    harness.main()
