@@ -1,8 +1,9 @@
 #include "lab/experiment/checks.h"
 
+#include "core/text/units.h"
 #include "lab/load/bench_report.h"
 #include "lab/load/history_file.h"
-#include "sim/history/atomicity.h"
+#include "sim/history/timeline.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -38,7 +39,18 @@ static void describe(const struct atomicity *atomicity, const struct verdict *ve
         snprintf(detail, DETAIL_BYTES, "%s", violation_sentence(verdict->serial.found.violation.kind));
         return;
     }
-    snprintf(detail, DETAIL_BYTES, "%" PRIu64 " operations on %" PRIu64 " registers%s", counts->ops, counts->registers,
+    char text[CLOCK_SENTENCE_BYTES] = "";
+    if (verdict->clocks.problem) {
+        snprintf(detail, DETAIL_BYTES, "not judged: %s", clock_problem_sentence(&verdict->clocks, text));
+        return;
+    }
+    const struct clocks *clocks = atomicity_clocks(atomicity);
+    char bound[UNITS_TEXT_BYTES];
+    if (clocks_are_several(clocks))
+        snprintf(text, sizeof text, "; %zu clocks within %s", clocks->span_count,
+                 units_print_duration(verdict->clocks.bound_ns, bound));
+    snprintf(detail, DETAIL_BYTES, "%" PRIu64 " operations on %" PRIu64 " registers%.80s%s", counts->ops,
+             counts->registers, text,
              verdict->registers_open || verdict->serial.found.left_out_count ? "; not all of them can be checked" : "");
 }
 
@@ -51,9 +63,9 @@ static void check_history(const struct finished_trial *finished, struct finding 
     finding->bound = 0;
     history_file_open(&file, finished->trial->history_path);
     while (!error && history_file_next(&file))
-        error = atomicity_add(atomicity, &file.op, slice_borrow(file.key, file.key_bytes));
+        error = history_file_add(&file, atomicity);
     if (!error && !file.why[0])
-        error = atomicity_check(atomicity, ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES, &verdict);
+        error = atomicity_check_with_clocks(atomicity, ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES, &verdict);
     if (!file.stream) {
         snprintf(finding->detail, DETAIL_BYTES, "no history: %s", file.why);
     } else if (file.why[0]) {
