@@ -19,6 +19,8 @@ struct op_name columns_op(const struct trial *trial, enum load_kind kind)
 
 bool columns_has(const struct trial *trial, enum load_kind kind)
 {
+    if (trial->functions[0])
+        return kind == LOAD_WRITE;
     const unsigned percent = trial->read_percent;
     const unsigned shifted = trial->shift.duration_ns > 0 ? trial->shift.read_percent : percent;
     if (kind == (trial->is_transferring ? LOAD_MULTI_READ : LOAD_READ))
@@ -106,7 +108,8 @@ static const char head[] =
     "stored_values_max,stored_values_rest,moved_values,packets_per_op,overhead_bytes_per_op,client_cpu_us_per_op,"
     "hosts_cpu_us_per_op,configuration_max,bound_rounds,bound_sent_values,bound_received_values,bound_stored_values,"
     "bound_latency_us,disk_values_rest,partial_reads,repeated_effects,conflicts_per_op,pool,shards,functions,crashes,"
-    "spread,secure,disk_bytes_per_s,due_us,hides_due,stored_values_mean,lost,on_time_share,rough_percentiles\n";
+    "spread,secure,disk_bytes_per_s,due_us,hides_due,stored_values_mean,lost,on_time_share,rough_percentiles,"
+    "reads,cache,hit_share,silent_share,causal_anomalies\n";
 
 void columns_print_head(FILE *to)
 {
@@ -170,11 +173,19 @@ static void print_features(const struct finished_trial *finished, const struct l
     fprintf(to, ",%d,%d,%" PRIu64 ",%.7g,%d,", trial->is_spread, trial->is_secure, disk_bytes_per_s,
             (double)trial->due_ns / 1e3, trial->hides_due);
     columns_print_number(stored_values_mean > 0 ? stored_values_mean : (double)NAN, to);
+    const struct load_options options = trial_load_options(trial);
+    const struct shares shares = bench_shares(&options, tally);
     fprintf(to, ",%" PRIu64 ",", bench_outcomes(tally).lost);
-    if (trial->due_ns > 0 && tally->latency_ns.count > 0)
-        columns_print_number((double)tally->on_time_count / (double)tally->latency_ns.count, to);
+    columns_print_number(shares.on_time, to);
     fputc(',', to);
     bench_print_rough(tally->latency_ns.count, "", "_us", " ", to);
+    fputc(',', to);
+    if (trial->mixed_count > 0)
+        fprintf(to, "%u", trial->read_percent);
+    fprintf(to, ",%s", trial->cache);
+    const double of_cache[] = {shares.hit, shares.silent,
+                               options.runs_chains ? (double)tally->anomaly_count : (double)NAN};
+    print_numbers(of_cache, sizeof of_cache / sizeof of_cache[0], to);
 }
 
 void columns_print_row(const struct finished_trial *finished, enum load_kind kind, FILE *to)
@@ -213,7 +224,7 @@ void columns_print_row(const struct finished_trial *finished, enum load_kind kin
         measured->disk_values_rest,
     };
     print_numbers(costs, sizeof costs / sizeof costs[0], to);
-    if (trial->functions[0] && counts.all > 0)
+    if (trial->functions[0] && !trial_runs_chains(trial) && counts.all > 0)
         fprintf(to, ",%" PRIu64 ",%" PRIu64 ",%.7g", tally->partial_count, tally->repeated_count,
                 (double)tally->conflict_count / (double)counts.all);
     else if (trial->is_transferring && counts.all > 0)

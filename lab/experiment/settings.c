@@ -74,6 +74,9 @@ static const struct setting settings[] = {
     {"workload.transfers", SETTING_SWITCH, AT(is_transferring), 0, 0},
     {"workload.due", SETTING_DURATION, AT(due_ns), 0, LOAD_DUE_NS_MAX},
     {"workload.hides_due", SETTING_SWITCH, AT(hides_due), 0, 0},
+    {"workload.cache", SETTING_TEXT, AT(cache), 0, 0},
+    {"workload.cache_size", SETTING_BYTES, AT(cache_bytes), 1, UINT64_C(1) << 40},
+    {"workload.max_age", SETTING_DURATION, AT(max_age_ns), 0, LOAD_MAX_AGE_NS_MAX},
     {"workload.shift_at", SETTING_DURATION, AT(shift.begin_ns), 0, RUN_NS_MAX},
     {"workload.shift_for", SETTING_DURATION, AT(shift.duration_ns), 0, RUN_NS_MAX},
     {"workload.shift_rate", SETTING_COUNT, AT(shift.rate_hz), 1, 10000000},
@@ -114,6 +117,9 @@ void settings_defaults(struct trial *trial)
         .delay_max_ns = UINT64_MAX, /* the same as cluster.delay */
         .read_percent = 50,
         .shift = {.read_percent = UINT_MAX}, /* the same as workload.reads */
+        .cache = "none",
+        .cache_bytes = 64 << 20,
+        .max_age_ns = SECOND_NS,
         .depth = 1,
         .key_count = 64,
         .value_bytes = 64 << 10,
@@ -330,18 +336,46 @@ static enum areg_error validate_pool(const struct trial *trial, char why[WHY_TEX
     if (kind > 0 && !code_can_decide(trial->code))
         return why_fail(why, AREG_EINVAL, "a %s pool needs a repl or rs code, not %s", trial->pool,
                         code_print(trial->code, code));
-    if (trial->backend != EXPERIMENT_LOCAL && (kind > 0 || trial->shard_count > 1))
-        return why_fail(why, AREG_EINVAL, "cluster.pool and cluster.shards need backend = \"local\"");
+    if (trial->backend != EXPERIMENT_LOCAL && (trial->is_spread || trial->is_secure))
+        return why_fail(why, AREG_EINVAL, "cluster.spread and cluster.secure need backend = \"local\"");
+    return AREG_OK;
+}
+
+static enum areg_error validate_cache(const struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    static const char *const names[] = {"none", "checked", "age", "session", NULL};
+    const int found = text_find(trial->cache, names);
+    if (found < 0)
+        return why_fail(why, AREG_EINVAL, "workload.cache must be none, checked, age or session, not \"%s\"",
+                        trial->cache);
+    if (found > 0 && trial->backend != EXPERIMENT_LOCAL)
+        return why_fail(why, AREG_EINVAL, "workload.cache needs backend = \"local\"");
+    if (found > 1 && !trial_runs_chains(trial))
+        return why_fail(why, AREG_EINVAL, "the cache \"%s\" needs workload.functions = \"chains\"", trial->cache);
+    return AREG_OK;
+}
+
+static enum areg_error validate_chains(const struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    if (trial->backend != EXPERIMENT_LOCAL)
+        return why_fail(why, AREG_EINVAL, "functions need backend = \"local\"");
+    if (trial->depth > 1 || trial->rate_hz > 0 || trial->crash_percent > 0)
+        return why_fail(why, AREG_EINVAL, "chains need clients of depth 1, without a rate and without crashes");
+    if (trial->key_count > LOAD_CHAIN_KEY_MAX || trial->value_bytes < (trial->key_count + 1) * LOAD_CHAIN_BYTES_PER_KEY)
+        return why_fail(why, AREG_EINVAL, "chains need at most %d keys, and values of %d B for each key and once more",
+                        LOAD_CHAIN_KEY_MAX, LOAD_CHAIN_BYTES_PER_KEY);
     return AREG_OK;
 }
 
 static enum areg_error validate_functions(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
+    if (trial_runs_chains(trial))
+        return validate_chains(trial, why);
     if (!trial->functions[0])
         return trial->crash_percent > 0 ? why_fail(why, AREG_EINVAL, "workload.crashes needs workload.functions")
                                         : AREG_OK;
     if (!trial_is_transacting(trial) && strcmp(trial->functions, "single") != 0)
-        return why_fail(why, AREG_EINVAL, "workload.functions must be none, single or transactions, not \"%s\"",
+        return why_fail(why, AREG_EINVAL, "workload.functions must be none, single, transactions or chains, not \"%s\"",
                         trial->functions);
     if (trial->backend != EXPERIMENT_LOCAL)
         return why_fail(why, AREG_EINVAL, "functions need backend = \"local\"");
@@ -364,8 +398,6 @@ static enum areg_error validate_operations(const struct trial *trial, char why[W
         return why_fail(why, AREG_EINVAL, "choose one of workload.updates, transfers and functions");
     if (trial->functions[0] && trial->due_ns > 0)
         return why_fail(why, AREG_EINVAL, "functions have no deadlines: remove workload.due");
-    if (trial->backend != EXPERIMENT_LOCAL && (trial->is_updating || trial->due_ns > 0 || trial->is_spread))
-        return why_fail(why, AREG_EINVAL, "cluster.spread, workload.updates and due need backend = \"local\"");
     if (!trial->is_transferring)
         return AREG_OK;
     if (trial->backend != EXPERIMENT_LOCAL || strcmp(trial->pool, pool_kind_name(true, true)) != 0)
@@ -463,11 +495,13 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
     }
     if (trial->delay_max_ns < trial->delay_min_ns)
         return why_fail(why, AREG_EINVAL, "cluster.delay_max is below cluster.delay");
-    if (trial->is_secure && trial->backend != EXPERIMENT_LOCAL)
-        return why_fail(why, AREG_EINVAL, "cluster.secure needs backend = \"local\"");
+    if (trial->backend == EXPERIMENT_SIM && trial->disk_bytes_per_s > 0 && !trial->syncs)
+        return why_fail(why, AREG_EINVAL, "cluster.disk needs cluster.sync = true");
     enum areg_error error = validate_pool(trial, why);
     if (!error)
         error = settle_shift(trial, why);
+    if (!error)
+        error = validate_cache(trial, why);
     if (!error)
         error = validate_operations(trial, why);
     if (!error)

@@ -10,6 +10,11 @@ bool trial_is_transacting(const struct trial *trial)
     return strcmp(trial->functions, "transactions") == 0;
 }
 
+bool trial_runs_chains(const struct trial *trial)
+{
+    return strcmp(trial->functions, "chains") == 0;
+}
+
 struct load_options trial_load_options(const struct trial *trial)
 {
     enum { OP_TIMEOUT_MS = 10000 };
@@ -36,6 +41,12 @@ struct load_options trial_load_options(const struct trial *trial)
         .due_ns = trial->due_ns,
         .hides_due = trial->hides_due,
         .shift = trial->shift,
+        .runs_chains = trial_runs_chains(trial),
+        .cache_bytes = strcmp(trial->cache, "none") == 0 ? 0 : trial->cache_bytes,
+        .sessions = strcmp(trial->cache, "session") == 0 ? LOAD_SESSIONS
+                    : strcmp(trial->cache, "age") == 0   ? LOAD_FRESH_SESSIONS
+                                                         : LOAD_NO_SESSIONS,
+        .max_age_ms = (uint32_t)(trial->max_age_ns / 1000000),
     };
     CHECK(key_choice_parse(trial->distribution, trial->key_count, &options.keys) == AREG_OK);
     return options;

@@ -74,9 +74,12 @@ struct trial {
     uint64_t rate_hz;                    /* 0: closed loop */
     uint64_t duration_ns;
     uint64_t op_count_max;            /* UINT64_MAX: no limit */
-    char functions[TRIAL_NAME_BYTES]; /* what requests of two functions use: "single", "transactions"; "": none */
+    char functions[TRIAL_NAME_BYTES]; /* "single" or "transactions": requests of two; "chains"; "": none */
     unsigned crash_percent;           /* of these requests */
     struct load_shift shift;
+    char cache[TRIAL_NAME_BYTES]; /* "none", "checked", or for chains "age" or "session" */
+    size_t cache_bytes;
+    uint64_t max_age_ns;
 
     unsigned group_count; /* 0: the fields above are the only load */
     struct trial_group groups[TRIAL_GROUP_MAX];
@@ -150,6 +153,7 @@ enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struc
                               char why[WHY_TEXT_BYTES]) MUST_USE;
 /** Whether requests of two functions use transactions. */
 bool trial_is_transacting(const struct trial *trial);
+bool trial_runs_chains(const struct trial *trial);
 /** The load of a valid trial, without `where`, `prefix` and `history`. */
 struct load_options trial_load_options(const struct trial *trial);
 /** The number of groups, or 1. */

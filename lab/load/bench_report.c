@@ -8,6 +8,7 @@
 #include <areg.h>
 
 #include <inttypes.h>
+#include <math.h>
 
 enum {
     P50 = 50000,
@@ -49,6 +50,19 @@ void bench_print_rough(uint64_t count, const char *before, const char *after, co
 static double ratio(double numerator, double denominator)
 {
     return denominator > 0 ? numerator / denominator : 0;
+}
+
+struct shares bench_shares(const struct load_options *options, const struct load_tally *tally)
+{
+    struct shares shares = {NAN, NAN, NAN};
+    if (options->due_ns > 0 && tally->latency_ns.count > 0)
+        shares.on_time = (double)tally->on_time_count / (double)tally->latency_ns.count;
+    if ((options->cache_bytes > 0 || options->runs_chains) && tally->read_count > 0) {
+        /* The library may count a hit just before a window ends, and report its read in the next one. */
+        shares.hit = fmin((double)tally->hit_count / (double)tally->read_count, 1);
+        shares.silent = (double)tally->silent_count / (double)tally->read_count;
+    }
+    return shares;
 }
 
 /* The mean costs of an operation. All bytes sent are attributed to writes, including those of reads that write back,
@@ -219,6 +233,21 @@ static void print_generator(const struct bench_result *result, FILE *to)
     fputc('\n', to);
 }
 
+/* Shares are rounded down, so that 100 % means all. */
+static void print_shares(const struct bench_result *result, FILE *to)
+{
+    for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++) {
+        const struct shares shares = bench_shares(result->options, &result->total.kinds[kind]);
+        char due[UNITS_TEXT_BYTES];
+        if (!isnan(shares.hit))
+            fprintf(to, "  %s: %.1f %% hits of the cache, %.1f %% without a request\n", load_kind_name(kind),
+                    floor(1000 * shares.hit) / 10, floor(1000 * shares.silent) / 10);
+        if (!isnan(shares.on_time))
+            fprintf(to, "  %s: %.1f %% met the deadline of %s\n", load_kind_name(kind),
+                    floor(1000 * shares.on_time) / 10, units_print_duration(result->options->due_ns, due));
+    }
+}
+
 void bench_report_text(const struct bench_result *result, FILE *to)
 {
     print_load(result, to);
@@ -235,6 +264,7 @@ void bench_report_text(const struct bench_result *result, FILE *to)
         fprintf(to, "  ~ rough: fewer than %d operations lie beyond this percentile\n", BENCH_TAIL_COUNT_MIN);
     const struct costs costs = costs_of(result);
     fputc('\n', to);
+    print_shares(result, to);
     if (result->options->is_transacting)
         fprintf(to, "  conflicts made txn repeat %" PRIu64 " times, and multi %" PRIu64 " times\n",
                 result->total.kinds[LOAD_TRANSFER].conflict_count, result->total.kinds[LOAD_MULTI_READ].conflict_count);
@@ -248,7 +278,8 @@ void bench_report_text(const struct bench_result *result, FILE *to)
             costs.overhead_bytes_per_op, costs.client_cpu_us_per_op);
     if (result->has_hosts_cpu)
         fprintf(to, " and %.0f us at the hosts", costs.hosts_cpu_us_per_op);
-    if (!result->options->is_transacting) /* Calls do not report their configuration. */
+    if (!result->options->is_transacting &&
+        result->options->sessions == LOAD_NO_SESSIONS) /* These do not report their configuration. */
         fprintf(to, "; the last configuration was c%" PRIu32, result->total.configuration);
     fputc('\n', to);
     print_generator(result, to);
@@ -279,6 +310,11 @@ static void print_kind_json(const struct bench_result *result, enum load_kind ki
     bench_json_outcomes(&tally->latency_ns, &counts, result->seconds, to);
     if (kind == LOAD_TRANSFER || kind == LOAD_MULTI_READ)
         fprintf(to, ",\"conflicts\":%" PRIu64, tally->conflict_count);
+    const struct shares shares = bench_shares(result->options, tally);
+    if (!isnan(shares.on_time))
+        fprintf(to, ",\"on_time_share\":%.7g", shares.on_time);
+    if (!isnan(shares.hit))
+        fprintf(to, ",\"hit_share\":%.7g,\"silent_share\":%.7g", shares.hit, shares.silent);
     fprintf(to, ",\"errors\":{");
     const char *separator = "";
     for (unsigned error = AREG_OK + 1; error <= AREG_EMAYBE; error++) {
@@ -337,47 +373,69 @@ void bench_report_json(const struct bench_result *result, FILE *to)
 
 /* ---------------------------------------------------------------- CSV and progress */
 
+#define CSV_NAMES "op,ops,ok,not_found,failed,unknown,p50_us,p99_us,max_us,lost,ops_per_s,min_us,p90_us,p999_us"
+
 void bench_csv_head(const char *first_names, FILE *to)
 {
-    fprintf(to, "%s,op,ops,ok,not_found,failed,unknown,p50_us,p99_us,max_us,lost,ops_per_s,min_us,p90_us,p999_us\n",
-            first_names);
+    fprintf(to, "%s," CSV_NAMES "\n", first_names);
 }
 
-void bench_csv_row(const char *first, const char *kind_name, const struct histogram *latency_ns,
-                   const struct outcome_counts *counts, double seconds, FILE *to)
+void bench_csv_begin(FILE *to)
+{
+    fputs("span,begin_s,seconds," CSV_NAMES ",on_time_share,hit_share,silent_share,rough_percentiles\n", to);
+}
+
+static void print_csv_cells(const char *first, const char *kind_name, const struct histogram *latency_ns,
+                            const struct outcome_counts *counts, double seconds, FILE *to)
 {
     fprintf(to, "%s,%s,%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64 ",%" PRIu64, first, kind_name, counts->all,
             counts->ok, counts->not_found, counts->failed, counts->unknown);
     fprintf(to, ",%" PRIu64 ",%" PRIu64 ",%" PRIu64, histogram_quantile(latency_ns, P50) / 1000,
             histogram_quantile(latency_ns, P99) / 1000, latency_ns->max / 1000);
-    fprintf(to, ",%" PRIu64 ",%.1f,%" PRIu64 ",%" PRIu64 ",%" PRIu64 "\n", counts->lost,
-            ratio((double)counts->ok, seconds), histogram_quantile(latency_ns, 0) / 1000,
-            histogram_quantile(latency_ns, P90) / 1000, histogram_quantile(latency_ns, P99_9) / 1000);
+    fprintf(to, ",%" PRIu64 ",%.1f,%" PRIu64 ",%" PRIu64 ",%" PRIu64, counts->lost, ratio((double)counts->ok, seconds),
+            histogram_quantile(latency_ns, 0) / 1000, histogram_quantile(latency_ns, P90) / 1000,
+            histogram_quantile(latency_ns, P99_9) / 1000);
 }
 
-static void print_csv_rows(const struct load_window *window, const char *first, double seconds, FILE *to)
+void bench_csv_row(const char *first, const char *kind_name, const struct histogram *latency_ns,
+                   const struct outcome_counts *counts, double seconds, FILE *to)
+{
+    print_csv_cells(first, kind_name, latency_ns, counts, seconds, to);
+    fputc('\n', to);
+}
+
+static void print_csv_rows(const struct load_options *options, const struct load_window *window, const char *first,
+                           double seconds, FILE *to)
 {
     for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++) {
         const struct load_tally *tally = &window->kinds[kind];
         const struct outcome_counts counts = bench_outcomes(tally);
-        if (counts.all > 0)
-            bench_csv_row(first, load_kind_name(kind), &tally->latency_ns, &counts, seconds, to);
+        if (counts.all == 0)
+            continue;
+        print_csv_cells(first, load_kind_name(kind), &tally->latency_ns, &counts, seconds, to);
+        const struct shares shares = bench_shares(options, tally);
+        const double cells[] = {shares.on_time, shares.hit, shares.silent};
+        for (unsigned i = 0; i < sizeof cells / sizeof cells[0]; i++)
+            fprintf(to, isnan(cells[i]) ? "," : ",%.7g", cells[i]);
+        fputc(',', to);
+        bench_print_rough(counts.all, "", "_us", " ", to);
+        fputc('\n', to);
     }
     fflush(to);
 }
 
-void bench_csv_second(const struct load_window *window, uint64_t second, FILE *to)
+void bench_csv_second(const struct load_options *options, const struct load_window *window, uint64_t second, FILE *to)
 {
     char first[64];
     snprintf(first, sizeof first, "second,%" PRIu64 ",1", second);
-    print_csv_rows(window, first, 1, to);
+    print_csv_rows(options, window, first, 1, to);
 }
 
 void bench_csv_total(const struct bench_result *result, FILE *to)
 {
     char first[64];
     snprintf(first, sizeof first, "all,0,%.3f", result->seconds);
-    print_csv_rows(&result->total, first, result->seconds, to);
+    print_csv_rows(result->options, &result->total, first, result->seconds, to);
 }
 
 void bench_progress_line(const struct load_window *window, uint64_t second, unsigned room_columns, FILE *to)

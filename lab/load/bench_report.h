@@ -38,6 +38,14 @@ void bench_csv_row(const char *first, const char *kind_name, const struct histog
 void bench_json_outcomes(const struct histogram *latency_ns, const struct outcome_counts *counts, double seconds,
                          FILE *to);
 
+/** Shares from 0 to 1. NAN: the load has no deadline or no cache, or no such operation has ended. */
+struct shares {
+    double on_time; /* of all operations; a failure is a miss */
+    double hit;     /* of reads: from the cache */
+    double silent;  /* of reads: without any request */
+};
+struct shares bench_shares(const struct load_options *options, const struct load_tally *tally);
+
 /** Everything that is reported of one run. */
 struct bench_result {
     const char *mix;
@@ -55,10 +63,10 @@ struct bench_result {
 void bench_report_text(const struct bench_result *result, FILE *to);
 void bench_report_json(const struct bench_result *result, FILE *to);
 
-/** The leading columns of bench_csv_second() and bench_csv_total(). */
-#define BENCH_CSV_FIRST_NAMES "span,begin_s,seconds"
+/** Print the header for bench_csv_second() and bench_csv_total(). */
+void bench_csv_begin(FILE *to);
 /** One row of CSV for each kind of operation that completed in this second. */
-void bench_csv_second(const struct load_window *window, uint64_t second, FILE *to);
+void bench_csv_second(const struct load_options *options, const struct load_window *window, uint64_t second, FILE *to);
 /** The same for the whole run. */
 void bench_csv_total(const struct bench_result *result, FILE *to);
 

@@ -38,6 +38,9 @@ struct bench_flags {
     const char *history;
     uint64_t first_client;
     const char *csv;
+    const char *cache;
+    uint64_t max_age_ns;
+    uint64_t due_ns;
 };
 
 /* One year, so that adding a duration to a clock cannot overflow. */
@@ -181,7 +184,7 @@ static void measure(struct load *load, const struct outputs *outputs, int signal
         load_take_window(load, &window);
         load_window_add(&result->total, &window);
         if (outputs->csv)
-            bench_csv_second(&window, second, outputs->csv);
+            bench_csv_second(result->options, &window, second, outputs->csv);
         if (!is_over)
             show_second(outputs, &window, second);
         second++;
@@ -270,7 +273,7 @@ static int run_and_report(struct load_options *options, const struct bench_flags
     };
     options->history = outputs.history;
     if (outputs.csv)
-        bench_csv_head(BENCH_CSV_FIRST_NAMES, outputs.csv);
+        bench_csv_begin(outputs.csv);
     const int signal_fd = program_open_signals();
     int exit_code = EXIT_CODE_ERROR;
     if (!has_failed && signal_fd >= 0)
@@ -325,6 +328,27 @@ static int find_cluster(struct bench_flags *bench, const struct cluster_choice *
     return program_fail_usage("which cluster? Give --seeds, --config or --dir, or set AREG_SEEDS; %s", why);
 }
 
+static int settle_cache(const struct bench_flags *bench, struct load_options *options)
+{
+    uint64_t cache_bytes = 0;
+    if (bench->cache && (units_parse_bytes(bench->cache, &cache_bytes) != AREG_OK || cache_bytes == 0))
+        return program_fail_usage("--cache must be a size above 0, like 64MiB, not \"%s\"", bench->cache);
+    options->cache_bytes = cache_bytes;
+    if (bench->max_age_ns == 0)
+        return EXIT_CODE_OK;
+    options->sessions = LOAD_SESSIONS;
+    options->max_age_ms = (uint32_t)(bench->max_age_ns / 1000000);
+    if (!bench->cache)
+        return program_fail_usage("--max-age needs a cache: add --cache 64MiB");
+    if (bench->history)
+        return program_fail_usage("sessions may read old values, so their history is not linearizable; "
+                                  "leave out --max-age or --history");
+    if (options->depth > 1 || options->is_updating || options->is_transacting)
+        return program_fail_usage("sessions read and write one key at a time; with --max-age, use --depth 1 and "
+                                  "the mix a, b, c, d or w");
+    return EXIT_CODE_OK;
+}
+
 /* Validate the flags and convert them to load options. Prints any error, and returns an exit code. */
 static int settle(const struct bench_flags *bench, const struct mix *mix, const char *distribution,
                   struct load_options *options)
@@ -343,6 +367,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         .rate_hz = bench->rate_hz,
         .timeout_ms = (uint32_t)bench->common.timeout_ms,
         .first_client = bench->first_client,
+        .due_ns = bench->due_ns,
     };
     const unsigned client_count = load_client_count(options);
     const bool reads = bench->reader_count > 0 || (bench->client_count > 0 && mix->read_percent > 0);
@@ -370,7 +395,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
     if (bench->history && options->value_bytes_min < LOAD_STAMP_BYTES)
         return program_fail_usage("a history needs values that differ: --value must be at least %d B",
                                   LOAD_STAMP_BYTES);
-    return EXIT_CODE_OK;
+    return settle_cache(bench, options);
 }
 
 static int settle_and_run(struct bench_flags *bench, const struct cluster_choice *choice)
@@ -462,6 +487,12 @@ static enum exit_code run_bench(struct call *call)
          DURATION_NS_MAX},
         {"ops", 0, FLAG_COUNT, &bench.op_count_max, "N", "end after N operations", 1, 0},
         {"no-fill", 0, FLAG_SWITCH, &bench.fills_not, NULL, "do not write every key first", 0, 0},
+        {"cache", 0, FLAG_TEXT, &bench.cache, "SIZE", "give each thread a cache, and show the hits (default: none)", 0,
+         0},
+        {"max-age", 0, FLAG_DURATION, &bench.max_age_ns, "TIME", "use sessions, whose values may be so old", 1000000,
+         LOAD_MAX_AGE_NS_MAX},
+        {"due", 0, FLAG_DURATION, &bench.due_ns, "TIME", "give operations this deadline, and show the share met",
+         1000000, LOAD_DUE_NS_MAX},
         {"history", 0, FLAG_TEXT, &bench.history, "FILE", "record every operation, for areg-lab check", 0, 0},
         {"first-client", 0, FLAG_COUNT, &bench.first_client, "N",
          "number of the first client in the history (default: 0)", 0, 0},

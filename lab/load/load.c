@@ -208,6 +208,10 @@ void load_tally_add(struct load_tally *total, const struct load_tally *tally)
     histogram_merge(&total->latency_ns, &tally->latency_ns);
     total->conflict_count += tally->conflict_count;
     total->on_time_count += tally->on_time_count;
+    total->read_count += tally->read_count;
+    total->hit_count += tally->hit_count;
+    total->silent_count += tally->silent_count;
+    total->anomaly_count += tally->anomaly_count;
     total->partial_count += tally->partial_count;
     total->repeated_count += tally->repeated_count;
     for (unsigned error = 0; error <= AREG_EMAYBE; error++)
@@ -244,7 +248,7 @@ void load_sum_counters_of(struct load *load, unsigned first, unsigned client_cou
     memset(counters, 0, sizeof *counters);
     for (unsigned i = first; i < first + client_count; i++)
         for (unsigned counter = 0; counter < AREG_COUNT_END; counter++)
-            counters->values[counter] += areg_counter(load->clients[i].handle, (enum areg_counter)counter);
+            counters->values[counter] += load_client_counter(&load->clients[i], (enum areg_counter)counter);
 }
 
 void load_sum_counters(struct load *load, struct load_counters *counters)

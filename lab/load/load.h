@@ -26,13 +26,16 @@ enum {
     LOAD_STAMP_BYTES = 8,               /* shorter values may not be unique */
     LOAD_REQUEST_KEY_COUNT = 4,         /* those of a request of two functions */
     LOAD_REQUEST_VALUE_BYTES_MIN = 128, /* room for the ids of its last writers */
-    LOAD_ACCOUNT_BYTES = 16,            /* the shortest value of a transfer: the stamp, then a balance */
+    LOAD_CHAIN_KEY_MAX = 1024,
+    LOAD_CHAIN_BYTES_PER_KEY = 16, /* a value of a chain has these for each key, and once more */
+    LOAD_ACCOUNT_BYTES = 16,       /* the shortest value of a transfer: the stamp, then a balance */
 };
 
 /* Keeps a load off the registers of users. It ends the key, so the prefix alone selects the pool and the rights. */
 #define LOAD_KEY_SUFFIX ".areg-bench"
 
 #define LOAD_DUE_NS_MAX UINT64_C(60000000000)
+#define LOAD_MAX_AGE_NS_MAX UINT64_C(86400000000000)
 
 /** A span of the run with another load on the same keys. */
 struct load_shift {
@@ -41,6 +44,12 @@ struct load_shift {
     uint64_t rate_hz;     /* of an open loop */
     size_t value_bytes;
     unsigned read_percent;
+};
+
+enum load_sessions {
+    LOAD_NO_SESSIONS,
+    LOAD_SESSIONS,       /* one for each chain, passed on by its token; without chains, one for each client */
+    LOAD_FRESH_SESSIONS, /* chains only: a new one for each operation, which makes a cache by age alone */
 };
 
 struct load_options {
@@ -65,8 +74,12 @@ struct load_options {
     uint64_t op_count_max; /* UINT64_MAX: no limit */
     uint64_t rate_hz;      /* of all clients; 0: closed loop, each operation begins when an earlier one has ended */
     struct load_shift shift;
-    uint64_t due_ns; /* operations should end this long after they are due to begin; 0: no deadline */
-    bool hides_due;  /* the deadline is only measured, and hosts are not told */
+    bool runs_chains;            /* with `runs_functions`: chains of three functions instead */
+    size_t cache_bytes;          /* of each handle; 0: none */
+    enum load_sessions sessions; /* they need depth 1, single reads and writes, and no history */
+    uint32_t max_age_ms;         /* of sessions */
+    uint64_t due_ns;             /* operations should end this long after they are due to begin; 0: no deadline */
+    bool hides_due;              /* the deadline is only measured, and hosts are not told */
     uint32_t timeout_ms;
     bool fills_first;      /* write every key once before the measurement */
     FILE *history;         /* borrowed; or NULL */
@@ -90,6 +103,10 @@ struct load_tally {
     uint64_t partial_count;  /* requests that read only one of the two writes of another */
     uint64_t repeated_count; /* requests with a write that took effect twice */
     uint64_t on_time_count;  /* operations that succeeded by their deadline */
+    uint64_t read_count;     /* single reads, also within chains */
+    uint64_t hit_count;      /* of these, answered from the cache */
+    uint64_t silent_count;   /* of these hits, without any request */
+    uint64_t anomaly_count;  /* chains that read a value older than one that they depend on */
 };
 
 struct load_window {

@@ -19,6 +19,26 @@
 /* How often a waiting client checks whether it must stop. */
 enum { STOP_POLL_MS = 50 };
 
+static enum areg_error open_handle(const struct load_options *load, struct areg_client **handle,
+                                   char why[LOAD_WHY_BYTES])
+{
+    const struct areg_options options = {
+        .timeout_ms = load->timeout_ms,
+        .inflight_max = load->is_transacting ? LOAD_TXN_KEYS_MAX * load->depth : load->depth,
+        .detail = why,
+        .detail_bytes = LOAD_WHY_BYTES,
+    };
+    /* Loads without key files and a pool also run with the library of an older release, which has only areg_open(). */
+    enum areg_error error = load->key_files.secret || load->key_files.values
+                                ? areg_open_with_keys(handle, load->where, &options, &load->key_files)
+                                : areg_open(handle, load->where, &options);
+    if (!error && load->pool && (error = areg_use_pool(*handle, load->pool)) != AREG_OK)
+        snprintf(why, LOAD_WHY_BYTES, "%s", areg_detail(*handle));
+    if (!error && load->cache_bytes > 0 && (error = areg_cache_set(*handle, load->cache_bytes)) != AREG_OK)
+        snprintf(why, LOAD_WHY_BYTES, "cannot create the cache: %s", areg_strerror(error));
+    return error;
+}
+
 enum areg_error load_client_init(struct load_client *client, struct load_shared *shared, unsigned index,
                                  char why[LOAD_WHY_BYTES])
 {
@@ -46,28 +66,48 @@ enum areg_error load_client_init(struct load_client *client, struct load_shared 
     const struct load_options *load = &shared->options;
     const bool is_mixed = index >= load->reader_count + load->writer_count;
     client->read_percent = is_mixed ? load->read_percent : index < load->reader_count ? 100 : 0;
-    const struct areg_options options = {
-        .timeout_ms = shared->options.timeout_ms,
-        .inflight_max = load->is_transacting ? LOAD_TXN_KEYS_MAX * depth : depth,
-        .detail = why,
-        .detail_bytes = LOAD_WHY_BYTES,
-    };
-    /* Loads without key files and a pool also run with the library of an older release, which has only areg_open(). */
-    enum areg_error error = load->key_files.secret || load->key_files.values
-                                ? areg_open_with_keys(&client->handle, load->where, &options, &load->key_files)
-                                : areg_open(&client->handle, load->where, &options);
-    if (!error && load->pool && (error = areg_use_pool(client->handle, load->pool)) != AREG_OK)
-        snprintf(why, LOAD_WHY_BYTES, "%s", areg_detail(client->handle));
+    enum areg_error error = open_handle(load, &client->handle, why);
+    for (unsigned i = 0; !error && load->runs_chains && i < LOAD_CHAIN_FUNCTION_COUNT - 1; i++)
+        error = open_handle(load, &client->later_handles[i], why);
+    if (!error && load->sessions != LOAD_NO_SESSIONS && !load->runs_chains) {
+        snprintf(why, LOAD_WHY_BYTES, "out of memory");
+        error = areg_session_begin(client->handle, NULL, load->max_age_ms, &client->session);
+    }
     return error;
 }
 
 void load_client_fini(struct load_client *client)
 {
+    if (client->session) /* an older library lacks the function */
+        areg_session_free(client->session);
     areg_close(client->handle);
+    for (unsigned i = 0; i < LOAD_CHAIN_FUNCTION_COUNT - 1; i++)
+        areg_close(client->later_handles[i]);
     pthread_mutex_destroy(&client->window_lock);
     free(client->slots);
     free(client->free_slots);
     free(client->requests);
+}
+
+uint64_t load_client_counter(const struct load_client *client, enum areg_counter counter)
+{
+    uint64_t sum = areg_counter(client->handle, counter);
+    for (unsigned i = 0; i < LOAD_CHAIN_FUNCTION_COUNT - 1 && client->later_handles[i]; i++)
+        sum += areg_counter(client->later_handles[i], counter);
+    return sum;
+}
+
+void load_client_count_reads(struct load_client *client, unsigned read_count, struct load_tally *tally)
+{
+    tally->read_count += read_count;
+    if (client->shared->options.cache_bytes == 0)
+        return;
+    const uint64_t checked_hits = load_client_counter(client, AREG_COUNT_CACHE_HITS);
+    const uint64_t silent_hits = load_client_counter(client, AREG_COUNT_SESSION_HITS);
+    tally->hit_count += checked_hits - client->checked_hits + silent_hits - client->silent_hits;
+    tally->silent_count += silent_hits - client->silent_hits;
+    client->checked_hits = checked_hits;
+    client->silent_hits = silent_hits;
 }
 
 /* ---------------------------------------------------------------- completions */
@@ -141,6 +181,8 @@ static void count_request(struct load_client *client, const struct load_slot *sl
         window->bytes_written += slot->value_bytes;
     else if (result->error == AREG_OK)
         window->bytes_read += result->value_bytes;
+    if (slot->op == AREG_GET)
+        load_client_count_reads(client, 1, &window->kinds[slot->kind]);
     if (result->configuration > window->configuration)
         window->configuration = result->configuration;
     pthread_mutex_unlock(&client->window_lock);
@@ -154,8 +196,8 @@ void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_n
     histogram_add(&tally->latency_ns, end_ns - slot->due_ns);
     tally->errors[error]++;
     const uint64_t due_ns = client->shared->options.due_ns;
-    const bool is_answered = error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ESTALE;
-    tally->on_time_count += due_ns > 0 && is_answered && end_ns - slot->due_ns <= due_ns;
+    const bool has_succeeded = error == AREG_OK || error == AREG_ENOTFOUND;
+    tally->on_time_count += due_ns > 0 && has_succeeded && end_ns - slot->due_ns <= due_ns;
     pthread_mutex_unlock(&client->window_lock);
     if (client->free_count == 0)
         client->free_since_ns = end_ns;
@@ -264,6 +306,17 @@ static bool prepare_request(struct load_slot *slot, enum areg_op op, struct areg
     return true;
 }
 
+/* Give the handle's next requests the deadline of a slot. A late one gets the shortest time that can be told. */
+static void tell_due(const struct load_slot *slot)
+{
+    const struct load_options *options = &slot->client->shared->options;
+    if (options->due_ns == 0 || options->hides_due || slot->client->is_filling)
+        return;
+    const uint64_t end_ns = slot->due_ns + options->due_ns;
+    const uint64_t left_ns = end_ns > slot->start_ns ? end_ns - slot->start_ns : 1;
+    areg_due_set(slot->client->handle, (uint32_t)((left_ns + 999999) / 1000000));
+}
+
 /* The write of an update, conditional on the tag that its read returned. */
 static enum areg_error begin_conditional_write(struct load_slot *slot, const struct areg_tag *base)
 {
@@ -273,6 +326,7 @@ static enum areg_error begin_conditional_write(struct load_slot *slot, const str
     request.base = base;
     slot->base = (struct tag){.z = base->z, .w = base->writer};
     slot->start_ns = clock_now_ns();
+    tell_due(slot);
     const enum areg_error error = areg_submit(slot->client->handle, &request, 1, NULL);
     areg_value_free(request.value);
     return error;
@@ -313,6 +367,20 @@ static void begin_operation(struct load_client *client, struct load_slot *slot, 
     histogram_add(&client->window.lateness_ns, now_ns - possible_ns);
 }
 
+/* Sessions have only blocking calls. */
+static void run_in_session(struct load_client *client, const struct areg_request *request)
+{
+    struct areg_result result = {0};
+    if (request->op == AREG_GET)
+        result.error = areg_session_get(client->session, request->key, request->key_bytes, NULL, &result.value, NULL);
+    else
+        result.error = areg_session_put(client->session, request->key, request->key_bytes,
+                                        areg_value_data(request->value), areg_value_bytes(request->value), NULL, NULL);
+    result.value_bytes = result.value ? areg_value_bytes(result.value) : 0;
+    areg_value_free(request->value);
+    complete(&result, request->arg);
+}
+
 /* Submit a batch. If that fails, its operations complete at once with the error. */
 static void submit(struct load_client *client, unsigned batch_count)
 {
@@ -323,6 +391,11 @@ static void submit(struct load_client *client, unsigned batch_count)
     for (unsigned i = 0; i < batch_count; i++)
         begin_operation(client, client->requests[i].arg, now_ns);
     pthread_mutex_unlock(&client->window_lock);
+    tell_due(client->requests[0].arg); /* the earliest of the batch */
+    if (client->session && !client->is_filling) {
+        run_in_session(client, client->requests);
+        return;
+    }
     const enum areg_error error = areg_submit(client->handle, client->requests, batch_count, NULL);
     for (unsigned i = 0; i < batch_count; i++) {
         areg_value_free(client->requests[i].value);
@@ -480,6 +553,7 @@ static void begin_txn(struct load_client *client, enum load_kind kind, uint64_t 
     pthread_mutex_lock(&client->window_lock);
     begin_operation(client, slot, clock_now_ns());
     pthread_mutex_unlock(&client->window_lock);
+    tell_due(slot);
     load_txn_begin(slot);
 }
 
@@ -563,7 +637,7 @@ static void run(struct load_client *client)
             due_ns += is_open ? interval_after(client, due_ns) : 0;
         }
         submit(client, batch_count);
-        if (goes_on)
+        if (goes_on && (is_open || !client->session))
             wait_and_run(client, due_ns);
     } while (goes_on);
     if (is_open)
@@ -576,7 +650,13 @@ static void run_functions(struct load_client *client)
 {
     struct load_shared *shared = client->shared;
     while (clock_now_ns() < atomic_load(&shared->end_ns) && !atomic_load(&shared->is_stopped) && take_turn(shared)) {
-        uint64_t key_indices[LOAD_REQUEST_KEY_COUNT];
+        uint64_t key_indices[LOAD_CHAIN_OP_COUNT];
+        if (shared->options.runs_chains) {
+            for (unsigned i = 0; i < LOAD_CHAIN_OP_COUNT; i++)
+                key_indices[i] = choose_key(client, LOAD_WRITE);
+            load_chains_run(client, key_indices);
+            continue;
+        }
         choose_keys(client, LOAD_WRITE, key_indices, LOAD_REQUEST_KEY_COUNT);
         load_functions_run_request(client, key_indices);
     }

@@ -19,6 +19,8 @@ enum {
     NOISE_WORD_COUNT = 2048,
     LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 24 + sizeof LOAD_KEY_SUFFIX,
     LOAD_TXN_KEYS_MAX = 4, /* those of a LOAD_MULTI_READ */
+    LOAD_CHAIN_FUNCTION_COUNT = 3,
+    LOAD_CHAIN_OP_COUNT = 2 * LOAD_CHAIN_FUNCTION_COUNT,
 };
 
 /** What the clients of one load share. */
@@ -68,6 +70,10 @@ struct load_client {
     unsigned index;
     unsigned read_percent;
     struct areg_client *handle;
+    struct areg_client *later_handles[LOAD_CHAIN_FUNCTION_COUNT - 1]; /* of a chain's other functions, or NULL */
+    struct areg_session *session;                                     /* of all operations, or NULL */
+    uint64_t checked_hits;                                            /* the library's counters, as last counted */
+    uint64_t silent_hits;
     struct random_source random;
     uint64_t turn_ns;    /* when the operation that is being chosen is due */
     uint64_t next_stamp; /* makes the next value unique among all clients */
@@ -90,6 +96,10 @@ struct load_client {
 enum areg_error load_client_init(struct load_client *client, struct load_shared *shared, unsigned index,
                                  char why[LOAD_WHY_BYTES]) MUST_USE;
 void load_client_fini(struct load_client *client);
+/** A counter of all handles of the client. */
+uint64_t load_client_counter(const struct load_client *client, enum areg_counter counter);
+/** Count finished reads, and the hits since the last call. Hold `window_lock`. */
+void load_client_count_reads(struct load_client *client, unsigned read_count, struct load_tally *tally);
 /** Write this client's part of all keys once. */
 void load_client_fill(struct load_client *client);
 /** Set `has_plain_keys`, unless this client's part of all keys is in decided pools. */
@@ -114,5 +124,7 @@ void load_txn_run(struct load_client *client, uint32_t wait_ms);
 
 /** Run and count one request of two functions on different keys. It blocks. */
 void load_functions_run_request(struct load_client *client, const uint64_t keys[LOAD_REQUEST_KEY_COUNT]);
+/** Likewise one chain of three functions, with one operation on each of the keys. */
+void load_chains_run(struct load_client *client, const uint64_t keys[LOAD_CHAIN_OP_COUNT]);
 
 #endif

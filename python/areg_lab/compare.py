@@ -76,11 +76,14 @@ def _blame(before: Run, after: Run) -> DataError:
 def _pair(before: Run, after: Run) -> list[tuple[list[Row], list[Row]]]:
     """Pair the repeats of each point in the two runs. Points with equal parameters are paired in order."""
     for which, here, there in (("before", before, after), ("after", after, before)):
-        for column in here.parameters:
+        for column in list(here.parameters):
             if column in there.points.columns:
                 continue
             if column not in LATER_PARAMETERS:
                 raise DataError(f"only the run {which} has a column {column}")
+            if not LATER_PARAMETERS[column]:
+                here.parameters.remove(column)
+                continue
             there.points.columns.append(column)
             there.parameters.append(column)
             for row in there.points.rows:

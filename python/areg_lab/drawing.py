@@ -259,7 +259,7 @@ def _draw(figure: Figure) -> Any:
         else:
             panel.axes.set_title(textwrap.fill(panel.panel.title, int(inches / CHARACTER_INCHES)), loc="left", y=1)
     if not y.is_log:
-        first.set_ylim(0, 1 if is_cdf and not y.is_tail else None)
+        first.set_ylim(None if y.values and y.values[0] < 0 else 0, 1 if is_cdf and not y.is_tail else None)
     if figure.names:
         _set_names(first, figure.names, inches)
         first.set_xlim(-0.5, len(figure.names) - 0.5)

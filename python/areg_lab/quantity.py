@@ -75,10 +75,11 @@ PHRASES = {
     "crashes": "{} % crash", "reads": "{} % reads",
 }  # fmt: skip
 
-# Words for the values 0 and 1 of switches.
+# Words for the values of switches and choices.
 SWITCHES = {
     "hides_due": {"0": "by deadline", "1": "by arrival"}, "secure": {"0": "without keys", "1": "with keys"},
     "spread": {"0": "on n hosts", "1": "on all hosts"},
+    "cache": {"none": "no cache", "age": "cache by age", "checked": "checked cache", "session": "sessions"},
 }  # fmt: skip
 
 

@@ -30,10 +30,10 @@ BOOTSTRAP_COUNT_MIN = 5  # with fewer repeats, the range is more informative tha
 PARAMETERS = """backend code n k delta hosts readers writers mixed depth keys value_bytes dist rate_hz events op
 registers clients switched_off delay_min_us delay_max_us shards pools bandwidth_bytes_per_s""".split()
 
-# Parameters that the tables of former releases lack, with the values that they had there.
+# Parameters that the tables of former releases lack, with the values that they had there; "": unknown.
 LATER_PARAMETERS = {
     "pool": "plain", "shards": "1", "functions": "none", "crashes": "0", "spread": "0", "secure": "0",
-    "disk_bytes_per_s": "0", "due_us": "0", "hides_due": "0", "cache": "none",
+    "disk_bytes_per_s": "0", "due_us": "0", "hides_due": "0", "cache": "none", "reads": "",
 }  # fmt: skip
 
 NO_TEXT = re.compile("[^\t\n\r -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")

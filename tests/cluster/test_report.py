@@ -125,6 +125,22 @@ class Plots(WithRuns):
             if name.endswith(".svg"):
                 self.assertTrue(self.pictures[name.replace(".svg", ".pdf")].startswith(b"%PDF-"), name)
 
+    def test_each_plot_is_also_a_png_of_300_dots_an_inch(self):
+        for name in self.pictures:
+            if name.endswith(".svg"):
+                png = self.pictures[name.replace(".svg", ".png")]
+                self.assertEqual(png[:4], b"\x89PNG", name)
+                self.assertIn(int.from_bytes(png[16:20], "big"), (1005, 2100), name)
+
+    def test_only_percentiles_of_too_few_samples_are_hollow(self):
+        """A point has 4,000 operations, so the six quantiles from 99.8 % to 99.999 % are rough."""
+        self.assertNotIn("too few samples", self.texts("value-size/01-lines.svg"))
+        self.assertIn("too few samples", self.texts("value-size/04-cdf.svg"))
+        rough = self.groups("value-size/04-cdf.svg", r"panel-0-rough-\d").values()
+        self.assertEqual([len(list(group.iter(f"{NAMESPACE}use"))) for group in rough], [6, 6])
+        self.assertIn("too few samples", self.texts("failures/01-timeline.svg"))  # a p99 of 240 operations
+        self.assertNotIn("too few samples", self.texts("failures/02-timeline.svg"))
+
     def test_all_data_lie_within_their_panel(self):
         for name in self.pictures:
             if not name.endswith(".svg"):
@@ -322,6 +338,11 @@ class Reports(WithRuns):
         text = (self.dir / "medians.html").read_text()
         self.assertIn('<td class="n" data-v="300" title="100 to 900">300</td>', text)
 
+    def test_tables_mark_percentiles_of_too_few_samples(self):
+        rows = [row for row in re.findall("<tr>.*</tr>", self.text) if "<td>read</td>" in row]
+        self.assertEqual({row.count(">~") for row in rows}, {1})  # of 4,000 operations, only p99.9
+        self.assertIn("~: fewer than 10 operations", self.page.text)
+
     def test_a_report_that_can_not_be_made_leaves_the_old_one(self):
         before = self.path.read_bytes()
         result = lab("report", self.dir / "value-size", self.dir / "nowhere", "-o", self.path)
@@ -485,6 +506,12 @@ class Comparisons(WithRuns):
             self.assertIn(column, result.stderr)
         self.assertNotIn(b"delta", result.stderr)
         self.assertIn(b"no column nothing", lab("compare", before, before, "--metric", "nothing").stderr)
+
+    def test_percentiles_of_too_few_samples_are_marked(self):
+        run = fake_runs.plain(self.dir / "rough")
+        told = self.compare(run, run, "--metric", "p99_us,p999_us")[1]
+        self.assertEqual([metric["points"][0]["rough"] for metric in told["metrics"]], [False, True])
+        self.assertRegex(lab("compare", run, run, "--metric", "p999_us").stdout.decode(), r"read +~\S+ ms +~\S+ ms")
 
     def test_the_table_is_for_people(self):
         before, after = self.pair("people", 1 / 1.5)

@@ -1,0 +1,111 @@
+"""Caches, deadlines and other features in the loads of areg-lab, and the targets of experiments."""
+
+import csv
+import os
+import unittest
+import unittest.mock
+
+import harness
+
+SIMULATED = """backend = "sim";
+workload : { readers = 1; writers = 1; keys = 2; value = "1KiB"; run = "20ms"; };
+sweep = ( { set = "cluster.code"; quick = [ "repl:3", "rs:5,3", "rs:4,2" ]; } );
+"""
+LOCAL = 'cluster : { code = "repl:3"; sync = false; pool = "%s"; };\nchecks = [ "no-failures" ];\n'
+
+
+def rows(path):
+    with open(path, encoding="utf-8", newline="") as file:
+        return list(csv.DictReader(file))
+
+
+class Bench(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(harness.Cluster(hosts=3, code="repl:3", name="loads", sync="none"))
+
+    def lab(self, *arguments):
+        return harness.run([harness.program("areg-lab"), "bench", "--seeds", self.cluster.seeds, *map(str, arguments)])
+
+    def test_a_checked_cache_saves_bytes_and_a_session_saves_requests(self):
+        load = ("--mix", "c", "--keys", 1, "--clients", 1, "--value", "64KiB", "--ops", 100)
+        self.assertNotIn("hit_share", self.cluster.bench(*load)["read"])
+        checked = self.cluster.bench(*load, "--cache", "1MiB")
+        self.assertEqual((checked["read"]["hit_share"], checked["read"]["silent_share"]), (1, 0))
+        self.assertEqual(checked["counters"]["bytes_received"], 0)
+        session = self.cluster.bench(*load, "--cache", "1MiB", "--max-age", "1h")
+        self.assertGreaterEqual(session["read"]["silent_share"], 0.98)
+        self.assertLessEqual(session["counters"]["reads"], 2)
+        self.assertEqual(self.cluster.bench(*load, "--cache", "1KiB")["read"]["hit_share"], 0)
+
+    def test_text_and_csv_show_shares_and_rough_percentiles(self):
+        path = self.cluster.dir / "load.csv"
+        text = harness.must(self.lab("--mix", "c", "--keys", 1, "--clients", 1, "--value", "8KiB", "--ops", 100,
+                                     "--cache", "1MiB", "--due", "60s", "--csv", path)).stdout.decode()
+        self.assertRegex(text, r"read +\d+ +[\d.]+ .?s +~[\d.]+ .?s +~[\d.]+ .?s +[\d.]+ .?s +100 ")
+        self.assertIn("read: 100.0 % hits of the cache, 0.0 % without a request", text)
+        self.assertIn("read: 100.0 % met the deadline", text)
+        whole = rows(path)[-1]
+        self.assertEqual([whole[name] for name in ("on_time_share", "hit_share", "silent_share", "rough_percentiles")],
+                         ["1", "1", "0", "p99_us p999_us"])
+
+    def test_a_deadline_counts_from_when_an_operation_was_due(self):
+        """One client cannot do a million writes a second, so nearly all are late or never begin."""
+        write = self.cluster.bench("--mix", "w", "--clients", 1, "--rate", 1000000, "--run", "200ms", "--due",
+                                   "20ms")["write"]
+        self.assertLess(write["on_time_share"] * write["ops"], 25000)
+        self.assertLess(round(write["on_time_share"] * write["ops"]), write["ok"])
+
+    def test_what_sessions_cannot_do_is_refused(self):
+        session = ("--cache", "1MiB", "--max-age", "1s")
+        for flags, said in ((session[2:], b"needs a cache"), (("--cache", "much"), b"must be a size"),
+                            ((*session, "--history", self.cluster.dir / "h"), b"not linearizable"),
+                            ((*session, "--depth", 2), b"--depth 1"), ((*session, "--mix", "f"), b"--depth 1")):
+            result = self.lab(*flags)
+            self.assertEqual(result.returncode, 2)
+            self.assertIn(said, result.stderr)
+
+
+class Experiments(unittest.TestCase):
+    def setUp(self):
+        self.dir = self.enterContext(harness.Workspace("loads")).dir
+        # Without a Python in PATH, no time goes into drawing.
+        self.enterContext(unittest.mock.patch.dict(os.environ, {"PATH": str(self.dir)}))
+
+    def run_file(self, text, *flags, name="run"):
+        (self.dir / "mine.cfg").write_text(f'title = "t";\n{text}\n')
+        return harness.run([harness.program("areg-lab"), "exp", "run", str(self.dir / "mine.cfg"), "-q", "-o",
+                            str(self.dir / name), *flags])
+
+    def points(self, text):
+        harness.must(self.run_file(text))
+        return rows(self.dir / "run/points.csv")
+
+    def test_targets_are_met_or_missed_and_are_judged_once(self):
+        text = SIMULATED + """targets = (
+            { where = "op=write code=rs:5,3"; wants = "sent_values_per_op<1"; times = "op=write k<3"; },
+            { where = "op=write code!=rs:5,3"; wants = "sent_values_per_op<=2.5"; },
+            { where = "op=write code=rs:9,5"; wants = "failed=0"; } );"""
+        for _ in range(2):
+            result = self.run_file(text)
+            self.assertEqual(result.returncode, 1)
+            self.assertIn(b"target missed: point 0, repeat 0: sent_values_per_op<=2.5", result.stderr)
+            checks = rows(self.dir / "run/checks.csv")
+            self.assertEqual([(row["point"], row["passed"]) for row in checks],
+                             [("1", "1"), ("0", "0"), ("2", "1"), ("0", "0")])
+        self.assertAlmostEqual(float(checks[0]["measured"]), 5 / 3, delta=0.05)
+        self.assertAlmostEqual(float(checks[0]["bound"]), 2, delta=0.05)  # of rs:4,2, not the 3 of repl:3
+        self.assertIn("no such measurement", checks[3]["detail"])
+        harness.must(self.run_file(text, "--set", "cluster.code=rs:4,2", name="one"))
+
+    def test_only_a_cache_by_age_has_causal_anomalies(self):
+        groups = "".join(f'{name} : {{ cache = "{name}"; }};' for name in ("none", "age", "checked", "session"))
+        points = self.points(LOCAL % "plain" + f"groups : {{ {groups} }};" + """workload : {
+            functions = "chains"; mixed = 1; reads = 80; keys = 4; value = "8KiB"; max_age = "1h"; ops = 100; };""")
+        self.assertEqual([[float(row[name]) > 0 for name in ("causal_anomalies", "hit_share", "silent_share")]
+                          for row in points],
+                         [[False, False, False], [True, True, True], [False, True, False], [False, True, True]])
+
+
+if __name__ == "__main__":
+    harness.main()
