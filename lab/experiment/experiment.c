@@ -128,8 +128,8 @@ static enum areg_error load_groups(struct loading *loading, const config_setting
     if (!config_setting_is_group(groups) || config_setting_length(groups) > TRIAL_GROUP_MAX)
         return conf_blame(groups, loading->why, "\"groups\" must be { NAME : { ... }; ... } with up to %d names",
                           TRIAL_GROUP_MAX);
-    if (loading->experiment->backend != EXPERIMENT_LOCAL)
-        return conf_blame(groups, loading->why, "\"groups\" need backend = \"local\"");
+    if (loading->experiment->backend == EXPERIMENT_SCALE)
+        return conf_blame(groups, loading->why, "\"groups\" need backend = \"local\" or \"sim\"");
     enum areg_error error = AREG_OK;
     for (int i = 0; !error && i < config_setting_length(groups); i++) {
         const config_setting_t *group = config_setting_get_elem(groups, (unsigned)i);

@@ -98,6 +98,23 @@ class Experiments(unittest.TestCase):
         self.assertIn("no such measurement", checks[3]["detail"])
         harness.must(self.run_file(text, "--set", "cluster.code=rs:4,2", name="one"))
 
+    def test_mistakes_are_told_before_the_run(self):
+        for text, said in (
+            ('targets = ( { wants = "p98_us<1"; } );', 'no column "p98_us"'),
+            ('targets = ( { wants = "p99_us < 1"; } );', "without spaces"),
+            ('targets = ( { wants = "p99_us<1ms"; } );', "without spaces"),
+            ('targets = ( { where = "op=read"; } );', '"wants" must compare'),
+            ('targets = ( 1 );', "mine.cfg:3"),
+            ('targets = "ok>0";', "must be a list"),
+            ('groups : { a : { cache = "session"; }; };', 'needs workload.functions = "chains"'),
+            ('groups : { a : { functions = "chains"; value = "1KiB"; }; };', "16 B for each key"),
+            ('groups : { a : { transfers = true; }; };', '"transactional"'),
+            ('groups : { a : { shift_for = "1s"; shift_rate = 5; }; };', "needs workload.rate"),
+        ):
+            result = self.run_file("workload : { mixed = 1; };\n" + text)
+            self.assertEqual(result.returncode, 2, text)
+            self.assertIn(said, result.stderr.decode())
+
     def test_only_a_cache_by_age_has_causal_anomalies(self):
         groups = "".join(f'{name} : {{ cache = "{name}"; }};' for name in ("none", "age", "checked", "session"))
         points = self.points(LOCAL % "plain" + f"groups : {{ {groups} }};" + """workload : {
@@ -105,6 +122,19 @@ class Experiments(unittest.TestCase):
         self.assertEqual([[float(row[name]) > 0 for name in ("causal_anomalies", "hit_share", "silent_share")]
                           for row in points],
                          [[False, False, False], [True, True, True], [False, True, False], [False, True, True]])
+
+    def test_updates_transfers_and_a_shift_have_their_own_rows(self):
+        points = self.points(LOCAL % "transactional" + """workload : { keys = 2; value = "64B"; run = "400ms"; };
+            groups : { u : { writers = 4; keys = 1; updates = true; }; t : { mixed = 1; transfers = true; };
+                       s : { mixed = 1; depth = 256; reads = 100; rate = 100; shift_at = "100ms"; shift_for = "100ms";
+                             shift_rate = 500; shift_reads = 0; }; };""")
+        row = {row["op"]: row for row in points}
+        self.assertEqual(list(row), ["u.update", "t.txn", "t.multi", "s.read", "s.write"])
+        self.assertGreater(int(row["u.update"]["lost"]), 0)
+        self.assertEqual(int(row["u.update"]["lost"]) + int(row["u.update"]["ok"]), int(row["u.update"]["ops"]))
+        self.assertGreater(int(row["t.txn"]["ok"]), 0)
+        self.assertEqual((row["s.read"]["ops"], row["s.write"]["ops"]), ("30", "50"))
+        self.assertEqual(row["s.write"]["rough_percentiles"], "p90_us p99_us p999_us")
 
 
 if __name__ == "__main__":
