@@ -22,6 +22,7 @@
  *   admin.c         the admin who recovers from them
  *   losses.c        what such faults may cost
  *   study.c         a measured run (study_words.c parses its changes, and ablation.c switches optimisations off)
+ *   study_load.c    its clients and their operations
  *   invariants.c    invariants of registers and operations
  *   decisions.c     invariants of decided registers
  *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them

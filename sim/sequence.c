@@ -5,6 +5,7 @@
  */
 #include "core/compaction.h"
 #include "sim/inside.h"
+#include "sim/layout.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -521,12 +522,16 @@ static void watch_memberships(struct sim *sim, uint32_t host_index, struct store
     }
 }
 
+static bool has_few_shards(const struct sim *sim, uint32_t host_index)
+{
+    return sim->hosts[host_index].sequence_count <= FEW_CONFIGS && !sim_has_tenants(sim);
+}
+
 /* Retired, empty configurations are skipped, except in a full check. So are the untouched ones among many. */
 static bool is_due(const struct sim *sim, uint32_t host_index, uint32_t number, bool is_full)
 {
     const struct config_shadow *shadow = shadow_of(sim, host_index, number);
-    const bool is_touched =
-        sim->hosts[host_index].sequence_count <= FEW_CONFIGS || sequence_of(sim, number)->hosts[host_index].is_touched;
+    const bool is_touched = has_few_shards(sim, host_index) || sequence_of(sim, number)->hosts[host_index].is_touched;
     return is_full || (is_touched && (!shadow->is_empty || shadow->link != LINK_FINALIZED));
 }
 
@@ -564,7 +569,7 @@ static void watch_configs(struct sim *sim, uint32_t host_index, struct store_txn
         watch_link(sim, host_index, due[i], txn);
     for (uint32_t i = 0; i < host->sequence_count; i++) {
         struct sequence_host *of_host = &host->sequences[i]->hosts[host_index];
-        if (is_full || of_host->is_touched || host->sequence_count <= FEW_CONFIGS)
+        if (is_full || of_host->is_touched || has_few_shards(sim, host_index))
             watch_host_final(sim, host_index, host->sequences[i], txn);
         of_host->is_touched = false;
     }
@@ -605,7 +610,7 @@ void watch_lost_sweeps(struct sim *sim, uint32_t host_index)
 void watch_commit(struct sim *sim, uint32_t host_index)
 {
     const unsigned commits = sim->options.key_count > FULL_LOOK_COMMITS ? sim->options.key_count : FULL_LOOK_COMMITS;
-    look(sim, host_index, sim->report->commit_count % commits == 0);
+    look(sim, host_index, sim->report->commit_count % (sim_has_tenants(sim) ? SIM_KEY_MAX : commits) == 0);
 }
 
 void sequence_rewind(struct sim *sim)

@@ -145,8 +145,15 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
 
 /* ---------------------------------------------------------------- storage */
 
+static void integrate_stored(struct study *study)
+{
+    study->stored_byte_ns += (double)study->stored_sum_bytes * (double)(study->sim->now_ns - study->stored_until_ns);
+    study->stored_until_ns = study->sim->now_ns;
+}
+
 static void note_stored(struct study *study, uint32_t host_index)
 {
+    integrate_stored(study);
     const struct store_stats stats = host_stats(&study->sim->hosts[host_index]);
     study->stored_sum_bytes += stats.fragment_bytes - study->stored_bytes[host_index];
     study->stored_bytes[host_index] = stats.fragment_bytes;
@@ -419,6 +426,8 @@ static void begin_load(struct study *study)
     const struct study_options *options = study->options;
     study->begin_ns = study->sim->now_ns;
     study->phase = PHASE_LOAD;
+    study->stored_byte_ns = 0;
+    study->stored_until_ns = study->begin_ns;
     study->report->stored_bytes_max = study->stored_sum_bytes;
     if (options->duration_ns != UINT64_MAX)
         study_push(study, study->begin_ns + options->duration_ns, STEP_END, 0);
@@ -434,6 +443,9 @@ static void run_load(struct study *study)
     struct study_report *report = study->report;
     while (!study_loads_are_over(study) && one_step(study, NEVER_NS))
         ;
+    integrate_stored(study);
+    report->stored_bytes_mean =
+        study_now_ns(study) > 0 ? study->stored_byte_ns / (double)study_now_ns(study) : (double)study->stored_sum_bytes;
     report->packet_count = counts->network_packet_count - before.network_packet_count;
     report->header_bytes = counts->network_header_bytes - before.network_header_bytes;
     report->payload_bytes = counts->network_payload_bytes - before.network_payload_bytes;

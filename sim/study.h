@@ -180,6 +180,7 @@ struct study_report {
     uint64_t payload_bytes;         /* their bytes of values */
     uint64_t late_payload_bytes[3]; /* received after the operation had ended: reads, writes, updates */
     uint64_t stored_bytes_max;      /* peak of the fragment bytes on all hosts together */
+    double stored_bytes_mean;       /* their mean over time */
 
     /* At the end. */
     uint64_t stored_bytes_rest; /* fragment bytes on all hosts together */

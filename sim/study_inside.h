@@ -54,6 +54,8 @@ struct study {
     struct study_client *clients;
     uint64_t stored_bytes[STUDY_HOST_MAX];
     uint64_t stored_sum_bytes;
+    double stored_byte_ns;    /* its integral from the start of the load, */
+    uint64_t stored_until_ns; /* up to this time */
     uint64_t register_counts[STUDY_HOST_MAX];
     struct study_changes changes[STUDY_EVENT_MAX];
     unsigned events_left;

@@ -86,12 +86,13 @@ static uint64_t paused_until(const struct sim *sim, const struct event *event)
 }
 
 /* A replaced timer that fires sets another one, so the pauses of decided writes would multiply the events. Plain runs
- * keep such timers, because recorded seeds and studies depend on their events. */
+ * keep such timers, because recorded seeds and studies of one pool depend on their events. */
 static bool is_replaced(const struct sim *sim, const struct event *timer)
 {
     const bool is_plain = sim->options.pool == SIM_POOL_PLAIN && sim->options.roles == SIM_ROLES_OFF &&
                           sim->options.repairs == SIM_REPAIRS_OFF && !fault_is_on(sim, FAULT_RESTORE);
-    return !is_plain && timer->c != 0 && timer->c != sim->clients[timer->a].timer_count;
+    const bool keeps_timers = is_plain && !sim_has_tenants(sim);
+    return !keeps_timers && timer->c != 0 && timer->c != sim->clients[timer->a].timer_count;
 }
 
 static void handle(struct sim *sim, const struct event *event)

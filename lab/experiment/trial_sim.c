@@ -182,6 +182,7 @@ static void sum_up(const struct sim_trial *run, const struct study_report *repor
     }
     result->seconds = (double)report->load_ns / 1e9;
     result->stored_values_max = ratio(report->stored_bytes_max, all_bytes);
+    result->stored_values_mean = ratio((uint64_t)llround(report->stored_bytes_mean), all_bytes);
     result->stored_values_rest = ratio(report->stored_bytes_rest, all_bytes);
     result->disk_values_rest = ratio(report->disk_bytes_rest, all_bytes);
     result->moved_values = ratio(report->moved_bytes, all_bytes);

@@ -51,6 +51,7 @@ static void a_trial_comes_to_counts_latencies_costs_and_windows(void **state)
     assert_true(result.rounds[LOAD_WRITE] == 2 && result.rounds[LOAD_READ] >= 1 && result.rounds[LOAD_READ] < 2);
     assert_true(result.sent_values[LOAD_WRITE] == 5.0 / 3 && result.received_values[LOAD_READ] >= 1);
     assert_true(result.stored_values_rest == 5.0 / 3 && result.stored_values_max >= 5.0 / 3);
+    assert_true(result.stored_values_mean > 5.0 / 3 && result.stored_values_mean < result.stored_values_max);
     assert_true(result.disk_values_rest > result.stored_values_rest);
     assert_true(result.packets_per_op > 10 && result.overhead_bytes_per_op > 500);
     assert_true(result.moved_values == 0 && result.configuration_max == 0);
