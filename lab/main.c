@@ -1,9 +1,10 @@
 /* areg-lab: runs local and simulated clusters, loads, checks and experiments. */
 #include "lab/program.h"
+#include "lab/simulator/tenants.h"
 
 static const struct command *const commands[] = {
     &command_up,    &command_down,    &command_host, &command_shell,  &command_bench, &command_exp, &command_summary,
-    &command_check, &command_compare, &command_plot, &command_report, &command_sim,   NULL};
+    &command_check, &command_compare, &command_plot, &command_report, &command_sim,   &command_env, NULL};
 static const char *const unsupported_commands[] = {"demo", NULL};
 
 static const struct program program = {
