@@ -466,6 +466,12 @@ class Upgrade(Upgrades, unittest.TestCase):
                 self.assertEqual((result.returncode, result.stdout), (4, b""), result)
             self.assert_values(cluster.seeds, {b"a": b"old"})
 
+    def test_old_hosts_ignore_deadlines(self) -> None:
+        with self.old_cluster(3, "repl:3", "upgrade-due", decided=True) as cluster:
+            with areg.Client(cluster.seeds) as client, client.due(30):
+                client.put("k", b"second", base=client.put("k", b"first"))
+            self.assert_values(cluster.seeds, {b"k": b"second"})
+
     def test_old_clients_keep_their_pool_beside_transactional_ones(self) -> None:
         with harness.Clients("upgrade-beside") as new, contextlib.ExitStack() as stack:
             addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(3)}

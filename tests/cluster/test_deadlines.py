@@ -1,0 +1,52 @@
+"""Deadlines on real hosts, whose disks are made so slow that they decide every latency."""
+
+import os
+import statistics
+import time
+import unittest
+from unittest import mock
+
+import harness
+from test_backup import areg
+
+SLOW_DISK = {
+    "LD_PRELOAD": str(harness.BIN_DIR.parent / "tests" / "cluster" / "libdisk_layer.so"),
+    "DISK_BYTES_PER_S": "10000000",
+}
+BULK = ["--mix", "w", "--clients", 1, "--depth", 24, "--keys", 100, "--value", "200KiB", "--run", "60s"]
+
+
+def timed(function):
+    begin = time.monotonic()
+    function()
+    return time.monotonic() - begin
+
+
+class Deadlines(unittest.TestCase):
+    def test_writes_with_a_deadline_pass_bulk_writes_and_a_missed_one_fails_nothing(self):
+        with mock.patch.dict(os.environ, SLOW_DISK):
+            cluster = self.enterContext(harness.Cluster(3, "repl:3", "deadlines", transactional=True))
+        client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
+        history = cluster.dir / "bulk.jsonl"
+        bulk = cluster.bench_begin(*BULK, "--timeout", "30s", "--history", history)
+        harness.wait_for_progress(history, ["write"])
+
+        def put(seconds):
+            with client.due(seconds):
+                client.put("k", b"v")
+
+        def transact():
+            with client.due(0.9):
+                client.transact(lambda txn: txn.put("a", b"1") or txn.put("b", b"2"))
+
+        without = statistics.median(timed(lambda: client.put("k", b"v")) for _ in range(3))
+        urgent = statistics.median(timed(lambda: put(0.9)) for _ in range(9))
+        self.assertLess(urgent, without / 2)
+        self.assertLess(statistics.median(timed(transact) for _ in range(3)), without)
+        put(0.001)
+        self.assertEqual(cluster.bench_end(bulk)["write"]["failed"], 0)
+        cluster.check(history)
+
+
+if __name__ == "__main__":
+    harness.main()
