@@ -10,6 +10,7 @@ target_sources(areg_lab PRIVATE ${revision_file})
 add_dependencies(areg_lab areg_revision)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/configs/experiments DESTINATION ${CMAKE_INSTALL_DATADIR}/areg
         FILES_MATCHING PATTERN "*.cfg")
+install(FILES ${PROJECT_SOURCE_DIR}/configs/tenants.cfg DESTINATION ${CMAKE_INSTALL_DATADIR}/areg)
 # The Python program that draws figures and compares runs.
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/python/areg_lab DESTINATION ${CMAKE_INSTALL_DATADIR}/areg/python
         FILES_MATCHING PATTERN "*.py" PATTERN "__pycache__" EXCLUDE)

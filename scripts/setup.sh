@@ -4,7 +4,7 @@
 #
 #   --checks    also install the tools that check the sources, the manual pages and the completions
 #   --tests     install the extra packages for tests of applications and reports: the languages of
-#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, tmux, Prometheus, matplotlib, which draws
+#               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus, matplotlib, which draws
 #               reports, and a browser, about 1 GB together
 #   --packages  install the tools that build and check Debian packages
 #   --full      install the extra packages for the long tests, which make and boot a bare Debian
@@ -19,10 +19,10 @@ packages=(
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
 [[ ${1-} != --checks ]] || packages+=(clang-format clang-tidy flake8 git man-db mypy zsh)
 [[ ${1-} != --packages ]] || packages=(debhelper dh-python lintian)
-[[ ${1-} != --full ]] || packages=(debootstrap iproute2 systemd-container)
+[[ ${1-} != --full ]] || packages=(debootstrap systemd-container)
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
-    packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux)
+    packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)
@@ -80,9 +80,13 @@ if ! install_missing >"$log" 2>&1; then
         exit 1
     fi
 fi
-# The package starts a service, which nobody has asked for: tests start their own.
-if [[ " ${missing[*]} " == *" prometheus "* ]]; then
-    { "${as_root[@]}" invoke-rc.d prometheus stop && "${as_root[@]}" update-rc.d prometheus disable; } >"$log" 2>&1 ||
-        echo "setup: the service prometheus may be running; to end it: systemctl disable --now prometheus" >&2
-fi
+# These packages start a service, which nobody has asked for: tests start their own.
+declare -A services=([prometheus]=prometheus [openssh-server]=ssh)
+for package in "${missing[@]}"; do
+    service=${services[$package]-}
+    [[ $service ]] || continue
+    "${as_root[@]}" systemctl disable --now "$service.socket" >"$log" 2>&1 || true # Ubuntu starts sshd by a socket
+    { "${as_root[@]}" invoke-rc.d "$service" stop && "${as_root[@]}" update-rc.d "$service" disable; } >"$log" 2>&1 ||
+        echo "setup: the service $service may be running; to end it: systemctl disable --now $service" >&2
+done
 install_koffi "$@"

@@ -84,7 +84,7 @@ slow[asan]+='unit.sim.(decisions|history.(value|version)_order|roles|run|study)|
 [[ -z $is_full ]] || slow=()
 # Security changes nothing for these: they have no cluster, or decide about keys themselves.
 same='^cluster.(allow_list|demo|experiments|grid|handshakes|power_cuts|roles|report.*|security.*|'
-same+='upgrade.*|.*[.]secure)$'
+same+='learning|loads|testbed|upgrade.*|.*[.]secure)$'
 secure_options=(-R '^cluster[.]' -E "$same")
 [[ -z $is_secure ]] || { slow=() && ctest_options=("${secure_options[@]}"); }
 # These tests have no deadlines, so they can make do with the CPU time that the others leave while they wait.
@@ -201,6 +201,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
         python3 -B tests/cluster/test_long_queues.py
     run_long timers env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](timers|transaction_faults)$'
     run_long space env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](file_systems|space)$'
+    run_long research env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](autopilot|learning|testbed)$'
     run_long lint python3 tests/tidy/tidy.py --build build/dev
     run_long store_damage env AREG_TEST_ROUNDS=50000 \
         build/dev/tests/unit/server/store/test_server_store_store_damage

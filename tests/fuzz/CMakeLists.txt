@@ -15,7 +15,7 @@ target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_cl
                       areg_net_wire)
 
 foreach(decoder requests replies lines link status zmtp handshake config cluster map key_page allow stored history_page
-        index record wal report syntax batch_input export watch_page txn)
+        index record wal report syntax batch_input export watch_page history_lines token txn)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     add_test(NAME fuzz.corpus.${decoder} COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
@@ -27,6 +27,7 @@ foreach(decoder requests replies lines link status zmtp handshake config cluster
     endif()
 endforeach()
 target_link_libraries(replay_status PRIVATE areg_reconfig_cli)
+target_link_libraries(replay_history_lines PRIVATE areg_sim_history)
 target_link_libraries(replay_report PRIVATE areg_server_replica)
 target_link_libraries(replay_index PRIVATE areg_server_store)
 target_link_libraries(replay_record PRIVATE areg_server_store)
@@ -36,6 +37,7 @@ set(without_x25519 -Wl,--wrap=crypto_scalarmult_curve25519,--wrap=crypto_scalarm
 target_link_options(replay_handshake PRIVATE ${without_x25519})
 if(AREG_FUZZ)
     target_link_libraries(fuzz_status PRIVATE areg_reconfig_cli)
+    target_link_libraries(fuzz_history_lines PRIVATE areg_sim_history)
     target_link_libraries(fuzz_report PRIVATE areg_server_replica)
     target_link_libraries(fuzz_index PRIVATE areg_server_store)
     target_link_libraries(fuzz_record PRIVATE areg_server_store)
