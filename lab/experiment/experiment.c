@@ -164,6 +164,14 @@ static enum areg_error apply_set(struct trial *trial, const struct experiment_se
     return error ? why_fail(why, AREG_EINVAL, "--set: %s", setting_why) : AREG_OK;
 }
 
+bool experiment_has_all_points(const struct experiment *experiment, const struct experiment_options *options)
+{
+    for (unsigned i = 0; i < experiment->sweep_count; i++)
+        if (find_set(options, experiment->sweeps[i].setting))
+            return false;
+    return true;
+}
+
 enum areg_error experiment_set_parse(const char *text, struct experiment_set *set, char why[WHY_TEXT_BYTES])
 {
     struct trial trial;
@@ -273,6 +281,12 @@ static void apply_sweeps(const struct experiment *experiment, unsigned point, un
     for (unsigned i = experiment->sweep_count; i-- > 0;) {
         const struct sweep *sweep = &experiment->sweeps[i];
         CHECK(setting_apply(trial, sweep->setting, sweep->values[point % sweep->value_count], setting_why) == AREG_OK);
+        if (strncmp(sweep->setting, "groups.", strlen("groups.")) == 0) {
+            char later[sizeof trial->swept];
+            memcpy(later, trial->swept, sizeof later);
+            snprintf(trial->swept, sizeof trial->swept, "%.30s%s%.30s", sweep->values[point % sweep->value_count],
+                     later[0] ? "/" : "", later);
+        }
         point /= sweep->value_count;
     }
     settings_enter_group(trial, group);

@@ -86,6 +86,9 @@ struct experiment {
     unsigned point_count;
 };
 
+/** False if a --set has replaced a sweep. */
+bool experiment_has_all_points(const struct experiment *experiment, const struct experiment_options *options);
+
 /** Parse "NAME=VALUE". Returns AREG_EINVAL with a message for an unknown name or an invalid value. */
 enum areg_error experiment_set_parse(const char *text, struct experiment_set *set, char why[WHY_TEXT_BYTES]) MUST_USE;
 

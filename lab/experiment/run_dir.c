@@ -201,7 +201,8 @@ static enum areg_error add_targets(const struct run_dir *dir, char why[WHY_TEXT_
     path_in(dir, "experiment.cfg", config);
     path_in(dir, file_names[RUN_POINTS], points);
     path_in(dir, file_names[RUN_CHECKS], checks);
-    const struct target_files files = {config, points, checks, .has_all_points = dir->request->options->set_count == 0};
+    const struct target_files files = {config, points, checks,
+                                       experiment_has_all_points(dir->request->experiment, dir->request->options)};
     return targets_judge(&files, why);
 }
 

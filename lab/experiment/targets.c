@@ -216,6 +216,11 @@ static void print_verdict(const struct target *target, const char *row, double b
                 measured, bound);
 }
 
+static void skip(const char *selection)
+{
+    fprintf(stderr, "areg-lab: target skipped: with --set, no row has %s\n", selection);
+}
+
 static void judge(const struct target *target, const struct target_files *files, const char *points, FILE *to)
 {
     bool has_row = false;
@@ -226,9 +231,13 @@ static void judge(const struct target *target, const struct target_files *files,
         const double bound = bound_of(target, points, row);
         if (!isnan(bound) || files->has_all_points)
             print_verdict(target, row, bound, to);
+        else
+            skip(target->times.text);
     }
     if (!has_row && files->has_all_points)
         print_verdict(target, NULL, NAN, to);
+    else if (!has_row)
+        skip(target->where.text);
 }
 
 static enum areg_error judge_list(const config_setting_t *list, const struct target_files *files, char *why)

@@ -84,6 +84,7 @@ struct trial {
     unsigned group_count; /* 0: the fields above are the only load */
     struct trial_group groups[TRIAL_GROUP_MAX];
     char group[TRIAL_GROUP_NAME_BYTES]; /* the fields above describe the load of this group; "": no groups */
+    char swept[64];                     /* the values of the sweeps of groups, joined by "/" */
 
     char switched_off[TRIAL_NAME_BYTES]; /* an optimisation, by its name in sim/study.h; "": none. Simulator only */
     unsigned event_count;

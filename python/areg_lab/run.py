@@ -33,7 +33,7 @@ registers clients switched_off delay_min_us delay_max_us shards pools bandwidth_
 # Parameters that the tables of former releases lack, with the values that they had there; "": unknown.
 LATER_PARAMETERS = {
     "pool": "plain", "shards": "1", "functions": "none", "crashes": "0", "spread": "0", "secure": "0",
-    "disk_bytes_per_s": "0", "due_us": "0", "hides_due": "0", "cache": "none", "reads": "",
+    "disk_bytes_per_s": "0", "due_us": "0", "hides_due": "0", "cache": "none", "reads": "", "swept": "",
 }  # fmt: skip
 
 NO_TEXT = re.compile("[^\t\n\r -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
@@ -162,6 +162,7 @@ def _find_parameters(points: Table) -> list[str]:
     if "op" in points.columns:
         end = points.columns.index("op")
         found = [*points.columns[:end], *(name for name in points.columns[end:] if name in LATER_PARAMETERS), "op"]
+        found.sort(key=lambda name: name != "swept")  # only this one is the same in all groups
     else:
         found = [name for name in points.columns if name in PARAMETERS or _has_words(points, name)]
     return [name for name in found if name not in ("point", "repeat")]

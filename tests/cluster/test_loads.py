@@ -96,7 +96,18 @@ class Experiments(unittest.TestCase):
         self.assertAlmostEqual(float(checks[0]["measured"]), 5 / 3, delta=0.05)
         self.assertAlmostEqual(float(checks[0]["bound"]), 2, delta=0.05)  # of rs:4,2, not the 3 of repl:3
         self.assertIn("no such measurement", checks[3]["detail"])
-        harness.must(self.run_file(text, "--set", "cluster.code=rs:4,2", name="one"))
+        result = self.run_file(text, "--set", "cluster.code=rs:4,2", name="one")
+        harness.must(result)
+        self.assertIn(b"target skipped: with --set, no row has op=write code=rs:9,5", result.stderr)
+        result = self.run_file(text, "--set", "workload.keys=2", name="all")
+        self.assertIn(b"no such measurement", result.stderr)
+
+    def test_all_groups_show_the_swept_setting_of_one(self):
+        points = self.points('''backend = "sim"; workload : { run = "10ms"; value = "64B"; };
+            groups : { a : { writers = 1; }; b : { readers = 1; }; };
+            sweep = ( { set = "groups.a.writers"; quick = [ 1, 2 ]; }, { set = "groups.a.keys"; quick = [ 3 ]; } );''')
+        self.assertEqual([(row["op"], row["swept"]) for row in points],
+                         [("a.write", "1/3"), ("b.read", "1/3"), ("a.write", "2/3"), ("b.read", "2/3")])
 
     def test_mistakes_are_told_before_the_run(self):
         for text, said in (
