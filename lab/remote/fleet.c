@@ -271,13 +271,17 @@ static unsigned count_clients(const struct trial *trial)
     return trial->reader_count + trial->writer_count + trial->mixed_count;
 }
 
-/* A rate of 0 means a closed loop, so a load with less than one operation a second for each client stays together. */
+/* Some loads would be other loads if they were divided, so they stay on one machine. */
 static unsigned count_shares(const struct trial *trial, unsigned post_count)
 {
+    const struct load_options load = trial_load_options(trial);
     const unsigned client_count = count_clients(trial);
-    const bool is_slow = (trial->rate_hz > 0 && trial->rate_hz < client_count) ||
-                         (trial->shift.rate_hz > 0 && trial->shift.rate_hz < client_count);
-    return is_slow ? 1 : (unsigned)u64_min(post_count, client_count);
+    /* A share could get a rate of 0, which means a closed loop. */
+    const bool is_slow = (load.rate_hz > 0 && load.rate_hz < client_count) ||
+                         (load.shift.rate_hz > 0 && load.shift.rate_hz < client_count);
+    const bool shares_counter = load.keys.kind == KEY_IN_TURN || load.keys.kind == KEY_LATEST;
+    const bool shares_clock = load.runs_functions && !load.runs_chains; /* to find partial reads */
+    return is_slow || shares_counter || shares_clock ? 1 : (unsigned)u64_min(post_count, client_count);
 }
 
 static void print_prefix(const struct trial *trial, char prefix[LOAD_PREFIX_BYTES_MAX + 1])
@@ -419,7 +423,7 @@ enum areg_error fleet_create(struct fleet **created, const struct trial *trials,
         return why_fail(why, AREG_ENOMEM, "out of memory");
     fleet->trials = trials;
     fleet->why = why;
-    fleet->reply_wait_ms = REPLY_WAIT_MS;
+    fleet->reply_wait_ms = REPLY_WAIT_MS + (trials->testbed ? (int)trials->testbed->timeout_ms : 0);
     if (!site_stop_open(&fleet->stop, interrupt_fd) || !local_make_dirs(trials->dir))
         return why_fail_io(why, "cannot prepare", trials->dir);
     const enum areg_error error = add_posts(fleet);
