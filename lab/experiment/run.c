@@ -288,6 +288,21 @@ static enum areg_error run_and_report(struct running *running, struct experiment
     return running->order->has_report ? write_report(running, &outcome->has_report) : AREG_OK;
 }
 
+/* The results of two places must not be mixed. A run without results may move, as after a mistake in its testbed. */
+static enum areg_error settle_place(struct run_dir *dir, char why[WHY_TEXT_BYTES])
+{
+    struct manifest manifest;
+    const enum areg_error error = manifest_read(dir->path, &manifest, why);
+    if (error || manifest_has_same_place(&manifest, dir->request->experiment))
+        return error;
+    if (dir->done_count == 0)
+        return manifest_write(dir, false, 0, why);
+    return why_fail(why, AREG_EINVAL,
+                    "the run in %.350s was begun with another testbed or backend; use those of its manifest.json, or "
+                    "name another directory with -o",
+                    dir->path);
+}
+
 enum areg_error experiment_run(const struct experiment_order *order, struct experiment_outcome *outcome)
 {
     const struct experiment *experiment = order->request.experiment;
@@ -299,17 +314,13 @@ enum areg_error experiment_run(const struct experiment_order *order, struct expe
     char why[WHY_TEXT_BYTES];
     *outcome = (struct experiment_outcome){.trial_count = running.trial_count};
     enum areg_error error = run_dir_open(&running.dir, order->dir, &order->request, why);
+    if (!error && (error = settle_place(&running.dir, why)) != AREG_OK) {
+        running.dir.done_count = 0; /* keeps run_dir_close() from rewriting the manifest */
+        run_dir_close(&running.dir);
+    }
     if (error) {
         program_fail(error, "%s", why);
         return error;
-    }
-    struct manifest manifest;
-    if (manifest_read(running.dir.path, &manifest, why) == AREG_OK && !manifest_has_same_place(&manifest, experiment)) {
-        program_fail(AREG_EINVAL, "the run in %s was begun with another testbed or backend; its manifest.json has them",
-                     running.dir.path);
-        running.dir.done_count = 0; /* keeps run_dir_close() from rewriting the manifest */
-        run_dir_close(&running.dir);
-        return AREG_EINVAL;
     }
     running.begun_with = running.dir.done_count;
     running.begun_ns = clock_now_ns();
