@@ -152,9 +152,14 @@ bool local_cluster_listen_apart(struct local_cluster *cluster, unsigned host_ind
 
 bool local_host_port_is_free(const struct local_host *host)
 {
-    const char *colon = strrchr(host->listens_at[0] ? host->listens_at : host->address, ':');
+    const char *address = host->listens_at[0] ? host->listens_at : host->address;
+    const char *colon = strrchr(address, ':');
+    char text[INET_ADDRSTRLEN];
+    struct in_addr ip = {0};
     CHECK(colon != NULL);
-    return port_is_free(0, (uint16_t)strtoul(colon + 1, NULL, 10)) &&
+    if (sscanf(address, "tcp://%15[0-9.]", text) == 1)
+        inet_pton(AF_INET, text, &ip);
+    return port_is_free(ntohl(ip.s_addr), (uint16_t)strtoul(colon + 1, NULL, 10)) &&
            (!host->metrics_port || port_is_free(0, host->metrics_port));
 }
 
