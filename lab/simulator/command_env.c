@@ -1,8 +1,6 @@
 /* areg-lab env: the environment for learning agents, as a dialogue of JSON lines. */
 #include "core/check.h"
 #include "core/text/json.h"
-#include "core/text/json_reader.h"
-#include "core/text/suggest.h"
 #include "lab/program.h"
 #include "lab/simulator/tenants.h"
 
@@ -10,10 +8,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-enum { LINE_BYTES_MAX = 4096 };
-
-#define EXPECTED "expected {\"reset\":SEED} or {\"actions\":{\"TENANT\":[CODE,DEADLINE],...}}"
 
 /* ---------------------------------------------------------------- output */
 
@@ -67,83 +61,26 @@ static void print_step(struct tenants *tenants)
 
 /* ---------------------------------------------------------------- input */
 
-static enum areg_error find_tenant(const struct tenants *tenants, const char *name, unsigned *index,
-                                   char why[WHY_TEXT_BYTES])
-{
-    const char *names[TENANT_COUNT_MAX + 1] = {0};
-    for (unsigned i = 0; i < tenants->count; i++)
-        names[i] = tenants->at[i].name;
-    const int found = text_find(name, names);
-    *index = found < 0 ? 0 : (unsigned)found;
-    return found < 0 ? why_fail(why, AREG_EINVAL, "there is no tenant \"%.64s\", only %s", name, text_list(names).text)
-                     : AREG_OK;
-}
-
-static bool read_action(const struct json_field *field, unsigned code_count, struct tenant_action *action)
-{
-    struct json_reader reader = json_reader_on(field->text, field->text_bytes);
-    struct json_field element;
-    uint64_t code;
-    uint64_t deadline;
-    if (field->kind != JSON_NESTED || !json_next_element(&reader, &element) || !json_get_count(&element, &code) ||
-        !json_next_element(&reader, &element) || !json_get_count(&element, &deadline) ||
-        json_next_element(&reader, &element) || reader.failed || code >= code_count || deadline >= DEADLINE_COUNT)
-        return false;
-    *action = (struct tenant_action){.code = (unsigned)code, .deadline = (enum tenant_deadline)deadline};
-    return true;
-}
-
-/* A tenant that is not named keeps its action. */
-static enum areg_error take_step(struct tenants *tenants, const struct json_field *object, char why[WHY_TEXT_BYTES])
-{
-    struct tenant_action actions[TENANT_COUNT_MAX];
-    for (unsigned i = 0; i < tenants->count; i++)
-        actions[i] = tenants->at[i].action;
-    struct json_reader reader = json_reader_on(object->text, object->text_bytes);
-    struct json_field field;
-    while (json_next(&reader, &field)) {
-        char name[2 * TENANT_NAME_BYTES_MAX];
-        unsigned index;
-        snprintf(name, sizeof name, "%.*s", (int)field.name_bytes, field.name);
-        if (find_tenant(tenants, name, &index, why) != AREG_OK)
-            return AREG_EINVAL;
-        if (!read_action(&field, tenants->code_count, &actions[index]))
-            return why_fail(why, AREG_EINVAL, "the action of %s must be [CODE,DEADLINE], from [0,0] to [%u,%d]", name,
-                            tenants->code_count - 1, DEADLINE_COUNT - 1);
-    }
-    if (reader.failed)
-        return why_fail(why, AREG_EINVAL, EXPECTED);
-    if (!tenants->study || tenants->is_truncated)
-        return why_fail(why, AREG_EINVAL, "no episode is running; begin one with {\"reset\":SEED}");
-    return tenants_step(tenants, actions, why);
-}
-
 /* AREG_EINVAL: the line has changed nothing. */
 static enum areg_error obey(struct tenants *tenants, const char *line, size_t line_bytes, char why[WHY_TEXT_BYTES])
 {
-    struct json_reader reader = json_reader_on(line, line_bytes);
-    struct json_field field;
-    struct json_field second;
-    uint64_t seed;
-    if (line_bytes > LINE_BYTES_MAX)
-        return why_fail(why, AREG_EINVAL, "a line may have at most %d bytes", LINE_BYTES_MAX);
-    if (!json_next(&reader, &field) || json_next(&reader, &second) || reader.failed)
-        return why_fail(why, AREG_EINVAL, EXPECTED);
-    if (json_name_is(&field, "reset"))
-        return json_get_count(&field, &seed) ? tenants_reset(tenants, seed, why)
-                                             : why_fail(why, AREG_EINVAL, "a seed is a whole number from 0 to 2^64-1");
-    if (json_name_is(&field, "actions") && field.kind == JSON_NESTED)
-        return take_step(tenants, &field, why);
-    return why_fail(why, AREG_EINVAL, EXPECTED);
+    struct tenants_order order;
+    if (tenants_parse_line(tenants, line, line_bytes, &order, why) != AREG_OK)
+        return AREG_EINVAL;
+    if (order.is_reset)
+        return tenants_reset(tenants, order.seed, why);
+    if (!tenants->study || tenants->is_truncated)
+        return why_fail(why, AREG_EINVAL, "no episode is running; begin one with {\"reset\":SEED}");
+    return tenants_step(tenants, order.actions, why);
 }
 
-/* False at the end of the input. A line that is too long is read to its end, and cut to LINE_BYTES_MAX + 1. */
-static bool read_line(char line[LINE_BYTES_MAX + 2], size_t *line_bytes)
+/* False at the end of the input. A line that is too long is read to its end, and cut to TENANTS_LINE_BYTES_MAX + 1. */
+static bool read_line(char line[TENANTS_LINE_BYTES_MAX + 2], size_t *line_bytes)
 {
     int next;
     *line_bytes = 0;
     while ((next = getchar()) != EOF && next != '\n')
-        if (*line_bytes <= LINE_BYTES_MAX)
+        if (*line_bytes <= TENANTS_LINE_BYTES_MAX)
             line[(*line_bytes)++] = (char)next;
     line[*line_bytes] = 0;
     return next != EOF || *line_bytes > 0;
@@ -151,7 +88,7 @@ static bool read_line(char line[LINE_BYTES_MAX + 2], size_t *line_bytes)
 
 static enum areg_error converse(struct tenants *tenants, char why[WHY_TEXT_BYTES])
 {
-    char line[LINE_BYTES_MAX + 2];
+    char line[TENANTS_LINE_BYTES_MAX + 2];
     size_t line_bytes;
     print_description(tenants);
     while (fflush(stdout) == 0 && read_line(line, &line_bytes)) {
@@ -159,9 +96,8 @@ static enum areg_error converse(struct tenants *tenants, char why[WHY_TEXT_BYTES
         if (!error) {
             print_step(tenants);
         } else if (error == AREG_EINVAL) {
-            const char *text = json_is_utf8(why, strlen(why)) ? why : EXPECTED;
             printf("{\"error\":");
-            json_print_string(stdout, text, strlen(text));
+            json_print_string(stdout, why, strlen(why));
             printf("}\n");
         } else {
             return error;
@@ -197,7 +133,7 @@ static enum exit_code run_env(struct call *call)
     tenants->skips_advice = skips_advice;
     enum areg_error error = tenants_read(tenants, path, why);
     if (!error && only) {
-        error = find_tenant(tenants, only, &index, why);
+        error = tenants_find(tenants, only, &index, why);
         tenants->at[0] = tenants->at[index];
         tenants->count = 1;
     }

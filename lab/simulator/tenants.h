@@ -19,6 +19,7 @@ enum {
     TENANT_CODE_MAX = 16,
     TENANT_PHASE_MAX = 16,
     TENANT_NAME_BYTES_MAX = 31,
+    TENANTS_LINE_BYTES_MAX = 4096,
 };
 
 enum tenant_deadline { DEADLINE_NONE, DEADLINE_LIMIT, DEADLINE_HALF, DEADLINE_COUNT };
@@ -97,6 +98,19 @@ struct tenants {
 
 /** Read the file into a zeroed struct. AREG_EINVAL: `why` is "FILE:LINE: sentence". */
 enum areg_error tenants_read(struct tenants *tenants, const char *path, char why[WHY_TEXT_BYTES]) MUST_USE;
+/** AREG_EINVAL, with the names that exist. */
+enum areg_error tenants_find(const struct tenants *tenants, const char *name, unsigned *index,
+                             char why[WHY_TEXT_BYTES]) MUST_USE;
+
+/** What a line of input asks for: a new episode, or a step. */
+struct tenants_order {
+    bool is_reset;
+    uint64_t seed;
+    struct tenant_action actions[TENANT_COUNT_MAX]; /* a tenant that is not named keeps its action */
+};
+/** AREG_EINVAL, with a message in UTF-8. */
+enum areg_error tenants_parse_line(const struct tenants *tenants, const char *line, size_t line_bytes,
+                                   struct tenants_order *order, char why[WHY_TEXT_BYTES]) MUST_USE;
 
 /* These three return AREG_ECORRUPT if a check of the simulator has failed. There is no episode then. */
 
