@@ -173,6 +173,7 @@ class Learning(unittest.TestCase):
         return [PYTHON, "-B", "-m", "areg_lab.learn", str(self.file), "-o", str(self.dir / "out"), "--episodes", "1",
                 *flags]
 
+    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow; set AREG_TEST_SLOW=1")
     def test_the_learner_finds_the_cheaper_code_and_keeps_its_seeds_after_ctrl_c(self):
         process = harness.start(self.learner("--steps", "600", "--repeats", "1000"))
         self.addCleanup(process.kill)

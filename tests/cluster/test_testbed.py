@@ -2,6 +2,7 @@
 
 import contextlib
 import csv
+import ctypes
 import json
 import os
 import pathlib
@@ -19,6 +20,7 @@ HOSTILE = "-a b'\"$(touch pwned);\n`touch pwned`\\"
 HEAD = 'title = "t"; checks = [ "linearizable", "no-failures" ];\n'
 CLUSTER = 'cluster : { code = "rs:3,1"; sync = false; };\n'
 LOAD = 'workload : { readers = 2; writers = 1; keys = 4; value = "1KiB"; rate = 100; run = "%s"; };\n'
+slow = unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow; set AREG_TEST_SLOW=1")
 
 
 def rows(run_dir, name):
@@ -26,12 +28,18 @@ def rows(run_dir, name):
         return list(csv.DictReader(file))
 
 
+def clocks(path):
+    return {op["clock_id"] for op in map(json.loads, path.read_text().splitlines())}
+
+
 class Testbed:
     """Machine i has the address 10.9.0.i, and its clock is 3 i hours ahead. areg-lab runs beside their bridge."""
 
     def __init__(self, stack, count):
         self.dir = stack.enter_context(harness.Workspace("testbed")).dir
-        self.inside = ["nsenter", f"--net={machines.start_network(stack)}"]
+        self.stack, self.network = stack, machines.start_network(stack)
+        self.inside = ["nsenter", f"--net={self.network}"]
+        (self.dir / "ssh").symlink_to(shutil.which("ssh"))
         self.shell("ip link set lo up && ip address add 10.9.0.254/24 dev br0")
         harness.must(harness.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.dir / "key"]))
         self.base = self.dir / HOSTILE
@@ -48,6 +56,14 @@ class Testbed:
     def shell(self, script):
         harness.must(harness.run([*self.inside, "sh", "-c", script]))
 
+    def enter(self):
+        """Move the test beside the bridge, so that its own hosts can listen at 10.9.0.254."""
+        def move(file):
+            assert ctypes.CDLL(None).setns(file.fileno(), 0) == 0
+        self.stack.callback(move, self.stack.enter_context(open("/proc/thread-self/ns/net", "rb")))
+        with open(self.network, "rb") as file:
+            move(file)
+
     def boot(self, stack, number):
         script = f'mount -t tmpfs none /run && mkdir /run/sshd && ip link set lo up && exec {SSHD} -D -e -f "$0"'
         sshd = machines.start(stack, ["unshare", "--net", "--mount", "--time", f"--monotonic={number * 10800}",
@@ -58,7 +74,8 @@ class Testbed:
                    f"sh -c 'ip address add 10.9.0.{number}/24 dev eth0 && ip link set eth0 up'")
         return os.readlink(f"/proc/{sshd.pid}/ns/net")
 
-    def command(self, experiment, hosts, clients, *flags, timeout="60s", more="", programs=None):
+    def command(self, experiment, hosts, clients, *flags, timeout="60s", more="", programs=None, draws=False):
+        """Without `draws`, areg-lab finds no Python, which saves the time for figures."""
         def listed(numbers):
             return ", ".join(f'{{ ssh = "10.9.0.{n}"; address = "10.9.0.{n}"; }}' if isinstance(n, int) else n
                              for n in numbers)
@@ -70,8 +87,15 @@ class Testbed:
         if "\n" in experiment:
             (self.dir / "exp.cfg").write_text(experiment)
             experiment = self.dir / "exp.cfg"
-        return [*self.inside, harness.program("areg-lab"), "exp", "run", experiment, "--testbed",
-                self.dir / "testbed.cfg", "-o", self.dir / "run", *flags]
+        return [*self.inside, "env", f"PATH={os.environ['PATH'] if draws else self.dir}", harness.program("areg-lab"),
+                "exp", "run", experiment, "--testbed", self.dir / "testbed.cfg", "-o", self.dir / "run", *flags]
+
+    def run(self, *arguments, **options):
+        """Run an experiment whose checks must pass; returns its points."""
+        shutil.rmtree(self.dir / "run", ignore_errors=True)
+        harness.must(harness.run(self.command(*arguments, **options), seconds_max=300))
+        assert self.leftovers() == []
+        return rows(self.dir / "run", "points.csv")
 
     def leftovers(self):
         found = list(self.base.glob("data/*"))
@@ -118,28 +142,37 @@ class OnMachines(unittest.TestCase):
                                         "cluster.secure=true", "--set", "cluster.delay=2ms"))
         self.assertIn(b"was begun with another testbed", other.stderr)
 
-    def test_ctrl_c_a_kill_and_a_lost_machine_leave_nothing_and_the_run_continues(self):
-        bed, run_dir = self.make(3)
+    def test_ctrl_c_leaves_nothing(self):
+        bed, _ = self.make(1)
+        run = harness.start(bed.command(HEAD + CLUSTER + LOAD % "600s", [1], [1]))
+        bed.await_load()
+        run.send_signal(signal.SIGINT)
+        self.assertEqual((harness.finish(run, 60).returncode, bed.leftovers()), (1, []))
+
+    @slow
+    def test_ctrl_c_a_kill_and_lost_machines_leave_nothing_and_the_run_continues(self):
+        bed, run_dir = self.make(4)
         experiment = HEAD + CLUSTER + LOAD % "3s"
-        for ending in (signal.SIGINT, signal.SIGKILL, None):
-            run = harness.start(bed.command(experiment, [1, 2, 3], [1], timeout="60s" if ending else "3s"))
+        for ending, lost in ((signal.SIGINT, None), (signal.SIGKILL, None), (None, 2), (None, 4)):
+            run = harness.start(bed.command(experiment, [1, 2, 3], [1, 4], timeout="60s" if ending else "3s"))
             bed.await_load()
             if ending:
                 run.send_signal(ending)
             else:
-                bed.shell("ip link set m2 nomaster")
+                bed.shell(f"ip link set m{lost} nomaster")
             result = harness.finish(run, 60)
             self.assertNotEqual(result.returncode, 0)
             if ending == signal.SIGINT:
                 self.assertEqual(bed.leftovers(), [])
             harness.wait_until(lambda: not bed.leftovers(), 30, "the machines clean up")
-        self.assertIn(b"machine 10.9.0.2 is lost", result.stderr)
-        bed.shell("ip link set m2 master br0")
-        harness.must(harness.run(bed.command(experiment, [1, 2, 3], [1]), seconds_max=120))
+            if lost:
+                self.assertIn(f"machine 10.9.0.{lost} is lost", result.stderr.decode())
+                bed.shell(f"ip link set m{lost} master br0")
+        harness.must(harness.run(bed.command(experiment, [1, 2, 3], [1, 4]), seconds_max=120))
         self.assertEqual(len(rows(run_dir, "points.csv")), 2)
 
     def test_a_machine_that_cannot_be_used_is_named_with_the_reason(self):
-        bed, run_dir = self.make(1)
+        bed, _ = self.make(1)  # Nothing gets measured, so each new testbed may use the same directory.
         (bed.dir / "areg-lab").write_text("#!/bin/sh\necho welcome; echo areg-lab agent 0.0.1; exec cat >/dev/null\n")
         (bed.dir / "areg-lab").chmod(0o755)
         dash = f'{{ ssh = "-oProxyCommand=touch {bed.dir}/pwned"; address = "10.9.0.1"; }}'
@@ -149,7 +182,6 @@ class OnMachines(unittest.TestCase):
             result = harness.run(bed.command(HEAD + CLUSTER + LOAD % "1s", [host], [], programs=programs))
             self.assertIn(said, result.stderr.decode())
             self.assertEqual((result.returncode, bed.leftovers()), (1, []))
-            shutil.rmtree(run_dir)
         self.assertFalse((bed.dir / "pwned").exists())
 
     def test_a_running_cluster_keeps_its_keys_and_its_settings(self):
@@ -165,11 +197,87 @@ class OnMachines(unittest.TestCase):
             self.assertEqual(cluster.areg("ls").stdout.split(), [b"k0"])
             self.assertEqual(cluster.areg("get", "k0").stdout, b"mine")
 
-    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow")
+    @slow
+    def test_remote_clients_use_a_pool_of_a_secure_running_cluster_with_a_limited_key(self):
+        bed, run_dir = self.make(2)
+        bed.enter()
+        cluster = bed.stack.enter_context(harness.Clients("running", secure=True))
+        addresses = {f"s{i}": f"tcp://10.9.0.254:{harness.free_port()}" for i in (1, 2, 3)}
+        harness.start_genesis(bed.stack, cluster, addresses, code="repl:3")
+        harness.must(cluster.reconfig("pool", "create", "bench", "--code", "rs:3,1", "--shards", "2"))
+        harness.must(cluster.reconfig("allow", "add", "lab", harness.keygen(cluster.dir, "lab"), "--role", "write",
+                                      "--pool", "bench", "--prefix", "lab/"))
+        harness.must(cluster.areg("put", "--pool", "bench", "lab/k0", "mine"))
+        more = f'running : {{ seeds = "{cluster.where(key="lab")}"; pool = "%s"; prefix = "%s"; }};'
+        points = bed.run(HEAD + LOAD % "1s", [], [1, 2], "--set", "workload.updates=true",
+                         more=more % ("bench", "lab/"))
+        self.assertEqual({(row["code"], row["pool"], row["shards"], row["secure"]) for row in points},
+                         {("rs:3,1", "transactional", "2", "1")})
+        self.assertEqual(len(clocks(run_dir / "history-0-0.jsonl")), 2)
+        shutil.rmtree(run_dir)
+        for pool, prefix, said in (("none", "lab/", b'no pool "none"'), ("bench", "other/", b"cannot write every key")):
+            refused = harness.run(bed.command(HEAD + LOAD % "1s", [], [1], more=more % (pool, prefix)))
+            self.assertIn(said, refused.stderr)
+        shutil.rmtree(run_dir)
+        run = harness.start(bed.command(HEAD + LOAD % "600s", [], [1, 2], more=more % ("bench", "lab/")))
+        bed.await_load()
+        run.send_signal(signal.SIGINT)
+        self.assertIn(b"interrupted", harness.finish(run, 60).stderr)
+        self.assertEqual(cluster.areg("ls", "--pool", "bench").stdout.split(), [b"lab/k0"])
+        self.assertEqual((cluster.areg("ls").stdout, bed.leftovers()), (b"", []))
+
+    @slow
+    def test_groups_keep_their_own_figures_and_histories(self):
+        bed, run_dir = self.make(3)
+        groups = ('workload : { keys = 4; run = "20s"; };\n'
+                  'groups : { big : { writers = 3; value = "30KiB"; ops = 50; };\n'
+                  '           small : { readers = 1; value = "100B"; ops = 7; };\n'
+                  '           turns : { writers = 2; value = "100B"; ops = 21; dist = "in-turn"; }; };\n')
+        points = {row["op"]: row for row in bed.run(HEAD + CLUSTER + groups, [1], [2, 3])}
+        self.assertEqual({op: row["ok"] for op, row in points.items()},
+                         {"big.write": "50", "small.read": "7", "turns.write": "21"})
+        self.assertAlmostEqual(float(points["big.write"]["sent_values_per_op"]), 3, delta=0.1)
+        self.assertEqual([len(clocks(run_dir / f"history-0-0-{name}.jsonl")) for name in ("big", "small", "turns")],
+                         [2, 1, 1])
+
+    @slow
+    def test_a_pause_stalls_the_load_and_a_bandwidth_limits_it(self):
+        bed, _ = self.make(3)
+        events = ('events = ( { at = "200ms"; do = "pause"; host = "s1"; }, { at = "200ms"; do = "pause"; host = "s2"; '
+                  '}, { at = "1200ms"; do = "resume"; host = "s2"; } );\n')
+        for row in bed.run(HEAD + CLUSTER + LOAD % "3s" + events, [1, 2], [3]):
+            self.assertGreater(float(row["max_us"]), 500000)
+        load = 'workload : { writers = 4; value = "100kB"; keys = 4; ops = 20; };\n'
+        (row,) = bed.run(HEAD + CLUSTER + load, [1, 2], [2, 3], "--set", "cluster.bandwidth=1MB/s")
+        self.assertLess(float(row["ops_per_s"]), 11)
+
+    @slow
+    def test_an_experiment_of_the_simulator_runs_with_real_processes(self):
+        bed, run_dir = self.make(2)
+        experiment = HEAD + 'backend = "sim";\n' + CLUSTER + LOAD % "300ms"
+        self.assertEqual({row["backend"] for row in bed.run(experiment, [1], [2])}, {"local"})
+        command = [harness.program("areg-lab"), "exp", "run", bed.dir / "exp.cfg", "-o"]
+        self.assertIn(b"was begun with another testbed", harness.run([*command, run_dir]).stderr)
+        harness.must(harness.run([*command, bed.dir / "real", "--real"], seconds_max=120))
+        self.assertEqual({row["backend"] for row in rows(bed.dir / "real", "points.csv")}, {"local"})
+
+    @slow
+    def test_anomalies_of_functions_do_not_depend_on_the_machines_clocks(self):
+        bed, _ = self.make(3)
+        points = bed.run("causal-cache", [1], [2, 3], "--set", "workload.reads=90")
+        self.assertEqual([row["cache"] for row in points if float(row["causal_anomalies"]) > 0], ["age"])
+        # Short values list few writers, so the order of two values is known only from their times.
+        load = ('title = "t"; checks = [ "no-failures", "partial-reads" ];\n'
+                'cluster : { code = "repl:3"; pool = "transactional"; sync = false; };\n'
+                'workload : { functions = "transactions"; writers = 2; keys = 32; dist = "zipf:0.99"; value = "128B";\n'
+                '             ops = 600; };\n')
+        self.assertEqual([row["partial_reads"] for row in bed.run(load, [1], [2, 3])], ["0"])
+
+    @slow
     def test_an_experiment_of_the_paper_on_eight_machines_is_linearizable_and_a_falsified_history_is_not(self):
         bed, run_dir = self.make(8)
         harness.must(harness.run(bed.command("readers", range(1, 6), range(6, 9), "--set", "cluster.delay=5ms",
-                                             "--repeats", "1"), seconds_max=600))
+                                             "--repeats", "1", draws=True), seconds_max=600))
         self.assertEqual({row["passed"] for row in rows(run_dir, "checks.csv")}, {"1"})
         path = sorted(run_dir.glob("history-*"))[-1]
         lines = [json.loads(line) for line in path.read_text().splitlines()]
