@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 enum { EXP_PATH_BYTES = PATH_MAX + 128 };
@@ -68,12 +69,14 @@ static int fail_configs(const char *flag)
                         flag ? "there are no experiments in %s" : "no experiments found; give --configs DIR", flag);
 }
 
-/* `name` is a path, or the name of an experiment that comes with areg. */
+/* `name` is a path, or the name of an experiment that comes with areg. A run's directory may have that name. */
 static bool find_experiment(const char *name, const char *configs, char path[EXP_PATH_BYTES])
 {
     char dir[EXP_PATH_BYTES];
     snprintf(path, EXP_PATH_BYTES, "%s", name);
-    if (access(path, F_OK) == 0 || strchr(name, '/') || strchr(name, '.') || !find_configs(configs, dir))
+    struct stat about;
+    const bool is_file = stat(path, &about) == 0 && !S_ISDIR(about.st_mode);
+    if (is_file || strchr(name, '/') || strchr(name, '.') || !find_configs(configs, dir))
         return access(path, F_OK) == 0;
     if (snprintf(path, EXP_PATH_BYTES, "%s/%s.cfg", dir, name) >= EXP_PATH_BYTES)
         return false;
