@@ -99,10 +99,11 @@ enum areg_error ssh_explain(const struct ssh *ssh, char why[WHY_TEXT_BYTES])
                         state == CHANNEL_GARBLED ? "its messages are garbled"
                         : line[0]                ? line
                                                  : "its areg-lab has ended");
-    return why_fail(why, AREG_EUNAVAIL,
-                    "cannot start areg-lab on machine %.80s: %s; it needs ssh without a prompt, and this build of areg "
-                    "in \"programs\" or in PATH",
-                    name, line[0] ? line : "no answer");
+    /* The remote shell names the program that it cannot run, and so does an areg-lab without agents. */
+    return why_fail(why, AREG_EUNAVAIL, "cannot start areg-lab on machine %.80s: %s; %s", name,
+                    line[0] ? line : "no answer",
+                    strstr(line, "areg-lab") ? "it needs this build of areg in \"programs\" or in PATH"
+                                             : "check that ssh reaches it without a prompt");
 }
 
 void ssh_hang_up(struct ssh *ssh)

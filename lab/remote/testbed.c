@@ -3,7 +3,9 @@
 #include "core/text/json.h"
 #include "core/text/units.h"
 
+#include <errno.h>
 #include <string.h>
+#include <unistd.h>
 
 /* The settings that machines inherit from the testbed. */
 #define SHARED_NAMES "dir", "programs", "ssh_config", "ssh_options"
@@ -61,6 +63,8 @@ static enum areg_error load_shared(struct testbed *testbed, const config_setting
         error = load_text(testbed, group, "programs", &machine->programs, why);
     if (!error && config)
         error = conf_get_path(config, path, why);
+    if (!error && config && access(path, R_OK) != 0)
+        error = conf_blame(config, why, "cannot read %.300s: %s", path, strerror(errno));
     if (!error && config)
         error = keep(testbed, config, path, &machine->ssh_config, why);
     return error || !options ? error : load_options(testbed, options, machine, why);
@@ -88,6 +92,10 @@ static enum areg_error load_machines(struct testbed *testbed, const config_setti
             error = load_text(testbed, group, "ssh", &machine->ssh, why);
         if (!error)
             error = load_text(testbed, group, "address", &machine->address, why);
+        if (!error && strchr(machine->address, ':'))
+            error = conf_blame(group, why,
+                               "\"address\" must be an IPv4 address or a name, without a port: "
+                               "areg-lab picks the ports");
         if (!error)
             error = load_shared(testbed, group, machine, why);
     }

@@ -181,8 +181,18 @@ class OnMachines(unittest.TestCase):
                                      ('{ ssh = "10.9.0.1"; address = "10.9.0.7"; }', None, "no address of this")):
             result = harness.run(bed.command(HEAD + CLUSTER + LOAD % "1s", [host], [], programs=programs))
             self.assertIn(said, result.stderr.decode())
+            self.assertEqual(b'"programs"' in result.stderr, programs == bed.dir / "none")
             self.assertEqual((result.returncode, bed.leftovers()), (1, []))
         self.assertFalse((bed.dir / "pwned").exists())
+
+    def test_mistakes_in_a_testbed_are_refused_with_their_line(self):
+        bed, _ = self.make(0)
+        (bed.dir / "readers").mkdir()  # The directory of a run does not hide the experiment.
+        for setting, said in (('address = "10.9.0.1:7600";', b'testbed.cfg:4: "address" must be'),
+                              ('address = "10.9.0.1"; ssh_config = "none";', b"testbed.cfg:4: cannot read")):
+            result = harness.run(bed.command("readers", [f'{{ ssh = "10.9.0.1"; {setting} }}'], []), cwd=bed.dir)
+            self.assertIn(said, result.stderr)
+            self.assertEqual(result.returncode, 2)
 
     def test_a_running_cluster_keeps_its_keys_and_its_settings(self):
         bed, run_dir = self.make(0)
