@@ -123,9 +123,12 @@ static enum exit_code run_env(struct call *call)
         return exit_code;
     const char *path = call->words[0];
     char shipped[PATH_MAX];
-    if (strcmp(path, "tenants.cfg") == 0 && access(path, F_OK) != 0 &&
-        program_find_folder("tenants.cfg", "configs/tenants.cfg", shipped))
+    if (strcmp(path, "tenants.cfg") == 0 && access(path, F_OK) != 0) {
+        if (!program_find_folder("tenants.cfg", "configs/tenants.cfg", shipped))
+            return program_fail(AREG_EINVAL, "there is no tenants.cfg here, nor in ../share/areg from this program; "
+                                             "give the path of configs/tenants.cfg in areg's sources");
         path = shipped;
+    }
     char why[WHY_TEXT_BYTES];
     unsigned index = 0;
     struct tenants *tenants = calloc(1, sizeof *tenants);

@@ -106,7 +106,7 @@ class Tenants(_Closing):
             raise
         answer = json.loads(line)
         if "error" in answer:
-            raise ValueError(answer["error"])
+            raise ValueError(answer["error"].replace('{"reset":SEED}', "reset(seed=...)"))
         return answer
 
     @staticmethod

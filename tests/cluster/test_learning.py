@@ -142,6 +142,7 @@ class Learning(unittest.TestCase):
             from areg_lab.env import EnvError, Tenants
             test = unittest.TestCase()
             with Tenants("tenants.cfg", advice=False) as env:
+                test.assertRaisesRegex(ValueError, r"with reset\\(seed", env.step, {})
                 test.assertEqual([*env.reset(3)[0]], ["web", "cart", "photos", "backup"])
                 test.assertRaisesRegex(ValueError, "action of web", env.step, {"web": [9, 0]})
                 seen, rewards, _, truncated, _ = env.step({"web": (2, 1)})
