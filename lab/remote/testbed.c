@@ -3,7 +3,6 @@
 #include "core/text/json.h"
 #include "core/text/units.h"
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -64,7 +63,7 @@ static enum areg_error load_shared(struct testbed *testbed, const config_setting
     if (!error && config)
         error = conf_get_path(config, path, why);
     if (!error && config && access(path, R_OK) != 0)
-        error = conf_blame(config, why, "cannot read %.300s: %s", path, strerror(errno));
+        error = conf_blame(config, why, "cannot read %.300s: it is missing, or access is denied", path);
     if (!error && config)
         error = keep(testbed, config, path, &machine->ssh_config, why);
     return error || !options ? error : load_options(testbed, options, machine, why);
