@@ -129,8 +129,7 @@ bool past_last_recode(const struct past *past, const struct admin *admin, const 
                       struct config *made)
 {
     struct config before;
-    return find_change(past, admin, shard, OF_CODE, made, &before) ||
-           made->index > (config_is_compaction(made) ? 1 : 0);
+    return find_change(past, admin, shard, OF_CODE, made, &before);
 }
 
 /* ---------------------------------------------------------------- asking hosts what they have */

@@ -36,8 +36,8 @@ enum exit_code past_gather(struct past *past, const struct admin *admin, const s
 bool past_last_change(const struct past *past, const struct admin *admin, const struct shard *shard,
                       struct config *made, struct config *before);
 /**
- * The configuration that has given the shard its present code. If the history does not reach it, then the oldest known
- * one, which is no older. False: the code has never changed.
+ * The configuration that has given the shard its present code. False: the history shows no change of the code, and
+ * `*made` is the oldest configuration that it reaches.
  */
 bool past_last_recode(const struct past *past, const struct admin *admin, const struct shard *shard,
                       struct config *made);

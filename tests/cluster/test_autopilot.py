@@ -1,6 +1,7 @@
 """areg-reconfig autopilot on real clusters under load. Some tests run only with AREG_TEST_SLOW=1."""
 
 import contextlib
+import itertools
 import json
 import os
 import select
@@ -26,7 +27,7 @@ class Autopilot:
         self._unread = b""
 
     def expect(self, action, reason=""):
-        """Read on until a line has this action and this text in its reason."""
+        """Read on until a line has this action (None: any) and this text in its reason."""
         deadline = time.monotonic() + 60
         while True:
             while b"\n" not in self._unread:
@@ -38,7 +39,7 @@ class Autopilot:
             text, self._unread = self._unread.split(b"\n", 1)
             line = json.loads(text)
             self.lines.append(line)
-            if line.get("action") == action and reason in line["reason"]:
+            if action in (line["action"], None) and reason in line["reason"]:
                 return line
 
     def changes(self):
@@ -138,6 +139,23 @@ class AutopilotTest(unittest.TestCase):
             ended = harness.finish(pilot.process, 90)
             self.assertEqual(ended.returncode, 3)
             self.assertIn(b"pool photos has been deleted", ended.stderr)
+
+    @slow
+    def test_the_cooldown_ends_although_other_changes_keep_cutting_the_history(self):
+        with Cluster(4, "repl:4", sync="none") as cluster:
+            deltas = itertools.cycle([4, 5])
+            for _ in range(130):
+                must(cluster.reconfig("apply", "delta", next(deltas)))
+            load(cluster, "c")
+            flags = ["--tolerate", 1, "--slo-p99", "1s", "--bandwidth", "none"]
+            pilot = Autopilot(cluster, *flags)
+            pilot.expect("wait", "the cooldown ends in")  # The history might hide a change of the code.
+            must(pilot.stop())
+            pilot = Autopilot(cluster, *flags, "--cooldown", "5s", "--dry-run")
+            deadline = time.monotonic() + 30
+            while pilot.expect(None, "meets the limit")["action"] != "propose":
+                self.assertLess(time.monotonic(), deadline, pilot.lines[-3:])
+                must(cluster.reconfig("apply", "delta", next(deltas)))
 
     @slow
     def test_it_waits_for_a_host_that_is_down(self):

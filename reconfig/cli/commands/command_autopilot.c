@@ -1,7 +1,7 @@
-/* areg-reconfig autopilot: measures one pool again and again, and changes its code as reconfig/plan/autopilot.h
- * decides. */
+/* areg-reconfig autopilot: keeps measuring one pool, and changes its code as reconfig/plan/autopilot.h decides. */
 #include "client/health/balance.h"
 #include "client/health/findings.h"
+#include "core/compaction.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -42,7 +42,7 @@ struct flight {
 
     /* The last change of the pool's code, according to the history. */
     uint64_t history_sum;     /* sum_indexes() when the history was read; UINT64_MAX: never */
-    struct config recoded;    /* its index is 0 if there was none */
+    struct config recoded;    /* without any, it has only the present code, and index 0 */
     uint64_t recoded_seen_ns; /* when it had the age below, by the monotonic clock */
     uint64_t recoded_age_ns;
 };
@@ -96,27 +96,38 @@ static bool is_by_autopilot(const struct config *config)
 }
 
 /*
+ * A history that is cut short may hide the change, and then its oldest configuration stands in. That one moves on with
+ * each compaction, so after the start it counts only if its code is new.
+ */
+static bool find_recode(const struct flight *it, const struct past *past, const struct shard *shard,
+                        struct config *made)
+{
+    if (shard->has_pending && !code_equal(shard->pending.code, shard->current.code)) {
+        *made = shard->pending;
+        return true;
+    }
+    if (past_last_recode(past, it->admin, shard, made))
+        return true;
+    return made->index > (config_is_compaction(made) ? 1 : 0) && !code_equal(made->code, it->recoded.code);
+}
+
+/*
  * The author's clock may be wrong. So its time counts only for a change before our start, and never as later than the
  * start. A later change counts from when we see it.
  */
 static enum exit_code read_history(struct flight *it, const struct shards *shards)
 {
     const bool is_first = it->history_sum == UINT64_MAX;
-    struct config newest = {0};
+    struct config newest = {.code = first_config(it, shards)->code};
     struct config made;
     struct past past;
     const enum exit_code code = past_gather(&past, it->admin, shards);
-    for (const struct shard *shard = shards->at; !code && shard < shards->at + shards->count; shard++) {
-        if (shard->is_selected && shard->has_pending && !code_equal(shard->pending.code, shard->current.code))
-            made = shard->pending;
-        else if (!shard->is_selected || !past_last_recode(&past, it->admin, shard, &made))
-            continue;
-        if (made.time_ns >= newest.time_ns)
+    for (const struct shard *shard = shards->at; !code && shard < shards->at + shards->count; shard++)
+        if (shard->is_selected && find_recode(it, &past, shard, &made) && made.time_ns >= newest.time_ns)
             newest = made;
-    }
     past_fini(&past);
     it->history_sum = sum_indexes(shards);
-    if (!is_first && newest.time_ns == it->recoded.time_ns)
+    if (!is_first && newest.time_ns <= it->recoded.time_ns && code_equal(newest.code, it->recoded.code))
         return code;
     const uint64_t now_ns = clock_wall_ns();
     it->recoded = newest;
@@ -124,7 +135,7 @@ static enum exit_code read_history(struct flight *it, const struct shards *shard
     it->recoded_age_ns = is_first ? now_ns - u64_min(newest.time_ns, now_ns) : 0;
     /* The default follows an admin's choice, but not our own: a faster code may also tolerate more. */
     if (it->tolerance == NOT_GIVEN && (is_first || !is_by_autopilot(&newest)))
-        it->pilot.wish.tolerance = code_tolerance(newest.index > 0 ? newest.code : first_config(it, shards)->code);
+        it->pilot.wish.tolerance = code_tolerance(newest.code);
     return code;
 }
 
