@@ -108,6 +108,9 @@ void write_queue_note_commit(struct write_queue *queue, uint64_t bytes, uint64_t
 /* The recent rate includes the flushes. So batches of this size come to take the time of a short commit in all. */
 static bool is_short(const struct write_queue *queue, uint64_t bytes)
 {
+    /* Under a backlog, no commit is small by itself. So the first small batch ends, and shows the time of a flush. */
+    if (queue->shortest_ns == 0 && bytes <= SMALL_COMMIT_BYTES)
+        return false;
     const uint64_t short_ns = u64_max(SHORT_COMMIT_NS, SHORT_COMMIT_FACTOR * queue->shortest_ns);
     return bytes < SHORT_BATCH_BYTES_MIN ||
            (double)bytes * (double)queue->recent_ns < (double)short_ns * (double)queue->recent_bytes;

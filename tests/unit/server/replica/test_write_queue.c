@@ -122,12 +122,29 @@ static void commits_are_short_only_while_deadlines_are_in_use_and_follow_the_dis
     assert_in_range(last_commit_ns(&queue, fast, true), 4 * MS, 5 * MS);
 }
 
+static void a_host_that_starts_under_load_measures_its_flush_with_one_small_commit(void **state)
+{
+    (void)state;
+    struct queued_write packets[4];
+    struct write_queue queue = {0};
+    for (unsigned round = 0; round < 2; round++) {
+        add(&queue, &packets[round], 1, (struct request){.payload.bytes = BULK_BYTES});
+        add(&queue, &packets[2 + round], 1, (struct request){.due_ms = 20, .payload.bytes = 100});
+        struct write_batch batch = unlimited();
+        while (write_queue_take(&queue, &batch, 1))
+            continue;
+        assert_int_equal(batch.bytes, round == 0 ? 100 : 100 + BULK_BYTES);
+        write_queue_note_commit(&queue, batch.bytes, 5 * MS);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_order_is_that_of_a_search_for_the_earliest_due_time),
         cmocka_unit_test(a_packet_is_due_with_its_earliest_request),
         cmocka_unit_test(commits_are_short_only_while_deadlines_are_in_use_and_follow_the_disk),
+        cmocka_unit_test(a_host_that_starts_under_load_measures_its_flush_with_one_small_commit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
