@@ -113,11 +113,12 @@ class Due:
     """The block of Client.due()."""
 
     def __init__(self, handle: Handle, seconds: float) -> None:
-        self._at, self._due_ms = handle.at, c.milliseconds(seconds, "a deadline")
+        has_passed = hasattr(seconds, "__float__") and seconds <= 0  # The time that is left may be computed.
+        self._at, self._due_ms = handle.at, -1 if has_passed else c.milliseconds(seconds, "a deadline")
 
     def __enter__(self) -> None:
         self._outer = _DUES.get()
-        if 0 < self._due_ms < c.FOREVER:
+        if self._due_ms not in (0, c.FOREVER):
             _DUES.set((*self._outer, (self._at, time.monotonic() + self._due_ms / 1000)))
 
     def __exit__(self, *_: object) -> None:

@@ -25,6 +25,8 @@ class BaseSession:
     def __init__(self, client: Any, token: str | None, max_age: float) -> None:
         if token is not None and not isinstance(token, str):
             raise TypeError(f"a token is text, not {type(token).__name__}")
+        if not hasattr(max_age, "__float__"):
+            raise TypeError(f"max_age is a number of seconds, not {max_age!r}")
         text = None if token is None else token.replace("\0", "?").encode("ascii", "replace")
         max_age_ms = c.wait_milliseconds(max_age, "max_age")
         self._client, self._handle, self._at = client, client._handle.at, ctypes.c_void_p()

@@ -164,6 +164,8 @@ class Sessions(Clients):
             self.assertRaisesRegex(areg.InvalidArgument, "token is damaged", self.client.session, token)
         self.assertRaises(TypeError, self.client.session, b"token")
         self.assertRaises(ValueError, self.client.session, max_age=-1)
+        self.assertRaisesRegex(TypeError, "max_age is a number of seconds", self.client.session, max_age=None)
+        self.assertRaisesRegex(TypeError, "max_age is a number of seconds", self.client.session, max_age="1s")
         self.assertRaises(areg.InvalidArgument, self.open, cache=-1)
         self.assertRaises(areg.InvalidArgument, session.read, "")
         self.client.close()
@@ -207,6 +209,15 @@ class Deadlines(Clients):
             self.client[self.key] = OLD
 
         self.assertEqual(self.dues_of(story), [1, 2, 2])
+
+    def test_a_deadline_that_has_passed_is_like_none(self):
+        def story():
+            for left in 0, -0.5:
+                with self.client.due(HOUR), self.client.due(left):
+                    self.client[self.key] = OLD
+
+        self.assertEqual(self.dues_of(story), [])
+        self.assertRaises(ValueError, self.client.due, float("nan"))
 
     def test_each_task_has_its_own_deadline(self):
         async def write(client, hours):
