@@ -1226,7 +1226,8 @@ AREG_API enum areg_error areg_import_check(const char *path, const struct areg_i
 
 /**
  * Give the handle a cache of `cache_bytes`, including keys and overhead; 0, the default, is none. Gets stay atomic: a
- * cached value above 4 KiB is checked by a stat, and is not sent again. AREG_EINVAL in a callback.
+ * cached value above 4 KiB is checked by a stat, and is not sent again. The cache holds the memory of an
+ * areg_value_wrap() until it evicts that value. AREG_EINVAL in a callback.
  */
 AREG_API enum areg_error areg_cache_set(struct areg_client *client, size_t cache_bytes) AREG_MUST_USE;
 
