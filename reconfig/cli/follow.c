@@ -321,6 +321,8 @@ enum exit_code follow_report(const struct follow *follow)
     print_discarded(follow);
     for (unsigned i = 0; i < follow->obstacles.count; i++)
         call_warn(call, "no progress: %s", follow->obstacles.texts[i]);
+    if (follow->runs.was_interrupted && follow->admin->explains_signal)
+        return EXIT_CODE_UNKNOWN_OUTCOME;
     if (follow->obstacles.count > 0 || follow->runs.was_interrupted) {
         call_warn(call, "%s (no data is lost); to wait again, run: areg-reconfig resume",
                   follow->runs.was_interrupted ? "interrupted; the change is in the map, and hosts continue it"

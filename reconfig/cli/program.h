@@ -22,6 +22,7 @@ struct admin {
     const char *pool_name;   /* of --pool */
     const char *plans;       /* of --plans */
     struct inquiry *inquiry; /* admin_open() fills it in, and main() closes its client */
+    bool explains_signal;    /* the command itself says what to do after an interrupted change */
 };
 
 /**

@@ -363,7 +363,8 @@ enum exit_code watch_report(const struct shards *shards, const struct runs *runs
     for (const struct run *run = runs->at; run < runs->at + runs->count; run++) {
         const enum exit_code run_code = verdict_of(run).code;
         code = worst_code(code, run_code);
-        if (run_code && !(run->rescue && run->error == AREG_ECANCELED)) /* A rescue says that once. */
+        const bool is_explained = admin->explains_signal && runs->was_interrupted;
+        if (run_code && !is_explained && !(run->rescue && run->error == AREG_ECANCELED)) /* A rescue says that once. */
             watch_say_failure(admin, run);
     }
     if (is_json)

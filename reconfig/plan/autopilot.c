@@ -102,10 +102,13 @@ struct autopilot_decision autopilot_decide(struct autopilot *pilot, const struct
     if (facts->state == AUTOPILOT_CHANGING)
         return decided(AUTOPILOT_WAIT, code,
                        "a change is incomplete or paused, or has just ended; see: areg-reconfig progress");
+    if (facts->state == AUTOPILOT_MOVING)
+        return decided(AUTOPILOT_WAIT, code, "hosts are moving registers to %s; see: areg-reconfig progress",
+                       code_print(facts->unfinished, text));
     const struct autopilot_decision wanted = judge(&pilot->wish, facts);
-    if (wanted.action < AUTOPILOT_CHANGE || !code_equal(code, pilot->from) || !code_equal(wanted.code, pilot->to))
+    if (wanted.action != AUTOPILOT_CHANGE || !code_equal(code, pilot->from) || !code_equal(wanted.code, pilot->to))
         pilot->streak = 0;
-    if (wanted.action < AUTOPILOT_CHANGE)
+    if (wanted.action != AUTOPILOT_CHANGE)
         return wanted;
     pilot->from = code;
     pilot->to = wanted.code;
@@ -114,7 +117,7 @@ struct autopilot_decision autopilot_decide(struct autopilot *pilot, const struct
     if (pilot->streak < AUTOPILOT_STREAK && !PLANTED(PLANT_AUTOPILOT_FLAPS))
         return decided(AUTOPILOT_WAIT, code, "measurement %u of %d for %s: %s", pilot->streak, AUTOPILOT_STREAK, text,
                        wanted.reason);
-    if (wanted.action == AUTOPILOT_CHANGE && facts->since_change_ns < pilot->cooldown_ns)
+    if (facts->since_change_ns < pilot->cooldown_ns)
         return decided(AUTOPILOT_WAIT, code, "the cooldown ends in %s: %s",
                        units_print_age((pilot->cooldown_ns - facts->since_change_ns) / 1000000000 + 1, left),
                        wanted.reason);

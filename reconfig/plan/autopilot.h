@@ -16,6 +16,7 @@ enum autopilot_state {
     AUTOPILOT_SETTLED,
     AUTOPILOT_DEGRADED,  /* the pool is not healthy */
     AUTOPILOT_CHANGING,  /* a change is pending, or its transfer is part of the measured load */
+    AUTOPILOT_MOVING,    /* hosts move registers for an autopilot's change */
     AUTOPILOT_ABANDONED, /* an autopilot's change is incomplete, and nothing works on it */
     AUTOPILOT_SHARED,    /* the measured load may be that of another pool */
 };
@@ -24,7 +25,7 @@ enum autopilot_state {
 struct autopilot_facts {
     enum autopilot_state state;
     struct config current;    /* of one shard */
-    struct code unfinished;   /* the code of the abandoned change */
+    struct code unfinished;   /* the code of the moving or abandoned change */
     uint64_t since_change_ns; /* since the last change of the code; UINT64_MAX: there was none */
     uint64_t window_ns;
     struct workload workload;

@@ -107,10 +107,13 @@ class AutopilotTest(unittest.TestCase):
             stopped = pilot.stop()
             self.assertEqual(stopped.returncode, 6)
             self.assertIn(b"start the autopilot again", stopped.stderr)
+            self.assertNotIn(b"areg-reconfig resume", stopped.stderr)
             self.assertIn("repl:5", codes(cluster))
 
-            must(cluster.reconfig("throttle", "none"))
             pilot = Autopilot(cluster)
+            self.assertNotIn("reads_per_s", pilot.expect("start"))
+            self.assertNotIn("reads_per_s", pilot.expect("wait", "hosts are moving registers to rs:5,3"))
+            must(cluster.reconfig("throttle", "none"))
             pilot.expect("resume")
             pilot.expect("changed")
             self.assertEqual(codes(cluster), {"rs:5,3"})
@@ -197,6 +200,10 @@ class AutopilotTest(unittest.TestCase):
         with Cluster(3, "repl:3", sync="none", secure=True) as cluster:
             for flags in ([], ["--slo-p99", "soon"], [*FLAGS, "--rate", "fast"], [*FLAGS, "--tolerate", 0]):
                 self.assertEqual(cluster.reconfig("autopilot", *flags).returncode, 2, flags)
+            for flag, number in ("--hosts", 4), ("--tolerate", 2):
+                refused = cluster.reconfig("autopilot", *FLAGS, flag, number, seconds_max=20)
+                self.assertEqual(refused.returncode, 2)
+                self.assertRegex(refused.stderr.decode(), f"(leave out|lower) {flag}")
             self.assertEqual(cluster.reconfig("autopilot", *FLAGS, "--pool", "none").returncode, 3)
             must(cluster.reconfig("allow", "add", "app", harness.keygen(cluster.dir, "app"), "--role", "write"))
             refused = cluster.with_key("app").reconfig("autopilot", *FLAGS)

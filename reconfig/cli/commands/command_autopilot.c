@@ -22,6 +22,7 @@
 
 #define MINUTE_NS UINT64_C(60000000000)
 #define HOUR_NS (60 * MINUTE_NS)
+#define INTERRUPTED "interrupted during a change (no data is lost); to complete it, start the autopilot again"
 
 /* One run of the command. */
 struct flight {
@@ -37,6 +38,7 @@ struct flight {
 
     struct autopilot pilot;
     struct autopilot_facts facts;
+    bool has_rates;       /* the facts show the load of clients, without that of a transfer */
     bool has_open_change; /* the change to `open_code` has begun, and its end was not seen */
     struct code open_code;
 
@@ -54,22 +56,25 @@ static void tell(const struct flight *it, const char *action, struct code code, 
     char time[TIME_TEXT_BYTES];
     char text[CODE_TEXT_BYTES] = "unknown";
     if (it->has_open_change)
-        signals_exit_with("areg-reconfig: autopilot: interrupted; a change may be incomplete (no data is lost): to "
-                          "complete it, start the autopilot again\n");
+        signals_exit_with("areg-reconfig: autopilot: " INTERRUPTED "\n");
     else
         signals_exit_as(EXIT_CODE_OK, "areg-reconfig: autopilot: stopped; it has no change in progress\n");
     print_time(clock_wall_ns(), time);
     if (code.n > 0)
         code_print(code, text);
     if (it->admin->call->flags.json) {
-        printf("{\"v\":1,\"time\":\"%s\",\"pool\":\"%s\",\"action\":\"%s\",\"code\":\"%s\",\"reads_per_s\":%.6g,"
-               "\"writes_per_s\":%.6g,\"value_bytes\":%" PRIu64 ",",
-               time, it->pool_name, action, text, load->reads_per_s, load->writes_per_s, load->value_bytes);
+        printf("{\"v\":1,\"time\":\"%s\",\"pool\":\"%s\",\"action\":\"%s\",\"code\":\"%s\",", time, it->pool_name,
+               action, text);
+        if (it->has_rates)
+            printf("\"reads_per_s\":%.6g,\"writes_per_s\":%.6g,\"value_bytes\":%" PRIu64 ",", load->reads_per_s,
+                   load->writes_per_s, load->value_bytes);
         json_print_member(stdout, "reason", reason, strlen(reason));
         puts("}");
     } else {
-        printf("%s  %.0f reads/s, %.0f writes/s  %s %s: %s\n", time, load->reads_per_s, load->writes_per_s, action,
-               text, reason);
+        printf("%s  ", time);
+        if (it->has_rates)
+            printf("%.0f reads/s, %.0f writes/s  ", load->reads_per_s, load->writes_per_s);
+        printf("%s %s: %s\n", action, text, reason);
     }
     fflush(stdout);
 }
@@ -161,9 +166,13 @@ static enum autopilot_state find_state(const struct flight *it, const struct clu
             continue;
         is_settled &= !shard->has_pending && code_equal(shard->current.code, it->facts.current.code) &&
                       (!map || map_is_content_with(map, &shard->current));
-        if (shard->has_pending)
-            is_abandoned &= is_by_autopilot(&shard->pending) &&
-                            shard_health(shard, view->hosts, view->host_count, NULL, 0).change <= CHANGE_UNKNOWN;
+        if (!shard->has_pending)
+            continue;
+        const enum change_state change = shard_health(shard, view->hosts, view->host_count, NULL, 0).change;
+        is_abandoned &= is_by_autopilot(&shard->pending) && change <= CHANGE_UNKNOWN;
+        if (change == CHANGE_MOVING && is_by_autopilot(&shard->pending) &&
+            !code_equal(shard->pending.code, shard->current.code))
+            return AUTOPILOT_MOVING;
     }
     return is_settled ? AUTOPILOT_SETTLED : is_abandoned ? AUTOPILOT_ABANDONED : AUTOPILOT_CHANGING;
 }
@@ -222,9 +231,12 @@ static enum exit_code find_facts(struct flight *it, struct cluster_view *view)
         .machines = advice_machines(&it->advice, &measured),
     };
     facts->workload.is_decided = facts->current.is_decided;
-    facts->state = !is_healthy(it, view)                      ? AUTOPILOT_DEGRADED
-                   : sum_indexes(&view->shards) != sum_before ? AUTOPILOT_CHANGING
-                                                              : find_state(it, view);
+    facts->state = find_state(it, view);
+    if (facts->state != AUTOPILOT_MOVING && sum_indexes(&view->shards) != sum_before)
+        facts->state = AUTOPILOT_CHANGING;
+    it->has_rates = measured.has_rates && facts->state == AUTOPILOT_SETTLED;
+    if (!is_healthy(it, view))
+        facts->state = AUTOPILOT_DEGRADED;
     if (facts->state == AUTOPILOT_SETTLED && measured.is_shared && !it->counts_shared)
         facts->state = AUTOPILOT_SHARED;
     limit_hosts(it, shards_founded_map(&view->shards));
@@ -275,9 +287,16 @@ static enum exit_code change(struct flight *it, struct shards *shards, const str
     }
     /* Without a map, some shards may have changed before another one has failed. */
     it->has_open_change = code == EXIT_CODE_UNKNOWN_OUTCOME || sum_indexes(shards) != it->history_sum;
-    tell(it, it->has_open_change ? "unfinished" : "failed", decision->code, exit_code_name(code));
-    if (signals_were_taken() && it->has_open_change && !shards_founded_map(shards))
-        call_warn(it->admin->call, "to change the remaining shards, too, start the autopilot again");
+    const char *reason = signals_were_taken()                ? "interrupted"
+                         : code == EXIT_CODE_UNKNOWN_OUTCOME ? "some shards may still have the old code"
+                                                             : exit_code_name(code);
+    tell(it, it->has_open_change ? "unfinished" : "failed", decision->code, reason);
+    if (signals_were_taken() && it->has_open_change) {
+        call_warn(it->admin->call, shards_founded_map(shards)
+                                       ? "interrupted; hosts complete the change (no data is lost)"
+                                       : INTERRUPTED);
+        return EXIT_CODE_UNKNOWN_OUTCOME;
+    }
     return signals_were_taken() || code == EXIT_CODE_DENIED ? code : EXIT_CODE_OK;
 }
 
@@ -317,10 +336,25 @@ static enum exit_code choose_pool(struct flight *it)
     return EXIT_CODE_OK;
 }
 
+static enum exit_code check_limits(struct flight *it, const struct shards *shards)
+{
+    it->facts.current = *first_config(it, shards);
+    limit_hosts(it, shards_founded_map(shards));
+    const unsigned count = it->pilot.wish.host_count_max;
+    if (it->host_count != NOT_GIVEN && it->host_count != count && !shards_founded_map(shards))
+        return call_fail_usage(it->admin->call, "without a map, the pool keeps its %u hosts; leave out --hosts", count);
+    if (it->tolerance != NOT_GIVEN && it->tolerance > (count - 1) / 2)
+        return call_fail_usage(it->admin->call,
+                               "a code for %u hosts tolerates the loss of at most %u; lower --tolerate", count,
+                               (count - 1) / 2);
+    return EXIT_CODE_OK;
+}
+
 static enum exit_code prepare(struct flight *it)
 {
     struct admin *admin = it->admin;
     struct shards shards = {0};
+    admin->explains_signal = true;
     it->pilot.wish = (struct advise_wish){.p99_ns = it->advice.p99_ns, .tolerance = (unsigned)it->tolerance};
     if (it->advice.p99_ns == 0)
         return call_fail_usage(admin->call, "give the latency limit, as in --slo-p99 20ms");
@@ -336,6 +370,8 @@ static enum exit_code prepare(struct flight *it)
     if (!code)
         code = check_pool(it, &shards);
     if (!code && shards.unknown_count == 0)
+        code = check_limits(it, &shards);
+    if (!code && shards.unknown_count == 0)
         code = read_history(it, &shards);
     if (!code)
         tell(it, "start", first_config(it, &shards)->code, "measuring the load");
@@ -348,7 +384,7 @@ static enum exit_code run_autopilot(struct call *call)
     struct flight it = {.admin = call->own,
                         .every_ns = MINUTE_NS,
                         .tolerance = NOT_GIVEN,
-                        .host_count = MEMBER_COUNT_MAX,
+                        .host_count = NOT_GIVEN,
                         .pilot.cooldown_ns = HOUR_NS,
                         .history_sum = UINT64_MAX};
     const struct flag flags[] = {
@@ -388,14 +424,12 @@ const struct command command_autopilot = {
     .summary = "keep a pool on the cheapest code that is fast enough",
     .text =
         "Measure one pool like advise, again and again, and change its code when three measurements in a row call for\n"
-        "the same one: the present code is predicted to miss --slo-p99, or the new one stores 10 % less. It waits "
-        "while\n"
-        "the pool is degraded, changing or almost idle, and during the cooldown. The pool keeps its kind and its "
-        "hosts;\n"
-        "without a map, it also keeps n.\n\n"
+        "the same one: the present code is predicted to miss --slo-p99, or the new one stores 10 % less. It waits\n"
+        "while the pool is degraded, changing or almost idle, and during the cooldown. The pool keeps its kind and\n"
+        "its hosts; without a map, it also keeps n. If there are several pools, --pool is required.\n\n"
         "Each line has an action, a code and a reason. The actions are start, keep, wait, propose (with --dry-run),\n"
-        "change, resume (of an interrupted change), changed, unfinished and failed. Details of changes go to "
-        "stderr.\n\n"
+        "change, resume (of an interrupted change), changed, unfinished and failed. Lines have rates only if no\n"
+        "transfer was part of the measurement. Details of changes go to stderr.\n\n"
         "Exit code: 0 stopped by a signal, 3 no such pool, 4 hosts do not answer at the start, 6 stopped during a\n"
         "change, 7 no admin's key.",
     .examples =

@@ -68,7 +68,7 @@ static struct flight flight_with(const char *code)
  * wait, Change, Resume.
  *
  *     r: reads   w: reads and writes   .: almost idle   d: r, with a host down   c: r, during a compaction
- *     a: r, after an interrupted change   s: r, beside another pool
+ *     m: r, during its own change   a: r, after an interrupted change   s: r, beside another pool
  */
 static const char *replay(struct flight *flight, const char *load)
 {
@@ -80,6 +80,7 @@ static const char *replay(struct flight *flight, const char *load)
         facts->workload.writes_per_s = load[i] == 'w' ? 100 : 0;
         facts->state = load[i] == 'd'   ? AUTOPILOT_DEGRADED
                        : load[i] == 'c' ? AUTOPILOT_CHANGING
+                       : load[i] == 'm' ? AUTOPILOT_MOVING
                        : load[i] == 'a' ? AUTOPILOT_ABANDONED
                        : load[i] == 's' ? AUTOPILOT_SHARED
                                         : AUTOPILOT_SETTLED;
@@ -189,7 +190,7 @@ static void an_abandoned_change_is_resumed_also_during_the_cooldown(void **state
     flight.pilot.cooldown_ns = 60 * MINUTE;
     flight.facts.since_change_ns = 0;
     flight.facts.unfinished = code_of("rs:7,2");
-    assert_string_equal(replay(&flight, "aaa"), "wwR");
+    assert_string_equal(replay(&flight, "mma"), "wwR");
     assert_code(&flight, "rs:7,2");
 }
 
