@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 struct line_place {
     const char *path;
@@ -26,6 +27,7 @@ struct check {
     unsigned path_count;
     unsigned checkers; /* bits of enum checker */
     bool has_json;
+    bool is_partial;
     struct verdict verdict;
 };
 
@@ -57,12 +59,27 @@ static enum areg_error add_op(struct check *check, struct history_file *file, co
     return history_file_add(file, check->atomicity);
 }
 
+/* Each write would appear twice, which is a violation. */
+static bool is_repeated(const struct check *check, unsigned index)
+{
+    struct stat own;
+    struct stat earlier;
+    if (stat(check->paths[index], &own) != 0 || own.st_size == 0)
+        return false;
+    for (unsigned i = 0; i < index; i++)
+        if (stat(check->paths[i], &earlier) == 0 && earlier.st_dev == own.st_dev && earlier.st_ino == own.st_ino)
+            return true;
+    return false;
+}
+
 /* Feed the files to the checkers. Prints any error, and returns an exit code. */
 static int read_histories(struct check *check)
 {
     for (unsigned i = 0; i < check->path_count; i++) {
         struct history_file file;
         enum areg_error error = AREG_OK;
+        if (is_repeated(check, i))
+            return refuse(check, check->paths[i], 0, "this file is named twice; give each history once");
         history_file_open(&file, check->paths[i]);
         while (!error && history_file_next(&file))
             error = add_op(check, &file, check->paths[i]);
@@ -204,6 +221,16 @@ static void print_reservations(const struct check *check, enum checker checker)
            is_of_base ? "compare-and-set needs the version of every write" : reasons[checker], example, value);
 }
 
+static bool lacks_a_write(const struct check *check)
+{
+    for (unsigned i = 0; i < CHECKER_COUNT; i++) {
+        const enum violation_kind kind = check->verdict.opinions[i].violation.kind;
+        if (kind == VIOLATION_UNKNOWN_VERSION || kind == VIOLATION_UNKNOWN_VALUE || kind == VIOLATION_BASE_UNKNOWN)
+            return true;
+    }
+    return false;
+}
+
 static void print_text(const struct check *check)
 {
     const uint64_t register_count = atomicity_counts(check->atomicity)->registers;
@@ -226,6 +253,9 @@ static void print_text(const struct check *check)
     }
     if (atomicity_counts(check->atomicity)->txn_ops > 0)
         print_serial(check);
+    if (lacks_a_write(check))
+        printf("if other clients wrote these keys, give their histories too%s\n",
+               check->is_partial ? "" : ", or use --partial");
     char sentence[CLOCK_SENTENCE_BYTES];
     if (count_violations(check) > 0)
         print_clock_note(check);
@@ -336,14 +366,13 @@ static void print_json(const struct check *check)
 
 /* ---------------------------------------------------------------- the command */
 
-static int check_histories(struct check *check, bool is_partial, bool expects_no_failures,
-                           const struct common_flags *common)
+static int check_histories(struct check *check, bool expects_no_failures, const struct common_flags *common)
 {
     const int exit_code = read_histories(check);
     if (exit_code)
         return exit_code;
     const struct atomicity_counts *counts = atomicity_counts(check->atomicity);
-    const unsigned flags = check->checkers | (is_partial ? ATOMICITY_PARTIAL : 0);
+    const unsigned flags = check->checkers | (check->is_partial ? ATOMICITY_PARTIAL : 0);
     if (atomicity_check_with_clocks(check->atomicity, flags, &check->verdict) != AREG_OK)
         return program_fail(AREG_ENOMEM, "out of memory");
     if (common->json)
@@ -399,11 +428,12 @@ static enum exit_code run_check(struct call *call)
         .paths = call->words,
         .path_count = call->word_count,
         .has_json = call->flags.json,
+        .is_partial = is_partial,
         .checkers = (by_versions ? ATOMICITY_BY_VERSIONS : 0) | (by_values ? ATOMICITY_BY_VALUES : 0),
     };
     if (!check.checkers)
         check.checkers = ATOMICITY_BY_VERSIONS | ATOMICITY_BY_VALUES;
-    exit_code = check.atomicity ? check_histories(&check, is_partial, expects_no_failures, &call->flags)
+    exit_code = check.atomicity ? check_histories(&check, expects_no_failures, &call->flags)
                                 : program_fail(AREG_ENOMEM, "out of memory");
     free(check.places);
     atomicity_destroy(check.atomicity);

@@ -47,6 +47,16 @@ class OneMachine(unittest.TestCase):
             self.assertEqual(clocks, {host["status"]["clock_id"] for host in cluster.status().values()})
             self.assertNotIn("clocks", cluster.check(*histories))
 
+    def test_a_missing_history_and_a_repeated_one_get_advice(self):
+        with harness.Workspace("advice") as work:
+            line = {"client": 0, "op": "read", "key": "k", "value_hash": "1", "version": "1.1", "status": "ok"}
+            history = write(work.dir / "one.jsonl", [line | {"start_ns": 1, "end_ns": 2}])
+            alone, twice = lab("check", history), lab("check", history, work.dir / ".." / work.dir.name / history.name)
+            self.assertEqual((alone.returncode, twice.returncode), (1, 11))
+            self.assertIn(b"give their histories too, or use --partial", alone.stdout)
+            self.assertIn(b"named twice", twice.stderr)
+            harness.must(lab("check", "--partial", history))
+
 
 class SeveralMachines(unittest.TestCase):
     @classmethod
