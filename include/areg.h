@@ -1240,7 +1240,7 @@ struct areg_session;
  * Begin a session, whose reads need no message if the cache allows it. It sees its own writes, and the causes of every
  * value that it has read. Use it on the thread of its handle, and only while that is open.
  *
- * @token       From areg_session_token() in any process, to continue that session; or NULL. Borrowed.
+ * @token       From areg_session_token() in any process, to continue that session; or NULL or "". Borrowed.
  * @max_age_ms  Every value that it reads was the newest at most so long ago; 0: all reads are atomic.
  * Returns     AREG_EINVAL (malformed token), AREG_ENOMEM; then `*session` is NULL.
  */

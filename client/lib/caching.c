@@ -133,6 +133,20 @@ struct areg_session {
     struct session rules;
 };
 
+/* A token that has passed through a file or a shell may have white space around it, or be empty. */
+static bool load_token(struct areg_session *session, const char *token)
+{
+    static const char SPACES[] = " \t\r\n";
+    char text[AREG_SESSION_TEXT_BYTES];
+    token += strspn(token, SPACES);
+    const size_t bytes = strcspn(token, SPACES);
+    if (bytes >= sizeof text || token[bytes + strspn(token + bytes, SPACES)])
+        return false;
+    memcpy(text, token, bytes);
+    text[bytes] = 0;
+    return bytes == 0 || session_load(&session->rules, &session->client->cache, text, cache_now_ns());
+}
+
 enum areg_error areg_session_begin(struct areg_client *client, const char *token, uint32_t max_age_ms,
                                    struct areg_session **session)
 {
@@ -146,7 +160,7 @@ enum areg_error areg_session_begin(struct areg_client *client, const char *token
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
     begun->client = client;
     session_init(&begun->rules, (uint64_t)max_age_ms * NS_PER_MS);
-    if (token && !session_load(&begun->rules, &client->cache, token, cache_now_ns())) {
+    if (token && !load_token(begun, token)) {
         free(begun);
         return handle_detail(client, AREG_EINVAL,
                              "the session's token is damaged, or of a later release; pass it on unchanged, or begin "

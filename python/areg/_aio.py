@@ -25,7 +25,7 @@ from ._errors import Error, InvalidArgument, NotFound
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import Kind, lib
 from ._logs import BaseLog, Cursor, Reading
-from ._sessions import AsyncSession
+from ._sessions import AsyncSession, Hits, hits_of
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
@@ -284,7 +284,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         seeds = seeds if seeds is None or isinstance(seeds, (str, os.PathLike)) else list(seeds)
         keys = [path and pathlib.Path(path).absolute() for path in (secret, values)]
         self._options = seeds, pool, keys, timeout, inflight_max
-        self._cache_bytes = c.integer("cache", cache)
+        self._cache_bytes = c.cache_bytes(cache)
         self._handle, self._fd = Handle(), -1
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
@@ -358,6 +358,11 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         and the causes of all that it has read. A value was the newest at most `max_age` seconds ago.
         """
         return AsyncSession(self, token, max_age)
+
+    @property
+    def hits(self) -> Hits:
+        """The reads that the cache has answered since the client was opened."""
+        return self._use(hits_of)
 
     def due(self, seconds: float) -> Due:
         """

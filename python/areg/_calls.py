@@ -97,7 +97,7 @@ class Handle:
         return self
 
     def with_cache(self, cache_bytes: int) -> Handle:
-        check(lib.areg_cache_set(self.at, c.integer("cache", cache_bytes)), self.at)
+        check(lib.areg_cache_set(self.at, cache_bytes), self.at)
         return self
 
     def close(self) -> None:
@@ -123,6 +123,12 @@ class Due:
 
     def __exit__(self, *_: object) -> None:
         _DUES.set(self._outer)
+
+    async def __aenter__(self) -> None:
+        self.__enter__()
+
+    async def __aexit__(self, *_: object) -> None:
+        self.__exit__()
 
 
 def _begin_due(handle: ctypes.c_void_p, call: Call[Any]) -> int:

@@ -20,7 +20,7 @@ from ._errors import Error, NotFound
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import lib
 from ._logs import BaseLog, Cursor, Reading
-from ._sessions import Session
+from ._sessions import Hits, Session, hits_of
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
     from typing_extensions import Concatenate, ParamSpec
@@ -281,6 +281,7 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     ) -> None:
         self._users: dict[int, int] = {}  # holds the thread that is using the handle
         self._works: set[Work[Any]] = set()
+        cache = c.cache_bytes(cache)
         self._handle = Handle().open(seeds, pool, (secret, values), timeout, inflight_max).with_cache(cache)
 
     def close(self) -> None:
@@ -365,6 +366,11 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
         and the causes of all that it has read. A value was the newest at most `max_age` seconds ago.
         """
         return Session(self, token, max_age)
+
+    @property
+    def hits(self) -> Hits:
+        """The reads that the cache has answered since the client was opened."""
+        return self._use(hits_of)
 
     def due(self, seconds: float) -> Due:
         """

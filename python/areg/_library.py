@@ -264,6 +264,7 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_open_with_keys": (c_int, [POINTER(c_void_p), c_char_p, POINTER(COptions), POINTER(CKeys)]),
     "areg_use_pool": (c_int, [c_void_p, c_char_p]),
     "areg_cache_set": (c_int, [c_void_p, c_size_t]),
+    "areg_counter": (c_uint64, [c_void_p, c_int]),
     "areg_due_set": (None, [c_void_p, c_uint32]),
     "areg_session_begin": (c_int, [c_void_p, c_char_p, c_uint32, POINTER(c_void_p)]),
     "areg_session_cached": (c_bool, [c_void_p, c_char_p, c_size_t, POINTER(c_void_p), c_void_p]),
@@ -383,6 +384,12 @@ def integer(what: str, number: int, low: int = 0, high: int = 2**64 - 1) -> int:
     if not low <= operator.index(number) <= high:
         raise InvalidArgument(f"{what} must be between {low} and {high}, not {number}")
     return number
+
+
+def cache_bytes(cache: int) -> int:
+    if isinstance(cache, bool) or not hasattr(cache, "__index__"):
+        raise TypeError(f"cache is a whole number of bytes, such as 64 << 20, not {cache!r}")
+    return integer("cache", cache)
 
 
 def milliseconds(timeout: float | None, what: str = "a timeout") -> int:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import ctypes
 import functools
 from collections.abc import Callable
-from typing import Any, Optional, TypeVar
+from typing import Any, NamedTuple, Optional, TypeVar
 
 from . import _library as c
 from . import _registers as registers
@@ -19,6 +19,20 @@ S = TypeVar("S", bound="BaseSession")
 Seconds = Optional[float]
 
 _TEXT_BYTES = 2800  # AREG_SESSION_TEXT_BYTES
+_COUNT_CACHE_HITS, _COUNT_SESSION_HITS = 32, 33
+
+
+class Hits(NamedTuple):
+    """Reads from the cache: those that the hosts have checked, and those of sessions that needed no message."""
+
+    checked: int
+    session: int
+
+
+def hits_of(handle: ctypes.c_void_p) -> Hits:
+    if not handle:
+        raise InvalidArgument("the client is closed")
+    return Hits(lib.areg_counter(handle, _COUNT_CACHE_HITS), lib.areg_counter(handle, _COUNT_SESSION_HITS))
 
 
 class BaseSession:

@@ -18,7 +18,7 @@ sys.path.insert(0, str(SOURCE_DIR / "python"))
 areg = importlib.import_module("areg")
 lib = importlib.import_module("areg._library").lib
 
-READS, CACHE_HITS, SESSION_HITS = 0, 32, 33
+READS, CACHE_HITS = 0, 32
 HOUR = 3600
 OLD, NEW = b"old." * 4096, b"new." * 4096
 
@@ -158,15 +158,27 @@ class Sessions(Clients):
         session.include()
         self.assertEqual(self.client.session(session.token(), max_age=HOUR)[self.key], NEW)
 
+    def test_white_space_around_a_token_is_ignored_and_an_empty_one_is_none(self):
+        self.client[self.key] = OLD
+        writer = self.other.session()
+        writer[self.key] = NEW
+        for token, expected in ("", OLD), ("\n", OLD), (f" {writer.token()}\r\n", NEW):
+            self.assertEqual(self.client.session(token, max_age=HOUR)[self.key], expected)
+        self.assertEqual(self.client[self.key], NEW)
+        self.assertEqual((self.client.hits.checked, self.client.hits.session), (1, 2))
+
     def test_bad_input_gets_a_clear_error(self):
         session = self.client.session()
-        for token in "", "x" * 5000, "\u00e9", session.token()[:-1], session.token() + "\0":
+        for token in f"{session.token()} x", "x" * 5000, "\u00e9", session.token()[:-1], session.token() + "\0":
             self.assertRaisesRegex(areg.InvalidArgument, "token is damaged", self.client.session, token)
         self.assertRaises(TypeError, self.client.session, b"token")
         self.assertRaises(ValueError, self.client.session, max_age=-1)
         self.assertRaisesRegex(TypeError, "max_age is a number of seconds", self.client.session, max_age=None)
         self.assertRaisesRegex(TypeError, "max_age is a number of seconds", self.client.session, max_age="1s")
         self.assertRaises(areg.InvalidArgument, self.open, cache=-1)
+        for cache in "64MiB", 64e6, True:
+            self.assertRaisesRegex(TypeError, "cache is a whole number of bytes", self.open, cache=cache)
+            self.assertRaisesRegex(TypeError, "cache is a whole number of bytes", areg.AsyncClient, cache=cache)
         self.assertRaises(areg.InvalidArgument, session.read, "")
         self.client.close()
         self.assertRaisesRegex(areg.InvalidArgument, "closed", session.read, self.key)
@@ -181,7 +193,7 @@ class Sessions(Clients):
                 writer = self.other.session()
                 writer[self.key] = NEW
                 self.assertEqual(await client.session(max_age=HOUR).get(self.key), OLD)
-                self.assertEqual(count(client, SESSION_HITS), 1)
+                self.assertEqual(client.hits, (2000, 1))
                 async with client.session(writer.token(), max_age=HOUR) as session:
                     self.assertEqual(await session.get(self.key), NEW)
                     await session.put(self.key, b"own")
@@ -221,7 +233,7 @@ class Deadlines(Clients):
 
     def test_each_task_has_its_own_deadline(self):
         async def write(client, hours):
-            with client.due(hours * HOUR):
+            async with client.due(hours * HOUR):
                 for _ in range(2):
                     await client.put(self.key, OLD)
 

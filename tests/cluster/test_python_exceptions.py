@@ -137,6 +137,7 @@ CASES: dict[str, list[Case]] = {
     "Client.queue": [Case((NEW,), is_a("Queue"))],
     "Client.log": [Case((NEW,), is_a("Log"))],
     "Client.due": [Case((SECONDS,), is_a("Due"))],
+    "Client.hits": [Case((), is_a("Hits"))],
     "Client.session": [Case((), is_a("Session")), Case(("no token",), areg.InvalidArgument)],
     "Session.read": [Case(("fixed/1",), has_value)],
     "Session.get": [Case((NEW, b"default"), b"default")],
