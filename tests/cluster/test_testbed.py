@@ -110,6 +110,10 @@ class Testbed:
                            60, "the load runs")
 
 
+def version_number(op):
+    return int(op["version"].split(".")[0])
+
+
 class OnMachines(unittest.TestCase):
     def make(self, count):
         stack = contextlib.ExitStack()
@@ -294,8 +298,10 @@ class OnMachines(unittest.TestCase):
         starts = [op["start_ns"] for op in lines if "start_ns" in op]
         self.assertGreater(max(starts) - min(starts), 5 * 3600e9)
         harness.must(harness.run([harness.program("areg-lab"), "check", path]))
-        last = [op for op in lines if op.get("op") == "read"][-1]
-        first = next(op for op in lines if op.get("op") == "write" and op["key"] == last["key"])
+        # The most often replaced value has been outdated for much longer than the error of the clocks.
+        last = max((op for op in reversed(lines) if op.get("op") == "read"), key=version_number)
+        first = min((op for op in lines if op.get("op") == "write" and op["key"] == last["key"]), key=version_number)
+        self.assertGreater(version_number(last), version_number(first) + 1)
         last.update({name: first[name] for name in ("value_hash", "version")})
         path.write_text("".join(json.dumps(op) + "\n" for op in lines))
         result = harness.run([harness.program("areg-lab"), "check", path])
