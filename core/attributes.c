@@ -2,9 +2,10 @@
 
 #include "core/bytes.h"
 #include "core/check.h"
+#include "core/summary.h"
 
 /* The numbers are those on the wire and on disk. */
-enum { TYPE_VISIBLE_TAG = 1, TYPE_TTL = 2, TYPE_INTENT = 3 };
+enum { TYPE_VISIBLE_TAG = 1, TYPE_TTL = 2, TYPE_INTENT = 3, TYPE_SUMMARY = 4 };
 enum { VISIBLE_TAG_BYTES = 16, TTL_BYTES = 8, INTENT_BYTES = 4 };
 
 static bool decode_one(unsigned type, struct slice bytes, struct attributes *attributes)
@@ -24,6 +25,10 @@ static bool decode_one(unsigned type, struct slice bytes, struct attributes *att
         const uint32_t word = bytes_get_u32(&reader);
         attributes->intent = (struct intent_mark){.timer_ms = word >> 1, .was_absent = word & 1};
         return bytes_reader_is_done(&reader) && word >> 1 > 0 && word >> 1 <= INTENT_TIMER_MS_MAX;
+    }
+    if (type == TYPE_SUMMARY) {
+        attributes->summary = bytes;
+        return bytes.bytes > 0 && bytes.bytes <= SUMMARY_BYTES_MAX && bytes.bytes % 2 == 0;
     }
     attributes->has_unknown = true;
     return true;
@@ -61,6 +66,11 @@ size_t attributes_encode(const struct attributes *attributes, uint8_t encoded[AT
         bytes_put_u8(&writer, TYPE_INTENT);
         bytes_put_u8(&writer, INTENT_BYTES);
         bytes_put_u32(&writer, attributes->intent.timer_ms << 1 | attributes->intent.was_absent);
+    }
+    if (attributes->summary.bytes > 0) {
+        bytes_put_u8(&writer, TYPE_SUMMARY);
+        bytes_put_u8(&writer, (uint8_t)attributes->summary.bytes);
+        bytes_put_raw(&writer, attributes->summary.at, attributes->summary.bytes);
     }
     CHECK(!writer.failed && !attributes->has_unknown);
     return writer.used_bytes;

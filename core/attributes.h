@@ -26,7 +26,8 @@ struct attributes {
     struct tag visible_tag; /* applications see it in place of the version; of an absent key, it may be zero */
     uint64_t ttl_ms;
     struct intent_mark intent;
-    bool has_unknown; /* a type of a later release, so the value may mean something else */
+    struct slice summary; /* core/summary.h; borrowed. With one, the end of the TTL starts the collector */
+    bool has_unknown;     /* a type of a later release, so the value may mean something else */
 };
 
 /** False: they are malformed. */

@@ -20,6 +20,7 @@ struct pool {
     uint16_t delta;
     bool is_decided;       /* from the start; a later switch shows only in the configurations */
     bool is_transactional; /* likewise; it implies `is_decided` */
+    bool has_objects;      /* it implies `is_transactional`; never in the cluster file */
     uint16_t shard_count;
     uint32_t shard_first;                   /* derived: shards are numbered through the pools, in order */
     uint8_t member_hosts[MEMBER_COUNT_MAX]; /* code.n positions in cluster.hosts */

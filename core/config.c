@@ -9,7 +9,7 @@
 /* All formats have the same fields, and the third begins with the kind of pool and the floor. A release rejects the
  * formats whose rules it does not know, and so cannot write there. */
 enum { CONFIG_FORMAT = 1, CONFIG_FORMAT_DECIDED = 2, CONFIG_FORMAT_WITH_KIND = 3 };
-enum { KIND_TRANSACTIONAL = 1 };
+enum { KIND_TRANSACTIONAL = 1, KIND_OBJECTS = 2 };
 
 enum {
     MEMBER_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 32 + 8,
@@ -145,7 +145,7 @@ size_t config_encode(struct config *config, uint8_t *to, size_t room_bytes)
     struct bytes_writer writer = bytes_writer_on(to, room_bytes);
     if (config->is_transactional) {
         bytes_put_u8(&writer, CONFIG_FORMAT_WITH_KIND);
-        bytes_put_u8(&writer, KIND_TRANSACTIONAL);
+        bytes_put_u8(&writer, config->has_objects ? KIND_OBJECTS : KIND_TRANSACTIONAL);
         bytes_put_u64(&writer, config->floor_z);
     } else {
         bytes_put_u8(&writer, config->is_decided ? CONFIG_FORMAT_DECIDED : CONFIG_FORMAT);
@@ -173,7 +173,9 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
     memset(config, 0, sizeof *config);
     struct bytes_reader reader = bytes_reader_on(encoded.at, encoded.bytes);
     const uint8_t format = bytes_get_u8(&reader);
-    config->is_transactional = format == CONFIG_FORMAT_WITH_KIND && bytes_get_u8(&reader) == KIND_TRANSACTIONAL;
+    const uint8_t kind = format == CONFIG_FORMAT_WITH_KIND ? bytes_get_u8(&reader) : 0;
+    config->has_objects = kind == KIND_OBJECTS;
+    config->is_transactional = kind == KIND_TRANSACTIONAL || config->has_objects;
     config->is_decided = format == CONFIG_FORMAT_DECIDED || config->is_transactional;
     config->floor_z = config->is_transactional ? bytes_get_u64(&reader) : 0;
     if ((format != CONFIG_FORMAT && !config->is_decided) || config->floor_z >= TAG_Z_MAX)

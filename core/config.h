@@ -36,6 +36,7 @@ struct config {
     uint16_t delta;
     bool is_decided;       /* writes claim their register first; all successors are decided, too */
     bool is_transactional; /* decided, with attributes, and changes drop its tombstones; all successors are, too */
+    bool has_objects;      /* transactional, and of an object pool; like all configurations of its shard */
     uint8_t member_count;  /* = code.n */
     struct member members[MEMBER_COUNT_MAX];
     uint64_t floor_z; /* core/floor.h; 0 unless it is transactional */

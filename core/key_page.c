@@ -10,6 +10,7 @@ enum {
     FLAG_SIZE = 4,
     FLAG_CONTENT = 8,
     FLAG_INTENT = 16,
+    FLAG_SUMMARY = 32,
     FLAG_CONFIRMED = 128
 };
 
@@ -18,8 +19,9 @@ bool key_page_put(struct bytes_writer *writer, const struct listed_key *listed)
     CHECK(key_is_valid(listed->key));
     const bool has_stored_tag = !tag_is_zero(listed->stored_tag);
     const size_t content_bytes = listed->has_content ? 8 + 2 + listed->lineage.bytes + 2 + listed->content.bytes : 0;
-    const size_t needed_bytes =
-        2 + listed->key.bytes + 8 + 8 + 1 + (has_stored_tag ? 8 + 8 : 0) + (listed->has_size ? 4 : 0) + content_bytes;
+    const size_t needed_bytes = 2 + listed->key.bytes + 8 + 8 + 1 + (has_stored_tag ? 8 + 8 : 0) +
+                                (listed->has_size ? 4 : 0) + content_bytes +
+                                (listed->has_summary ? 1 + listed->summary.bytes : 0);
     if (writer->failed || needed_bytes > writer->room_bytes - writer->used_bytes)
         return false;
     bytes_put_text(writer, listed->key.at, listed->key.bytes);
@@ -28,13 +30,18 @@ bool key_page_put(struct bytes_writer *writer, const struct listed_key *listed)
     bytes_put_u8(writer,
                  (uint8_t)((listed->is_tombstone ? FLAG_TOMBSTONE : 0) | (listed->is_confirmed ? FLAG_CONFIRMED : 0) |
                            (has_stored_tag ? FLAG_STORED_TAG : 0) | (listed->has_size ? FLAG_SIZE : 0) |
-                           (listed->has_content ? FLAG_CONTENT : 0) | (listed->is_intent ? FLAG_INTENT : 0)));
+                           (listed->has_content ? FLAG_CONTENT : 0) | (listed->is_intent ? FLAG_INTENT : 0) |
+                           (listed->has_summary ? FLAG_SUMMARY : 0)));
     if (has_stored_tag) {
         bytes_put_u64(writer, listed->stored_tag.z);
         bytes_put_u64(writer, listed->stored_tag.w);
     }
     if (listed->has_size)
         bytes_put_u32(writer, listed->value_bytes);
+    if (listed->has_summary) {
+        bytes_put_u8(writer, (uint8_t)listed->summary.bytes);
+        bytes_put_raw(writer, listed->summary.at, listed->summary.bytes);
+    }
     if (listed->has_content) {
         bytes_put_u64(writer, listed->value_digest);
         bytes_put_text(writer, listed->lineage.at, listed->lineage.bytes);
@@ -64,19 +71,21 @@ enum areg_error key_page_get(struct bytes_reader *reader, struct listed_key *lis
     listed->tag.w = bytes_get_u64(reader);
     const uint8_t flags = bytes_get_u8(reader);
     listed->is_tombstone = flags & FLAG_TOMBSTONE;
-    listed->is_confirmed = listed->is_tombstone && flags & FLAG_CONFIRMED;
+    listed->has_summary = flags & FLAG_SUMMARY;
+    listed->is_confirmed = (listed->is_tombstone || listed->has_summary) && flags & FLAG_CONFIRMED;
     listed->is_intent = flags & FLAG_INTENT && flags & FLAG_STORED_TAG && !listed->is_tombstone;
     listed->stored_tag.z = flags & FLAG_STORED_TAG ? bytes_get_u64(reader) : 0;
     listed->stored_tag.w = flags & FLAG_STORED_TAG ? bytes_get_u64(reader) : 0;
     listed->has_size = flags & FLAG_SIZE;
     listed->value_bytes = listed->has_size ? bytes_get_u32(reader) : 0;
+    listed->summary = listed->has_summary ? bytes_get_slice(reader, bytes_get_u8(reader)) : (struct slice){0};
     listed->has_content = flags & FLAG_CONTENT;
     listed->value_digest = listed->has_content ? bytes_get_u64(reader) : 0;
     listed->lineage = listed->has_content ? bytes_get_text(reader) : (struct slice){0};
     listed->content = listed->has_content ? bytes_get_text(reader) : (struct slice){0};
     if (listed->has_content && !is_entry(listed))
         return AREG_EINVAL;
-    const bool is_canonical = (flags & ~(FLAG_TOMBSTONE | FLAG_SIZE | FLAG_CONTENT)) ==
+    const bool is_canonical = (flags & ~(FLAG_TOMBSTONE | FLAG_SIZE | FLAG_CONTENT | FLAG_SUMMARY)) ==
                               ((tag_is_zero(listed->stored_tag) ? 0 : FLAG_STORED_TAG) |
                                (listed->is_confirmed ? FLAG_CONFIRMED : 0) | (listed->is_intent ? FLAG_INTENT : 0));
     return !reader->failed && is_canonical && key_is_valid(listed->key) ? AREG_OK : AREG_EINVAL;

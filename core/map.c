@@ -22,7 +22,13 @@ _Static_assert(HEAD_BYTES_MAX + HOST_COUNT_MAX * HOST_BYTES_MAX + (POOL_COUNT_MA
                "every possible map must fit");
 _Static_assert((int)SHARD_COUNT_MAX <= MAP_SHARD && (int)MAP_SHARD_COUNT_MAX <= POOL_SHARD_SPAN, "numbers must differ");
 
-enum pool_flag { FLAG_DECIDED = 1 << 0, FLAG_ON_ALL = 1 << 1, FLAG_HAS_SHARDS = 1 << 2, FLAG_TRANSACTIONAL = 1 << 3 };
+enum pool_flag {
+    FLAG_DECIDED = 1 << 0,
+    FLAG_ON_ALL = 1 << 1,
+    FLAG_HAS_SHARDS = 1 << 2,
+    FLAG_TRANSACTIONAL = 1 << 3,
+    FLAG_OBJECTS = 1 << 4,
+};
 
 /* ---------------------------------------------------------------- life */
 
@@ -220,7 +226,8 @@ static void put_pool(struct bytes_writer *writer, const struct map_pool *entry)
     bytes_put_u16(writer, pool->shard_count);
     bytes_put_u8(writer, (uint8_t)entry->state);
     bytes_put_u8(writer, (pool->is_decided ? FLAG_DECIDED : 0) | (entry->is_on_all ? FLAG_ON_ALL : 0) |
-                             (entry->shards ? FLAG_HAS_SHARDS : 0) | (pool->is_transactional ? FLAG_TRANSACTIONAL : 0));
+                             (entry->shards ? FLAG_HAS_SHARDS : 0) | (pool->is_transactional ? FLAG_TRANSACTIONAL : 0) |
+                             (pool->has_objects ? FLAG_OBJECTS : 0));
     for (unsigned i = 0; i < HOST_COUNT_MAX / 64 && !entry->is_on_all; i++)
         bytes_put_u64(writer, entry->on.words[i]);
     for (unsigned i = 0; entry->shards && i < pool->shard_count; i++) {
@@ -294,6 +301,7 @@ static enum areg_error get_pool(struct bytes_reader *reader, struct map_pool *en
     const uint8_t flags = bytes_get_u8(reader);
     pool->is_decided = flags & (FLAG_DECIDED | FLAG_TRANSACTIONAL);
     pool->is_transactional = flags & FLAG_TRANSACTIONAL;
+    pool->has_objects = pool->is_transactional && flags & FLAG_OBJECTS;
     entry->is_on_all = flags & FLAG_ON_ALL;
     for (unsigned i = 0; i < HOST_COUNT_MAX / 64 && !entry->is_on_all; i++)
         entry->on.words[i] = bytes_get_u64(reader);
@@ -413,6 +421,7 @@ bool map_wanted_config(const struct map *map, uint32_t shard, struct config *con
                               .delta = pool->delta,
                               .is_decided = pool->is_decided,
                               .is_transactional = pool->is_transactional,
+                              .has_objects = pool->has_objects,
                               .member_count = pool->code.n,
                               .time_ns = map->time_ns};
     for (unsigned i = 0; i < pool->code.n; i++) {

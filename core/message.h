@@ -131,6 +131,9 @@ struct list_keys {
     bool wants_sizes;  /* of the values */
     uint32_t parts;    /* one bit for each part whose keys are wanted; 0: all. The page may have other keys, too */
     bool wants_values; /* with `parts`: the fragments of values up to LISTED_VALUE_BYTES_MAX */
+    /* Only in an object pool. With a delimiter, a page leaves each directory after its first visible entry. */
+    bool wants_summaries;
+    struct slice delimiter;
 };
 
 /** Round, then proposer; lexicographic. All zero: none. */

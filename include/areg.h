@@ -920,6 +920,160 @@ AREG_API enum areg_error areg_log_tail(struct areg_client *client, const void *l
 AREG_API enum areg_error areg_log_trim(struct areg_client *client, const void *log, size_t log_bytes, uint64_t before,
                                        const struct areg_op_options *options) AREG_MUST_USE;
 
+/* ---------------------------------------------------------------- objects */
+
+/*
+ * Objects of any size, in an object pool (docs/use/objects.md); choose it with areg_use_pool(). An object becomes
+ * visible all at once or not at all. A timeout applies to each step, not to the whole object.
+ */
+
+#define AREG_NAME_BYTES_MAX 960u /* a name has 1..960 bytes, none of them zero */
+#define AREG_OBJECT_BYTES_MAX (UINT64_C(5) << 40)
+#define AREG_METADATA_BYTES_MAX 8192u
+#define AREG_LABEL_BYTES_MAX 48u /* unlike metadata, a label is shown in listings */
+#define AREG_PARTS_MAX 10000u
+#define AREG_DELIMITER_BYTES_MAX 32u
+
+/** Names one upload, and the object that it becomes. Random, and never used again. */
+struct areg_id {
+    uint8_t bytes[16];
+};
+
+/** One finished attempt to upload a part. */
+struct areg_part {
+    uint32_t number; /* 1..AREG_PARTS_MAX */
+    uint32_t label_bytes;
+    uint64_t attempt; /* random, and not 0 */
+    uint64_t bytes;
+    uint64_t time_ms; /* since 1970 */
+    uint8_t label[AREG_LABEL_BYTES_MAX];
+};
+
+/** An object or an upload. Listings have no metadata and no parts. */
+struct areg_object_info {
+    const void *name;
+    size_t name_bytes;
+    struct areg_id id;
+    uint64_t bytes;
+    uint64_t time_ms; /* of the commit, or of the upload's start; since 1970, by the writer's clock */
+    const void *metadata;
+    size_t metadata_bytes;
+    const struct areg_part *parts; /* only of an upload in parts; those of an object have no time and no label */
+    size_t part_count;
+    uint32_t label_bytes;
+    bool is_prefix; /* it stands for all names that begin with `name`; all else is zero */
+    uint8_t label[AREG_LABEL_BYTES_MAX];
+};
+
+#define AREG_OBJECT_IF_ABSENT 1u      /* commit, complete: AREG_ESTALE if there is an object */
+#define AREG_OBJECT_HAS_SIZE 2u       /* `size_bytes` applies */
+#define AREG_OBJECT_AFTER 4u          /* a listing leaves out `start` itself */
+#define AREG_OBJECT_NOW 8u            /* collect replaced objects, too, although readers may still use them */
+#define AREG_OBJECT_ABORT_UPLOADS 16u /* abort and collect all open uploads */
+
+/** All is copied. */
+struct areg_object_options {
+    size_t struct_bytes; /* its size, since later releases add fields; 0 = its first size */
+    uint32_t flags;
+    uint32_t timeout_ms;  /* ignored by a commit, which has that of the object */
+    const void *metadata; /* a commit's replaces that of the start, unless it is NULL */
+    size_t metadata_bytes;
+    const void *label; /* likewise, but the label of an upload in parts does not pass to its object */
+    size_t label_bytes;
+    const struct areg_id *base; /* commit, complete, delete, open: AREG_ESTALE unless this is the object's id */
+    uint64_t size_bytes;        /* writing: any other size is refused. Reading: read ahead only up to this offset */
+};
+
+struct areg_object_query {
+    size_t struct_bytes; /* as above */
+    uint32_t flags;
+    uint32_t timeout_ms;
+    const void *prefix;
+    size_t prefix_bytes;
+    const void *start; /* leave out the entries before this one */
+    size_t start_bytes;
+    const void *delimiter; /* names that have it after the prefix are shown as one entry with `is_prefix` */
+    size_t delimiter_bytes;
+    uint64_t limit; /* of entries; 0 = none */
+};
+
+/** An object that is open for writing or for reading. It belongs to its handle; close it first. */
+struct areg_object;
+/** Returns whether to go on. `info` is lent during the call. */
+typedef bool areg_object_fn(const struct areg_object_info *info, void *arg);
+
+/** Begin to write an object. Nothing changes before the commit. `options` may be NULL, here and below. */
+AREG_API enum areg_error areg_object_create(struct areg_client *client, const void *name, size_t name_bytes,
+                                            const struct areg_object_options *options,
+                                            struct areg_object **object) AREG_MUST_USE;
+/** Append any number of bytes. After an error, the upload is aborted; close the object. */
+AREG_API enum areg_error areg_object_write(struct areg_object *object, const void *data,
+                                           size_t data_bytes) AREG_MUST_USE;
+/**
+ * Make the object visible, or finish a part. After AREG_ESTALE, you may commit again with another condition.
+ * AREG_ECANCELED: the upload was aborted, or has expired.
+ */
+AREG_API enum areg_error areg_object_commit(struct areg_object *object,
+                                            const struct areg_object_options *options) AREG_MUST_USE;
+/** Open the present state of an object for reading. */
+AREG_API enum areg_error areg_object_open(struct areg_client *client, const void *name, size_t name_bytes,
+                                          const struct areg_object_options *options,
+                                          struct areg_object **object) AREG_MUST_USE;
+/**
+ * Read `room_bytes`, or fewer at the end. AREG_ESTALE: the object was replaced or deleted, and has been collected.
+ * After an error, `*read_bytes` are still valid, and other reads may succeed.
+ */
+AREG_API enum areg_error areg_object_read(struct areg_object *object, uint64_t offset, void *to, size_t room_bytes,
+                                          size_t *read_bytes) AREG_MUST_USE;
+/**
+ * Lent until the object is closed. A new object has its id only after the commit. A part shows its upload, and after
+ * the commit itself as the only one of `parts`.
+ */
+AREG_API const struct areg_object_info *areg_object_info(const struct areg_object *object);
+/** Without a commit, this aborts the upload, which may take 2 s. NULL is allowed. */
+AREG_API void areg_object_close(struct areg_object *object);
+/** AREG_ENOTFOUND: there is no object. */
+AREG_API enum areg_error areg_object_delete(struct areg_client *client, const void *name, size_t name_bytes,
+                                            const struct areg_object_options *options) AREG_MUST_USE;
+/** Show, in the order of their names, all objects that exist during the whole call, and none that never does. */
+AREG_API enum areg_error areg_object_list(struct areg_client *client, const struct areg_object_query *query,
+                                          areg_object_fn *each, void *arg) AREG_MUST_USE;
+/** Delete the garbage of one name, or with an empty name that of the pool. `freed_bytes` may be NULL. */
+AREG_API enum areg_error areg_object_collect(struct areg_client *client, const void *name, size_t name_bytes,
+                                             const struct areg_object_options *options,
+                                             uint64_t *freed_bytes) AREG_MUST_USE;
+
+/** An upload in parts, which any process may continue. AREG_ENOTFOUND: it has ended, or has expired after 7 days. */
+struct areg_upload {
+    const void *name;
+    size_t name_bytes;
+    struct areg_id id;
+};
+
+/** Sets `upload->id`. AREG_EBUSY: the name has 1,000 open uploads. */
+AREG_API enum areg_error areg_upload_begin(struct areg_client *client, struct areg_upload *upload,
+                                           const struct areg_object_options *options) AREG_MUST_USE;
+/** Like areg_object_create(), for one more attempt at this part. */
+AREG_API enum areg_error areg_upload_part(struct areg_client *client, const struct areg_upload *upload, uint32_t number,
+                                          const struct areg_object_options *options,
+                                          struct areg_object **object) AREG_MUST_USE;
+/** Call `each` once, with all finished attempts as `parts`: by number, and then by time. */
+AREG_API enum areg_error areg_upload_parts(struct areg_client *client, const struct areg_upload *upload,
+                                           const struct areg_object_options *options, areg_object_fn *each,
+                                           void *arg) AREG_MUST_USE;
+/**
+ * Commit these parts, whose numbers must ascend. Only `number` and `attempt` count; attempt 0 is the latest. Without
+ * parts, commit the latest attempt of each. It may be repeated while the object is the present one.
+ */
+AREG_API enum areg_error areg_upload_complete(struct areg_client *client, const struct areg_upload *upload,
+                                              const struct areg_part *parts, size_t part_count,
+                                              const struct areg_object_options *options) AREG_MUST_USE;
+AREG_API enum areg_error areg_upload_abort(struct areg_client *client, const struct areg_upload *upload,
+                                           const struct areg_object_options *options) AREG_MUST_USE;
+/** Like areg_object_list(), for open uploads in parts. */
+AREG_API enum areg_error areg_upload_list(struct areg_client *client, const struct areg_object_query *query,
+                                          areg_object_fn *each, void *arg) AREG_MUST_USE;
+
 /* ---------------------------------------------------------------- calls that do not block */
 
 /*
@@ -984,6 +1138,20 @@ enum areg_call_kind {
     AREG_CALL_TXN_GET = 45,    /* txn, keys -> entries, in their order; AREG_ENOTFOUND is the `error` of an entry */
     AREG_CALL_TXN_EXPECT = 46, /* txn, key, base -> tag */
     AREG_CALL_TXN_COMMIT = 47, /* txn; all else as for AREG_CALL_TRANSACT, without a pause */
+    /* In these, `key` is the object's name, and `object` may have options. */
+    /* -> object. Pauses with `room`, for areg_call_write() or areg_call_commit(); after a commit, with AREG_ESTALE. */
+    AREG_CALL_OBJECT_WRITE = 50,
+    /* -> object. Pauses for areg_call_read(), and then with data, or with that read's error. */
+    AREG_CALL_OBJECT_READ = 51,
+    AREG_CALL_OBJECT_DELETE = 52,
+    AREG_CALL_OBJECT_LIST = 53,     /* query, without a key -> `object` is an array of `count` */
+    AREG_CALL_OBJECT_COLLECT = 54,  /* the key may be empty -> freed_bytes; count: of pieces */
+    AREG_CALL_UPLOAD_BEGIN = 55,    /* -> object */
+    AREG_CALL_UPLOAD_PART = 56,     /* upload; position: its number. All else as for AREG_CALL_OBJECT_WRITE */
+    AREG_CALL_UPLOAD_PARTS = 57,    /* upload -> object */
+    AREG_CALL_UPLOAD_COMPLETE = 58, /* upload, parts -> object */
+    AREG_CALL_UPLOAD_ABORT = 59,    /* upload */
+    AREG_CALL_UPLOAD_LIST = 60,     /* as AREG_CALL_OBJECT_LIST */
 };
 
 #define AREG_CALL_REPORT 1u     /* areg_call_next() returns the call whenever it has paused or ended */
@@ -1027,6 +1195,11 @@ struct areg_call_request {
     struct areg_txn *txn;
     const struct areg_key *keys;
     size_t key_count;
+    const struct areg_object_options *object; /* its timeout applies if `timeout_ms` is 0 */
+    const struct areg_object_query *query;    /* likewise */
+    const struct areg_id *upload;
+    const struct areg_part *parts;
+    size_t part_count;
 };
 
 enum areg_call_state {
@@ -1064,6 +1237,10 @@ struct areg_call {
     uint64_t ttl_ms; /* as from areg_ttl() */
     struct areg_txn *txn;
     bool is_repeat; /* the request had been committed before */
+    const struct areg_object_info *object;
+    void *room; /* for the next bytes of an object */
+    size_t room_bytes;
+    uint64_t freed_bytes;
 };
 
 /**
@@ -1087,11 +1264,22 @@ AREG_API bool areg_call_next(struct areg_client *client, uint32_t wait_ms, struc
  */
 AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct areg_call *call, enum areg_change change,
                                           const void *data, size_t data_bytes) AREG_MUST_USE;
+/*
+ * These three resume the paused call of an object. AREG_EINVAL, AREG_ETOOBIG, AREG_ENOMEM: the call stays as it is.
+ */
+/** Append up to `room_bytes`. They are copied, unless `data` is `room` itself. */
+AREG_API enum areg_error areg_call_write(struct areg_client *client, struct areg_call *call, const void *data,
+                                         size_t data_bytes) AREG_MUST_USE;
+AREG_API enum areg_error areg_call_commit(struct areg_client *client, struct areg_call *call,
+                                          const struct areg_object_options *options) AREG_MUST_USE;
+/** The call pauses with some of the bytes from `offset` on, perhaps more than wanted; with none only at the end. */
+AREG_API enum areg_error areg_call_read(struct areg_client *client, struct areg_call *call, uint64_t offset,
+                                        uint64_t wanted_bytes) AREG_MUST_USE;
 /**
  * Make a call end: with AREG_ECANCELED, or with its own outcome if it was done or writing. No lease is left behind: a
  * release or a finish goes on, and an acquire or a take gives back its lock or job, even if it has ended. A commit
- * frees its keys. In an outage, these take up to their time limit. NULL is allowed. Returns AREG_ENOMEM, or AREG_EINVAL
- * in a forked child.
+ * frees its keys, and an object's upload is aborted. In an outage, these take up to their time limit. NULL is allowed.
+ * Returns AREG_ENOMEM, or AREG_EINVAL in a forked child.
  */
 AREG_API enum areg_error areg_call_cancel(struct areg_client *client, struct areg_call *call);
 /** What is left now of the lease that the call has obtained, renewed or kept; else 0. On any thread. */

@@ -100,7 +100,7 @@ void pools_use(struct sim *sim, uint32_t client_index, const char *name)
     client->binding = (struct sim_binding){.is_finding = name != NULL};
     if (!name)
         return;
-    const struct client_op op = {.kind = CLIENT_FIND_POOL, .deadline_ns = UINT64_MAX};
+    const struct client_op op = {.kind = CLIENT_FIND_POOL, .takes_any_pool = true, .deadline_ns = UINT64_MAX};
     uint64_t id;
     snprintf(client->binding.name, sizeof client->binding.name, "%s", name);
     client->binding.serial = sim->maps.latest->serial;

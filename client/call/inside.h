@@ -131,6 +131,24 @@ void key_merge_begin(struct machine *machine);
 void key_merge_submitted(struct machine *machine);
 void key_merge_fini(struct machine *machine);
 
+/** A listing in an object pool, over the shards of `list_options`. All is copied. */
+struct object_listing {
+    struct slice prefix;
+    struct slice after;
+    struct slice delimiter;
+    bool is_for_garbage; /* ask all members, and show the keys that are in doubt (`is_intent`) without a read */
+    void (*deliver)(struct machine *machine); /* whenever keys are at hand, or none is left */
+};
+/** It replaces the call's last listing. An error ends the call. */
+void key_merge_open(struct machine *machine, const struct object_listing *listing);
+/** The next key, lent until key_merge_resume(). NULL: none is at hand. */
+const struct listed_key *key_merge_head(const struct machine *machine);
+void key_merge_pop(struct machine *machine);
+/** Drop all keys up to this one. */
+void key_merge_skip(struct machine *machine, struct slice last);
+bool key_merge_has_ended(const struct machine *machine);
+void key_merge_resume(struct machine *machine);
+
 /* ---------------------------------------------------------------- backlog.c */
 
 /** An update has read its register. True: the call needs the backlog of a long queue, and has its next step. */

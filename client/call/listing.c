@@ -16,6 +16,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /*
  * The limit of keys on all pages together bounds the memory of a listing over many shards. The minimum per page takes
@@ -31,8 +32,9 @@ struct key_stream {
     bool has_more;      /* there may be keys after this page */
     struct slice after; /* the key that the next page begins after */
     struct slice page;
-    struct bytes_reader reader; /* of the page */
-    struct listed_key head;     /* borrowed from the page */
+    struct bytes_reader reader;         /* of the page */
+    struct listed_key head;             /* borrowed from the page */
+    uint8_t summary[SUMMARY_BYTES_MAX]; /* of the head, from its stat */
 };
 
 struct key_merge {
@@ -47,6 +49,8 @@ struct key_merge {
     size_t batch_room;
     struct listed_key *listed;
     struct areg_key *keys;
+    struct object_listing objects; /* with counted slices; `deliver` is NULL in other pools */
+    bool has_head;                 /* all streams are ready, and the heap is in order */
 };
 
 static void fetch_pages(struct machine *machine);
@@ -60,9 +64,11 @@ static void stream_advance(struct key_stream *stream)
 }
 
 /* Whether the stream needs neither the next page nor a stat. */
-static bool is_ready(const struct key_stream *stream)
+static bool is_ready(const struct key_merge *merge, const struct key_stream *stream)
 {
-    return stream->has_head ? !stream->head.is_intent || PLANTED(PLANT_TXN_LIST_TRUSTS_PAGE) : !stream->has_more;
+    return stream->has_head
+               ? !stream->head.is_intent || merge->objects.is_for_garbage || PLANTED(PLANT_TXN_LIST_TRUSTS_PAGE)
+               : !stream->has_more;
 }
 
 /* ---------------------------------------------------------------- merge */
@@ -99,7 +105,7 @@ static bool pop_key(struct key_merge *merge)
 {
     struct key_stream *first = merge->heap[0];
     stream_advance(first);
-    if (!is_ready(first)) {
+    if (!is_ready(merge, first)) {
         merge->next_stream = (unsigned)(first - merge->streams);
         return false;
     }
@@ -202,6 +208,8 @@ static void keep_stat(const struct machine *machine, struct key_stream *stream, 
     } else if (head->is_tombstone || !outcome->error) {
         head->tag = outcome->tag;
         head->value_bytes = outcome->done->value_bytes;
+        head->summary = slice_borrow(memcpy(stream->summary, outcome->done->summary, outcome->done->summary_bytes),
+                                     outcome->done->summary_bytes);
     } else {
         head->has_size = false; /* The page has the size of the intent. */
     }
@@ -239,19 +247,32 @@ static void after_page(struct machine *machine, const struct machine_outcome *ou
     merge->asked[outcome->slot] = NULL;
     merge->asked_count--;
     stream->is_asked = false;
-    if (is_result_of_stat(machine, outcome))
+    const bool is_stat = is_result_of_stat(machine, outcome);
+    /* A host has completed the value for a client that may only read, so the next stat finds its summary. */
+    const bool must_repeat = is_stat && machine->object && !outcome->error && outcome->done->summary_bytes == 0;
+    if (is_stat && !must_repeat)
         keep_stat(machine, stream, outcome);
-    else
+    else if (!is_stat)
         keep_page(merge, stream, outcome->done);
-    if (!is_ready(stream)) /* A page of deleted keys is empty. */
+    if (!is_ready(merge, stream)) /* A page of deleted keys is empty. */
         merge->next_stream = (unsigned)u64_min(merge->next_stream, (uint64_t)(stream - merge->streams));
-    machine_restart_timeout(machine);
+    if (!must_repeat)
+        machine_restart_timeout(machine);
     fetch_pages(machine);
 }
 
-static bool must_ask(const struct key_stream *stream)
+static bool must_ask(const struct key_merge *merge, const struct key_stream *stream)
 {
-    return !is_ready(stream) && !stream->is_asked;
+    return !is_ready(merge, stream) && !stream->is_asked;
+}
+
+/* Inside a directory whose first name was in doubt, each page with the delimiter would bring just one more name. */
+static struct slice delimiter_for(const struct object_listing *objects, struct slice after)
+{
+    uint8_t room[KEY_SORT_RAW_BYTES_MAX];
+    const struct slice directory = directory_of(after, objects->prefix.bytes, objects->delimiter);
+    const bool is_inside = directory.bytes > 0 && !slice_equal(after, directory_end(directory, room));
+    return is_inside ? (struct slice){0} : objects->delimiter;
 }
 
 static struct client_op op_for(const struct machine *machine, const struct key_stream *stream)
@@ -259,8 +280,12 @@ static struct client_op op_for(const struct machine *machine, const struct key_s
     if (stream->has_head)
         return (struct client_op){
             .kind = CLIENT_STAT, .key = stream->head.key, .is_in_shard = true, .shard = stream->shard};
+    const struct object_listing *objects = &machine->merge->objects;
     return (struct client_op){.kind = CLIENT_LIST,
-                              .key = machine->key,
+                              .key = objects->deliver ? objects->prefix : machine->key,
+                              .is_of_object = objects->deliver != NULL,
+                              .delimiter = delimiter_for(objects, stream->after),
+                              .hears_all = objects->is_for_garbage,
                               .shard = stream->shard,
                               .after = stream->after,
                               .key_count_max = machine->merge->page_key_count,
@@ -271,7 +296,7 @@ static struct client_op op_for(const struct machine *machine, const struct key_s
 static void fetch_pages(struct machine *machine)
 {
     struct key_merge *merge = machine->merge;
-    while (merge->next_stream < merge->stream_count && !must_ask(&merge->streams[merge->next_stream]))
+    while (merge->next_stream < merge->stream_count && !must_ask(merge, &merge->streams[merge->next_stream]))
         merge->next_stream++;
     if (merge->next_stream < merge->stream_count && merge->asked_count < MACHINE_SLOT_COUNT) {
         for (machine->step.slot = 0; merge->asked[machine->step.slot];)
@@ -279,6 +304,10 @@ static void fetch_pages(struct machine *machine)
         machine_submit(machine, op_for(machine, &merge->streams[merge->next_stream]), after_page);
     } else if (merge->asked_count > 0) {
         machine->step.kind = MACHINE_AWAIT;
+    } else if (merge->objects.deliver) {
+        heap_build(merge);
+        merge->has_head = true;
+        merge->objects.deliver(machine);
     } else if (machine->scan) {
         make_scan_batch(machine);
     } else {
@@ -313,7 +342,9 @@ static bool add_streams(struct machine *machine, const struct cluster *cluster)
     const uint32_t shard_count = cluster ? cluster->shard_count : options->shard_count;
     struct key_merge *merge = machine->merge;
     uint8_t room[KEY_SORT_RAW_BYTES_MAX];
-    const struct slice before = machine->scan ? scan_key_before(machine->data, room) : machine->data;
+    const struct slice before = merge->objects.deliver ? merge->objects.after
+                                : machine->scan        ? scan_key_before(machine->data, room)
+                                                       : machine->data;
     struct slice after = slice_copy(before);
     merge->streams = calloc(shard_count, sizeof *merge->streams);
     merge->heap = calloc(shard_count, sizeof(struct key_stream *));
@@ -378,5 +409,70 @@ void key_merge_fini(struct machine *machine)
     free((void *)merge->heap);
     free(merge->listed);
     free(merge->keys);
+    slice_unref(&merge->objects.prefix);
+    slice_unref(&merge->objects.delimiter);
     free(merge);
+    machine->merge = NULL;
+}
+
+/* ---------------------------------------------------------------- for the calls on objects */
+
+void key_merge_open(struct machine *machine, const struct object_listing *listing)
+{
+    key_merge_fini(machine);
+    struct key_merge *merge = machine->merge = calloc(1, sizeof *merge);
+    if (merge) {
+        merge->objects = *listing;
+        merge->objects.prefix = slice_copy(listing->prefix);
+        merge->objects.delimiter = slice_copy(listing->delimiter);
+    }
+    if (merge && merge->objects.prefix.owner && merge->objects.delimiter.bytes == listing->delimiter.bytes &&
+        add_streams(machine, NULL))
+        key_merge_resume(machine);
+    else
+        machine_end(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+}
+
+const struct listed_key *key_merge_head(const struct machine *machine)
+{
+    const struct key_merge *merge = machine->merge;
+    return merge->has_head && merge->heap_count > 0 ? &merge->heap[0]->head : NULL;
+}
+
+void key_merge_pop(struct machine *machine)
+{
+    machine->merge->has_head = pop_key(machine->merge);
+}
+
+void key_merge_skip(struct machine *machine, struct slice last)
+{
+    struct key_merge *merge = machine->merge;
+    for (unsigned i = merge->stream_count; i-- > 0;) {
+        struct key_stream *stream = &merge->streams[i];
+        while (stream->has_head && key_compare(stream->head.key, last) <= 0)
+            stream_advance(stream);
+        /* Without memory, the next page only brings keys that are skipped again. */
+        const bool is_behind = stream->has_more && key_compare(stream->after, last) < 0;
+        const struct slice after = is_behind ? slice_copy(last) : (struct slice){0};
+        if (after.owner) {
+            slice_unref(&stream->after);
+            stream->after = after;
+        }
+        if (!is_ready(merge, stream)) {
+            merge->has_head = false;
+            merge->next_stream = (unsigned)u64_min(merge->next_stream, i);
+        }
+    }
+    heap_build(merge);
+}
+
+bool key_merge_has_ended(const struct machine *machine)
+{
+    return machine->merge->has_head && machine->merge->heap_count == 0;
+}
+
+void key_merge_resume(struct machine *machine)
+{
+    machine_restart_timeout(machine);
+    fetch_pages(machine);
 }

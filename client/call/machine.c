@@ -3,6 +3,7 @@
  */
 #include "client/call/inside.h"
 
+#include "client/call/object.h"
 #include "client/call/transaction.h"
 #include "core/check.h"
 #include "core/key.h"
@@ -41,6 +42,7 @@ void machine_submit(struct machine *machine, struct client_op op, machine_then_f
         kind > AREG_CALL_LIST && !machine->scan && kind != AREG_CALL_WATCH && kind != AREG_CALL_WAIT_CHANGE;
     op.needs_transactional |= machine->request.ttl_ms > 0 || expiry_has_lease(machine);
     machine->step.op = op;
+    machine->submitted = NULL;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
 }
 
@@ -134,7 +136,7 @@ void machine_poll(struct machine *machine, enum areg_error error, machine_then_f
 
 static bool outlasts_cancel(const struct machine *machine)
 {
-    return machine->step.has_locks || lease_outlasts_cancel(machine);
+    return machine->step.has_locks || machine->cleans_up || lease_outlasts_cancel(machine);
 }
 
 /* The error with which the present step ends without being carried out. */
@@ -171,7 +173,9 @@ void machine_submitted(struct machine *machine)
 {
     CHECK(machine->step.kind == MACHINE_SUBMIT);
     set_step(machine, MACHINE_AWAIT, UINT64_MAX, machine->then);
-    if (machine->scan && machine->step.op.kind == CLIENT_GET)
+    if (machine->submitted)
+        machine->submitted(machine);
+    else if (machine->scan && machine->step.op.kind == CLIENT_GET)
         scan_submitted(machine);
     else if (machine->merge)
         key_merge_submitted(machine);
@@ -185,7 +189,7 @@ void machine_take_done(struct machine *machine, struct machine_time time, unsign
 {
     struct machine_outcome outcome = {
         .error = done->error, .detail = done->detail, .tag = done->tag, .slot = slot, .done = done};
-    if (!done->error && done->kind == CLIENT_GET && !transact_has_op(machine))
+    if (!done->error && done->kind == CLIENT_GET && !transact_has_op(machine) && !machine->object)
         outcome.error = client_join(done->pieces, done->piece_count, done->value_bytes, &outcome.value);
     take(machine, time, &outcome);
     slice_unref(&outcome.value);
@@ -298,6 +302,8 @@ static const char *fault_of(const struct areg_call_request *request)
     const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
     if (call_is_txn(kind))
         return transact_check_request(request);
+    if (call_is_object(kind))
+        return NULL; /* object_init() checks it */
     if (kind == AREG_CALL_WATCH)
         return fault_of_watch(request, has_key);
     if (kind == AREG_CALL_WAIT_CHANGE)
@@ -343,6 +349,8 @@ static void begin(struct machine *machine)
         wait_change_begin(machine);
     else if (call_is_txn(kind))
         transact_begin(machine);
+    else if (call_is_object(kind))
+        object_begin(machine);
     else if (kind == AREG_CALL_CREATE)
         create_begin(machine);
     else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP || kind == AREG_CALL_LEASE_KEEP)
@@ -392,6 +400,10 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
                        request->kind == AREG_CALL_LOG_NEXT || request->kind == AREG_CALL_WAIT_CHANGE ||
                        request->kind == AREG_CALL_LEASE_ACQUIRE;
     machine->wait_end_ns = waits ? ns_after(time.now_ns, request->wait_ms) : 0;
+    const enum areg_error object_error =
+        call_is_object(request->kind) ? object_init(machine, request, &options->object) : AREG_OK;
+    if (object_error)
+        return object_error;
     machine_restart_timeout(machine);
     begin(machine);
     settle(machine);
@@ -406,6 +418,7 @@ void machine_fini(struct machine *machine)
     watcher_fini(machine);
     backlog_fini(machine);
     transact_fini(machine);
+    object_fini(machine);
     free(machine->jobs);
     slice_unref(&machine->next);
     slice_unref(&machine->value);

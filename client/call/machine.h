@@ -60,6 +60,19 @@ struct log_sizes {
     uint32_t inline_bytes_max;
 };
 
+/** Options of the calls on objects that areg.h does not offer. 0: the usual value. The simulator makes them small. */
+struct object_settings {
+    uint32_t piece_bytes;
+    uint32_t inline_bytes_max;
+    uint32_t open_ms; /* of a stream; an upload in parts has seven times as long */
+    uint32_t replaced_ms;
+    uint32_t claim_ms;
+    /* For a host's AREG_CALL_OBJECT_COLLECT. The driver routes each key, and sets the shards of `listing`. */
+    bool only_sweeps;       /* without a name: edit no name, and only delete the garbage that these shards have */
+    struct tag due_tag;     /* with a name: of the host's entry whose timer is due, */
+    struct tag due_version; /* and its version */
+};
+
 /**
  * The encryption of a handle. Operations of transactions carry stored bytes, so their calls use it themselves. Both
  * functions turn a counted value of the register `key` into another one, or explain their error in `detail`.
@@ -67,6 +80,8 @@ struct log_sizes {
 struct value_cipher {
     enum areg_error (*seal)(void *arg, struct slice key, struct slice plain, struct slice *stored, char detail[256]);
     enum areg_error (*reveal)(void *arg, struct slice key, struct slice stored, struct slice *plain, char detail[256]);
+    /** Like `reveal`, for the pieces of a GET, which need not be joined. Sets `done->error`. */
+    void (*open)(void *arg, struct slice key, struct client_done *done);
     void *arg; /* NULL: values are stored as they are */
 };
 
@@ -77,6 +92,7 @@ struct machine_options {
     bool may_watch; /* the driver knows MACHINE_CONSULT; otherwise waiting calls poll */
     struct list_options listing;
     struct log_sizes log;
+    struct object_settings object;
     struct value_cipher cipher;
 };
 
@@ -121,6 +137,7 @@ struct machine {
     bool uses_pool;
     struct log_sizes log_sizes;
     machine_then_fn *then;
+    void (*submitted)(struct machine *machine); /* of the present SUBMIT; may be NULL */
     struct machine_time time;
     struct random_source random;
     uint64_t deadline_ns;
@@ -130,6 +147,7 @@ struct machine {
     unsigned poll_count;
     bool is_canceled;
     bool is_aborted;
+    bool cleans_up;       /* the steps go on after a cancellation */
     bool may_have_effect; /* a write had an unknown outcome, and the call has gone on */
 
     /* update.c */
@@ -158,6 +176,7 @@ struct machine {
     struct scan *scan;
     struct backlog *backlog;
     struct transact *transact;
+    struct object_call *object;
     struct value_cipher cipher;
     bool makes_long; /* an AREG_CALL_QUEUE_PUSH_LONG; `request` has the kind of a usual push */
     char detail[256];
@@ -177,6 +196,18 @@ static inline bool call_is_listing(enum areg_call_kind kind)
 static inline bool call_is_txn(enum areg_call_kind kind)
 {
     return kind >= AREG_CALL_TRANSACT && kind <= AREG_CALL_TXN_COMMIT;
+}
+
+/** Whether such a call is about objects. It runs up to MACHINE_SLOT_COUNT operations at once, on stored bytes. */
+static inline bool call_is_object(enum areg_call_kind kind)
+{
+    return kind >= AREG_CALL_OBJECT_WRITE && kind <= AREG_CALL_UPLOAD_LIST;
+}
+
+/** Whether operations of such a call go on while it is paused. */
+static inline bool call_is_stream(enum areg_call_kind kind)
+{
+    return kind == AREG_CALL_OBJECT_WRITE || kind == AREG_CALL_OBJECT_READ || kind == AREG_CALL_UPLOAD_PART;
 }
 
 /** AREG_EINVAL, AREG_ETOOBIG or AREG_ENOMEM, with `detail`; call machine_fini() in any case. `machine` must not move.
@@ -201,6 +232,10 @@ void machine_close_watch(struct machine *machine, struct client *engine);
 void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail);
 /** `change` and `value` (counted) answer an AREG_CALL_UPDATE, and `change` an AREG_CALL_TRANSACT. */
 void machine_continue(struct machine *machine, struct machine_time time, enum areg_change change, struct slice value);
+/** As areg_call_write() and its like, for a paused call; errors have a detail. machine_continue() must follow. */
+enum areg_error machine_write(struct machine *machine, struct slice data) MUST_USE;
+enum areg_error machine_commit(struct machine *machine, const struct areg_object_options *options) MUST_USE;
+enum areg_error machine_read(struct machine *machine, uint64_t offset, uint64_t wanted_bytes) MUST_USE;
 /** The operation to submit waits behind others, one of which has succeeded at `progress_ns`: restart the timeout. */
 void machine_extend(struct machine *machine, uint64_t progress_ns);
 

@@ -169,7 +169,8 @@ static enum areg_error validate(const struct client *client, const struct client
         return AREG_ETOOBIG;
     if ((op->kind != CLIENT_PUT && op->value.bytes > 0) || op->tag_floor.z >= TAG_Z_MAX / 2)
         return AREG_EINVAL;
-    if (!has_valid_attributes(op))
+    if (!has_valid_attributes(op) || op->summary.bytes > SUMMARY_BYTES_MAX ||
+        op->delimiter.bytes > AREG_DELIMITER_BYTES_MAX)
         return AREG_EINVAL;
     return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
 }
@@ -184,6 +185,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->tag = outcome->version = TAG_ZERO;
     outcome->ttl_left_ms = 0;
     outcome->intent = (struct intent_mark){0};
+    outcome->summary_bytes = 0;
     outcome->value_bytes = 0;
     outcome->piece_count = 0;
     outcome->rounds = 0;
@@ -219,7 +221,10 @@ static void submit_write(struct client *client, struct operation *operation, con
         (struct attributes){.has_visible_tag = op->has_visible_tag || op->is_renewal,
                             .visible_tag = op->is_renewal ? op->expected_tag : op->visible_tag,
                             .ttl_ms = op->ttl_ms,
-                            .intent = op->intent};
+                            .intent = op->intent,
+                            .summary = slice_borrow(operation->write.summary, op->summary.bytes)};
+    if (op->summary.bytes > 0)
+        memcpy(operation->write.summary, op->summary.at, op->summary.bytes);
     operation->write.needs_value = op->is_renewal || op->is_expiry;
     operation->write.is_on_version = op->is_on_version || (op->is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG));
     operation->write.is_conditional = op->is_conditional;
@@ -241,11 +246,17 @@ static enum areg_error submit_list(struct operation *operation, const struct cli
     operation->list.pages = NULL;
     operation->list.page_count = 0;
     operation->list.shows_deleted = op->lists_deleted || op->source.bytes > 0;
-    operation->list.keys = (struct list_keys){.prefix = operation->key,
-                                              .after = slice_copy(op->after),
-                                              .key_count_max = op->key_count_max,
-                                              .wants_sizes = op->lists_deleted,
-                                              .parts = op->parts};
+    operation->list.keys =
+        (struct list_keys){.prefix = operation->key,
+                           .after = slice_copy(op->after),
+                           .key_count_max = op->key_count_max,
+                           .wants_sizes = op->lists_deleted || op->is_of_object,
+                           .parts = op->parts,
+                           .wants_summaries = op->is_of_object,
+                           .delimiter = slice_borrow(operation->list.delimiter, op->delimiter.bytes)};
+    operation->list.hears_all = op->hears_all;
+    if (op->delimiter.bytes > 0)
+        memcpy(operation->list.delimiter, op->delimiter.at, op->delimiter.bytes);
     return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
 }
 
@@ -297,6 +308,8 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
                                      op->has_visible_tag || op->intent.timer_ms > 0;
     operation->sees_intents = op->sees_intents || op->is_on_version || op->is_expiry;
     operation->is_of_transaction = operation->sees_intents || op->is_stored;
+    operation->is_of_object = op->is_of_object;
+    operation->takes_any_pool = op->takes_any_pool;
     operation->timer_tag =
         op->is_expiry || (op->sees_intents && !operation_is_write(operation)) ? op->tag_floor : TAG_ZERO;
     reset_outcome(operation, op);

@@ -21,6 +21,7 @@
 #include "core/message.h"
 #include "core/quorum.h"
 #include "core/rescue.h"
+#include "core/summary.h"
 
 struct client;
 struct throttle;
@@ -125,6 +126,12 @@ struct client_op {
     uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
     bool lists_deleted;           /* LIST: include tombstones */
     void *context;                /* the driver's own; comes back with the outcome */
+    /* An operation that is routed by its key, and FIND_POOL, give AREG_EINVAL in the other kind of pool. */
+    bool is_of_object;      /* LIST: with summaries, and with marks on the keys that need a read (core/key_page.h) */
+    bool takes_any_pool;    /* FIND_POOL */
+    struct slice summary;   /* PUT: copied */
+    struct slice delimiter; /* LIST of objects: copied. A directory shows its first visible entry, if that is sure */
+    bool hears_all;         /* LIST: wait a moment for all members, to find what abandoned puts have left */
     /*
      * For transactions. Without `sees_intents` or `is_on_version`, an operation that finds an intent waits until it is
      * gone. Writes with one of them run in order among themselves, but pass the handle's other writes.
@@ -137,7 +144,7 @@ struct client_op {
     bool has_visible_tag;      /* if `is_on_version`: the new version shows `visible_tag` instead of itself */
     struct tag visible_tag;    /* a `tag` or `version` of this key, at most `expected_tag` */
     struct intent_mark intent; /* PUT, if `is_on_version`: the value is an intent */
-    bool is_unlocking;         /* PUT: it decides or replaces an intent, so full hosts accept it like a delete */
+    bool is_unlocking;         /* PUT: it frees a lock or garbage, so full hosts accept it like a delete */
     bool may_trail;            /* if `is_on_version`: it may answer AREG_EMAYBE at once, and go on (follow_up.h) */
     bool is_stored;            /* it belongs to a transaction, whose values bypass the handle's encryption */
     /*
@@ -300,9 +307,11 @@ struct client_done {
      */
     struct tag version;
     struct intent_mark intent; /* of the version that was found. An intent is a value, so its read has AREG_OK */
-    uint64_t begin_ns;         /* when it was submitted */
-    uint32_t value_bytes;      /* MOVE, LIST by a worker: of the fragments that have crossed the network */
-    unsigned piece_count;      /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
+    uint8_t summary_bytes;     /* GET, STAT: of that version; a client that may only read can get none */
+    uint8_t summary[SUMMARY_BYTES_MAX];
+    uint64_t begin_ns;    /* when it was submitted */
+    uint32_t value_bytes; /* MOVE, LIST by a worker: of the fragments that have crossed the network */
+    unsigned piece_count; /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
     struct slice pieces[MEMBER_COUNT_MAX];
     uint32_t rounds;
     uint32_t configuration; /* index of the newest one that was asked */

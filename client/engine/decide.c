@@ -23,6 +23,7 @@
 #include "core/plant.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* A base is the caller's input. One above this does not set the ballot, or a typo could use up all ballots. */
 #define BASE_Z_MAX (UINT64_C(1) << 48)
@@ -360,8 +361,13 @@ static void write_own(struct client *client, struct operation *operation, uint64
 /* The tag that applications see must rise, too, so only the other attributes stay. */
 static void give_new_version(struct operation *operation)
 {
+    uint8_t summary[SUMMARY_BYTES_MAX];
+    const struct slice found = lineage_attributes(found_lineage(operation)).summary;
     const struct attributes kept = {.ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms,
-                                    .intent = found_intent(operation)};
+                                    .intent = found_intent(operation),
+                                    .summary = slice_borrow(summary, found.bytes)};
+    if (found.bytes > 0)
+        memcpy(summary, found.at, found.bytes);
     lineage_init_over_lost(&operation->carried.value.lineage, operation->decision.ballot);
     lineage_add_attributes(&operation->carried.value.lineage, &kept);
 }

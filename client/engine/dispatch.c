@@ -45,11 +45,27 @@ static enum areg_error find_view(struct client *client, struct operation *operat
     return is_genesis ? AREG_ENOMEM : locate_first(client, operation, now_ns);
 }
 
+static enum areg_error refuse_kind(const struct client *client, struct operation *operation)
+{
+    char *detail = operation->outcome.detail;
+    if (client->pool.has_objects)
+        snprintf(detail, sizeof operation->outcome.detail,
+                 "pool %s holds only objects; use areg_object_*(), client.open(), or areg put, get, ls and del",
+                 client->pool.name);
+    else
+        snprintf(detail, sizeof operation->outcome.detail,
+                 "objects need an object pool; choose one by its name, or make one: "
+                 "areg-reconfig pool create NAME --objects");
+    return AREG_EINVAL;
+}
+
 static enum areg_error find_shard(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     enum areg_error error = client_is_ready(client) ? AREG_OK : pool_find(client, operation, now_ns);
     if (error != AREG_OK || !client_is_ready(client))
         return error;
+    if (operation->is_of_object != client->pool.has_objects && !operation->takes_any_pool)
+        return refuse_kind(client, operation);
     if (operation->kind == CLIENT_FIND_POOL) {
         operation->shard = operation->outcome.shard_first = client->pool.shard_first;
         operation->outcome.shard_count = client->pool.shard_count;

@@ -272,6 +272,8 @@ struct operation {
     bool needs_decided;
     bool needs_transactional;
     bool is_of_transaction;
+    bool is_of_object;
+    bool takes_any_pool;
     bool sees_intents;    /* it does not wait for them */
     struct tag timer_tag; /* of the host's entry whose timer is due; zero: none */
     bool has_shard;       /* otherwise its key has yet to choose it */
@@ -309,7 +311,8 @@ struct operation {
             struct slice genesis_value;   /* counted; until the shard is known */
             struct client_cut cut;        /* the value's digest, and its fragments if the caller encoded it */
             struct attributes attributes; /* of the new version */
-            bool needs_value;             /* a renewal or an expiry: no absent key matches its base */
+            uint8_t summary[SUMMARY_BYTES_MAX];
+            bool needs_value; /* a renewal or an expiry: no absent key matches its base */
             bool is_on_version;
             bool is_conditional;
             bool is_zero_exact;
@@ -330,7 +333,9 @@ struct operation {
         /* LIST. */
         struct {
             struct list_keys keys; /* its prefix is the operation's key; `after` is counted */
+            uint8_t delimiter[AREG_DELIMITER_BYTES_MAX];
             bool shows_deleted;
+            bool hears_all;
             unsigned page_count; /* pages collected from earlier configurations */
             struct listing_page *pages;
             struct voters near; /* the worker's own host */
@@ -600,6 +605,8 @@ enum areg_error carried_give(struct carried *carried, const struct view *view, s
 /* listing.c */
 /** Add the pages of the operation's ask to those that it has collected. AREG_ENOMEM only. */
 enum areg_error listing_keep(struct operation *operation) MUST_USE;
+/** Merge the pages of a listing of objects into its outcome. AREG_ENOMEM only. */
+enum areg_error listing_merge_objects(struct operation *operation) MUST_USE;
 /** Merge pages of several members into `outcome`, deleted registers too if `shows_deleted`. AREG_ENOMEM only. */
 enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
                               uint32_t key_count_max, struct client_done *outcome) MUST_USE;

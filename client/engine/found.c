@@ -4,6 +4,8 @@
 #include "core/minmax.h"
 #include "core/plant.h"
 
+#include <string.h>
+
 struct tag found_tag(const struct operation *operation)
 {
     return operation->carried.view ? operation->carried.value.entry.tag : TAG_ZERO;
@@ -136,6 +138,9 @@ void found_report(struct operation *operation)
     if (operation->kind != CLIENT_GET && operation->kind != CLIENT_STAT)
         return;
     const uint64_t left_ms = operation->carried.value.entry.ttl_left_ms;
-    const uint64_t ttl_ms = lineage_attributes(found_lineage(operation)).ttl_ms;
-    outcome->ttl_left_ms = left_ms ? u64_min(left_ms, ttl_ms) : ttl_ms;
+    const struct attributes attributes = lineage_attributes(found_lineage(operation));
+    outcome->ttl_left_ms = left_ms ? u64_min(left_ms, attributes.ttl_ms) : attributes.ttl_ms;
+    outcome->summary_bytes = (uint8_t)attributes.summary.bytes;
+    if (attributes.summary.bytes > 0)
+        memcpy(outcome->summary, attributes.summary.at, attributes.summary.bytes);
 }

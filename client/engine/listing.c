@@ -31,9 +31,10 @@ struct merging {
     bool shows_deleted;
     uint32_t key_count_max;
     uint32_t parts;
-    struct tag floor;         /* confirmed tombstones below it are left out */
-    const struct view *coded; /* the configuration whose fragments are decoded; NULL: no values are wanted */
-    struct voters near;       /* members whose fragments have crossed no network */
+    struct tag floor;                /* confirmed tombstones below it are left out */
+    const struct view *coded;        /* the configuration whose fragments are decoded; NULL: no values are wanted */
+    struct voters near;              /* members whose fragments have crossed no network */
+    const struct list_keys *objects; /* the request, in an object pool; else NULL */
     uint8_t value[LISTED_VALUE_BYTES_MAX];
 };
 
@@ -168,6 +169,55 @@ static bool some_page_is_used_up(const struct page_cursor *cursors, unsigned cur
     return false;
 }
 
+/* Whether the newest entry is complete: it is confirmed, or all pages of one configuration have it. */
+static bool is_sure(const struct merging *merging, const struct listed_key *newest)
+{
+    bool is_confirmed = false;
+    bool is_on_all = true;
+    for (unsigned i = 0; i < merging->cursor_count; i++) {
+        const struct page_cursor *cursor = &merging->cursors[i];
+        if (cursor->is_smallest && tag_is_zero(cursor->current.stored_tag)) /* a corrupt record */
+            return false;
+        const bool has_it = cursor->is_smallest && tag_equal(cursor->current.stored_tag, newest->stored_tag);
+        is_confirmed |= has_it && cursor->current.is_confirmed;
+        is_on_all &= has_it && cursor->page->config_index == merging->cursors[0].page->config_index;
+    }
+    return is_confirmed || is_on_all || PLANTED(PLANT_LIST_TRUSTS_NEWEST);
+}
+
+/* Only a read can tell what such a key holds. */
+static void mark_doubt(const struct merging *merging, struct listed_key *newest)
+{
+    if (!merging->objects || is_sure(merging, newest))
+        return;
+    *newest = (struct listed_key){.key = newest->key, .tag = {0, 1}, .stored_tag = {0, 1}, .is_intent = true};
+}
+
+/* Whether some page has left out the rest of the smallest key's directory. */
+static bool has_witness(const struct merging *merging, struct slice directory)
+{
+    for (unsigned i = 0; i < merging->cursor_count && directory.bytes > 0; i++)
+        if (merging->cursors[i].is_smallest && summary_decode(merging->cursors[i].current.summary).is_visible)
+            return true;
+    return false;
+}
+
+/* Take the smallest key off all pages, and with a visible entry its directory. False: the pages end here. */
+static bool pass_object(struct merging *merging, const struct listed_key *merged)
+{
+    const struct list_keys *asked = merging->objects;
+    struct slice directory = directory_of(merged->key, asked->prefix.bytes, asked->delimiter);
+    directory.bytes = directory.bytes > KEY_SORT_PREFIX_BYTES ? 0 : directory.bytes;
+    const bool is_left = has_witness(merging, directory);
+    pass_smallest(merging);
+    if (is_left && !summary_decode(merged->summary).is_visible)
+        return PLANTED(PLANT_LIST_TRUSTS_WITNESS);
+    for (unsigned i = 0; i < merging->cursor_count && is_left; i++)
+        while (merging->cursors[i].has_current && key_has_prefix(merging->cursors[i].current.key, directory))
+            advance(&merging->cursors[i]);
+    return true;
+}
+
 static enum areg_error merge(struct merging *merging, struct client_done *outcome)
 {
     struct buffer *room = buffer_create(KEY_PAGE_BYTES_MAX);
@@ -177,11 +227,12 @@ static enum areg_error merge(struct merging *merging, struct client_done *outcom
     uint32_t count = 0;
     struct slice last = {0};
     bool is_cut = false;
-    while (!some_page_is_used_up(merging->cursors, merging->cursor_count)) {
+    while (!is_cut && !some_page_is_used_up(merging->cursors, merging->cursor_count)) {
         const int smallest = smallest_of(merging->cursors, merging->cursor_count);
         if (smallest < 0)
             break;
         struct listed_key merged = newest_of(merging, &merging->cursors[smallest]);
+        mark_doubt(merging, &merged);
         const bool is_shown = (merging->shows_deleted || !merged.is_tombstone) &&
                               key_is_in_parts(merged.key, merging->parts) && !is_dropped(merging, &merged);
         merged.has_content = merged.has_content && is_shown && merging->coded && decode_newest(merging, &merged);
@@ -192,7 +243,10 @@ static enum areg_error merge(struct merging *merging, struct client_done *outcom
         }
         count += is_shown;
         last = merged.key;
-        outcome->value_bytes += pass_smallest(merging);
+        if (merging->objects)
+            is_cut = !pass_object(merging, &merged);
+        else
+            outcome->value_bytes += pass_smallest(merging);
     }
     outcome->has_more = is_cut || some_page_is_used_up(merging->cursors, merging->cursor_count);
     outcome->page = slice_of(room, 0, page.used_bytes);
@@ -248,6 +302,12 @@ enum areg_error listing_merge(const struct listing_page *pages, unsigned page_co
 {
     struct merging merging = {.shows_deleted = shows_deleted, .key_count_max = key_count_max};
     return merge_pages(&merging, pages, page_count, outcome);
+}
+
+enum areg_error listing_merge_objects(struct operation *operation)
+{
+    struct merging merging = {.key_count_max = operation->list.keys.key_count_max, .objects = &operation->list.keys};
+    return merge_pages(&merging, operation->list.pages, operation->list.page_count, &operation->outcome);
 }
 
 enum areg_error listing_merge_parts(struct operation *operation, unsigned page_count)

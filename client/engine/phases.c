@@ -30,8 +30,13 @@ static enum areg_error begin_ask(struct client *client, struct operation *operat
         return ask_begin_get_data(&operation->ask, &options, operation->kind == CLIENT_GET, now_ns);
     default:
         CHECK(state == OP_LISTING);
-        return ask_begin_list_keys(&operation->ask, &options, &operation->list.keys, now_ns);
+        break;
     }
+    options.asks_all |= operation->list.hears_all;
+    const enum areg_error error = ask_begin_list_keys(&operation->ask, &options, &operation->list.keys, now_ns);
+    if (operation->list.hears_all)
+        operation->ask.patience_ns = ask_limit_patience_ns(&operation->ask, ASK_PATIENCE_NS);
+    return error;
 }
 
 static enum operation_state first_phase(const struct operation *operation)
@@ -281,8 +286,10 @@ static void after_get_tag(struct client *client, struct operation *operation, ui
 static void after_listing(struct client *client, struct operation *operation)
 {
     const enum areg_error error =
-        listing_merge(operation->list.pages, operation->list.page_count, operation->list.shows_deleted,
-                      operation->list.keys.key_count_max, &operation->outcome);
+        operation->is_of_object
+            ? listing_merge_objects(operation)
+            : listing_merge(operation->list.pages, operation->list.page_count, operation->list.shows_deleted,
+                            operation->list.keys.key_count_max, &operation->outcome);
     operation_end(client, operation, error);
 }
 

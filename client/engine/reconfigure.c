@@ -243,6 +243,7 @@ static struct view *make_target(struct client *client, struct operation *operati
     wanted->shard = operation->shard;
     wanted->index = reconfiguration->current->config.index + 1;
     wanted->parent = reconfiguration->current->config.id;
+    wanted->has_objects = reconfiguration->current->config.has_objects;
     wanted->floor_z = floor_choose(reconfiguration);
     for (unsigned i = 0; i < wanted->member_count; i++)
         wanted->members[i].incarnation = incarnations ? incarnations[i] : 0;

@@ -156,7 +156,7 @@ static bool submit(struct handle_call *call)
     const struct ticket how = {.outcome = take_outcome,
                                .arg = slot,
                                .is_stat = machine->request.kind == AREG_CALL_STAT,
-                               .is_as_stored = call_is_txn(machine->request.kind)};
+                               .is_as_stored = call_is_txn(machine->request.kind) || machine->object};
     const char *detail;
     struct client_op op = machine->step.op;
     op.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
@@ -195,11 +195,17 @@ static bool carry_out(struct handle_call *call)
     return calls->cluster != NULL;
 }
 
+/* Its operations go on while it is paused, so it stays attached until it is freed. */
+static bool is_lasting(const struct handle_call *call)
+{
+    return call->machine.watcher || call_is_stream(call->machine.request.kind);
+}
+
 static void set_timer(struct handle_call *call)
 {
     struct timer_heap *timers = &call->client->calls->timers;
     struct timer timer = {.due_ns = call->machine.step.until_ns, .place = &call->timer_place, .subject = call};
-    if (call->machine.watcher)
+    if (is_lasting(call))
         timer.due_ns = u64_min(timer.due_ns, clock_now_ns() + FREED_WATCH_LOOK_NS);
     else if (call->machine.step.kind == MACHINE_PAUSE)
         timer.due_ns = u64_min(timer.due_ns, clock_now_ns() + FREED_LOOK_NS);
@@ -218,7 +224,7 @@ void calls_advance(struct handle_call *call)
         call->machine.result.txn->client = call->client;
     if (!call->is_running)
         report(call);
-    if (call->is_running || call->has_turn || (call->machine.watcher && call->machine.step.kind == MACHINE_PAUSE))
+    if (call->is_running || call->has_turn || (is_lasting(call) && call->machine.step.kind == MACHINE_PAUSE))
         set_timer(call);
     else
         detach(call);
@@ -394,6 +400,17 @@ static bool copy_data(struct machine *machine)
     return true;
 }
 
+/* Replace the request's structs of options by copies that have this release's size. */
+static bool copy_options(struct areg_call_request *request, struct areg_object_options *options,
+                         struct areg_object_query *query)
+{
+    const bool is_known =
+        options_copy(options, sizeof *options, request->object) && options_copy(query, sizeof *query, request->query);
+    request->object = options;
+    request->query = query;
+    return is_known;
+}
+
 static enum areg_error init_call(struct areg_client *client, struct handle_call *call, struct areg_call_request request,
                                  const struct list_options *listing)
 {
@@ -410,11 +427,15 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     ring_init(&call->reported, call);
     ring_init(&call->queued, call);
     ring_init(&call->turn_waiters, NULL);
-    const bool has_slots =
-        call_is_listing(request.kind) || call_is_txn(request.kind) || (request.flags & AREG_CALL_PREFIX);
+    const bool has_slots = call_is_listing(request.kind) || call_is_txn(request.kind) || call_is_object(request.kind) ||
+                           (request.flags & AREG_CALL_PREFIX);
     call->slots = has_slots ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
     if (!call->slots || (copies && !copy_records(call, &request)))
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    struct areg_object_options object = {0};
+    struct areg_object_query query = {0};
+    if (call_is_object(request.kind) && !copy_options(&request, &object, &query))
+        return handle_detail(client, AREG_EINVAL, "an option needs a later release of the library");
     const enum areg_error error = machine_init(&call->machine, &request, &options, calls_time());
     if (error)
         return handle_detail(client, error, call->machine.detail);

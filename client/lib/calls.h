@@ -186,6 +186,8 @@ enum areg_error blocking_run(struct blocking_call *blocking, struct areg_client 
                              struct areg_call_request request, const struct list_options *listing) MUST_USE;
 /** The same for a call that has paused. */
 enum areg_error blocking_resume(struct blocking_call *blocking, enum areg_change change, struct slice value) MUST_USE;
+/** Wait for a call that has been resumed otherwise. */
+enum areg_error blocking_await(const struct blocking_call *blocking) MUST_USE;
 /** For the cleanup attribute of a zeroed struct. */
 void blocking_fini(struct blocking_call *blocking);
 #define BLOCKING __attribute__((cleanup(blocking_fini))) struct blocking_call

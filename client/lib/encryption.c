@@ -246,7 +246,13 @@ static enum areg_error reveal_for_call(void *arg, struct slice key, struct slice
     return done.error;
 }
 
+static void open_for_call(void *arg, struct slice key, struct client_done *done)
+{
+    struct areg_client *client = arg;
+    encryption_reveal(client->encryption, handle_new_pool(client), key, done);
+}
+
 struct value_cipher encryption_cipher(struct areg_client *client)
 {
-    return (struct value_cipher){seal_for_call, reveal_for_call, client->encryption ? client : NULL};
+    return (struct value_cipher){seal_for_call, reveal_for_call, open_for_call, client->encryption ? client : NULL};
 }

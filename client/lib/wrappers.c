@@ -10,7 +10,7 @@ enum { GIVE_BACK_MS = 100 };
 
 /* ---------------------------------------------------------------- waiting */
 
-static enum areg_error await_call(const struct blocking_call *blocking)
+enum areg_error blocking_await(const struct blocking_call *blocking)
 {
     struct areg_client *client = blocking->client;
     struct areg_call *call = blocking->call;
@@ -25,8 +25,10 @@ static enum areg_error await_call(const struct blocking_call *blocking)
     }
     if (error)
         return error;
-    return call->error == AREG_ECANCELED ? handle_interrupted(client)
-                                         : handle_detail(client, call->error, call->error ? call->detail : "");
+    const struct machine *machine = &handle_call_of(call)->machine;
+    return call->error == AREG_ECANCELED && (!machine->object || machine->is_canceled)
+               ? handle_interrupted(client)
+               : handle_detail(client, call->error, call->error ? call->detail : "");
 }
 
 enum areg_error blocking_run(struct blocking_call *blocking, struct areg_client *client,
@@ -42,13 +44,13 @@ enum areg_error blocking_run(struct blocking_call *blocking, struct areg_client 
         return error;
     blocking->client = client;
     client->call_depth++;
-    return await_call(blocking);
+    return blocking_await(blocking);
 }
 
 enum areg_error blocking_resume(struct blocking_call *blocking, enum areg_change change, struct slice value)
 {
     const enum areg_error error = calls_resume(blocking->client, blocking->call, change, value);
-    return error ? error : await_call(blocking);
+    return error ? error : blocking_await(blocking);
 }
 
 void blocking_fini(struct blocking_call *blocking)

@@ -77,6 +77,7 @@ static enum areg_error take_pool(const struct map_job *job, struct taking *takin
     pool->delta = latest.delta;
     pool->is_decided = latest.is_decided;
     pool->is_transactional = latest.is_transactional;
+    pool->has_objects = latest.has_objects;
     entry->shards = calloc(pool->shard_count, sizeof *entry->shards);
     for (uint32_t i = 0; entry->shards && i < pool->shard_count; i++) {
         const struct config config = swept_config(job, pool->shard_first + i);

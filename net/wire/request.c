@@ -48,6 +48,8 @@ static const char *list_keys_problem(const struct request *request)
     const struct list_keys *list = &request->list_keys;
     if (list->prefix.bytes > AREG_KEY_BYTES_MAX || list->after.bytes > AREG_KEY_BYTES_MAX)
         return "the prefix or the start key is too long";
+    if (list->delimiter.bytes > (list->wants_summaries ? AREG_DELIMITER_BYTES_MAX : 0))
+        return "the delimiter is unexpected or too long";
     if (list->wants_values && list->parts == 0)
         return "values are wanted without slices";
     return list->key_count_max >= 1 && list->key_count_max <= KEY_PAGE_COUNT_MAX ? NULL
@@ -198,7 +200,8 @@ static bool has_tail(const struct request *request)
     return (request->kind == MESSAGE_HELLO && (request->hello.numbers.bytes > 0 || request->knows_maps)) ||
            request->kind == MESSAGE_GET_DATA ||
            (request->kind == MESSAGE_PUT_DATA && request->put_data.entry.lineage.bytes > 0) ||
-           (request->kind == MESSAGE_LIST_KEYS && (request->list_keys.wants_sizes || request->list_keys.parts != 0));
+           (request->kind == MESSAGE_LIST_KEYS &&
+            (request->list_keys.wants_sizes || request->list_keys.parts != 0 || request->list_keys.wants_summaries));
 }
 
 static void put_tail(struct bytes_writer *writer, const struct request *request)
@@ -278,9 +281,22 @@ static const struct body_field parts_body[] = {
     {0},
 };
 
+/* A listing of objects has these after them. */
+static const struct body_field objects_body[] = {
+    FIELD(list_keys.wants_summaries, "`wants summaries` is not a boolean"),
+    FIELD_UP_TO(list_keys.delimiter, AREG_DELIMITER_BYTES_MAX, "the delimiter is malformed or too long"),
+    {0},
+};
+
+static const struct body_field *objects_of(const struct request *request)
+{
+    return request->kind == MESSAGE_LIST_KEYS && request->list_keys.wants_summaries ? objects_body : NULL;
+}
+
 static const struct body_field *parts_of(const struct request *request)
 {
-    return request->kind == MESSAGE_LIST_KEYS && request->list_keys.parts != 0 ? parts_body : NULL;
+    return (request->kind == MESSAGE_LIST_KEYS && request->list_keys.parts != 0) || objects_of(request) ? parts_body
+                                                                                                        : NULL;
 }
 
 static const struct request_kind *kind_of(uint64_t number)
@@ -318,7 +334,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     const struct request_kind *kind = kind_of(request->kind);
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
                                 has_corrupt_flag(request) + has_quota_flag(request) + has_due(request) +
-                                body_field_count(parts_of(request)) + shows_map(request));
+                                body_field_count(parts_of(request)) + body_field_count(objects_of(request)) +
+                                shows_map(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -331,6 +348,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     if (has_tail(request))
         put_tail(writer, request);
     body_put(writer, parts_of(request), request);
+    body_put(writer, objects_of(request), request);
     if (has_corrupt_flag(request))
         field_put_bool(writer, request->put_data.replaces_corrupt);
     if (has_quota_flag(request))
@@ -372,6 +390,8 @@ void request_get(struct field_reader *reader, struct request *request)
     get_tail(reader, request);
     if (request->kind == MESSAGE_LIST_KEYS && field_has_more(reader))
         body_get(reader, parts_body, request);
+    if (request->kind == MESSAGE_LIST_KEYS && field_has_more(reader))
+        body_get(reader, objects_body, request);
     if (request->kind == MESSAGE_PUT_DATA && field_has_more(reader))
         request->put_data.replaces_corrupt = field_get_bool(reader, "`replaces corrupt` is not a boolean");
     if (needs_room(request) && field_has_more(reader))

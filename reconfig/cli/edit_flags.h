@@ -32,6 +32,7 @@ struct edit_flags {
     bool is_plain;
     bool is_decided;
     bool is_transactional;
+    bool has_objects;
     bool is_confirmed;
     bool is_forced;
     bool is_detached;

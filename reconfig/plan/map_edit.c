@@ -290,6 +290,7 @@ bool map_edit_create_pool(struct map_edit *edit, const struct pool *pool)
                                         .delta = pool->delta,
                                         .is_decided = pool->is_decided,
                                         .is_transactional = pool->is_transactional,
+                                        .has_objects = pool->has_objects,
                                         .shard_count = pool->shard_count,
                                         .shard_first = edit->map->next_pool_number++ * POOL_SHARD_SPAN},
                                .state = POOL_CREATING};

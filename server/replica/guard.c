@@ -57,7 +57,10 @@ enum denial guard_judge(const struct grant *grant, const struct map *map, const 
     const struct grant_limits limits = grant_limits(grant);
     if (request->kind == MESSAGE_WATCH)
         return covers_watch(&limits, map, request) ? DENIAL_NONE : DENIAL_PREFIX;
-    const struct slice key = request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key;
+    struct slice key = request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key;
+    const struct map_pool *pool = map ? map_pool_of_shard(map, request->shard) : NULL;
+    if (pool && pool->pool.has_objects && key.bytes > 0) /* The object's name follows the first byte. */
+        key = slice_borrow(key.at + 1, key.bytes - 1);
     return covers_pool(&limits, map, request->shard) && covers_key(&limits, key) ? DENIAL_NONE : DENIAL_PREFIX;
 }
 

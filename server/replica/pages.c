@@ -2,8 +2,12 @@
  * Answers a listing with one page of keys (core/key_page.h). A worker asks only for its parts, and gets the fragments
  * of small values with them (docs/internals/protocol.md, "The transfer").
  */
+#include "core/key.h"
 #include "core/key_page.h"
+#include "core/summary.h"
 #include "server/replica/engine.h"
+
+#include <string.h>
 
 struct key_listing {
     const struct seat *seat;
@@ -14,6 +18,8 @@ struct key_listing {
     bool shows_confirmed;
     bool is_ended; /* the page takes no more keys */
     bool has_more;
+    struct slice skip; /* the listing goes on after this key, which ends a directory */
+    uint8_t skip_room[KEY_SORT_RAW_BYTES_MAX];
 };
 
 /* Without its fragment, the register is left to a get-data, which also reports the damage, and the time that
@@ -50,8 +56,10 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
         listed.tag = lineage_visible_tag(newest->lineage, newest->tag);
         if (listed.is_tombstone || listed.is_intent || tag_is_zero(listed.tag)) /* zero would mean a corrupt record */
             listed.tag = lineage_version(newest->lineage, newest->tag);
-        listed.is_confirmed =
-            listing->shows_confirmed && listed.is_tombstone && tag_equal(found->confirmed, newest->tag);
+        listed.has_summary = asked->wants_summaries;
+        listed.summary = listed.has_summary ? lineage_attributes(newest->lineage).summary : (struct slice){0};
+        listed.is_confirmed = (listed.has_summary || (listing->shows_confirmed && listed.is_tombstone)) &&
+                              tag_equal(found->confirmed, newest->tag);
         listed.has_size = asked->wants_sizes;
         listed.value_bytes = newest->value_bytes;
         if (asked->wants_values)
@@ -60,7 +68,27 @@ static bool list_one_key(struct slice key, const struct stored_register *found, 
     listing->has_more = listing->is_ended || !key_page_put(&listing->page, &listed);
     listing->is_ended = is_last || ++listing->listed_count == asked->key_count_max;
     slice_unref(&listed.content);
-    return !listing->has_more;
+    if (asked->delimiter.bytes > 0 && !listing->has_more && summary_decode(listed.summary).is_visible)
+        listing->skip = directory_end(directory_of(key, asked->prefix.bytes, asked->delimiter), listing->skip_room);
+    if (listing->skip.bytes > 0 && key_compare(key, listing->skip) > 0) /* a long key whose digest is nearly all ones */
+        listing->skip = (struct slice){0};
+    return !listing->has_more && listing->skip.bytes == 0;
+}
+
+static enum areg_error list_all(struct key_listing *listing, bool *has_gap)
+{
+    const struct seat *seat = listing->seat;
+    uint8_t room[KEY_SORT_RAW_BYTES_MAX];
+    for (struct slice after = listing->asked->after;; after = slice_borrow(room, sizeof room)) {
+        bool has_new_gap;
+        const enum areg_error error = store_register_list(seat->txn, seat->slot, listing->asked->prefix, after,
+                                                          list_one_key, listing, &has_new_gap);
+        *has_gap |= has_new_gap;
+        if (error || listing->skip.bytes == 0)
+            return error;
+        memcpy(room, listing->skip_room, sizeof room);
+        listing->skip = (struct slice){0};
+    }
 }
 
 /* Only these workers drop tombstones. Those of former releases would reject a page that shows confirmations. */
@@ -80,8 +108,8 @@ enum areg_error pages_answer(const struct seat *seat, const struct list_keys *as
                                   .asked = asked,
                                   .shows_confirmed = is_for_compaction(asked, &reply->next),
                                   .page = bytes_writer_on(buffer_at(room), KEY_PAGE_BYTES_MAX)};
-    const enum areg_error error = store_register_list(seat->txn, seat->slot, asked->prefix, asked->after, list_one_key,
-                                                      &listing, &reply->keys.has_gap);
+    reply->keys.has_gap = false;
+    const enum areg_error error = list_all(&listing, &reply->keys.has_gap);
     if (error != AREG_OK && error != AREG_ENOTFOUND) {
         buffer_unref(room);
         return error;

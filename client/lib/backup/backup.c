@@ -249,7 +249,8 @@ const struct pool *backup_find_pool(struct backup *backup, const char *name)
 bool backup_use_own_pool(struct backup *backup)
 {
     __attribute__((cleanup(access_clear))) struct access access = {0};
-    if (!backup_cluster(backup) || !access_run(backup, &access, (struct client_op){.kind = CLIENT_FIND_POOL}))
+    if (!backup_cluster(backup) ||
+        !access_run(backup, &access, (struct client_op){.kind = CLIENT_FIND_POOL, .takes_any_pool = true}))
         return false;
     if (access.error)
         return backup_fail(backup, access.error, "%s", access_why(&access));

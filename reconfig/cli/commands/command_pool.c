@@ -80,6 +80,7 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
     words->pool.delta = DELTA_DEFAULT;
     words->pool.is_decided = !flags->is_plain;
     words->pool.is_transactional = !flags->is_plain && !flags->is_decided;
+    words->pool.has_objects = flags->has_objects;
     words->pool.shard_count = flags->shard_count == NOT_GIVEN ? SHARD_COUNT_DEFAULT : (uint16_t)flags->shard_count;
     if (flags->code && code_parse(flags->code, &words->pool.code) != AREG_OK)
         return call_fail_usage(call, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
@@ -88,8 +89,9 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
         return call_fail_usage(call, "--on takes hosts like s1,s2,s3, or all, not \"%s\"", flags->on);
     if (creates && !flags->code)
         return call_fail_usage(call, "pool create needs a --code, such as rs:5,3 or repl:3");
-    if (flags->is_plain + flags->is_decided + flags->is_transactional > 1)
-        return call_fail_usage(call, "a pool has one kind: give only one of --plain, --transactional and --decided");
+    if (flags->is_plain + flags->is_decided + flags->is_transactional + flags->has_objects > 1)
+        return call_fail_usage(
+            call, "a pool has one kind: give only one of --plain, --transactional, --objects and --decided");
     if (creates && words->pool.is_transactional && !code_can_decide(words->pool.code))
         return call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain", flags->code);
     if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)
