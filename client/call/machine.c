@@ -38,8 +38,8 @@ void machine_submit(struct machine *machine, struct client_op op, machine_then_f
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
     const enum areg_call_kind kind = machine->request.kind;
-    op.needs_decided =
-        kind > AREG_CALL_LIST && !machine->scan && kind != AREG_CALL_WATCH && kind != AREG_CALL_WAIT_CHANGE;
+    op.needs_decided = kind > AREG_CALL_LIST && !machine->scan && !machine->object && kind != AREG_CALL_WATCH &&
+                       kind != AREG_CALL_WAIT_CHANGE;
     op.needs_transactional |= machine->request.ttl_ms > 0 || expiry_has_lease(machine);
     machine->step.op = op;
     machine->submitted = NULL;

@@ -1,5 +1,6 @@
 /*
- * The task that deletes keys whose TTL is over, and cleans up intents (docs/internals/expiry.md, "Timers").
+ * The task that deletes keys whose TTL is over, cleans up intents, and collects the garbage of objects
+ * (docs/internals/expiry.md, "Timers").
  *
  * Four *walks* follow the index of due times. The first three see each timer once, at growing delays, and each takes
  * the timers for which this host has that turn among the members. So usually one member deletes a key. The last walk
@@ -10,7 +11,7 @@
 #include "core/check.h"
 #include "core/key.h"
 #include "core/plant.h"
-#include "server/tasks/task.h"
+#include "server/tasks/collection.h"
 
 #include <stdio.h>
 
@@ -47,13 +48,15 @@ struct deletion {
     enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
     bool is_retry;
     bool is_intent;
+    bool is_object;
     uint64_t id; /* RUNNING: of the engine's operation */
     uint32_t shard;
     struct slice key; /* counted */
     struct tag tag;
     struct tag version;
     struct store_timer timer;
-    struct cleanup cleanup; /* of an intent */
+    struct cleanup cleanup;        /* of an intent */
+    struct collection *collection; /* of an object; NULL: it has not begun */
 };
 
 /** One pass of the last walk. */
@@ -88,6 +91,7 @@ static void fini(struct task *task)
     for (unsigned i = 0; i < DELETE_COUNT_MAX; i++) {
         slice_unref(&expiry->deletions[i].key);
         txn_op_destroy(expiry->deletions[i].cleanup.op);
+        collection_destroy(expiry->deletions[i].collection);
     }
 }
 
@@ -159,6 +163,7 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
         return;
     plan(expiry, &(struct deletion){.is_retry = is_retry,
                                     .is_intent = is_intent,
+                                    .is_object = lineage_attributes(due->entry.lineage).summary.bytes > 0,
                                     .shard = joined->shard,
                                     .key = key,
                                     .tag = due->entry.tag,
@@ -372,6 +377,21 @@ static void clean_up(struct expiry *expiry, struct deletion *deletion, struct cl
     }
 }
 
+/* ---------------------------------------------------------------- collecting */
+
+static void collect(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
+{
+    enum areg_error error = AREG_EUNAVAIL;
+    const struct pool *pool = deletion->collection ? NULL : pool_of(client, deletion->shard, now_ns);
+    if (pool)
+        deletion->collection = collection_create(pool, deletion->key, deletion->tag, deletion->version, now_ns);
+    if (deletion->collection && !collection_step(deletion->collection, &expiry->task, client, now_ns, &error))
+        return;
+    collection_destroy(deletion->collection);
+    deletion->collection = NULL;
+    end_deletion(expiry, deletion, error);
+}
+
 /* ---------------------------------------------------------------- the task */
 
 static void step(struct task *task, struct client *client, uint64_t now_ns)
@@ -381,6 +401,8 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
         struct deletion *deletion = &expiry->deletions[i];
         if (deletion->is_intent)
             clean_up(expiry, deletion, client, now_ns);
+        else if (deletion->state == DELETION_WAITING && deletion->is_object)
+            collect(expiry, deletion, client, now_ns);
         else if (deletion->state == DELETION_WAITING)
             submit_delete(expiry, deletion, client, now_ns);
     }
@@ -388,8 +410,10 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
-    (void)now_ns;
     struct expiry *expiry = (struct expiry *)task;
+    for (unsigned i = 0; i < DELETE_COUNT_MAX; i++)
+        if (collection_take(expiry->deletions[i].collection, now_ns, done))
+            return;
     struct deletion *deletion = expiry->deletions;
     while (deletion->state != DELETION_RUNNING || deletion->id != done->id)
         deletion++;

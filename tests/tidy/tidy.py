@@ -387,7 +387,7 @@ def rule_cmake(tree):
         if not path.startswith("tests/") or re.fullmatch(r"tests/unit/.*/test_\w+\.c", path):
             continue
         folder = os.path.dirname(path)
-        builders = "cache", "programs", "coordination", "expiry", "transactions"
+        builders = "cache", "objects", "programs", "coordination", "expiry", "transactions"
         builder = "".join(tree.text.get(f"tests/cluster/test_{name}.py", "") for name in builders)
         if folder == "tests/programs" and f'"{os.path.basename(path)}"' in builder:
             continue

@@ -358,6 +358,10 @@ static bool fits_earlier(struct exporter *exporter)
 static bool describe_pools(struct exporter *exporter)
 {
     for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
+        if (pool->has_objects)
+            return backup_fail(exporter->backup, AREG_EINVAL,
+                               "the pool %s has objects, which an export cannot copy; export the other pools by name",
+                               pool->name);
         const struct export_pool *earlier = reader_pool(&exporter->earlier, pool->name);
         struct export_record record = {.kind = EXPORT_POOL,
                                        .pool = {.code = pool->code,
