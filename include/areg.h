@@ -1068,6 +1068,7 @@ AREG_API enum areg_error areg_upload_parts(struct areg_client *client, const str
 AREG_API enum areg_error areg_upload_complete(struct areg_client *client, const struct areg_upload *upload,
                                               const struct areg_part *parts, size_t part_count,
                                               const struct areg_object_options *options) AREG_MUST_USE;
+/** Hosts then delete the parts. */
 AREG_API enum areg_error areg_upload_abort(struct areg_client *client, const struct areg_upload *upload,
                                            const struct areg_object_options *options) AREG_MUST_USE;
 /** Like areg_object_list(), for open uploads in parts. */
@@ -1270,6 +1271,7 @@ AREG_API enum areg_error areg_call_resume(struct areg_client *client, struct are
 /** Append up to `room_bytes`. They are copied, unless `data` is `room` itself. */
 AREG_API enum areg_error areg_call_write(struct areg_client *client, struct areg_call *call, const void *data,
                                          size_t data_bytes) AREG_MUST_USE;
+/** As areg_object_commit(). */
 AREG_API enum areg_error areg_call_commit(struct areg_client *client, struct areg_call *call,
                                           const struct areg_object_options *options) AREG_MUST_USE;
 /** The call pauses with some of the bytes from `offset` on, perhaps more than wanted; with none only at the end. */

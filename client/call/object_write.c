@@ -34,6 +34,7 @@ struct writer {
     struct piece_put puts[OBJECT_WINDOW_MAX];
 };
 
+/* NOLINTBEGIN(misc-no-recursion): advance() runs once more after an error, and then only gives up */
 static void advance(struct machine *machine);
 
 static void fini(struct machine *machine)
@@ -340,6 +341,8 @@ static void advance(struct machine *machine)
         (object->is_in_parts ? commit_part : commit_object)(machine);
     }
 }
+
+/* NOLINTEND(misc-no-recursion) */
 
 /* ---------------------------------------------------------------- the application's side */
 
