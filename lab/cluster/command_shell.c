@@ -24,6 +24,7 @@ static bool set_environment(const struct local_cluster *cluster)
     free(seeds);
     /* A key for another cluster would keep clients from using an open one. */
     done = done && unsetenv("AREG_SECURITY_SECRET") == 0;
+    done = done && (!cluster->has_objects || setenv("AREG_POOL", OBJECT_POOL_NAME, 1) == 0);
     char own_dir[PATH_MAX];
     const char *path = getenv("PATH");
     char *longer;
@@ -117,7 +118,8 @@ const struct command command_shell = {
     .synopsis = "shell [FLAG...] [-- COMMAND [ARGUMENT...]]",
     .text = "Start a cluster, and a shell in which AREG_SEEDS, AREG_LAB_DIR and PATH point to it; or run COMMAND\n"
             "instead of the shell. The cluster stops when the shell or command ends. Without --dir, its data is in\n"
-            "a temporary directory, which is removed. The exit code is that of the shell or command.",
+            "a temporary directory, which is removed. The exit code is that of the shell or command.\n"
+            "With --objects, AREG_POOL is set, too.",
     .examples = "  areg-lab shell\n"
                 "  areg-lab shell -n 3 -- areg put greeting hello\n",
     .takes_rest = true,

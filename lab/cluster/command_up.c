@@ -33,6 +33,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->is_decided = up->is_decided || up->is_transactional;
     options->is_transactional = up->is_transactional;
     options->has_pools = up->has_pools;
+    options->has_objects = up->has_objects;
     options->is_secure = up->is_secure;
     options->has_metrics = up->has_metrics;
     options->sync = up->sync ? up->sync : "batch";
@@ -42,9 +43,9 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
         if (code_parse(up->code, &options->code) != AREG_OK)
             return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
                             MEMBER_COUNT_MAX, up->code);
-        if (options->is_decided && !code_can_decide(options->code))
+        if ((options->is_decided || up->has_objects) && !code_can_decide(options->code))
             return why_fail(why, AREG_EINVAL, "--%s needs a repl or rs code, not %s",
-                            pool_kind_name(true, up->is_transactional), up->code);
+                            up->has_objects ? "objects" : pool_kind_name(true, up->is_transactional), up->code);
         options->host_count = host_count == UINT64_MAX ? options->code.n : (unsigned)host_count;
         return AREG_OK;
     }
@@ -91,6 +92,9 @@ static enum areg_error create_and_start(struct local_cluster *cluster, const str
     error = local_hosts_start_new(cluster, &options, (uint32_t)up->common.timeout_ms, signal_fd, why);
     if (!error && spreads)
         error = local_hosts_spread(cluster, signal_fd, why);
+    if (!error && up->has_objects)
+        error = local_hosts_add_object_pool(cluster, options.shard_count, spreads ? options.host_count : options.code.n,
+                                            signal_fd, why);
     local_cluster_close(cluster);
     return error;
 }
@@ -101,13 +105,12 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
     enum areg_error error = local_cluster_open(cluster, dir, (uint32_t)up->common.timeout_ms, why);
     if (error)
         return error;
-    if (asks_for_another(up, cluster)) {
-        char code[CODE_TEXT_BYTES];
+    char code[CODE_TEXT_BYTES];
+    if (asks_for_another(up, cluster))
         error = why_fail(
             why, AREG_EINVAL,
             "there is a cluster of %u hosts, %s, in %.300s already: start it without flags, or give another --dir",
             local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
-    }
     char command[SWITCH_COMMAND_BYTES];
     if (!error && up->is_transactional && !cluster->is_transactional)
         error = why_fail(why, AREG_EINVAL,
@@ -124,6 +127,12 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
             why, AREG_EINVAL,
             "the cluster in %.300s was created without --pools: start it without that flag, or give another --dir",
             dir);
+    if (!error && up->has_objects && !cluster->has_objects)
+        error = why_fail(
+            why, AREG_EINVAL,
+            "the cluster in %.300s was created without --objects: start it without that flag, then run: "
+            "areg-reconfig pool create " OBJECT_POOL_NAME " --objects --code %s",
+            dir, code_print(code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1), code));
     if (!error && up->is_secure && !cluster->is_secure)
         error = why_fail(
             why, AREG_EINVAL,
@@ -158,12 +167,13 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         return program_fail(error, "%s", why);
     if (!up->common.quiet) {
         char code[CODE_TEXT_BYTES];
-        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s%s, in %s\n", is_new ? "new" : "same",
+        fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s%s%s, in %s\n", is_new ? "new" : "same",
                 cluster->host_count, cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code),
                 cluster->is_transactional ? ", transactional"
                 : cluster->is_decided     ? ", decided"
                                           : "",
                 cluster->has_pools ? ", transactional under " META_POOL_PREFIX : "",
+                cluster->has_objects ? ", with the object pool \"" OBJECT_POOL_NAME "\"" : "",
                 cluster->is_secure ? ", secure" : "", cluster->dir);
         if (cluster->has_metrics)
             fprintf(stderr,
@@ -213,7 +223,8 @@ static void print_document(const struct local_cluster *cluster, const char *seed
     printf(",\"code\":\"%s\",\"decided\":%s,\"pools\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
            code_print(cluster->code, code), cluster->is_decided ? "true" : "false",
            cluster->has_pools ? "true" : "false", cluster->is_secure ? "true" : "false", cluster->sync, seeds);
-    printf(",\"transactional\":%s", cluster->is_transactional ? "true" : "false");
+    printf(",\"transactional\":%s,\"objects\":%s", cluster->is_transactional ? "true" : "false",
+           cluster->has_objects ? "true" : "false");
     if (cluster->is_secure) {
         json_print_next(stdout, "settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
         json_print_next(stdout, "secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
@@ -279,12 +290,15 @@ const struct command command_up = {
         "need that. With --pools, only the keys that begin with meta/ are in a transactional pool, \"meta\". All\n"
         "others are in the plain pool \"default\", to which --shards applies. Both pools have the same hosts and\n"
         "code; beside a grid or ldr code, \"meta\" has repl.\n\n"
+        "With --objects, there is also an object pool with the same code and number of shards. Clients reach it\n"
+        "with --pool objects, or with AREG_POOL=objects.\n\n"
         "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
         "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
         "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
         "finds them all through DIR/targets.json, in its file_sd_configs.",
     .examples = "  export AREG_SEEDS=$(areg-lab up --transactional)\n"
                 "  export AREG_SEEDS=$(areg-lab up --pools --secure)\n"
+                "  export AREG_SEEDS=$(areg-lab up --objects) AREG_POOL=objects\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n"
                 "  areg-lab up -n 12 --code rs:5,3 --racks 6 --dir /tmp/twelve\n",
     .timeout_ms = 10000,

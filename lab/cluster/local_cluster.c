@@ -222,9 +222,9 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     fprintf(to, "{\"v\":1,\"boot\":\"%s\",\"code\":\"%s\",\"sync\":\"%s\",\"aregd\":", boot_id,
             code_print(cluster->code, code), cluster->sync);
     json_print_string(to, cluster->aregd, strlen(cluster->aregd));
-    fprintf(to, "%s%s%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
+    fprintf(to, "%s%s%s%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
             cluster->is_transactional ? ",\"transactional\":true" : "", cluster->has_pools ? ",\"pools\":true" : "",
-            cluster->is_secure ? ",\"secure\":true" : "");
+            cluster->has_objects ? ",\"objects\":true" : "", cluster->is_secure ? ",\"secure\":true" : "");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
         fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64,
@@ -303,6 +303,8 @@ static bool read_cluster_line(struct local_cluster *cluster, struct json_reader 
             cluster->is_transactional = field.kind == JSON_TRUE;
         if (json_name_is(&field, "pools"))
             cluster->has_pools = field.kind == JSON_TRUE;
+        if (json_name_is(&field, "objects"))
+            cluster->has_objects = field.kind == JSON_TRUE;
         if (json_name_is(&field, "secure"))
             cluster->is_secure = field.kind == JSON_TRUE;
     }
@@ -491,6 +493,7 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
                                       .is_decided = options->is_decided,
                                       .is_transactional = options->is_transactional,
                                       .has_pools = options->has_pools,
+                                      .has_objects = options->has_objects,
                                       .is_secure = options->is_secure,
                                       .has_metrics = options->has_metrics,
                                       .host_count = options->host_count};

@@ -5,7 +5,7 @@
  *     DIR/state.jsonl    its processes: one line for the cluster, one for each host
  *     DIR/s1/ ...        the hosts' data
  *     DIR/s1.log ...     the hosts' logs
- *     DIR/_spread.log    with more hosts than the code takes: the output of areg-reconfig
+ *     DIR/_spread.log    with an object pool, or more hosts than the code takes: the output of areg-reconfig
  *     DIR/targets.json   with metrics: where the hosts serve them, for file_sd_configs of Prometheus
  *     DIR/lock           held while any of these is changed
  *
@@ -32,6 +32,7 @@
 #define LOCAL_GENESIS_NAME "genesis.conf"
 #define LOCAL_TARGETS_NAME "targets.json"
 #define LOCAL_SPREAD_LOG_NAME "_spread.log"
+#define OBJECT_POOL_NAME "objects"
 
 struct local_host {
     struct host_id id;
@@ -51,6 +52,7 @@ struct local_cluster {
     bool is_decided;       /* in genesis.conf */
     bool is_transactional; /* likewise */
     bool has_pools;        /* a transactional pool beside the plain one */
+    bool has_objects;      /* an object pool, which only the map has */
     bool is_secure;
     bool has_metrics;
     bool is_part; /* see local_cluster_create_part(); not saved */
@@ -68,11 +70,12 @@ struct local_options {
     bool is_decided;
     bool is_transactional;
     bool has_pools;
+    bool has_objects;
     bool is_secure;
     bool has_metrics;
     unsigned rack_count; /* the hosts are in r1, r2, ... in turn; 0: in none */
     unsigned delta;
-    unsigned shard_count; /* of the default pool */
+    unsigned shard_count; /* of the default pool, and of the object pool */
     const char *sync;
     const char *aregd;
     char (*addresses)[ADDRESS_BYTES_MAX + 1]; /* of hosts that run elsewhere; NULL: pick ports of 127.0.0.1 */

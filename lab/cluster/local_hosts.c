@@ -2,6 +2,7 @@
 
 #include "core/cli/cluster_file.h"
 #include "core/os/clock.h"
+#include "core/text/append.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
 
@@ -14,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { KILLED_WAIT_MS = 5000 };
+enum { KILLED_WAIT_MS = 5000, ARGUMENT_COUNT_MAX = 16 };
 
 static void log_path(const struct local_cluster *cluster, unsigned host_index, char path[LOCAL_PATH_BYTES])
 {
@@ -183,20 +184,22 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
     return AREG_EIO;
 }
 
-/* areg-reconfig ends by itself when it makes no progress. */
-static enum areg_error spread_pool(const struct local_cluster *cluster, char *pool, int interrupt_fd,
-                                   char why[LOCAL_WHY_BYTES])
+/* Run "areg-reconfig pool WORDS", splitting `words` in place. It ends by itself when it makes no progress. */
+static enum areg_error edit_pool(const struct local_cluster *cluster, const char *purpose, char *words,
+                                 int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
     char program[PATH_MAX];
     char log[LOCAL_PATH_BYTES];
     char line[300];
     if (!program_find("areg-reconfig", program))
-        return why_fail(why, AREG_EINVAL, "areg-reconfig was found neither beside areg-lab nor in PATH; add --spare");
+        return why_fail(why, AREG_EINVAL, "areg-reconfig was found neither beside areg-lab nor in PATH%s",
+                        cluster->has_objects ? "" : "; add --spare");
     char *where = local_cluster_where(cluster);
     if (!where)
         return why_fail(why, AREG_ENOMEM, "out of memory");
-    char *const argv[] = {program,         (char[]){"pool"},    (char[]){"set"}, pool, (char[]){"--on"},
-                          (char[]){"all"}, (char[]){"--seeds"}, where,           NULL};
+    char *argv[ARGUMENT_COUNT_MAX + 1] = {program, (char[]){"pool"}, (char[]){"--seeds"}, where};
+    for (unsigned i = 4; words && i < ARGUMENT_COUNT_MAX; i++)
+        argv[i] = strsep(&words, " ");
     struct process process;
     struct pollfd fds[2] = {{.events = POLLIN}, {.fd = interrupt_fd, .events = POLLIN}};
     local_file_path(cluster, LOCAL_SPREAD_LOG_NAME, log);
@@ -213,21 +216,40 @@ static enum areg_error spread_pool(const struct local_cluster *cluster, char *po
         return AREG_OK;
     local_last_log_line(log, line, sizeof line);
     return is_interrupted ? why_fail(why, AREG_ECANCELED, "interrupted")
-                          : why_fail(why, AREG_EIO, "cannot spread the pool %s: %s", pool, line);
+                          : why_fail(why, AREG_EIO, "cannot %s the pool %s: %s", purpose, argv[5], line);
 }
 
-enum areg_error local_hosts_spread(struct local_cluster *cluster, int interrupt_fd, char why[LOCAL_WHY_BYTES])
+static enum areg_error remove_after(struct local_cluster *cluster, enum areg_error error)
 {
-    bool is_started[HOST_COUNT_MAX];
-    enum areg_error error = spread_pool(cluster, (char[]){PLAIN_POOL_NAME}, interrupt_fd, why);
-    if (!error && cluster->has_pools)
-        error = spread_pool(cluster, (char[]){META_POOL_NAME}, interrupt_fd, why);
     if (!error)
         return AREG_OK;
+    bool is_started[HOST_COUNT_MAX];
     memset(is_started, true, sizeof is_started);
     end_started(cluster, is_started);
     (void)!local_cluster_forget(cluster);
     return error;
+}
+
+enum areg_error local_hosts_spread(struct local_cluster *cluster, int interrupt_fd, char why[LOCAL_WHY_BYTES])
+{
+    enum areg_error error =
+        edit_pool(cluster, "spread", (char[]){"set " PLAIN_POOL_NAME " --on all"}, interrupt_fd, why);
+    if (!error && cluster->has_pools)
+        error = edit_pool(cluster, "spread", (char[]){"set " META_POOL_NAME " --on all"}, interrupt_fd, why);
+    return remove_after(cluster, error);
+}
+
+enum areg_error local_hosts_add_object_pool(struct local_cluster *cluster, unsigned shard_count, unsigned host_count,
+                                            int interrupt_fd, char why[LOCAL_WHY_BYTES])
+{
+    char code[CODE_TEXT_BYTES];
+    char words[128 + MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1)];
+    /* As in the cluster file, the code may tolerate no failure. */
+    snprintf(words, sizeof words, "create " OBJECT_POOL_NAME " --objects --force --code %s --shards %u",
+             code_print(cluster->code, code), shard_count);
+    for (unsigned i = 0; host_count < cluster->host_count && i < host_count; i++)
+        text_append(words, sizeof words, "%s%s", i ? "," : " --on ", cluster->hosts[i].id.text);
+    return remove_after(cluster, edit_pool(cluster, "create", words, interrupt_fd, why));
 }
 
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,
