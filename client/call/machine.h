@@ -67,7 +67,7 @@ struct object_settings {
     uint32_t open_ms; /* of a stream; an upload in parts has seven times as long */
     uint32_t replaced_ms;
     uint32_t claim_ms;
-    /* For a host's AREG_CALL_OBJECT_COLLECT. The driver routes each key, and sets the shards of `listing`. */
+    /* For a host's AREG_CALL_OBJECT_COLLECT. The driver sets the shards of `listing`. */
     bool only_sweeps;       /* without a name: edit no name, and only delete the garbage that these shards have */
     struct tag due_tag;     /* with a name: of the host's entry whose timer is due, */
     struct tag due_version; /* and its version */
@@ -235,6 +235,11 @@ void machine_continue(struct machine *machine, struct machine_time time, enum ar
 /** As areg_call_write() and its like, for a paused call; errors have a detail. machine_continue() must follow. */
 enum areg_error machine_write(struct machine *machine, struct slice data) MUST_USE;
 enum areg_error machine_commit(struct machine *machine, const struct areg_object_options *options) MUST_USE;
+/**
+ * For an import: instead of data, give a new writer the stored value of a name, and then each of its stored pieces. It
+ * commits after the last one. Both are counted.
+ */
+enum areg_error machine_copy(struct machine *machine, struct slice stored) MUST_USE;
 enum areg_error machine_read(struct machine *machine, uint64_t offset, uint64_t wanted_bytes) MUST_USE;
 /** The operation to submit waits behind others, one of which has succeeded at `progress_ns`: restart the timeout. */
 void machine_extend(struct machine *machine, uint64_t progress_ns);

@@ -1,5 +1,6 @@
 #include "client/call/object.h"
 
+#include "core/key.h"
 #include "core/minmax.h"
 
 #include <stdarg.h>
@@ -40,6 +41,16 @@ enum areg_error object_error(struct machine *machine, const struct machine_outco
                           outcome->detail[0] ? outcome->detail : error_sentence(outcome->error));
 }
 
+enum areg_error object_check_condition(struct machine *machine, const struct object_name *name)
+{
+    const struct object_call *object = machine->object;
+    if (object->flags & AREG_OBJECT_IF_ABSENT && name->has_manifest)
+        return object_fail(machine, AREG_ESTALE, "the object exists");
+    if (object->has_base && !name_is_current(name, object->base))
+        return object_fail(machine, AREG_ESTALE, "the object was replaced or deleted");
+    return AREG_OK;
+}
+
 struct areg_id object_new_id(struct machine *machine)
 {
     struct areg_id id;
@@ -63,7 +74,12 @@ static void only_wait(struct machine *machine)
 
 void object_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
+    const struct list_options *pool = &machine->list_options;
     op.is_of_object = true;
+    if (machine->object->has_own_pool && op.kind != CLIENT_LIST) {
+        op.is_in_shard = true;
+        op.shard = pool->shard_first + (uint32_t)(key_hash(op.key) % pool->shard_count);
+    }
     machine->step.slot = 0;
     machine_submit(machine, op, then);
     machine->submitted = only_wait;
@@ -271,7 +287,8 @@ static void after_pool(struct machine *machine, const struct machine_outcome *ou
 
 void object_begin(struct machine *machine)
 {
-    if (machine->list_options.shard_count > 0)
+    machine->object->has_own_pool = machine->list_options.shard_count > 0;
+    if (machine->object->has_own_pool)
         begin_in_pool(machine);
     else
         object_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_pool);

@@ -41,6 +41,7 @@ typedef void object_then_fn(struct machine *machine, enum areg_error error);
 
 struct object_call {
     struct object_settings settings;
+    bool has_own_pool; /* the driver has named its shards, so the engine's pool does not matter */
     struct areg_object_info info;
     struct slice name; /* borrowed */
     struct areg_id id;
@@ -87,6 +88,7 @@ enum areg_error object_fail(struct machine *machine, enum areg_error error, cons
 void object_end(struct machine *machine, enum areg_error error);
 /** The outcome's error, with its detail. */
 enum areg_error object_error(struct machine *machine, const struct machine_outcome *outcome);
+enum areg_error object_check_condition(struct machine *machine, const struct object_name *name);
 struct areg_id object_new_id(struct machine *machine);
 /** The key of the call's name and id at this level; lent until the next one. */
 struct slice object_key_at(struct machine *machine, enum object_level level);

@@ -124,6 +124,20 @@ struct slice table_encode(uint32_t piece_bytes, const struct areg_part *parts, s
     return table;
 }
 
+bool table_walk(struct slice table, struct piece_walk *walk)
+{
+    for (walk->index += walk->count > 0; walk->row < table_row_count(table); walk->row++, walk->index = 0) {
+        const uint64_t offset = (uint64_t)walk->index * table_piece_bytes(table);
+        walk->part = table_row(table, walk->row);
+        if (offset < walk->part.bytes) {
+            walk->bytes = (uint32_t)u64_min(table_piece_bytes(table), walk->part.bytes - offset);
+            walk->count++;
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether the numbers ascend, the sizes add up to `bytes`, and each piece has an index. */
 static bool table_is_valid(struct slice table, uint64_t bytes)
 {

@@ -62,6 +62,18 @@ struct areg_part table_row(struct slice table, size_t index);
 /** Counted; no owner without memory. */
 struct slice table_encode(uint32_t piece_bytes, const struct areg_part *parts, size_t part_count);
 
+/** One of the pieces of a table. */
+struct piece_walk {
+    uint32_t count; /* of the pieces so far, with this one */
+    size_t row;
+    struct areg_part part;
+    uint32_t index;
+    uint32_t bytes;
+};
+
+/** Go on to the next piece, or from a zeroed `walk` to the first. False: there is none. */
+bool table_walk(struct slice table, struct piece_walk *walk);
+
 /** What hosts can read. */
 struct manifest {
     struct areg_id id;

@@ -12,7 +12,7 @@ enum { ABORT_MS = 2000, RENEWAL_COUNT = 24 };
 
 struct piece_put {
     enum { PUT_FREE, PUT_DUE, PUT_RUNNING } state;
-    uint32_t index;
+    struct object_place place;
     struct slice stored; /* counted */
 };
 
@@ -32,6 +32,10 @@ struct writer {
     unsigned used_count;
     unsigned running_count;
     struct piece_put puts[OBJECT_WINDOW_MAX];
+    /* machine_copy() */
+    bool is_copy;
+    struct piece_walk next;
+    struct slice given; /* counted: that piece */
 };
 
 /* NOLINTBEGIN(misc-no-recursion): advance() runs once more after an error, and then only gives up */
@@ -41,6 +45,7 @@ static void fini(struct machine *machine)
 {
     struct writer *writer = machine->object->own;
     buffer_unref(writer->buffer);
+    slice_unref(&writer->given);
     for (unsigned i = 0; i < OBJECT_WINDOW_MAX; i++)
         slice_unref(&writer->puts[i].stored);
 }
@@ -61,13 +66,10 @@ static void go_on(struct machine *machine, enum areg_error error)
     advance(machine);
 }
 
-static struct slice key_of(const struct machine *machine, enum object_level level, uint32_t index)
+static struct object_place place_of(const struct object_call *object, enum object_level level, struct areg_part part,
+                                    uint32_t index)
 {
-    struct object_call *object = machine->object;
-    const struct writer *writer = object->own;
-    return object_key(
-        (struct object_place){level, object->name, object->id, writer->part.number, writer->part.attempt, index},
-        &object->key);
+    return (struct object_place){level, object->name, object->id, part.number, part.attempt, index};
 }
 
 /* ---------------------------------------------------------------- giving up */
@@ -105,7 +107,10 @@ static void give_up(struct machine *machine)
 static void after_open(struct machine *machine, enum areg_error error)
 {
     struct writer *writer = machine->object->own;
+    const bool is_first = !error && !writer->is_open && !writer->commits;
     writer->is_open |= !error || error == AREG_EMAYBE;
+    if (is_first) /* Do not upload for a commit that would fail. */
+        error = object_check_condition(machine, &machine->object->read);
     writer->renewal_ns = ns_after(machine->time.now_ns, machine->object->settings.open_ms / RENEWAL_COUNT);
     /* The object is as it was. */
     go_on(machine, error != AREG_EMAYBE ? error : machine->is_canceled ? AREG_ECANCELED : AREG_EUNAVAIL);
@@ -113,16 +118,24 @@ static void after_open(struct machine *machine, enum areg_error error)
 
 static enum areg_error cut_piece(struct machine *machine)
 {
-    struct writer *writer = machine->object->own;
+    struct object_call *object = machine->object;
+    struct writer *writer = object->own;
     struct piece_put *put = writer->puts;
     while (put->state != PUT_FREE)
         put++;
-    const enum areg_error error = object_seal(machine, key_of(machine, OBJECT_PIECE, writer->next_index),
-                                              slice_of(writer->buffer, 0, writer->filled_bytes), &put->stored);
-    if (error)
-        return error;
+    if (writer->is_copy) {
+        put->place = place_of(object, OBJECT_PIECE, writer->next.part, writer->next.index);
+        put->stored = writer->given;
+        writer->given = (struct slice){0};
+        writer->commits = !table_walk(object->manifest.table, &writer->next);
+    } else {
+        put->place = place_of(object, OBJECT_PIECE, writer->part, writer->next_index++);
+        const enum areg_error error = object_seal(machine, object_key(put->place, &object->key),
+                                                  slice_of(writer->buffer, 0, writer->filled_bytes), &put->stored);
+        if (error)
+            return error;
+    }
     put->state = PUT_DUE;
-    put->index = writer->next_index++;
     writer->used_count++;
     buffer_unref(writer->buffer);
     writer->buffer = NULL;
@@ -188,7 +201,7 @@ static bool submit_due(struct machine *machine)
         if (put->state != PUT_DUE)
             continue;
         const struct client_op op = {
-            .kind = CLIENT_PUT, .key = key_of(machine, OBJECT_PIECE, put->index), .value = put->stored};
+            .kind = CLIENT_PUT, .key = object_key(put->place, &machine->object->key), .value = put->stored};
         object_submit(machine, op, take_event);
         machine->step.slot = i;
         machine->submitted = after_submit;
@@ -202,7 +215,7 @@ static bool submit_due(struct machine *machine)
 static void after_commit(struct machine *machine, enum areg_error error)
 {
     struct writer *writer = machine->object->own;
-    if (error == AREG_ESTALE) {
+    if (error == AREG_ESTALE && !writer->is_copy) {
         writer->commits = false;
         machine->result.error = error;
         object_pause(machine, take_event);
@@ -219,10 +232,15 @@ static void commit_object(struct machine *machine)
     struct writer *writer = object->own;
     struct slice table = {0};
     struct slice data = {0};
+    if (!writer->is_open)
+        object->id = object_new_id(machine);
+    if (writer->is_copy) {
+        object->manifest.id = object->id;
+        name_commit(machine, after_commit);
+        return;
+    }
     if (writer->is_open)
         table = table_encode(object->settings.piece_bytes, &writer->part, 1);
-    else
-        object->id = object_new_id(machine);
     if (writer->buffer)
         data = slice_borrow(buffer_at(writer->buffer), writer->filled_bytes);
     const enum areg_error error =
@@ -260,7 +278,9 @@ static void commit_part(struct machine *machine)
 {
     struct object_call *object = machine->object;
     struct writer *writer = object->own;
-    struct client_op op = {.kind = CLIENT_PUT, .key = key_of(machine, OBJECT_PART, 0), .is_unlocking = true};
+    struct client_op op = {.kind = CLIENT_PUT,
+                           .key = object_key(place_of(object, OBJECT_PART, writer->part, 0), &object->key),
+                           .is_unlocking = true};
     struct areg_object_info upload = object->info;
     object->info.label_bytes = writer->part.label_bytes;
     memcpy(object->info.label, writer->part.label, sizeof object->info.label);
@@ -282,7 +302,7 @@ static uint64_t size_limit(const struct object_call *object)
 
 static bool has_piece(const struct object_call *object, const struct writer *writer)
 {
-    if (writer->filled_bytes == object->settings.piece_bytes)
+    if (writer->filled_bytes == object->settings.piece_bytes || writer->given.owner)
         return true;
     const bool is_small = writer->next_index == 0 && writer->filled_bytes <= object->settings.inline_bytes_max;
     return writer->commits && writer->filled_bytes > 0 && (object->is_in_parts || !is_small);
@@ -292,6 +312,10 @@ static void offer_room(struct machine *machine)
 {
     struct object_call *object = machine->object;
     struct writer *writer = object->own;
+    if (writer->is_copy) {
+        object_pause(machine, take_event);
+        return;
+    }
     /* One more byte shows a stream that is too long. */
     const size_t bytes = u64_min(object->settings.piece_bytes, size_limit(object) - writer->written_bytes + 1);
     writer->buffer = writer->buffer ? writer->buffer : buffer_create(bytes);
@@ -312,6 +336,8 @@ static bool needs_name(const struct machine *machine, const struct writer *write
         return false;
     if (writer->is_open)
         return machine->time.now_ns >= writer->renewal_ns && has_piece(object, writer);
+    if (writer->is_copy)
+        return object->manifest.table.bytes > 0;
     return PLANTED(PLANT_OBJECT_PIECE_FIRST) ? writer->next_index > 0 : has_piece(object, writer);
 }
 
@@ -378,6 +404,42 @@ enum areg_error machine_write(struct machine *machine, struct slice data)
         memmove(machine->result.room, data.at, data.bytes);
     writer->filled_bytes += data.bytes;
     writer->written_bytes += data.bytes;
+    return AREG_OK;
+}
+
+static struct slice held_by(struct slice whole, struct slice part)
+{
+    return part.bytes > 0 ? slice_ref((struct slice){part.at, part.bytes, whole.owner}) : (struct slice){0};
+}
+
+static enum areg_error copy_manifest(struct object_call *object, struct slice stored)
+{
+    struct writer *writer = object->own;
+    struct object_name name;
+    const enum areg_error error = name_decode(stored, &name);
+    const struct manifest found = name.manifest;
+    writer->is_copy = !error && name.has_manifest;
+    name_fini(&name);
+    if (!writer->is_copy)
+        return error ? error : AREG_ECORRUPT;
+    object->manifest = (struct manifest){.bytes = found.bytes,
+                                         .time_ms = found.time_ms,
+                                         .label = held_by(stored, found.label),
+                                         .table = held_by(stored, found.table),
+                                         .body = held_by(stored, found.body)};
+    writer->commits = !table_walk(found.table, &writer->next);
+    return AREG_OK;
+}
+
+enum areg_error machine_copy(struct machine *machine, struct slice stored)
+{
+    struct writer *writer = machine->object->own;
+    if (!writer->is_copy)
+        return copy_manifest(machine->object, stored);
+    if (stored.bytes != writer->next.bytes && stored.bytes != writer->next.bytes + AREG_ENCRYPTION_BYTES)
+        return AREG_ECORRUPT;
+    writer->given = slice_ref(stored);
+    writer->written_bytes += writer->next.bytes;
     return AREG_OK;
 }
 

@@ -1,5 +1,7 @@
 #include "client/lib/backup/backup.h"
 
+#include "client/call/object_stored.h"
+#include "client/lib/calls.h"
 #include "core/check.h"
 #include "core/journal_key.h"
 #include "core/key.h"
@@ -101,6 +103,12 @@ struct areg_problem problem_of_key(enum areg_problem_kind kind, struct slice key
     return (struct areg_problem){.kind = kind, .key = key.at, .key_bytes = key.bytes};
 }
 
+struct slice shown_key(struct slice key, bool is_of_object)
+{
+    struct object_place place;
+    return is_of_object && object_key_parse(key, &place) ? place.name : key;
+}
+
 void backup_problem(struct backup *backup, struct areg_problem problem, const char *format, ...)
 {
     backup->report.unreadable_count += problem.kind == AREG_PROBLEM_UNREADABLE;
@@ -164,7 +172,8 @@ bool backup_await_fd(struct backup *backup, int fd, short events)
     int wait_ms = 0;
     while (backup_tick(backup) && poll(&wanted, 1, wait_ms) <= 0) {
         /* Operations that nobody drives would time out. */
-        const bool is_driving = backup->client && ticket_under_way(backup->client) > 0;
+        const bool is_driving =
+            backup->client && (ticket_under_way(backup->client) > 0 || calls_are_running(backup->client));
         if (is_driving && wait_ms > 0)
             handle_run(backup->client, clock_now_ns() + NS_PER_MS);
         wait_ms = is_driving ? 1 : PROGRESS_MS;
@@ -261,6 +270,17 @@ bool backup_use_own_pool(struct backup *backup)
 const char *backup_new_pool(const struct backup *backup)
 {
     return shard_is_genesis(backup->pool.shard_first) ? "" : backup->pool.name;
+}
+
+struct slice backup_key_prefix(const struct pool *pool, struct slice prefix, struct key_copy *room)
+{
+    if (!pool->has_objects)
+        return prefix;
+    room->at[0] = OBJECT_KEY_NAME;
+    room->bytes = 1 + u64_min(prefix.bytes, AREG_NAME_BYTES_MAX + 1);
+    if (prefix.bytes > 0)
+        memcpy(room->at + 1, prefix.at, room->bytes - 1);
+    return key_copy_slice(room);
 }
 
 const struct pool *backup_pools(const struct backup *backup, unsigned *count)
@@ -444,6 +464,7 @@ bool access_fail(struct backup *backup, const struct access *access, const char 
     /* The call is safe to repeat after an unknown outcome, and then also replaces a value that was lost meanwhile. */
     const bool is_passing = access->error == AREG_EMAYBE || access->error == AREG_ECORRUPT;
     const enum areg_error error = is_passing ? AREG_EUNAVAIL : access->error;
-    return backup_fail(backup, error, "cannot %s%s%s: %s%s%s", doing, key.bytes ? " " : "", key_print(key, text),
-                       sentence_of(access->error), access->detail[0] ? ": " : "", access->detail);
+    return backup_fail(backup, error, "cannot %s%s%s: %s%s%s", doing, key.bytes ? " " : "",
+                       key_print(shown_key(key, backup->pool.has_objects), text), sentence_of(access->error),
+                       access->detail[0] ? ": " : "", access->detail);
 }

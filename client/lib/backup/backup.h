@@ -68,6 +68,8 @@ bool backup_fail_memory(struct backup *backup);
 void backup_problem(struct backup *backup, struct areg_problem problem, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 struct areg_problem problem_of_key(enum areg_problem_kind kind, struct slice key);
+/** What users call this key: in an object pool, the name of its object. */
+struct slice shown_key(struct slice key, bool is_of_object);
 /** Count a register's record in the report. */
 void backup_count(struct backup *backup, const struct export_record *record);
 
@@ -88,6 +90,8 @@ const struct pool *backup_find_pool(struct backup *backup, const char *name);
 bool backup_use_own_pool(struct backup *backup);
 /** The name of the call's pool, or "" for the pools of the cluster file. */
 const char *backup_new_pool(const struct backup *backup);
+/** How the keys begin that stand for this prefix in a pool. The result may point into `room`. */
+struct slice backup_key_prefix(const struct pool *pool, struct slice prefix, struct key_copy *room);
 /** After backup_cluster(): the call's pool, or else all those of the cluster file. */
 const struct pool *backup_pools(const struct backup *backup, unsigned *count);
 struct known_floor backup_known_floor(struct backup *backup, const struct pool *pool);

@@ -22,7 +22,7 @@
 
 /* ---------------------------------------------------------------- records */
 
-struct earlier export_take_earlier(struct exporter *exporter)
+static struct earlier take_record(struct exporter *exporter)
 {
     const struct export_record *record = &exporter->earlier.record;
     struct earlier earlier = {.is_listed = true, .kind = record->kind, .tag = record->tag, .flags = record->flags};
@@ -32,6 +32,24 @@ struct earlier export_take_earlier(struct exporter *exporter)
     else if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
         earlier.base = record->base;
     reader_advance(&exporter->earlier);
+    return earlier;
+}
+
+/* Of the records of an object, the last one counts that is no piece. */
+struct earlier export_take_earlier(struct exporter *exporter)
+{
+    struct reader *reader = &exporter->earlier;
+    if (!(reader->record.flags & EXPORT_OBJECTS))
+        return take_record(exporter);
+    struct key_copy key;
+    key_copy_set(&key, reader->record.key);
+    struct earlier earlier = {0};
+    while (reader->has_record && slice_equal(reader->record.key, key_copy_slice(&key))) {
+        if (reader->record.kind == EXPORT_PIECE)
+            reader_advance(reader);
+        else
+            earlier = take_record(exporter);
+    }
     return earlier;
 }
 
@@ -46,21 +64,19 @@ static bool is_unchanged(const struct earlier *earlier, struct tag tag)
            !tag_is_floor(tag) && tag_equal(earlier->tag, tag);
 }
 
-static uint32_t file_flags(const struct exporter *exporter)
+bool export_value(struct exporter *exporter, struct export_record record, const struct slice *pieces,
+                  unsigned piece_count)
 {
-    return exporter->backup->report.since_id ? EXPORT_INCREMENTAL : 0;
-}
-
-static void name_pool(const struct exporter *exporter, struct export_record *record)
-{
-    snprintf(record->pool.name, sizeof record->pool.name, "%s", backup_new_pool(exporter->backup));
+    const struct backup *backup = exporter->backup;
+    record.flags |=
+        (backup->report.since_id ? EXPORT_INCREMENTAL : 0) | (backup->pool.has_objects ? EXPORT_OBJECTS : 0);
+    snprintf(record.pool.name, sizeof record.pool.name, "%s", backup_new_pool(backup));
+    return writer_put(&exporter->writer, &record, pieces, piece_count);
 }
 
 bool export_record(struct exporter *exporter, struct export_record record)
 {
-    record.flags |= file_flags(exporter);
-    name_pool(exporter, &record);
-    return writer_put(&exporter->writer, &record, NULL, 0);
+    return export_value(exporter, record, NULL, 0);
 }
 
 bool export_outcome(struct exporter *exporter, struct slice key, const struct access *access,
@@ -69,11 +85,12 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
     struct export_record record = {
         .key = key,
         .tag = access->tag,
-        .flags = flags | file_flags(exporter) | (access->is_decided ? EXPORT_DECIDED : 0),
+        .flags = flags | (access->is_decided ? EXPORT_DECIDED : 0),
         .base = earlier->base,
     };
     if (access->error && access->error != AREG_ENOTFOUND) {
-        backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, key), "%s", access_why(access));
+        const struct slice shown = shown_key(key, exporter->backup->pool.has_objects);
+        backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, shown), "%s", access_why(access));
         record.kind = EXPORT_LOST;
         record.tag = TAG_ZERO;
     } else if (is_unchanged(earlier, access->tag)) {
@@ -82,8 +99,7 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
         record.kind = EXPORT_PUT;
         record.value.bytes = access->value_bytes;
         record.ttl_ms = access->ttl_ms;
-        name_pool(exporter, &record);
-        return writer_put(&exporter->writer, &record, access->pieces, access->piece_count);
+        return export_value(exporter, record, access->pieces, access->piece_count);
     } else {
         /* The tombstone of a decided pool bounds the tokens that its key has given out. */
         const bool bounds_tokens = access->is_decided && !tag_is_floor(access->tag);
@@ -135,7 +151,7 @@ static void add_next(struct exporter *exporter)
         order = key_compare(exporter->listed.key, unit_key(record));
     struct listed_key listed = order <= 0 ? exporter->listed : (struct listed_key){.key = unit_key(record)};
     if (order > 0 && (key_compare(listed.key, key_copy_slice(&exporter->last_key)) <= 0 ||
-                      !key_has_prefix(listed.key, exporter->prefix))) {
+                      !key_has_prefix(listed.key, exporter->key_prefix))) {
         backup_fail(exporter->backup, AREG_EINVAL, "%s: its keys are out of order; make a full export",
                     exporter->earlier.name);
         return;
@@ -145,7 +161,8 @@ static void add_next(struct exporter *exporter)
     exporter->is_paused = order >= 0 && (record->flags & EXPORT_IN_LOG) && is_log_name(listed.key);
     const struct earlier earlier =
         order >= 0 && !exporter->is_paused ? export_take_earlier(exporter) : (struct earlier){0};
-    if (!is_left_to_log(exporter, listed.key) && !(listed.is_tombstone && journal_owns(listed.key))) {
+    const bool is_inner = !exporter->backup->pool.has_objects && is_left_to_log(exporter, listed.key);
+    if (!is_inner && !(listed.is_tombstone && journal_owns(listed.key))) {
         struct read *read = reads_add(&exporter->reads, &listed, !is_unchanged(&earlier, listed.tag));
         read->earlier = earlier;
         read->is_log = exporter->is_paused;
@@ -194,6 +211,8 @@ static bool has_inner_registers(struct exporter *exporter, const struct read *re
 static bool write_register(struct exporter *exporter, struct read *read)
 {
     const struct slice key = key_copy_slice(&read->key);
+    if (exporter->backup->pool.has_objects && read->needs_value)
+        return export_object(exporter, read);
     /* If the window holds only keys below this name, inner registers may still follow. */
     const bool is_open = exporter->open_name.bytes > 0 && exporter->open_number == exporter->reads.first;
     if (read->is_log || is_open || (read->needs_value && has_inner_registers(exporter, read))) {
@@ -260,8 +279,11 @@ static bool use_named_pool(struct backup *backup, const char *name)
 static bool may_read(struct exporter *exporter, const struct pool *pool)
 {
     struct backup *backup = exporter->backup;
-    const struct client_op list = {
-        .kind = CLIENT_LIST, .key = exporter->prefix, .shard = pool->shard_first, .key_count_max = 1};
+    struct key_copy room;
+    const struct client_op list = {.kind = CLIENT_LIST,
+                                   .key = backup_key_prefix(pool, exporter->prefix, &room),
+                                   .shard = pool->shard_first,
+                                   .key_count_max = 1};
     __attribute__((cleanup(access_clear))) struct access probe = {0};
     if (!backup->client->keyring || !access_run(backup, &probe, list) || probe.denial != DENIAL_PREFIX)
         return true;
@@ -288,7 +310,8 @@ static void add_deleted_pools(struct exporter *exporter, const struct map *map)
                               .shard_first = SHARD_OF_DELETED_POOL,
                               .shard_count = old->shard_count,
                               .is_decided = old->is_decided,
-                              .is_transactional = old->is_transactional};
+                              .is_transactional = old->is_transactional,
+                              .has_objects = old->has_objects};
         memcpy(pool->name, old->name, sizeof pool->name);
     }
 }
@@ -348,6 +371,12 @@ static bool fits_earlier(struct exporter *exporter)
     if (reader_is_of_one_new_pool(earlier) && strcmp(earlier->header.pool, exporter->pools[0].name) != 0)
         return backup_fail(exporter->backup, AREG_EINVAL, "%s is an export of the pool %s; give the same pool",
                            earlier->name, earlier->header.pool);
+    for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
+        const struct export_pool *old = reader_pool(earlier, pool->name);
+        if (old && old->has_objects != pool->has_objects)
+            return backup_fail(exporter->backup, AREG_EINVAL,
+                               "in %s, the pool %s is of another kind; make a full export", earlier->name, pool->name);
+    }
     const bool is_of_all_pools = !exporter->pools[0].name[0];
     for (unsigned i = 0; is_of_all_pools && i < earlier->pool_count; i++)
         if (!earlier->pools[i].is_deleted && !is_chosen(exporter, earlier->pools[i].name))
@@ -358,16 +387,13 @@ static bool fits_earlier(struct exporter *exporter)
 static bool describe_pools(struct exporter *exporter)
 {
     for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
-        if (pool->has_objects)
-            return backup_fail(exporter->backup, AREG_EINVAL,
-                               "the pool %s has objects, which an export cannot copy; export the other pools by name",
-                               pool->name);
         const struct export_pool *earlier = reader_pool(&exporter->earlier, pool->name);
         struct export_record record = {.kind = EXPORT_POOL,
                                        .pool = {.code = pool->code,
                                                 .shard_count = pool->shard_count,
                                                 .is_decided = pool->is_decided,
                                                 .is_transactional = pool->is_transactional,
+                                                .has_objects = pool->has_objects,
                                                 .is_incremental = earlier && !earlier->is_deleted,
                                                 .is_deleted = is_deleted(pool)}};
         memcpy(record.pool.name, pool->name, sizeof pool->name);
@@ -385,7 +411,7 @@ static bool find_floor(struct exporter *exporter)
     const struct listing_options options = {.prefix = exporter->prefix, .key_count_max = BACKUP_WINDOW_COUNT};
     for (unsigned i = 0; i < exporter->pool_count && backup_cluster(backup); i++) {
         backup->pool = exporter->pools[i];
-        if (is_deleted(&backup->pool))
+        if (is_deleted(&backup->pool) || backup->pool.has_objects)
             continue;
         if (!backup_list(backup, options, &exporter->listing) ||
             (!backup_next_key(backup, exporter->listing, &exporter->listed) && backup->error))
@@ -402,6 +428,7 @@ static bool begin_pool(struct exporter *exporter, unsigned index)
 {
     struct backup *backup = exporter->backup;
     backup->pool = exporter->pools[index];
+    exporter->key_prefix = backup_key_prefix(&backup->pool, exporter->prefix, &exporter->key_prefix_room);
     exporter->last_key.bytes = exporter->open_name.bytes = exporter->long_name.bytes = 0;
     log_finder_fini(&exporter->finder);
     if (!reader_enter(&exporter->earlier, backup_new_pool(backup)) ||
@@ -409,7 +436,7 @@ static bool begin_pool(struct exporter *exporter, unsigned index)
         return false;
     if (is_deleted(&backup->pool))
         return true;
-    if (!backup_list(backup, (struct listing_options){.prefix = exporter->prefix}, &exporter->listing))
+    if (!backup_list(backup, (struct listing_options){.prefix = exporter->key_prefix}, &exporter->listing))
         return false;
     exporter->has_listed = backup_next_key(backup, exporter->listing, &exporter->listed);
     return !backup->error;

@@ -1,5 +1,5 @@
 /*
- * The state of areg_export(), which export.c and export_log.c share.
+ * The state of areg_export(), which export.c, export_log.c and export_object.c share.
  */
 #ifndef CLIENT_LIB_BACKUP_EXPORT_H
 #define CLIENT_LIB_BACKUP_EXPORT_H
@@ -11,6 +11,8 @@
 struct exporter {
     struct backup *backup;
     struct slice prefix;
+    struct slice key_prefix; /* in the present pool */
+    struct key_copy key_prefix_room;
     struct writer writer;
     struct reader earlier;
     struct reader salvage;
@@ -43,6 +45,11 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
                     const struct earlier *earlier, uint32_t flags);
 /** Write a record without a value. */
 bool export_record(struct exporter *exporter, struct export_record record);
+/** Write a record with these pieces as its value. */
+bool export_value(struct exporter *exporter, struct export_record record, const struct slice *pieces,
+                  unsigned piece_count);
+/** Write an object: its name, then its pieces. */
+bool export_object(struct exporter *exporter, struct read *read);
 /** Write a log: its inner registers, then its head. */
 bool export_log(struct exporter *exporter, const struct read *read);
 /** Write the deletion of the log that `earlier` is at, without reading the cluster. */

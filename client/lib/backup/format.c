@@ -15,7 +15,7 @@ enum { MSGPACK_BIN32 = 0xc6, MSGPACK_UINT32 = 0xce, MSGPACK_UINT64 = 0xcf, HEAD_
 
 static const char *const kind_names[] = {
     [EXPORT_HEADER] = "areg-export", [EXPORT_PUT] = "put",   [EXPORT_DEL] = "del", [EXPORT_SAME] = "same",
-    [EXPORT_LOST] = "lost",          [EXPORT_POOL] = "pool", [EXPORT_END] = "end",
+    [EXPORT_LOST] = "lost",          [EXPORT_POOL] = "pool", [EXPORT_END] = "end", [EXPORT_PIECE] = "piece",
 };
 
 /* ---------------------------------------------------------------- heads */
@@ -71,6 +71,11 @@ static bool has_tail(const struct export_record *record)
     return record->kind >= EXPORT_PUT && record->kind <= EXPORT_LOST && record->pool.name[0];
 }
 
+static bool has_value(const struct export_record *record)
+{
+    return record->kind == EXPORT_PUT || record->kind == EXPORT_PIECE;
+}
+
 static unsigned field_count_of(const struct export_record *record)
 {
     if (record->kind == EXPORT_HEADER)
@@ -101,6 +106,7 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_number(writer, record->pool.shard_count);
         field_put_number(writer, (record->pool.is_decided ? EXPORT_DECIDED : 0) |
                                      (record->pool.is_transactional ? EXPORT_TRANSACTIONAL : 0) |
+                                     (record->pool.has_objects ? EXPORT_OBJECTS : 0) |
                                      (record->pool.is_incremental ? EXPORT_INCREMENTAL : 0) |
                                      (record->pool.is_deleted ? EXPORT_POOL_DELETED : 0));
     } else if (record->kind != EXPORT_END) {
@@ -111,7 +117,7 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
             field_put_number(writer, record->base.checksum);
         else
             field_put_nil(writer);
-        if (record->kind == EXPORT_PUT)
+        if (has_value(record))
             put_fixed(writer, MSGPACK_BIN32, record->value.bytes);
         else
             field_put_nil(writer);
@@ -156,6 +162,7 @@ static void get_pool(struct field_reader *reader, struct export_pool *pool)
     const uint64_t flags = field_get_number(reader, UINT32_MAX, malformed);
     pool->is_decided = flags & EXPORT_DECIDED;
     pool->is_transactional = flags & EXPORT_TRANSACTIONAL;
+    pool->has_objects = flags & EXPORT_OBJECTS;
     pool->is_incremental = flags & EXPORT_INCREMENTAL;
     pool->is_deleted = flags & EXPORT_POOL_DELETED;
 }
@@ -185,7 +192,7 @@ static void get_register(struct field_reader *reader, struct export_record *reco
     record->base.is_known = !field_take_nil(reader);
     if (record->base.is_known)
         record->base.checksum = (uint32_t)field_get_number(reader, UINT32_MAX, malformed);
-    if (record->kind == EXPORT_PUT)
+    if (has_value(record))
         record->value = field_get_bin(reader, 0, AREG_VALUE_BYTES_MAX, malformed);
     else
         field_get_nil(reader, malformed);

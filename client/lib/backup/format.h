@@ -28,14 +28,24 @@ struct export_head {
     uint32_t record_checksum;
 };
 
-enum export_kind { EXPORT_HEADER, EXPORT_PUT, EXPORT_DEL, EXPORT_SAME, EXPORT_LOST, EXPORT_POOL, EXPORT_END };
+enum export_kind {
+    EXPORT_HEADER,
+    EXPORT_PUT,
+    EXPORT_PIECE,
+    EXPORT_DEL,
+    EXPORT_SAME,
+    EXPORT_LOST,
+    EXPORT_POOL,
+    EXPORT_END
+};
 
 enum {
     EXPORT_DECIDED = 1,
     EXPORT_IN_LOG = 2,
     EXPORT_INCREMENTAL = 4,
     EXPORT_POOL_DELETED = 8,
-    EXPORT_TRANSACTIONAL = 16
+    EXPORT_TRANSACTIONAL = 16,
+    EXPORT_OBJECTS = 32,
 };
 
 struct export_header {
@@ -46,7 +56,7 @@ struct export_header {
     char pool[POOL_NAME_BYTES_MAX + 1]; /* empty: all pools */
 };
 
-/** The checksum of a register's value in the earlier export; inside a log, of the head's value. */
+/** The checksum of a register's value in the earlier export; inside a log, of the head's value. A piece's number. */
 struct export_base {
     bool is_known;
     uint32_t checksum;
@@ -59,6 +69,7 @@ struct export_pool {
     uint16_t shard_count;
     bool is_decided;
     bool is_transactional;
+    bool has_objects;
     bool is_incremental; /* the earlier export has this pool, too */
     bool is_deleted;     /* since the earlier export; all its records are deletions */
 };
@@ -72,7 +83,7 @@ struct export_record {
     struct tag tag;
     uint32_t flags;
     struct export_base base;
-    struct slice value; /* PUT */
+    struct slice value; /* PUT, PIECE */
     uint64_t ttl_ms;    /* PUT: the time that was left; 0: the key does not expire */
 };
 

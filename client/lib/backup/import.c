@@ -22,7 +22,8 @@ void import_note(struct importer *importer)
     const struct export_record *record = &importer->reader.record;
     backup_count(importer->backup, record);
     if (record->kind == EXPORT_LOST)
-        backup_problem(importer->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, record->key),
+        backup_problem(importer->backup,
+                       problem_of_key(AREG_PROBLEM_UNREADABLE, shown_key(record->key, record->flags & EXPORT_OBJECTS)),
                        "the export could not read it, so the file has no value for it");
 }
 
@@ -139,12 +140,19 @@ static bool import_next(struct importer *importer)
 {
     struct reader *reader = &importer->reader;
     uint32_t head_bytes = 0;
-    if (is_log(importer, &head_bytes))
+    const bool is_object = reader->record.flags & EXPORT_OBJECTS;
+    if (!import_fits_pool(importer, is_object, &importer->backup->pool))
+        return false;
+    if (!is_object && is_log(importer, &head_bytes))
         return import_log(importer);
+    if (reader->record.kind == EXPORT_PIECE) /* Its object is imported already, or has been reported. */
+        return reader_advance(reader);
     if (reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST)
         import_note(importer);
     else if (is_imported(importer))
         importer->backup->report.resumed_count++;
+    else if (is_object)
+        return import_object(importer);
     else if (head_bytes > 0 && !importer->keeps_existing)
         writes_add_unless_log(&importer->writes, &reader->record, reader->record_offset, head_bytes);
     else
@@ -162,6 +170,8 @@ static void use_pool(struct importer *importer, struct import_pool *pool)
     importer->writes.changes_pool = strcmp(pool->source.name, backup_new_pool(importer->backup)) != 0;
     importer->writes.warned_pools = 0;
     log_finder_fini(&importer->finder);
+    importer->finder.prefix =
+        backup_key_prefix(&pool->target, key_copy_slice(&importer->reader.prefix), &importer->key_prefix_room);
 }
 
 static bool for_each_pool(struct importer *importer, bool (*step)(struct importer *))
@@ -185,7 +195,7 @@ static bool mark_shards(struct importer *importer)
 {
     struct writes *writes = &importer->writes;
     const struct tag tag = importer->reader.decided_tag;
-    return (writes->floor_z == 0 && tag_is_zero(tag)) ||
+    return (writes->floor_z == 0 && tag_is_zero(tag)) || importer->pool->target.has_objects ||
            journal_mark_shards(writes, &importer->pool->journal, importer->finder.prefix,
                                writes_above_tokens(writes, tag));
 }
@@ -222,7 +232,6 @@ static bool import_all(struct importer *importer)
     const uint64_t now_ms = clock_wall_ns() / 1000000;
     importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
     importer->writes.floor_z = reader->header.floor_z;
-    importer->finder.prefix = key_copy_slice(&reader->prefix);
     importer->begin_ns = clock_now_ns();
     if (!import_choose_pools(importer) || !for_each_pool(importer, check_journal) ||
         !for_each_pool(importer, begin_or_resume))

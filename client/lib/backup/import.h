@@ -1,5 +1,5 @@
 /*
- * The state of areg_import(), which import.c, import_pools.c and import_log.c share.
+ * The state of areg_import(), which import.c and the files import_*.c share.
  */
 #ifndef CLIENT_LIB_BACKUP_IMPORT_H
 #define CLIENT_LIB_BACKUP_IMPORT_H
@@ -26,7 +26,8 @@ struct importer {
     struct import_pool *pool;                            /* the one in use */
     struct reader reader;
     struct writes writes;
-    struct log_finder finder;
+    struct log_finder finder; /* its prefix is that of the keys in the pool */
+    struct key_copy key_prefix_room;
     uint64_t begin_ns;
     uint64_t journal_ns; /* when the next entry is due */
 
@@ -39,9 +40,13 @@ struct importer {
 void import_note(struct importer *importer);
 /** Fill in `pools`, and check that the cluster has them. */
 bool import_choose_pools(struct importer *importer);
+/** Fail unless the pool is of the kind that such records need. */
+bool import_fits_pool(struct importer *importer, bool are_objects, const struct pool *target);
 /** NULL: this pool of the file is left out, or the call has failed. */
 struct import_pool *import_find_pool(struct importer *importer, const struct export_pool *source);
 /** Import the log that begins with the reader's record, and go on to the record after it. */
 bool import_log(struct importer *importer);
+/** Likewise, for the PUT or DEL of an object. */
+bool import_object(struct importer *importer);
 
 #endif

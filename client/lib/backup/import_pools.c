@@ -12,9 +12,21 @@ enum { NAMED_COUNT_MAX = 3 }; /* missing pools in the summary, which must also h
 
 static const struct export_pool genesis_pools;
 
+bool import_fits_pool(struct importer *importer, bool are_objects, const struct pool *target)
+{
+    return are_objects == target->has_objects ||
+           backup_fail(
+               importer->backup, AREG_EINVAL,
+               "%s has %s for the pool %s, which %s object pool; import them with --pool into one of their kind",
+               importer->reader.name, are_objects ? "objects" : "registers", target->name,
+               are_objects ? "is no" : "is an");
+}
+
 static void choose(struct importer *importer, const struct export_pool *source, const struct pool *target)
 {
     importer->pools[importer->pool_count++] = (struct import_pool){.source = *source, .target = *target};
+    if (source->shard_count > 0)
+        import_fits_pool(importer, source->has_objects, target);
 }
 
 /* NULL, after reporting it: the cluster has no pool of this name with keys of its own. */
@@ -32,7 +44,7 @@ static const struct pool *find_target(struct backup *backup, const struct export
         backup_problem(backup, problem,
                        "the cluster has no pool %s; run: areg-reconfig pool create %s --code %s --shards %u --%s",
                        source->name, source->name, code_print(source->code, code), source->shard_count,
-                       pool_kind_name(source->is_decided, source->is_transactional));
+                       source->has_objects ? "objects" : pool_kind_name(source->is_decided, source->is_transactional));
     return NULL;
 }
 
@@ -61,7 +73,7 @@ static bool choose_all(struct importer *importer)
     }
     if (missing_count > NAMED_COUNT_MAX)
         text_append(missing, sizeof missing, " and %u more", missing_count - NAMED_COUNT_MAX);
-    return missing_count == 0 ||
+    return (missing_count == 0 && !importer->backup->error) ||
            backup_fail(importer->backup, AREG_EINVAL,
                        "the cluster lacks the pool%s %s; nothing was written. Create %s with \"areg-reconfig "
                        "pool create\", or import one pool at a time with --pool",
@@ -96,7 +108,7 @@ static bool choose_one(struct importer *importer)
                            "--pool, or add --force to merge them all into %s",
                            reader->name, name, name);
     choose(importer, source ? source : &genesis_pools, &backup->pool);
-    return true;
+    return !backup->error;
 }
 
 bool import_choose_pools(struct importer *importer)

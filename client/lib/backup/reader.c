@@ -171,7 +171,7 @@ static void take_record(struct reader *reader)
     if (reader->record.flags & EXPORT_DECIDED)
         reader->decided_tag = tag_max(reader->decided_tag, reader->record.tag);
     if (reader->has_more) {
-        key_copy_set(&reader->last_key, reader->record.key);
+        key_copy_set(&reader->last_key, shown_key(reader->record.key, reader->record.flags & EXPORT_OBJECTS));
     } else if (need(reader, 1)) {
         char what[128];
         snprintf(what, sizeof what, "bytes follow the end mark at byte %" PRIu64 ", and are ignored", reader->position);

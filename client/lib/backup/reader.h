@@ -31,7 +31,7 @@ struct reader {
     bool has_header;
     struct export_header header;
     struct key_copy prefix;
-    struct key_copy last_key; /* of the last intact record */
+    struct key_copy last_key; /* of the last intact record, as users call it */
     struct tag decided_tag;   /* the largest so far with EXPORT_DECIDED */
 
     unsigned pool_count;

@@ -46,15 +46,23 @@ static int compare_place(const struct export_record *record, const struct reads 
     return inner_parse(record->key, &record_name, &record_inner) ? inner_compare(record_inner, inner) : 1;
 }
 
-/* A tag identifies one value (I6), so a value from the salvage is as good as one that is read now; its TTL is not. */
-static bool take_salvaged(struct reads *reads, struct read *read)
+/* The salvage's value of this register, or NULL. export_object.c looks for pieces itself. */
+static const struct export_record *find_salvaged(struct reads *reads, const struct read *read)
 {
     struct reader *salvage = reads->salvage;
     const struct export_record *record = &salvage->record;
+    if (!read->needs_value || (reads->is_inside_log && reads->backup->pool.has_objects))
+        return NULL;
     while (salvage->has_record && compare_place(record, reads, read) < 0)
         reader_advance(salvage);
-    if (!salvage->has_record || record->kind != EXPORT_PUT || record->ttl_ms > 0 ||
-        !tag_equal(record->tag, read->listed_tag) || !slice_equal(record->key, key_copy_slice(&read->key)))
+    const bool is_found = salvage->has_record && slice_equal(record->key, key_copy_slice(&read->key));
+    return is_found && record->kind == EXPORT_PUT ? record : NULL;
+}
+
+/* A tag identifies one value (I6), so a value from the salvage is as good as one that is read now; its TTL is not. */
+static bool take_salvaged(struct reads *reads, struct read *read, const struct export_record *record)
+{
+    if (!record || record->ttl_ms > 0 || !tag_equal(record->tag, read->listed_tag))
         return false;
     struct access *access = &read->access;
     access_clear(access);
@@ -82,8 +90,13 @@ static bool begin_read(struct reads *reads, struct read *read)
     }
     if (reads->begun > reads->first && reads->value_bytes + read->value_bytes > BACKUP_WINDOW_BYTES)
         return false;
+    const struct export_record *salvaged = find_salvaged(reads, read);
+    /* The salvage must stay at the pieces of an object until its turn. */
+    read->is_log = salvaged && reads->backup->pool.has_objects && !tag_equal(salvaged->tag, read->listed_tag);
+    if (read->is_log)
+        return false;
     reads->value_bytes += read->value_bytes;
-    if (read->needs_value && !take_salvaged(reads, read))
+    if (read->needs_value && !take_salvaged(reads, read, salvaged))
         begin_op(reads, read, CLIENT_GET);
     return true;
 }

@@ -20,16 +20,12 @@ uint64_t writes_above_tokens(const struct writes *writes, struct tag tag)
     return u64_max(tag.z, writes->floor_z) + TOKEN_GAP + u64_min(writes->age_us, AGE_US_MAX);
 }
 
-static struct write *write_at(struct writes *writes, uint64_t number)
-{
-    return &writes->window[number % BACKUP_WINDOW_COUNT];
-}
-
 void writes_skip(struct writes *writes, enum areg_error error, struct slice key, const char *why)
 {
     if (!writes->skip_error)
         writes->skip_error = error;
-    backup_problem(writes->backup, problem_of_key(AREG_PROBLEM_SKIPPED, key), "%s", why);
+    backup_problem(writes->backup,
+                   problem_of_key(AREG_PROBLEM_SKIPPED, shown_key(key, writes->backup->pool.has_objects)), "%s", why);
 }
 
 /* ---------------------------------------------------------------- one write */
@@ -60,6 +56,8 @@ static bool begin_read(struct writes *writes, struct write *write, enum client_o
 static bool begin_first_step(struct writes *writes, struct write *write)
 {
     write->is_kept = false;
+    if (write->record.flags & EXPORT_OBJECTS)
+        return object_write_start(writes, write);
     if (write->rule == WRITE_UNLESS_READABLE)
         return begin_read(writes, write, CLIENT_STAT);
     if (write->rule == WRITE_UNLESS_LOG)
@@ -104,7 +102,7 @@ static bool begin_unless_log(struct writes *writes, struct write *write)
 
 static bool has_second_step(const struct write *write)
 {
-    return write->rule == WRITE_UNLESS_READABLE || write->rule == WRITE_UNLESS_LOG;
+    return !write->call && (write->rule == WRITE_UNLESS_READABLE || write->rule == WRITE_UNLESS_LOG);
 }
 
 static bool begin_second_step(struct writes *writes, struct write *write)
@@ -197,7 +195,7 @@ static bool has_room_to_read(const struct writes *writes, uint32_t read_bytes)
 static void begin_second_steps(struct writes *writes)
 {
     for (; writes->begun < writes->end; writes->begun++) {
-        struct write *write = write_at(writes, writes->begun);
+        struct write *write = writes_at(writes, writes->begun);
         if (!has_second_step(write))
             continue;
         const bool is_read_next = write->rule == WRITE_UNLESS_READABLE && !write->access.error;
@@ -212,19 +210,22 @@ static void begin_second_steps(struct writes *writes)
 
 static void drop_first(struct writes *writes)
 {
-    struct write *write = write_at(writes, writes->first++);
+    struct write *write = writes_at(writes, writes->first++);
     writes->read_bytes -= write->read_bytes;
     access_clear(&write->access);
+    areg_call_cancel(writes->backup->client, write->call);
+    areg_call_free(write->call);
+    write->call = NULL;
     slice_unref(&write->record.value);
 }
 
 static bool finish_first(struct writes *writes)
 {
-    struct write *write = write_at(writes, writes->first);
+    struct write *write = writes_at(writes, writes->first);
     do
         begin_second_steps(writes);
     while (write->access.id && backup_wait(writes->backup));
-    if (writes->backup->error || !end_write(writes, write))
+    if (writes->backup->error || !(write->call ? object_write_finish : end_write)(writes, write))
         return false;
     drop_first(writes);
     return true;
@@ -242,21 +243,26 @@ bool writes_finish(struct writes *writes, uint64_t offset)
     return !writes->backup->error;
 }
 
+bool writes_may_move(struct writes *writes, struct slice value)
+{
+    struct envelope envelope;
+    return !writes->changes_pool || !envelope_parse(&value, 1, &envelope) ||
+           backup_fail(writes->backup, AREG_EINVAL,
+                       "encrypted values are bound to their pool, so the import has stopped at the first one. To "
+                       "restore them, import without --pool. To copy them to another pool, get and put each with "
+                       "the value keys");
+}
+
 /* A value keeps the bytes around it in memory, so the window is limited by its span in the file. */
 bool writes_add(struct writes *writes, const struct export_record *record, uint64_t offset, enum write_rule rule,
                 struct tag base)
 {
-    struct envelope envelope;
-    if (writes->changes_pool && envelope_parse(&record->value, 1, &envelope))
-        return backup_fail(writes->backup, AREG_EINVAL,
-                           "encrypted values are bound to their pool, so the import has stopped at the first one. To "
-                           "restore them, import without --pool. To copy them to another pool, get and put each with "
-                           "the value keys");
     const uint64_t end_offset = offset + record->value.bytes;
-    if (!writes_finish(writes, end_offset - u64_min(end_offset, BACKUP_WINDOW_BYTES)) ||
+    if (!writes_may_move(writes, record->value) ||
+        !writes_finish(writes, end_offset - u64_min(end_offset, BACKUP_WINDOW_BYTES)) ||
         (writes->end - writes->first == BACKUP_WINDOW_COUNT && !finish_first(writes)))
         return false;
-    struct write *write = write_at(writes, writes->end++);
+    struct write *write = writes_at(writes, writes->end++);
     key_copy_set(&write->key, record->key);
     write->record = *record;
     write->record.key = key_copy_slice(&write->key);
@@ -278,7 +284,7 @@ bool writes_add_unless_log(struct writes *writes, const struct export_record *re
             return false;
     if (!writes_add(writes, record, offset, WRITE_UNLESS_LOG, TAG_ZERO))
         return false;
-    write_at(writes, writes->end - 1)->read_bytes = read_bytes;
+    writes_at(writes, writes->end - 1)->read_bytes = read_bytes;
     writes->read_bytes += read_bytes;
     return true;
 }

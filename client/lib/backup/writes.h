@@ -24,6 +24,7 @@ struct write {
     uint32_t read_bytes; /* the size of that value */
     const char *refusal; /* why the register is skipped; NULL: it is not */
     struct access access;
+    struct areg_call *call; /* instead, for an object */
 };
 
 struct writes {
@@ -41,6 +42,11 @@ struct writes {
     struct write window[BACKUP_WINDOW_COUNT];
 };
 
+static inline struct write *writes_at(struct writes *writes, uint64_t number)
+{
+    return &writes->window[number % BACKUP_WINDOW_COUNT];
+}
+
 /** A z above all tokens that the source has given out for a key whose record has this tag. */
 uint64_t writes_above_tokens(const struct writes *writes, struct tag tag);
 /** Begin to write a record at this offset of the file. Waits for room. */
@@ -49,6 +55,8 @@ bool writes_add(struct writes *writes, const struct export_record *record, uint6
 /** The same with WRITE_UNLESS_LOG. The cluster's value has at most `read_bytes`. */
 bool writes_add_unless_log(struct writes *writes, const struct export_record *record, uint64_t offset,
                            uint32_t read_bytes);
+/** Fail if the value is encrypted, and would change its pool. */
+bool writes_may_move(struct writes *writes, struct slice value);
 /** Wait for the writes of records before this offset; UINT64_MAX: for all. */
 bool writes_finish(struct writes *writes, uint64_t offset);
 /** The offset of the first record that is still being written; UINT64_MAX: there is none. */
@@ -56,5 +64,10 @@ uint64_t writes_first_offset(const struct writes *writes);
 /** Report a register or log that is not imported. */
 void writes_skip(struct writes *writes, enum areg_error error, struct slice key, const char *why);
 void writes_fini(struct writes *writes);
+
+/* These are in import_object.c. */
+bool object_write_start(struct writes *writes, struct write *write);
+/** Wait for the call, and count it. */
+bool object_write_finish(struct writes *writes, struct write *write);
 
 #endif

@@ -1,0 +1,113 @@
+/*
+ * Imports objects. Each is written by a call of its own, as it was stored, but with a new id; so it becomes visible all
+ * at once, and the one that it replaces is collected.
+ */
+#include "client/call/object_stored.h"
+#include "client/lib/backup/import.h"
+#include "client/lib/calls.h"
+
+#include <stdio.h>
+
+/* Give the paused call its next stored value. */
+static bool give(struct writes *writes, struct write *write, struct slice stored)
+{
+    struct backup *backup = writes->backup;
+    enum areg_error error = machine_copy(&handle_call_of(write->call)->machine, stored);
+    if (error && error != AREG_ENOMEM) {
+        write->refusal = "its records are malformed, or need a later release";
+        error = areg_call_cancel(backup->client, write->call);
+    } else if (!error) {
+        error = calls_resume(backup->client, write->call, AREG_LEAVE, (struct slice){0});
+    }
+    return !error || backup_fail(backup, error, "%s", areg_strerror(error));
+}
+
+bool object_write_start(struct writes *writes, struct write *write)
+{
+    struct backup *backup = writes->backup;
+    const struct slice name = shown_key(write->record.key, true);
+    const struct areg_object_options options = {
+        .flags = AREG_OBJECT_HAS_SIZE | (write->rule == WRITE_UNLESS_READABLE ? AREG_OBJECT_IF_ABSENT : 0),
+        .timeout_ms = backup->timeout_ms};
+    const bool is_put = write->record.kind == EXPORT_PUT;
+    const struct areg_call_request request = {.kind = is_put ? AREG_CALL_OBJECT_WRITE : AREG_CALL_OBJECT_DELETE,
+                                              .key = name.at,
+                                              .key_bytes = name.bytes,
+                                              .object = &options};
+    const struct list_options pool = {.shard_first = backup->pool.shard_first, .shard_count = backup->pool.shard_count};
+    const enum areg_error error = calls_begin(backup->client, &request, &pool, &write->call);
+    if (error)
+        return backup_fail(backup, error, "%s", backup->client->detail);
+    return write->call->state != AREG_CALL_PAUSED || give(writes, write, write->record.value);
+}
+
+/* Whether the call wants a piece. */
+static bool await(struct backup *backup, const struct areg_call *call)
+{
+    while (call->state == AREG_CALL_RUNNING && backup_wait(backup))
+        continue;
+    return call->state == AREG_CALL_PAUSED && !backup->error;
+}
+
+bool object_write_finish(struct writes *writes, struct write *write)
+{
+    struct backup *backup = writes->backup;
+    const struct areg_call *call = write->call;
+    struct access *outcome = &write->access;
+    await(backup, call);
+    outcome->error = call->error;
+    snprintf(outcome->detail, sizeof outcome->detail, "%s", call->detail);
+    if (backup->error || write->has_failed)
+        return !backup->error;
+    if (write->refusal)
+        writes_skip(writes, AREG_ECORRUPT, write->record.key, write->refusal);
+    else if (call->error == AREG_ESTALE)
+        backup->report.kept_count++;
+    else if (call->error == AREG_ECORRUPT || call->error == AREG_EACCES)
+        writes_skip(writes, call->error, write->record.key, access_why(outcome));
+    else if (call->error && call->error != AREG_ENOTFOUND)
+        return access_fail(backup, outcome, "write", write->record.key);
+    else
+        backup_count(backup, &write->record);
+    return true;
+}
+
+/* The reader is at the record after the name's. */
+static bool give_pieces(struct importer *importer, struct slice table)
+{
+    struct reader *reader = &importer->reader;
+    const struct export_record *record = &reader->record;
+    struct writes *writes = &importer->writes;
+    struct write *write = writes_at(writes, writes->end - 1);
+    for (struct piece_walk walk = {0}; table_walk(table, &walk);) {
+        if (!await(importer->backup, write->call))
+            return writes_finish(writes, UINT64_MAX);
+        const bool is_of_name = reader->has_record && slice_equal(record->key, write->record.key);
+        if (!is_of_name || record->kind != EXPORT_PIECE || !tag_equal(record->tag, write->record.tag) ||
+            record->base.checksum != walk.count) {
+            write->has_failed = is_of_name && record->kind != EXPORT_PIECE; /* The export has taken it back. */
+            write->refusal = "the file lacks some of its pieces";
+            return !areg_call_cancel(importer->backup->client, write->call) || backup_fail_memory(importer->backup);
+        }
+        importer->backup->report.value_bytes += record->value.bytes;
+        if ((record->value.bytes != walk.bytes && !writes_may_move(writes, record->value)) ||
+            !give(writes, write, record->value) || !reader_advance(reader))
+            return false;
+    }
+    return !importer->backup->error;
+}
+
+bool import_object(struct importer *importer)
+{
+    struct reader *reader = &importer->reader;
+    struct writes *writes = &importer->writes;
+    const struct export_record *record = &reader->record;
+    __attribute__((cleanup(name_fini))) struct object_name name = {0};
+    if (record->kind == EXPORT_DEL && importer->keeps_existing)
+        return reader_advance(reader);
+    const bool has_pieces = name_decode(record->value, &name) == AREG_OK && name.has_pieces;
+    return writes_may_move(writes, name.manifest.body) &&
+           writes_add(writes, record, reader->record_offset,
+                      importer->keeps_existing ? WRITE_UNLESS_READABLE : WRITE_ALWAYS, TAG_ZERO) &&
+           reader_advance(reader) && (!has_pieces || give_pieces(importer, name.manifest.table));
+}
