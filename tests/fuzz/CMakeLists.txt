@@ -15,7 +15,8 @@ target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_cl
                       areg_net_wire)
 
 foreach(decoder requests replies lines link status zmtp handshake config cluster map key_page allow stored history_page
-        index record wal report syntax batch_input export watch_page history_lines token txn channel env_line)
+        index record wal report syntax batch_input export watch_page history_lines token txn channel env_line
+        object)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     add_test(NAME fuzz.corpus.${decoder} COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
