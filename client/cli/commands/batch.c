@@ -2,6 +2,7 @@
 
 #include "client/cli/commands/batch_input.h"
 #include "client/cli/commands/content.h"
+#include "client/cli/commands/object.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/text/escape.h"
@@ -125,6 +126,20 @@ static void print_result(struct batch *batch, const struct item *item)
     }
 }
 
+bool batch_refuses_pool(const struct call *call, struct areg_client *client, enum areg_error error)
+{
+    if (error != AREG_EINVAL || cli_find_object_pool(client) != AREG_OK)
+        return false;
+    if (call->command == &command_put)
+        call_fail_usage(call, "an object pool takes one name at a time; run areg put for each");
+    else
+        call_fail_usage(
+            call,
+            "an object pool takes one name at a time; for many, run: areg ls -0 PREFIX | xargs -0 -r -n 1 areg %s --",
+            call->command->name);
+    return true;
+}
+
 static void report(struct batch *batch, const struct item *item)
 {
     char why[2 * DETAIL_BYTES];
@@ -219,14 +234,18 @@ static void run_group(struct batch *batch)
         run_operations(batch);
     if (batch->op == AREG_GET)
         size_next_gets(batch);
+    const bool is_refused = batch->tried_count == 0 && batch->count > 0 &&
+                            batch_refuses_pool(batch->call, batch->client, batch->items[0].error);
+    batch->code = is_refused ? EXIT_CODE_USAGE : batch->code;
     for (unsigned i = 0; i < batch->count; i++) {
-        report(batch, &batch->items[i]);
+        if (!is_refused)
+            report(batch, &batch->items[i]);
         areg_value_free(batch->items[i].value);
     }
     batch->tried_count += batch->count;
     batch->count = 0;
     batch->value_bytes = 0;
-    batch->is_stopped |= fflush(stdout) != 0 || ferror(stdout);
+    batch->is_stopped |= is_refused || fflush(stdout) != 0 || ferror(stdout);
 }
 
 /* Add a valid key to the group; takes `value`. False: the batch has stopped before this key. */
@@ -411,7 +430,8 @@ enum exit_code batch_delete_prefix(const struct call *call, struct areg_client *
         return batch.code;
     const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, add_listed, &batch);
     if (error) {
-        call_warn(call, "the keys cannot be listed: %s: %s", areg_strerror(error), areg_detail(client));
+        if (!batch_refuses_pool(call, client, error))
+            call_warn(call, "the keys cannot be listed: %s: %s", areg_strerror(error), areg_detail(client));
         note_failure(&batch, error);
         batch.count = 0;
     }

@@ -6,6 +6,7 @@
 #include "core/text/units.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <string.h>
 
 enum exit_code cli_run_group(struct call *call, const struct program *group)
@@ -138,4 +139,19 @@ void cli_print_escaped_member(const char *name, const void *data, size_t bytes)
             putchar(at[i]);
     }
     putchar('"');
+}
+
+void cli_catch_signals(void (*handler)(int number))
+{
+    static const int numbers[] = {SIGHUP, SIGINT, SIGTERM};
+    struct sigaction action;
+    for (unsigned i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+        if (sigaction(numbers[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
+            sigaction(numbers[i], &(struct sigaction){.sa_handler = handler}, NULL);
+}
+
+void cli_end_by_signal(int number)
+{
+    sigaction(number, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    raise(number);
 }

@@ -6,6 +6,7 @@
 
 #include "client/cli/program.h"
 
+extern const struct command command_collect;
 extern const struct command command_del;
 extern const struct command command_export;
 extern const struct command command_get;
@@ -18,6 +19,7 @@ extern const struct command command_put;
 extern const struct command command_queue;
 extern const struct command command_stat;
 extern const struct command command_txn;
+extern const struct command command_upload;
 extern const struct command command_watch;
 
 enum { CLI_WHY_BYTES = 1024 };
@@ -43,5 +45,9 @@ void cli_begin_json(const struct call *call, struct areg_tag tag);
 void cli_end_json_list(struct call *call, enum areg_error error);
 /** Like json_print_member() to stdout, but also escapes the control characters U+0080 to U+009F. */
 void cli_print_escaped_member(const char *name, const void *data, size_t bytes);
+/** Handle SIGHUP, SIGINT and SIGTERM, unless they are ignored. */
+void cli_catch_signals(void (*handler)(int number));
+/** A shell leaves its loop after Ctrl-C only if the signal itself ends the process. Safe in a handler. */
+void cli_end_by_signal(int number);
 
 #endif

@@ -3,6 +3,7 @@
  */
 #include "client/cli/commands/cli.h"
 
+#include "client/cli/commands/object.h"
 #include "core/key.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
@@ -98,50 +99,74 @@ static bool print_entry(const struct areg_entry *entry, void *arg)
     return !ferror(stdout);
 }
 
-static enum exit_code run_ls(struct call *call)
+static enum exit_code list_registers(struct call *call, const struct any_pool *pool, struct printer *printer,
+                                     const char *start, uint32_t count)
 {
-    const char *start = "";
-    uint64_t count = 0;
-    struct printer printer = {.call = call, .is_terminal = isatty(STDOUT_FILENO), .is_first = true};
-    const struct flag flags[] = {
-        {"null", '0', FLAG_SWITCH, &printer.has_zeros, NULL, "end each key with a zero byte, not a newline", 0, 0},
-        {"values", 0, FLAG_SWITCH, &printer.wants_values, NULL, "also print the value of each key", 0, 0},
-        {"start", 0, FLAG_TEXT, &start, "KEY", "leave out the keys before KEY", 0, 0},
-        {"count", 'n', FLAG_COUNT, &count, "COUNT", "stop after COUNT keys (default: no limit)", 1, UINT32_MAX},
-        {0}};
-    enum exit_code code;
-    struct areg_client *client;
-    if (!call_parse(call, flags, &code))
-        return code;
-    if (printer.has_zeros && call->flags.json)
-        return call_fail_usage(call, "give either -0 or --json");
-    if (!call_open(call, &client, &code))
-        return code;
     const char *prefix = call->word_count > 0 ? call->words[0] : "";
-    printer.is_json = call->flags.json;
+    printer->is_json = call->flags.json;
     call_say(call, "weak: keys being written or deleted right now may or may not be listed");
-    if (printer.is_json) {
+    if (printer->is_json) {
         fputs("{\"v\":1,\"weak\":true,", stdout);
         json_print_member(stdout, "prefix", prefix, strlen(prefix));
         fputs(",\"keys\":[", stdout);
     }
     const struct areg_scan_options options = {.start = start,
                                               .start_bytes = strlen(start),
-                                              .limit = (uint32_t)count,
-                                              .wants_values = printer.wants_values,
+                                              .limit = count,
+                                              .wants_values = printer->wants_values,
                                               .wants_unreadable = true};
-    const enum areg_error error = areg_scan(client, prefix, strlen(prefix), &options, print_entry, &printer);
-    cli_end_json_list(call, error ? error : printer.unreadable);
+    const enum areg_error error =
+        pool->error ? pool->error : areg_scan(pool->client, prefix, strlen(prefix), &options, print_entry, printer);
+    cli_end_json_list(call, error ? error : printer->unreadable);
     if (error)
-        code = cli_fail(call, client, error);
-    else if (printer.unreadable)
-        code = call_fail_error(call, printer.unreadable, "some values are unreadable; all others were listed%s",
-                               cli_next_step(printer.unreadable));
-    else if (printer.omitted_count > 0)
-        code = call_fail(call, EXIT_CODE_ERROR,
+        return cli_fail(call, pool->client, error);
+    if (printer->unreadable)
+        return call_fail_error(call, printer->unreadable, "some values are unreadable; all others were listed%s",
+                               cli_next_step(printer->unreadable));
+    if (printer->omitted_count > 0)
+        return call_fail(call, EXIT_CODE_ERROR,
                          "keys%s that contain a zero byte were left out: %" PRIu64 "; --json lists them",
-                         printer.wants_values ? " or values" : "", printer.omitted_count);
-    cli_close(call, client);
+                         printer->wants_values ? " or values" : "", printer->omitted_count);
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code run_ls(struct call *call)
+{
+    const char *start = "";
+    const char *delimiter = "";
+    uint64_t count = 0;
+    bool is_long = false;
+    struct printer printer = {.call = call, .is_terminal = isatty(STDOUT_FILENO), .is_first = true};
+    const struct flag flags[] = {
+        {"null", '0', FLAG_SWITCH, &printer.has_zeros, NULL, "end each key with a zero byte, not a newline", 0, 0},
+        {"values", 0, FLAG_SWITCH, &printer.wants_values, NULL, "also print the value of each key", 0, 0},
+        {"start", 0, FLAG_TEXT, &start, "KEY", "leave out the keys before KEY", 0, 0},
+        {"count", 'n', FLAG_COUNT, &count, "COUNT", "stop after COUNT keys (default: no limit)", 1, UINT32_MAX},
+        {"long", 'l', FLAG_SWITCH, &is_long, NULL, "also print the size and the time of each object", 0, 0},
+        {"delimiter", 0, FLAG_TEXT, &delimiter, "TEXT", "list objects like one directory; usually /", 0, 0},
+        {0}};
+    enum exit_code code;
+    if (!call_parse(call, flags, &code))
+        return code;
+    if (printer.has_zeros && call->flags.json)
+        return call_fail_usage(call, "give either -0 or --json");
+    struct any_pool pool = {.object_flag = delimiter[0] ? "--delimiter" : NULL,
+                            .register_flag = printer.wants_values ? "--values" : NULL};
+    pool.object_flag = is_long ? "-l" : pool.object_flag;
+    if (!cli_open_any_pool(call, &pool, &code))
+        return code;
+    if (pool.has_objects) {
+        const struct areg_object_query query = {.start = start,
+                                                .start_bytes = strlen(start),
+                                                .delimiter = delimiter,
+                                                .delimiter_bytes = strlen(delimiter),
+                                                .limit = count};
+        code = cli_list_objects(call, pool.client, query,
+                                (struct object_printer){.is_long = is_long, .has_zeros = printer.has_zeros});
+    } else {
+        code = list_registers(call, &pool, &printer, start, (uint32_t)count);
+    }
+    cli_close(call, pool.client);
     return code;
 }
 
@@ -149,17 +174,21 @@ const struct command command_ls = {
     .name = "ls",
     .synopsis = "ls [FLAG...] [PREFIX]",
     .summary = "list the keys that begin with PREFIX",
-    .text = "List the keys that begin with PREFIX (all keys without it), one a line, in the order of their bytes.\n"
-            "The list is not a snapshot: keys being written or deleted right now may or may not be listed.\n\n"
-            "On a terminal, backslashes and bytes that are not printable text appear as \\xNN. A pipe gets the exact\n"
-            "bytes; the keys of a log's parts contain a zero byte. -0 leaves these keys out. It also leaves out\n"
-            "other keys with a zero byte, and then ends with exit code 1.\n\n"
-            "With --values, each line has the key, a tab and the value, both with \\xNN also in a pipe. -0 prints\n"
-            "their exact bytes, each with a zero byte at its end. An unreadable value is reported on stderr, and the\n"
-            "list goes on.",
+    .text =
+        "List the keys that begin with PREFIX (all keys without it), one a line, in the order of their bytes.\n"
+        "The list is not a snapshot: keys being written or deleted right now may or may not be listed.\n\n"
+        "On a terminal, backslashes and bytes that are not printable text appear as \\xNN. A pipe gets the exact\n"
+        "bytes; the keys of a log's parts contain a zero byte. -0 leaves these keys out. It also leaves out\n"
+        "other keys with a zero byte, and then ends with exit code 1.\n\n"
+        "With --values, each line has the key, a tab and the value, both with \\xNN also in a pipe. -0 prints\n"
+        "their exact bytes, each with a zero byte at its end. An unreadable value is reported on stderr, and the\n"
+        "list goes on.\n\n"
+        "In an object pool, list the objects. With --delimiter, all names that contain TEXT after PREFIX appear as\n"
+        "one entry, which ends with TEXT. -l prints \\xNN also in a pipe.",
     .examples = "  areg ls\n"
                 "  areg ls users/ -q | wc -l\n"
                 "  areg ls users/ --values --start users/m -n 100\n"
+                "  areg ls --pool media -l --delimiter / photos/\n"
                 "  areg ls users/ -0 | xargs -0 -n 1 areg stat --\n",
     .word_count_max = 1,
     .run = run_ls,

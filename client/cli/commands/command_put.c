@@ -5,6 +5,8 @@
 
 #include "client/cli/commands/batch.h"
 #include "client/cli/commands/content.h"
+#include "client/cli/commands/object.h"
+#include "core/digest.h"
 #include "core/text/escape.h"
 
 #include <inttypes.h>
@@ -12,13 +14,6 @@
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
-
-/* The flags that make a write conditional. */
-struct condition {
-    const char *base_text;
-    struct areg_tag base;
-    bool is_create;
-};
 
 static enum areg_error put(struct areg_client *client, const char *key, struct areg_value *value, bool is_create,
                            uint64_t ttl_ms, const struct areg_op_options *options, struct areg_tag *tag)
@@ -43,32 +38,32 @@ static void print_tag(const struct call *call, struct areg_tag tag)
     puts(call->flags.json ? "}" : areg_tag_print(tag, text));
 }
 
-/* Write the value, or delete the register if it is NULL, and print the tag. */
-static enum exit_code write_register(const struct call *call, struct areg_value *value,
-                                     const struct condition *condition, uint64_t ttl_ms)
+/* Write the value, or delete the register, and print the tag. */
+static enum exit_code write_register(const struct call *call, struct areg_client *client, const char *word,
+                                     const struct areg_tag *base, bool is_create, uint64_t ttl_ms)
 {
-    enum exit_code code = EXIT_CODE_OK;
-    struct areg_client *client;
-    if (!call_open(call, &client, &code))
-        return code;
+    char why[CONTENT_WHY_BYTES];
+    struct areg_value *value = NULL;
+    enum areg_error error = word ? content_read(word, &value, why) : AREG_OK;
+    if (error)
+        return call_fail_error(call, error, "%s%s", why,
+                               error == AREG_ETOOBIG ? "; choose an object pool with --pool" : "");
     const char *key = call->words[0];
-    const struct areg_op_options options = {.base = condition->base_text ? &condition->base : NULL};
+    const struct areg_op_options options = {.base = base};
     struct areg_tag tag = {0};
     char tag_text[AREG_TAG_TEXT_BYTES];
-    const enum areg_error error = value ? put(client, key, value, condition->is_create, ttl_ms, &options, &tag)
-                                        : areg_del(client, key, strlen(key), &options, &tag);
-    if (error == AREG_ESTALE && condition->is_create) {
-        code = call_fail_error(call, error,
+    error = value ? put(client, key, value, is_create, ttl_ms, &options, &tag)
+                  : areg_del(client, key, strlen(key), &options, &tag);
+    areg_value_free(value);
+    if (error == AREG_ESTALE && is_create)
+        return call_fail_error(call, error,
                                "conflict: the register has a value, with tag %s; nothing was written. To replace the "
                                "value, leave out --if-absent",
                                areg_tag_print(tag, tag_text));
-    } else if (error) {
-        code = cli_fail_operation(call, client, error, tag);
-    } else {
-        print_tag(call, tag);
-    }
-    cli_close(call, client);
-    return code;
+    if (error)
+        return cli_fail_operation(call, client, error, tag);
+    print_tag(call, tag);
+    return EXIT_CODE_OK;
 }
 
 static enum exit_code delete_by_force(const struct call *call)
@@ -85,6 +80,8 @@ static enum exit_code delete_by_force(const struct call *call)
         error = areg_call_wait(client, deletion, AREG_FOREVER);
     if (error)
         code = cli_fail(call, client, deletion ? AREG_EMAYBE : error);
+    else if (deletion->error == AREG_EINVAL && cli_find_object_pool(client) == AREG_OK)
+        code = call_fail_usage(call, "--force is only for registers, and this pool holds objects; leave it out");
     else if (deletion->error)
         code = cli_fail_why(call, deletion->error, deletion->detail);
     else
@@ -99,26 +96,47 @@ static enum exit_code delete_by_force(const struct call *call)
         "base", 0, FLAG_TEXT, to, "TAG", "refuse the write (exit code 5) if the register has another tag", 0, 0        \
     }
 
-static enum exit_code run_write(struct call *call, enum areg_op op, struct condition *condition,
+static const char *object_flag_of(const struct object_flags *own)
+{
+    if (own->metadata || own->label)
+        return own->metadata ? "--metadata" : "--label";
+    return own->size_bytes != UINT64_MAX ? "--size" : NULL;
+}
+
+static enum exit_code run_write(struct call *call, enum areg_op op, const struct object_flags *own,
                                 const struct batch_flags *many)
 {
-    const char *base_text = condition->base_text;
-    if (base_text && condition->is_create)
+    struct any_pool pool = {.object_flag = object_flag_of(own), .register_flag = many->ttl_ms > 0 ? "--ttl" : NULL};
+    const char *single_flag = own->is_create ? "--if-absent" : pool.object_flag;
+    if (own->base && own->is_create)
         return call_fail_usage(call, "give only one of --base and --if-absent");
-    if (batch_is_wanted(call, op, many) && (base_text || condition->is_create))
-        return call_fail_usage(call, "%s takes a single KEY", base_text ? "--base" : "--if-absent");
+    if (batch_is_wanted(call, op, many) && (own->base || single_flag))
+        return call_fail_usage(call, "%s takes a single KEY", own->base ? "--base" : single_flag);
     if (batch_is_wanted(call, op, many))
         return batch_run(call, op, many);
-    if (base_text && areg_tag_parse(base_text, &condition->base) != AREG_OK)
-        return call_fail_usage(call, "--base takes a tag as put, stat and get --json print it, not \"%s\"", base_text);
-    char why[CONTENT_WHY_BYTES];
-    struct areg_value *value = NULL;
-    const enum areg_error error =
-        op == AREG_PUT ? content_read(call->word_count > 1 ? call->words[1] : "-", &value, why) : AREG_OK;
-    if (error)
-        return call_fail_error(call, error, "%s", why);
-    const enum exit_code code = write_register(call, value, condition, many->ttl_ms);
-    areg_value_free(value);
+    struct areg_tag base;
+    struct areg_id id;
+    if (own->base && hex_parse(own->base, id.bytes, sizeof id.bytes))
+        pool.object_flag = "--base with an id";
+    else if (own->base && areg_tag_parse(own->base, &base) != AREG_OK)
+        return call_fail_usage(
+            call, "--base takes a tag as put, stat and get --json print it, or an object's id, not \"%s\"", own->base);
+    enum exit_code code;
+    if (!cli_open_any_pool(call, &pool, &code))
+        return code;
+    const char *word = call->word_count > 1 ? call->words[1] : "-";
+    const struct areg_call_request request = {
+        .kind = AREG_CALL_OBJECT_WRITE, .key = call->words[0], .key_bytes = strlen(call->words[0])};
+    if (pool.error)
+        code = cli_fail(call, pool.client, pool.error);
+    else if (!pool.has_objects)
+        code = write_register(call, pool.client, op == AREG_PUT ? word : NULL, own->base ? &base : NULL, own->is_create,
+                              many->ttl_ms);
+    else if (op == AREG_PUT)
+        code = cli_put_object(call, pool.client, request, own, word);
+    else
+        code = cli_delete_object(call, pool.client, own->base);
+    cli_close(call, pool.client);
     return code;
 }
 
@@ -126,37 +144,44 @@ static enum exit_code run_write(struct call *call, enum areg_op op, struct condi
 
 static enum exit_code run_put(struct call *call)
 {
-    struct condition condition = {0};
+    struct object_flags own = {.size_bytes = UINT64_MAX};
     struct batch_flags many = {0};
     const struct flag flags[] = {
-        BASE_FLAG(&condition.base_text),
-        {"if-absent", 0, FLAG_SWITCH, &condition.is_create, NULL,
+        BASE_FLAG(&own.base),
+        {"if-absent", 0, FLAG_SWITCH, &own.is_create, NULL,
          "refuse the write (exit code 5) if the register has a value", 0, 0},
         {"ttl", 0, FLAG_TIME, &many.ttl_ms, "TIME", "delete the key after TIME, such as 30s (default: never)", 1, 0},
+        OBJECT_SIZE_FLAG(&own),
+        OBJECT_METADATA_FLAG(&own),
+        OBJECT_LABEL_FLAG(&own),
         BATCH_FLAGS(&many, "read lines of KEY, a tab and VALUE from stdin"),
         {0}};
     enum exit_code code;
-    return call_parse(call, flags, &code) ? run_write(call, AREG_PUT, &condition, &many) : code;
+    return call_parse(call, flags, &code) ? run_write(call, AREG_PUT, &own, &many) : code;
 }
 
 const struct command command_put = {
     .name = "put",
     .synopsis = "put [FLAG...] KEY [VALUE|@FILE|-] [KEY VALUE|@FILE]...|--stdin",
-    .summary = "write a register's value and print its tag",
-    .text = "Write VALUE, the content of FILE, or stdin (with -, or without VALUE) to the register KEY, and print\n"
-            "the new value's tag. A value has up to 16 MiB. Exit code 6 means that the outcome is unknown: the write\n"
-            "may take effect now, later, or never. Put -- before a key or value that begins with -.\n\n"
-            "In a transactional pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
-            "--if-absent creates a register, also after a delete. In a plain pool, several concurrent writes\n"
-            "with the same --base may all succeed, and the last one stays; --if-absent is refused there.\n\n"
-            "--ttl needs a transactional pool. A put without --ttl removes the key's TTL.\n\n"
-            "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write." BATCH_HELP,
+    .summary = "write a register's value and print its tag, or write an object",
+    .text =
+        "Write VALUE, the content of FILE, or stdin (with -, or without VALUE) to the register KEY, and print\n"
+        "the new value's tag. A value has up to 16 MiB. Exit code 6 means that the outcome is unknown: the write\n"
+        "may take effect now, later, or never. Put -- before a key or value that begins with -.\n\n"
+        "In a transactional pool, --base is a compare-and-set: at most one write on a tag takes effect, and\n"
+        "--if-absent creates a register, also after a delete. In a plain pool, several concurrent writes\n"
+        "with the same --base may all succeed, and the last one stays; --if-absent is refused there.\n\n"
+        "--ttl needs a transactional pool. A put without --ttl removes the key's TTL.\n\n"
+        "In an object pool, write the object KEY of up to 5 TiB, and print its id, which --base takes instead of a\n"
+        "tag. After Ctrl-C, or an exit code other than 0 and 6, the old object is as it was.\n\n"
+        "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write." BATCH_HELP,
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"
                 "  date | areg put today\n"
                 "  areg put greeting bye --base 1.9f3a7c52e1000000\n"
                 "  areg put leader web1 --if-absent\n"
                 "  areg put login/7 anna --ttl 30s\n"
+                "  tar c photos | areg put --pool media photos.tar\n"
                 "  areg put width 80 height 24\n"
                 "  areg put --stdin-json <values.jsonl\n",
     .is_write = true,
@@ -182,7 +207,7 @@ static enum exit_code confirm_prefix(const struct call *call, struct areg_client
     uint64_t count = 0;
     const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, count_key, &count);
     if (error)
-        return cli_fail(call, client, error);
+        return batch_refuses_pool(call, client, error) ? EXIT_CODE_USAGE : cli_fail(call, client, error);
     if (count == 0)
         return EXIT_CODE_NOT_FOUND;
     fprintf(stderr, "Delete %" PRIu64 " key%s with the prefix \"", count, count == 1 ? "" : "s");
@@ -225,13 +250,13 @@ static enum exit_code delete_prefix(const struct call *call, bool is_confirmed)
 
 static enum exit_code run_del(struct call *call)
 {
-    struct condition condition = {0};
+    struct object_flags own = {.size_bytes = UINT64_MAX};
     struct batch_flags many = {0};
     bool is_prefix = false;
     bool is_confirmed = false;
     bool is_forced = false;
     const struct flag flags[] = {
-        BASE_FLAG(&condition.base_text),
+        BASE_FLAG(&own.base),
         {"prefix", 0, FLAG_SWITCH, &is_prefix, NULL, "delete all keys that begin with KEY", 0, 0},
         {"yes", 'y', FLAG_SWITCH, &is_confirmed, NULL, "with --prefix, do not ask", 0, 0},
         {"force", 0, FLAG_SWITCH, &is_forced, NULL, "delete a locked key, which may leave half of a transaction", 0, 0},
@@ -240,14 +265,13 @@ static enum exit_code run_del(struct call *call)
     enum exit_code code;
     if (!call_parse(call, flags, &code))
         return code;
-    if (is_forced &&
-        (is_prefix || condition.base_text || call->word_count != 1 || batch_is_wanted(call, AREG_DEL, &many)))
+    if (is_forced && (is_prefix || own.base || call->word_count != 1 || batch_is_wanted(call, AREG_DEL, &many)))
         return call_fail_usage(call, "--force takes one KEY, and none of --base, --prefix, --stdin and -0");
     if (is_forced)
         return delete_by_force(call);
     if (!is_prefix)
-        return run_write(call, AREG_DEL, &condition, &many);
-    if (condition.base_text || batch_is_wanted(call, AREG_DEL, &many))
+        return run_write(call, AREG_DEL, &own, &many);
+    if (own.base || batch_is_wanted(call, AREG_DEL, &many))
         return call_fail_usage(call, "--prefix takes one PREFIX, and none of --base, --stdin and -0");
     return delete_prefix(call, is_confirmed);
 }
@@ -260,6 +284,7 @@ const struct command command_del = {
             "write, so it has a tag, and exit code 6 means that its outcome is unknown.\n\n"
             "--prefix counts the keys and asks; any answer other than y gives exit code 9. It then deletes the keys\n"
             "that it finds at that time, one by one, and prints their number. After a failure, repeat the command.\n\n"
+            "In an object pool, delete the object KEY and print nothing; --base takes its id.\n\n"
             "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each delete." BATCH_HELP,
     .examples = "  areg del greeting\n"
                 "  areg del greeting --base 2.9f3a7c52e1000000\n"

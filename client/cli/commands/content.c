@@ -1,5 +1,6 @@
 #include "client/cli/commands/content.h"
 
+#include "client/cli/commands/cli.h"
 #include "core/minmax.h"
 #include "core/text/units.h"
 
@@ -7,6 +8,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/magic.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,10 +111,9 @@ enum areg_error content_read(const char *word, struct areg_value **value, char w
 
 /* ---------------------------------------------------------------- writing */
 
-static bool write_pieces(int fd, const struct areg_value *value)
+enum areg_error content_output_write(const struct content_output *output, const struct areg_piece *pieces, size_t count,
+                                     char why[CONTENT_WHY_BYTES])
 {
-    struct areg_piece pieces[AREG_PIECES_MAX];
-    const size_t count = areg_value_pieces(value, pieces);
     size_t at = 0;
     size_t skip_bytes = 0; /* already written of pieces[at] */
     while (at < count) {
@@ -126,14 +127,14 @@ static bool write_pieces(int fd, const struct areg_value *value)
         }
         parts[0].iov_base = (char *)parts[0].iov_base + skip_bytes;
         parts[0].iov_len -= skip_bytes;
-        const ssize_t written_bytes = writev(fd, parts, (int)(count - at));
+        const ssize_t written_bytes = writev(output->fd, parts, (int)(count - at));
         if (written_bytes < 0 && errno != EINTR)
-            return false;
+            return failed(output->name, why);
         skip_bytes += written_bytes < 0 ? 0 : (size_t)written_bytes;
         for (; at < count && skip_bytes >= pieces[at].piece_bytes; at++)
             skip_bytes -= pieces[at].piece_bytes;
     }
-    return true;
+    return AREG_OK;
 }
 
 /* The permissions of a new file. Reading the process's umask is only possible by changing it. */
@@ -142,38 +143,6 @@ static mode_t usual_mode(void)
     const mode_t mask = umask(0);
     umask(mask);
     return 0666 & ~mask;
-}
-
-/* Write to a new file in the same directory, which then replaces the old one. Without the flush, a power cut could
- * leave an empty file; EINVAL means that the file system has no flush. */
-static bool replace_file(const char *path, mode_t mode, const struct areg_value *value)
-{
-    const size_t room_bytes = strlen(path) + sizeof ".XXXXXX";
-    char *draft = malloc(room_bytes);
-    if (!draft)
-        return false;
-    snprintf(draft, room_bytes, "%s.XXXXXX", path);
-    const int fd = mkostemp(draft, O_CLOEXEC);
-    bool is_ok = fd >= 0;
-    if (is_ok) {
-        is_ok = write_pieces(fd, value) && fchmod(fd, mode) == 0 && (fsync(fd) == 0 || errno == EINVAL);
-        is_ok = close(fd) == 0 && is_ok && rename(draft, path) == 0;
-        const int cause = errno;
-        if (!is_ok)
-            unlink(draft);
-        errno = cause;
-    }
-    free(draft);
-    return is_ok;
-}
-
-static bool write_in_place(const char *path, int flags, const struct areg_value *value)
-{
-    const int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY | flags);
-    if (fd < 0)
-        return false;
-    const bool is_written = write_pieces(fd, value);
-    return close(fd) == 0 && is_written;
 }
 
 /* Where a path leads. */
@@ -210,23 +179,45 @@ static bool find_target(const char *path, struct target *target)
     return false;
 }
 
+static char draft[PATH_MAX + sizeof ".XXXXXX"];
+static volatile sig_atomic_t has_draft;
+
+static void remove_draft_and_end(int number)
+{
+    if (has_draft)
+        unlink(draft);
+    cli_end_by_signal(number);
+}
+
+/* A new file in the same directory, which later replaces the old one. A limit of its size is an error of the write. */
+static int open_draft(struct content_output *output, const struct target *target)
+{
+    memcpy(output->path, target->path, PATH_MAX);
+    const size_t kept_bytes = strlen(target->folder) + NAME_MAX - strlen(".XXXXXX");
+    snprintf(draft, sizeof draft, "%.*s.XXXXXX", (int)kept_bytes, target->path);
+    sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
+    cli_catch_signals(remove_draft_and_end);
+    const int fd = mkostemp(draft, O_CLOEXEC);
+    has_draft = fd >= 0;
+    return fd;
+}
+
 /* Our own descriptor is used as it is, so that later output follows the value. That of another process is appended
  * to. */
-static bool write_descriptor(const struct target *target, const struct areg_value *value)
+static int open_descriptor(struct content_output *output, const struct target *target)
 {
     char folder[PATH_MAX];
     char own_folder[PATH_MAX];
     uint64_t fd;
     if (!realpath(target->folder, folder) || !realpath("/proc/self/fd", own_folder) ||
         strcmp(folder, own_folder) != 0 || units_parse_count(target->path + strlen(target->folder), &fd) != AREG_OK)
-        return write_in_place(target->path, O_APPEND, value);
-    if (fcntl((int)fd, F_GETFD) == 0)
-        return write_pieces((int)fd, value);
+        return open(target->path, O_WRONLY | O_CLOEXEC | O_NOCTTY | O_APPEND);
+    output->is_inherited = fcntl((int)fd, F_GETFD) == 0;
     errno = EBADF; /* it was not inherited, but belongs to the library */
-    return false;
+    return output->is_inherited ? (int)fd : -1;
 }
 
-static bool write_path(const char *path, const struct areg_value *value)
+static int open_path(struct content_output *output, const char *path)
 {
     enum { PERMISSIONS = 0777 };
     struct stat status;
@@ -234,17 +225,43 @@ static bool write_path(const char *path, const struct areg_value *value)
     /* This also fails for a link that the kernel forbids us to follow. */
     const bool is_there = stat(path, &status) == 0;
     if ((!is_there && errno != ENOENT) || !find_target(path, &target))
-        return false;
+        return -1;
     if (target.is_descriptor)
-        return write_descriptor(&target, value);
+        return open_descriptor(output, &target);
     if (is_there && !S_ISREG(status.st_mode))
-        return write_in_place(path, 0, value);
-    return replace_file(target.path, is_there ? status.st_mode & PERMISSIONS : usual_mode(), value);
+        return open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
+    output->mode = is_there ? status.st_mode & PERMISSIONS : usual_mode();
+    return open_draft(output, &target);
+}
+
+enum areg_error content_output_open(struct content_output *output, const char *path, char why[CONTENT_WHY_BYTES])
+{
+    const bool is_stdout = strcmp(path, "-") == 0;
+    *output = (struct content_output){.name = is_stdout ? "stdout" : path, .is_inherited = is_stdout};
+    output->fd = is_stdout ? STDOUT_FILENO : open_path(output, path);
+    return output->fd >= 0 ? AREG_OK : failed(path, why);
+}
+
+/* Without the flush, a power cut could leave an empty file; EINVAL means that the file system has no flush. */
+enum areg_error content_output_close(struct content_output *output, enum areg_error error, char why[CONTENT_WHY_BYTES])
+{
+    if (!error && has_draft && (fchmod(output->fd, output->mode) != 0 || (fsync(output->fd) != 0 && errno != EINVAL)))
+        error = failed(output->name, why);
+    if (!output->is_inherited && close(output->fd) != 0 && !error)
+        error = failed(output->name, why);
+    if (!error && has_draft && rename(draft, output->path) != 0)
+        error = failed(output->name, why);
+    if (error && has_draft)
+        unlink(draft);
+    has_draft = false;
+    return error;
 }
 
 enum areg_error content_write(const char *path, const struct areg_value *value, char why[CONTENT_WHY_BYTES])
 {
-    if (strcmp(path, "-") == 0)
-        return write_pieces(STDOUT_FILENO, value) ? AREG_OK : failed("stdout", why);
-    return write_path(path, value) ? AREG_OK : failed(path, why);
+    struct areg_piece pieces[AREG_PIECES_MAX];
+    const size_t count = areg_value_pieces(value, pieces);
+    struct content_output output;
+    const enum areg_error error = content_output_open(&output, path, why);
+    return error ? error : content_output_close(&output, content_output_write(&output, pieces, count, why), why);
 }

@@ -4,7 +4,9 @@
 
 #include <areg.h>
 
+#include <limits.h>
 #include <stddef.h>
+#include <sys/types.h>
 
 enum { CONTENT_WHY_BYTES = 512 };
 
@@ -16,10 +18,27 @@ enum { CONTENT_WHY_BYTES = 512 };
 enum areg_error content_read(const char *word, struct areg_value **value, char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
 
 /**
- * Write a value to a file. At any time, the file has either its old content or all of the value; its permissions stay.
- * "-" is stdout. Pipes, devices and open descriptors (/dev/stdout) are written to directly, and a symbolic link stays.
- * AREG_EIO; `why` is a sentence.
+ * A file that is being written; a process has one at a time. At any time, the file has either its old content or all
+ * of the new; its permissions stay. "-" is stdout. Pipes, devices and open descriptors (/dev/stdout) are written to
+ * directly, and a symbolic link stays. The functions return AREG_EIO; `why` is a sentence.
  */
+struct content_output {
+    const char *name;
+    int fd;
+    bool is_inherited;
+    mode_t mode;
+    char path[PATH_MAX]; /* which a draft replaces at the end */
+};
+
+enum areg_error content_output_open(struct content_output *output, const char *path,
+                                    char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
+/** Up to AREG_PIECES_MAX. */
+enum areg_error content_output_write(const struct content_output *output, const struct areg_piece *pieces, size_t count,
+                                     char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
+/** With an `error`, keep the old content, and return that error. */
+enum areg_error content_output_close(struct content_output *output, enum areg_error error,
+                                     char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
+/** All three, for a value. */
 enum areg_error content_write(const char *path, const struct areg_value *value,
                               char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
 

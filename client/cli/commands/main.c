@@ -1,17 +1,18 @@
 /*
- * areg: reads and writes registers from the command line, by calls of libareg.
+ * areg: reads and writes registers and objects from the command line, by calls of libareg.
  */
 #include "client/cli/commands/cli.h"
 
-static const struct command *const commands[] = {
-    &command_get, &command_put,   &command_del,   &command_stat, &command_ls,     &command_watch,  &command_ping,
-    &command_log, &command_queue, &command_lease, &command_txn,  &command_export, &command_import, NULL};
+static const struct command *const commands[] = {&command_get,     &command_put,    &command_del,    &command_stat,
+                                                 &command_ls,      &command_watch,  &command_ping,   &command_log,
+                                                 &command_queue,   &command_lease,  &command_txn,    &command_upload,
+                                                 &command_collect, &command_export, &command_import, NULL};
 static const char *const unsupported_commands[] = {"trace", NULL};
 
 static const struct program program = {
     .name = "areg",
     .help_begin = "usage: areg COMMAND [FLAG...] [WORD...]\n\n"
-                  "Read and write atomic registers of an areg cluster.\n\ncommands:\n",
+                  "Read and write atomic registers and objects of an areg cluster.\n\ncommands:\n",
     .help_end =
         "\nFor the flags of a command: areg COMMAND --help. The cluster is found by --seeds, --config or AREG_SEEDS, "
         "in\n"
