@@ -34,6 +34,9 @@ static struct grant draw_grant(struct sim *sim)
         if (random_below(&sim->random, 2))
             limits.pools[limits.pool_count++] = sim->cluster.pools[0].name;
     }
+    if (sim->options.objects && limits.prefix_count + limits.pool_count > 0)
+        limits = (struct grant_limits){
+            .prefix_count = limits.prefix_count > 0, .prefixes = {"a"}, .pool_count = 1, .pools = {OBJECT_POOL_NAME}};
     CHECK(grant_set(&grant, &limits) == NULL);
     return grant;
 }

@@ -43,6 +43,12 @@ void calls_expect_value(struct sim *sim, size_t value_bytes)
 struct sim_calls *calls_create(struct sim *sim)
 {
     struct sim_calls *calls = calls_allocate(sizeof *calls);
+    if (sim->options.objects) {
+        calls->used[0] = &subject_objects;
+        calls->states[0] = subject_objects.create(sim);
+        calls->used_count = calls->read_count = 1; /* objects_await() reads them. */
+        return calls;
+    }
     const unsigned count = SUBJECT_COUNT - !sim->options.has_ttls; /* The last one needs them. */
     const uint64_t chosen = draw_between(sim, 1, (1u << count) - 1);
     if (sim->options.transactions == SIM_CALLS_ON) {
@@ -144,9 +150,10 @@ static void end_call(struct sim *sim, struct sim_call *call)
     trace(sim, TRACE_CALL_DONE, call->client_index, call->machine.request.kind, result->token + result->position,
           result->error);
     call->subject->check(sim, call);
-    if (!call->is_lost)
+    if (!call->is_lost && !sim->objects)
         check_outcome(sim, call);
-    workload_count(&sim->report->decided.calls, result->error);
+    if (!sim->objects)
+        workload_count(&sim->report->decided.calls, result->error);
     cancel_operations(sim, call); /* A listing may fail while it has others. */
     memset(call->engine_ids, 0, sizeof call->engine_ids);
     machine_close_watch(&call->machine, sim->clients[call->client_index].engine);
@@ -190,12 +197,28 @@ static void submit(struct sim *sim, struct sim_call *call, struct client_op op, 
     slice_unref(&op.value);
 }
 
+void calls_strike(struct sim *sim, struct sim_call *call, unsigned permyriad)
+{
+    const uint64_t round_ns = 2 * sim->weather.delay_max_ns + MS;
+    if (fault_is_on(sim, FAULT_CLIENT) && draw_chance(sim, permyriad))
+        sim_push(sim, sim->now_ns + draw_scale(sim, US, 2 * round_ns),
+                 (struct event){
+                     .kind = EVENT_CLIENT_CRASH, .a = call->client_index, .b = sim->clients[call->client_index].life});
+    if (!call->is_canceled && draw_chance(sim, permyriad))
+        call->cancel_ns = process_now(sim, call->client_index) + draw_scale(sim, US, 2 * round_ns);
+}
+
 static void take_op(struct sim *sim, struct sim_call *call)
 {
     const struct machine_step *step = &call->machine.step;
-    const uint64_t delay_ns = transactions_strike(sim, call);
+    const uint64_t delay_ns = sim->objects ? objects_strike(sim, call) : transactions_strike(sim, call);
     if (delay_ns > 0) {
         call->late.op = step->op;
+        if (sim->objects) {
+            CHECK(step->op.key.bytes <= sizeof call->late.key);
+            call->late.op.key =
+                slice_borrow(memcpy(call->late.key, step->op.key.at, step->op.key.bytes), step->op.key.bytes);
+        }
         call->late.slot = step->slot;
         call->late.until_ns = process_now(sim, call->client_index) + delay_ns;
     } else {
@@ -209,7 +232,8 @@ static void take_pause(struct sim *sim, struct sim_call *call)
     call->subject->check(sim, call);
     if (call_of(sim, call->client_index) != call)
         return;
-    if (sim->is_broken || (!call->is_final && random_below(&sim->random, 6) == 0))
+    const unsigned pause_count = call_is_stream(call->machine.request.kind) ? 60 : 6;
+    if (sim->is_broken || call->closes || (!call->is_final && random_below(&sim->random, pause_count) == 0))
         cancel(sim, call);
     else
         machine_continue(&call->machine, calls_now(sim, call->client_index), call->leaves ? AREG_LEAVE : AREG_WRITE,
@@ -239,7 +263,7 @@ static bool take_step(struct sim *sim, struct sim_call *call)
         submit(sim, call, call->late.op, call->late.slot);
     } else if (kind == MACHINE_CONSULT) {
         machine_consult(machine, time, sim->clients[call->client_index].engine);
-    } else if (kind == MACHINE_PAUSE) {
+    } else if (kind == MACHINE_PAUSE && time.now_ns >= call->idle_until_ns) {
         take_pause(sim, call);
     } else if (kind == MACHINE_GET_CLUSTER && cluster) {
         machine_take_cluster(machine, time, cluster);
@@ -264,6 +288,8 @@ uint64_t calls_wake_ns(const struct sim *sim, uint32_t client_index)
         return UINT64_MAX;
     const struct machine_step *step = &call->machine.step;
     const uint64_t wake_ns = u64_min(call->cancel_ns, call->late.until_ns ? call->late.until_ns : UINT64_MAX);
+    if (step->kind == MACHINE_PAUSE && call->idle_until_ns)
+        return u64_min(wake_ns, call->idle_until_ns);
     return u64_min(wake_ns, step->kind == MACHINE_AWAIT ? UINT64_MAX : step->until_ns);
 }
 
@@ -281,9 +307,11 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     call->engine_ids[slot] = 0;
     if (done->kind == CLIENT_GET && !done->error)
         CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &value) == AREG_OK);
-    /* A transaction has several puts at once, so its last step need not be this one. */
+    if (sim->objects)
+        objects_blur(sim, call, done);
+    /* A transaction or a stream has several puts at once, so its last step need not be this one. */
     if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE) &&
-        !call_is_txn(call->machine.request.kind))
+        !call_is_txn(call->machine.request.kind) && !sim->objects)
         value = slice_copy(call->machine.step.op.value);
     if (value.bytes > 0 && call->subject->watch)
         call->subject->watch(sim, call, done->kind, value);
@@ -374,6 +402,8 @@ static bool are_decided(struct sim *sim)
 /* Transactions are the first subject. They need only their own pool, and only their own prefix. */
 bool calls_try_next(struct sim *sim, uint32_t client_index)
 {
+    if (sim->objects)
+        return begin_call(sim, client_index, 0, false);
     const bool may_use_all = are_decided(sim) && sim->clients[client_index].access.grant.prefix_count == 0;
     if ((!may_use_all && !sim->txns) || call_of(sim, client_index) || random_below(&sim->random, 4) == 0)
         return false;

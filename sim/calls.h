@@ -1,7 +1,7 @@
 /*
  * Runs the calls of client/call/ as libareg does, one at a time for each client, with random limits and cancellations.
  * A *subject* chooses the calls on some registers and checks their results: see leases.c, elections.c,
- * updates.c, logs.c and transactions.c.
+ * updates.c, logs.c, transactions.c and objects.c.
  */
 #ifndef SIM_CALLS_H
 #define SIM_CALLS_H
@@ -21,9 +21,12 @@ struct sim_call {
     uint64_t engine_ids[MACHINE_SLOT_COUNT]; /* of its operations; 0: the slot is free */
     struct {
         struct client_op op;
+        uint8_t key[64]; /* of a piece, which is lent only until the next step */
         unsigned slot;
-        uint64_t until_ns; /* 0: there is none */
-    } late;                /* an operation of a transaction that the engine gets only later */
+        uint64_t until_ns;  /* 0: there is none */
+    } late;                 /* an operation that the engine gets only later */
+    uint64_t idle_until_ns; /* a pause lasts until then */
+    bool closes;            /* the pause ends with a cancellation */
     bool is_canceled;
     bool is_final;       /* it has no random limits or cancellations, like the reads at the end of the run */
     bool is_inner;       /* it runs while another call of its client is paused */
@@ -67,6 +70,8 @@ void calls_client_died(struct sim *sim, uint32_t client_index);
 
 /** Begin a call inside a paused one, which is checked again when this one has ended. */
 void calls_begin_inner(struct sim *sim, const struct sim_call *outer, struct areg_call_request *request);
+/** With this chance each, let the client die, or cancel the call, during the operation that it submits now. */
+void calls_strike(struct sim *sim, struct sim_call *call, unsigned permyriad);
 /** Zeroed memory. */
 void *calls_allocate(size_t bytes);
 /** Let hosts and links cope with values of this size. */

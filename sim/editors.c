@@ -319,7 +319,9 @@ static struct pool draw_pool(struct sim *sim, enum edit_kind kind)
     pool.is_decided =
         sim->options.pool != SIM_POOL_PLAIN && code_can_decide(pool.code) && random_below(&sim->random, 2);
     pool.is_transactional = pool.is_decided && sim->options.is_transactional;
-    if (is_genesis)
+    if (is_genesis && sim->objects)
+        snprintf(pool.name, sizeof pool.name, OBJECT_POOL_NAME);
+    else if (is_genesis)
         memcpy(pool.name, sim->cluster.pools[random_below(&sim->random, sim->cluster.pool_count)].name,
                sizeof pool.name);
     else

@@ -62,18 +62,23 @@ static void publish_configs(struct sim_host *host)
     config_snapshot_unref(earlier);
 }
 
-bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
-                   struct stored_register *found)
+bool host_record(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, struct stored_register *found)
 {
-    const struct sim_key *key = &sim->keys[key_index];
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     uint32_t slot;
     enum areg_error error = store_config_find(txn, sim->configs[number]->config.id, &slot);
     if (error == AREG_OK)
-        error = store_register_get(txn, slot, slice_borrow(key->text, key->text_bytes), found);
+        error = store_register_get(txn, slot, key, found);
     CHECK(error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT);
     store_abort(txn);
     return error == AREG_OK;
+}
+
+bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+                   struct stored_register *found)
+{
+    const struct sim_key *key = &sim->keys[key_index];
+    return host_record(sim, host_index, number, slice_borrow(key->text, key->text_bytes), found);
 }
 
 enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag)
@@ -205,10 +210,12 @@ static void watch_reply(struct sim *sim, uint32_t host_index, const struct host_
     const struct request *request = &item->request;
     const uint32_t key_index = message_has_key(request->kind) ? host_key_index(sim, request->key) : UINT32_MAX;
     const uint32_t number = sequence_find(sim, request->config);
-    if (request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK)
-        watch_put_reply(sim, host_index, number, key_index, request->put_data.entry.tag);
-    if (request->kind == MESSAGE_ADOPT && item->status == REPLY_OK && item->is_granted)
-        watch_put_reply(sim, host_index, number, key_index, request->adopt.entry.tag);
+    const bool is_adopted = request->kind == MESSAGE_ADOPT && item->is_granted;
+    if ((request->kind == MESSAGE_PUT_DATA || is_adopted) && item->status == REPLY_OK) {
+        const struct entry *entry = is_adopted ? &request->adopt.entry : &request->put_data.entry;
+        watch_put_reply(sim, host_index, number, key_index, entry->tag);
+        ledger_stored(sim, host_index, number, request->key, entry);
+    }
     if (request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK && maps_is_register(request))
         maps_stored(sim, host_index, number, &request->put_data.entry);
     if (request->kind == MESSAGE_CLAIM && item->status == REPLY_OK)
@@ -610,6 +617,7 @@ void host_crash(struct sim *sim, uint32_t host_index)
         watch_lost_sweeps(sim, host_index);
     host->has_lazy_commit = false;
     watch_disk(sim, host_index);
+    ledger_read_disk(sim, host_index);
     for (uint32_t i = 0; i < sim->process_count; i++)
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 5 * MS),
                  (struct event){.kind = EVENT_CONNECTION, .a = i, .b = host_index, .c = 0});

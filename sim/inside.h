@@ -28,6 +28,7 @@
  *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them
  *   expiry.c        keys with a TTL
  *   transactions.c  transactions, and single operations on their keys
+ *   objects.c       calls on objects; object_ledger.c knows what has taken effect
  *   watching.c      clients that watch, and W1 to W3
  *   configs.c       the tables of shards and configurations
  *   sequence.c      the configurations found on the disks, and their invariants
@@ -68,6 +69,7 @@
 #include "sim/losses.h"
 #include "sim/maps.h"
 #include "sim/nemesis.h"
+#include "sim/objects.h"
 #include "sim/repairs.h"
 #include "sim/sequence.h"
 #include "sim/sim.h"
@@ -401,6 +403,9 @@ uint32_t host_key_index(const struct sim *sim, struct slice key);
 /** Read a register's committed state in one configuration. False: it is missing, or its record is corrupt. */
 bool host_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                    struct stored_register *found);
+/** The same for any key. */
+bool host_record(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key,
+                 struct stored_register *found);
 /** Verify the fragment of one tag. AREG_ENOTFOUND: the host does not list the tag; AREG_ECORRUPT: it is damaged. */
 enum areg_error host_fragment(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                               struct tag tag);
@@ -697,6 +702,7 @@ struct sim {
     struct sim_expiry *expiry;                   /* the same */
     struct sim_txns *txns;                       /* owned by `calls`; may be NULL */
     struct sim_logs *logs;                       /* owned by `calls`; may be NULL */
+    struct object_ledger *objects;               /* the same */
     struct packet_writer *writers[SIM_HOST_MAX]; /* scratch, one for each host */
     struct packet_writer *reply_writer;
     struct packet_writer *fence_writer;

@@ -21,7 +21,7 @@ const char *fault_name(enum fault fault)
 
 bool fault_is_on(const struct sim *sim, enum fault fault)
 {
-    return sim->nemesis.enabled >> fault & 1;
+    return sim->nemesis.enabled >> fault & 1 && !sim->nemesis.is_resting;
 }
 
 static const struct sim_config *config_of(const struct sim *sim, uint32_t number)
@@ -130,7 +130,10 @@ void nemesis_init(struct sim *sim)
     /* About as long as an operation: two rounds and a commit. */
     const uint64_t operation_ns = 2 * (sim->weather.delay_min_ns + sim->weather.delay_max_ns) + 300 * US;
     for (unsigned fault = 0; fault < FAULT_RECONFIG; fault++) {
-        nemesis->pace_ns[fault] = operation_ns * draw_scale(sim, 8, 1024) * (sim_has_map(sim) ? 8 : 1);
+        nemesis->pace_ns[fault] = operation_ns * draw_scale(sim, 8, 1024) *
+                                  (sim->options.objects ? 2
+                                   : sim_has_map(sim)   ? 8
+                                                        : 1);
         if (strikes((enum fault)fault) && fault_is_on(sim, (enum fault)fault))
             schedule(sim, (enum fault)fault);
     }
@@ -554,10 +557,10 @@ static void strike_full(struct sim *sim)
 }
 
 /* Whether the register has an entry in this configuration whose fragment is at `place`, outside its record. */
-static bool names_place(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, uint64_t place)
+static bool names_place(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, uint64_t place)
 {
     static struct stored_register found;
-    if (place == PLACE_INLINE || !host_register(sim, host_index, number, key_index, &found))
+    if (place == PLACE_INLINE || !host_record(sim, host_index, number, key, &found))
         return false;
     for (uint32_t i = 0; i < found.entry_count; i++)
         if (found.entries[i].place == place)
@@ -566,21 +569,19 @@ static bool names_place(struct sim *sim, uint32_t host_index, uint32_t number, u
 }
 
 /* A shared fragment rots in all configurations that name it, so each of them must tolerate that. */
-static bool rot(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+static bool rot(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key,
                 const struct stored_entry *entry)
 {
-    const struct sim_key *key = &sim->keys[key_index];
-    const struct sequence *sequence = key->sequence;
+    const struct sequence *sequence = sim->configs[number]->sequence;
     const struct sim_host *host = &sim->hosts[host_index];
     for (unsigned is_tolerated = 0; is_tolerated <= 1; is_tolerated++) {
-        if (is_tolerated && store_memory_rot(host->store, shadow_of(sim, host_index, number)->slot,
-                                             slice_borrow(key->text, key->text_bytes), entry->entry.tag,
-                                             random_next(&sim->random)) != AREG_OK)
+        if (is_tolerated && store_memory_rot(host->store, shadow_of(sim, host_index, number)->slot, key,
+                                             entry->entry.tag, random_next(&sim->random)) != AREG_OK)
             return false;
         for (uint32_t i = sequence->base; i < sequence->count; i++) {
             const uint32_t other = sequence->numbers[i];
             struct sim_config *config = sim->configs[other];
-            if (other != number && !names_place(sim, host_index, other, key_index, entry->place))
+            if (other != number && !names_place(sim, host_index, other, key, entry->place))
                 continue;
             if (is_tolerated)
                 voters_add(&config->rotted, (unsigned)sequence_member(config, host_index));
@@ -599,8 +600,14 @@ static bool strike_rot(struct sim *sim)
     const struct nemesis *nemesis = &sim->nemesis;
     if (nemesis->rot_max == 0 || !nemesis_has_begun(sim))
         return true;
-    const struct sequence *sequence =
-        sim->sequences.count > 1 ? sim->keys[random_below(&sim->random, sim->key_count)].sequence : sim->sequence;
+    const struct object_register *of_object =
+        sim->objects && sim->objects->register_count > 0
+            ? &sim->objects->registers[sim->objects->register_count - draw_scale(sim, 1, sim->objects->register_count)]
+            : NULL;
+    const struct sequence *sequence = of_object ? sequence_find_shard(sim, of_object->shard)
+                                      : sim->sequences.count > 1
+                                          ? sim->keys[random_below(&sim->random, sim->key_count)].sequence
+                                          : sim->sequence;
     if (sequence->count == 0)
         return true;
     const uint64_t index = sequence->count == 1 ? 0 : draw_between(sim, sequence->base, sequence->count - 1);
@@ -608,13 +615,15 @@ static bool strike_rot(struct sim *sim)
     const struct sim_config *config = sim->configs[number];
     const uint64_t place = nemesis->victim + random_below(&sim->random, nemesis->rot_max);
     const uint32_t whom = config->hosts[place % config->config.member_count];
-    const uint32_t key_index = sequence->keys[random_below(&sim->random, sequence->key_count)];
+    const struct sim_key *drawn =
+        of_object ? NULL : &sim->keys[sequence->keys[random_below(&sim->random, sequence->key_count)]];
+    const struct slice key = of_object ? of_object->key : slice_borrow(drawn->text, drawn->text_bytes);
     struct sim_host *host = &sim->hosts[whom];
     if (host->txn)
         return false;
-    if (host->is_lost || !host_register(sim, whom, number, key_index, &found) || found.entry_count == 0)
+    if (host->is_lost || !host_record(sim, whom, number, key, &found) || found.entry_count == 0)
         return true;
-    if (rot(sim, whom, number, key_index, &found.entries[random_below(&sim->random, found.entry_count)]))
+    if (rot(sim, whom, number, key, &found.entries[random_below(&sim->random, found.entry_count)]))
         count(sim, FAULT_ROT, whom);
     return true;
 }
@@ -625,6 +634,10 @@ void nemesis_strike(struct sim *sim, enum fault fault)
 {
     if (sim->nemesis.is_over || !disaster_allows(sim, fault))
         return;
+    if (sim->nemesis.is_resting) {
+        schedule(sim, fault);
+        return;
+    }
     switch (fault) {
     case FAULT_PARTITION:
         strike_partition(sim);

@@ -9,6 +9,7 @@ struct sim;
 struct nemesis {
     uint32_t enabled;
     uint64_t jumped_ns;            /* the sum of what the jumps of hosts' clocks may add to their running times */
+    bool is_resting;               /* no fault strikes for now */
     bool is_over;                  /* no more faults are injected */
     bool keeps_retired;            /* keep enough hosts of retired configurations to redirect late clients */
     bool keeps_quorums;            /* no configuration has more members down than it tolerates */

@@ -49,7 +49,9 @@ void pools_follow(struct sim *sim, const struct map *map)
             continue;
         CHECK(array_grow((void **)&maps->pools, maps->pool_count, &maps->pool_room, sizeof *maps->pools));
         maps->pools[maps->pool_count] = (struct sim_pool_record){.pool = pool->pool, .freed_ns = UINT64_MAX};
-        add_keys(sim, &maps->pools[maps->pool_count++]);
+        if (!pool->pool.has_objects)
+            add_keys(sim, &maps->pools[maps->pool_count]);
+        maps->pool_count++;
         sim->report->maps.pools_created++;
     }
     for (struct sim_pool_record *record = maps->pools; record < maps->pools + maps->pool_count; record++) {
@@ -111,15 +113,18 @@ void pools_use(struct sim *sim, uint32_t client_index, const char *name)
     process_drain(sim, client_index);
 }
 
-/* The first client stays with the pools of the cluster file. */
+/* The first client stays with the pools of the cluster file. In a run with objects, all use their pool. */
 bool pools_try_next(struct sim *sim, uint32_t client_index)
 {
     struct sim_client *client = &sim->clients[client_index];
     const struct sim_maps *maps = &sim->maps;
-    if (maps->pool_count == 0 || client_index == 0)
+    if (maps->pool_count == 0 || (client_index == 0 && !sim->objects))
         return false;
-    if (client->outstanding_count == 0 && !expiry_is_running(sim, client_index) &&
-        random_below(&sim->random, client->binding.record ? 40 : 5) == 0) {
+    if (sim->objects) {
+        if (!client->binding.record)
+            pools_use(sim, client_index, OBJECT_POOL_NAME);
+    } else if (client->outstanding_count == 0 && !expiry_is_running(sim, client_index) &&
+               random_below(&sim->random, client->binding.record ? 40 : 5) == 0) {
         const uint64_t which = random_below(&sim->random, maps->pool_count + 1);
         pools_use(sim, client_index, which < maps->pool_count ? maps->pools[which].pool.name : NULL);
     }

@@ -119,6 +119,7 @@ static void send_requests(struct sim *sim, uint32_t client_index)
             nemesis_meet_task(sim, agent_host(sim, client_index), &send.request);
         maps_sent(sim, &send.request);
         decisions_sent(sim, client_index, &send.request);
+        ledger_sent(sim, client_index, &send.request);
         access_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
         if (process_counts_costs(sim, client_index))
             sim->report->payload_bytes_sent += send.request.payload.bytes;

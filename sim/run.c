@@ -295,6 +295,7 @@ static void run_without_faults(struct sim *sim)
         editors_settle(sim);
     sim_await_ends(sim, "started during the faults");
     transactions_await(sim);
+    objects_await(sim);
     if (sim->options.reconfigurer_count == 0)
         watching_await(sim, 0);
     expiry_await(sim);
@@ -319,6 +320,7 @@ void sim_run(const struct sim_options *options, struct sim_report *report)
 {
     struct sim *sim = sim_create(options, report);
     struct sim_sessions *sessions = sessions_create(sim);
+    objects_begin(sim);
     sim->is_submitting = true;
     for (uint32_t i = 0; i < sim->options.client_count + sim->options.reconfigurer_count; i++)
         process_drain(sim, i);

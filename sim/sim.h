@@ -103,6 +103,16 @@ enum sim_map_use {
     SIM_MAP_ANY, /* the seed chooses */
 };
 
+/** The calls of a run with an object pool. Such a run has a map, and no other operations until its end. */
+enum sim_objects {
+    SIM_OBJECTS_OFF,
+    SIM_OBJECTS_STREAMS,  /* mostly writers and collectors, on one or two names */
+    SIM_OBJECTS_PARTS,    /* the same for uploads in parts */
+    SIM_OBJECTS_LISTINGS, /* mostly small objects, deletes and listings */
+    SIM_OBJECTS_ALL,
+    SIM_OBJECTS_ANY, /* the seed chooses */
+};
+
 /** Numbers that are zero are chosen from the seed. */
 struct sim_options {
     uint64_t seed;
@@ -119,6 +129,7 @@ struct sim_options {
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */
     enum sim_map_use map;
+    enum sim_objects objects;
     enum sim_shards shards;
     unsigned pool_count;  /* in genesis */
     unsigned shard_count; /* of the first pool; the others have at most as many */
@@ -208,6 +219,16 @@ struct sim_session_counts {
     uint64_t tokens;
 };
 
+/** Counts of runs with objects. */
+struct sim_object_counts {
+    uint64_t runs;
+    struct sim_outcomes calls;
+    uint64_t commits;
+    uint64_t read_bytes;   /* each checked against O2 */
+    uint64_t listed;       /* entries, each checked against O5 */
+    uint64_t deleted_keys; /* other than names */
+};
+
 /** Counts of runs with roles. */
 struct sim_role_counts {
     uint64_t runs;
@@ -287,6 +308,7 @@ struct sim_report {
     struct sim_decided decided;
     struct sim_watch_counts watches;
     struct sim_session_counts sessions;
+    struct sim_object_counts objects;
     struct sim_role_counts roles;
     struct sim_copies copies;
     struct sim_disasters disasters;
@@ -316,6 +338,7 @@ struct plant_info {
     bool needs_ttls;            /* it shows only with keys that expire */
     bool needs_transactions;    /* it shows only in a run with transactions */
     bool needs_sessions;        /* it shows only to a session */
+    bool needs_objects;         /* it shows only in a run with objects */
     bool has_own_test;          /* the tests of its feature find it */
 };
 

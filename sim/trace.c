@@ -52,6 +52,11 @@ const char *trace_call_name(uint64_t kind)
                                         "queue count",  "queue list",  "queue retry", "queue drop",   "log append",
                                         "log next",     "log prev",    "log tail",    "log trim"};
     static const char *const txn_names[] = {"transact", "txn get", "txn expect", "txn commit"};
+    static const char *const object_names[] = {"object write",    "object read",  "object delete", "object list",
+                                               "collect",         "upload begin", "upload part",   "upload parts",
+                                               "upload complete", "upload abort", "upload list"};
+    if (call_is_object((enum areg_call_kind)kind))
+        return object_names[kind - AREG_CALL_OBJECT_WRITE];
     if (call_is_txn((enum areg_call_kind)kind))
         return txn_names[kind - AREG_CALL_TRANSACT];
     return kind <= AREG_CALL_LOG_TRIM ? names[kind - AREG_CALL_GET] : "call";

@@ -364,12 +364,7 @@ uint64_t transactions_strike(struct sim *sim, struct sim_call *call)
         return 0;
     const uint64_t round_ns = 2 * sim->weather.delay_max_ns + MS;
     const unsigned permyriad = op->is_on_version ? sim->txns->strike_permyriad : 0;
-    if (fault_is_on(sim, FAULT_CLIENT) && draw_chance(sim, permyriad / 2))
-        sim_push(sim, sim->now_ns + draw_scale(sim, US, 2 * round_ns),
-                 (struct event){
-                     .kind = EVENT_CLIENT_CRASH, .a = call->client_index, .b = sim->clients[call->client_index].life});
-    if (!call->is_canceled && draw_chance(sim, permyriad / 2))
-        call->cancel_ns = process_now(sim, call->client_index) + draw_scale(sim, US, 2 * round_ns);
+    calls_strike(sim, call, permyriad / 2);
     if (!fault_is_on(sim, FAULT_DELAY) || call->late.until_ns)
         return 0;
     if (draw_chance(sim, permyriad))

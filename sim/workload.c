@@ -180,7 +180,8 @@ void workload_next(struct sim *sim, uint32_t client_index)
         client->idle_count++;
         return;
     }
-    if (pools_try_next(sim, client_index) || (!client->binding.record && calls_try_next(sim, client_index)))
+    if (pools_try_next(sim, client_index) ||
+        ((!client->binding.record || sim->objects) && calls_try_next(sim, client_index)))
         return;
     struct op_request request = {.kind = draw_kind(sim),
                                  .key_index = (uint32_t)random_below(&sim->random, sim->options.key_count),

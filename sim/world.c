@@ -317,9 +317,30 @@ static void draw_transactions(struct sim_options *options)
         options->op_count = 100 + (unsigned)random_below(&random, 300);
 }
 
+static void draw_objects(struct sim_options *options)
+{
+    struct random_source random = {.state = options->seed ^ UINT64_C(0x6f626a73)};
+    if (options->objects == SIM_OBJECTS_OFF)
+        return;
+    CHECK(!options->has_map_disaster && !options->has_ttls && (options->code.n == 0 || code_can_decide(options->code)));
+    options->pool = SIM_POOL_DECIDED;
+    options->is_transactional = true;
+    options->map = SIM_MAP_ON;
+    options->watchers = SIM_CALLS_OFF;
+    options->depth = 1;
+    options->pool_count = options->pool_count ? options->pool_count : 1;
+    options->shard_count = options->shard_count ? options->shard_count : 1;
+    options->key_count = options->key_count ? options->key_count : 1;
+    if (options->client_count == 0)
+        options->client_count = 3 + (unsigned)random_below(&random, 4);
+    if (options->op_count == 0)
+        options->op_count = 60 + (unsigned)random_below(&random, 240);
+}
+
 static void draw_options(struct sim *sim)
 {
     struct sim_options *options = &sim->options;
+    draw_objects(options);
     draw_transactions(options);
     options->pool = draw_pool(options);
     options->roles = draw_roles(options);
@@ -346,11 +367,11 @@ static void draw_options(struct sim *sim)
         options->faults =
             draw_restores(options, (uint32_t)random_next(&sim->random) & FAULTS_ALL) |
             (options->reconfigurer_count || options->pool == SIM_POOL_SWITCHED ? UINT32_C(1) << FAULT_RECONFIG : 0);
-    if (sim_has_map(sim))
+    if (sim_has_map(sim) && !options->objects)
         options->faults |= UINT32_C(1) << FAULT_RECONFIG;
     if (options->has_disaster)
         options->faults |= UINT32_C(1) << FAULT_RECONFIG | UINT32_C(1) << FAULT_RESTORE;
-    if (!(options->faults >> FAULT_RECONFIG & 1)) {
+    if (!(options->faults >> FAULT_RECONFIG & 1) && !sim_has_map(sim)) {
         options->reconfigurer_count = 0;
     } else {
         const unsigned host_max = options->has_disaster ? SIM_DISASTER_HOST_MAX : SIM_HOST_MAX;
@@ -442,6 +463,8 @@ static void found_cluster(struct sim *sim, const struct sim_layout *layout)
 /* With reconfigurers, clients pause longer, because changes take longer than reads and writes. So do fences. */
 static uint64_t draw_think(struct sim *sim)
 {
+    if (sim->options.objects)
+        return draw_scale(sim, 100 * US, 200 * MS);
     if (sim_has_map(sim)) /* The run must last long enough for one rebalancer to take over from another. */
         return draw_scale(sim, 2 * SECOND, 60 * SECOND) * sim->options.client_count * sim->options.depth /
                    sim->options.op_count +
@@ -499,7 +522,7 @@ struct sim *sim_create_laid_out(const struct sim_options *options, const struct 
     access_init(sim);
     if (!options->has_disaster)
         allow_lists_init(sim);
-    if (sim->options.transactions == SIM_CALLS_ON ||
+    if (sim->options.transactions == SIM_CALLS_ON || options->objects ||
         (options->calls != SIM_CALLS_OFF && !options->has_disaster && sim->options.pool != SIM_POOL_PLAIN &&
          (random_below(&sim->random, 3) == 0 || options->calls == SIM_CALLS_ON)))
         sim->calls = calls_create(sim);
@@ -530,6 +553,7 @@ void sim_destroy(struct sim *sim)
     }
     reconfigurer_fini(sim);
     transactions_fini(sim);
+    ledger_fini(sim->objects);
     calls_free(sim->calls);
     free(sim->expiry);
     for (uint32_t i = 0; i < sim->host_count; i++) {

@@ -108,6 +108,14 @@ static void delete_more(struct machine *machine)
     }
 }
 
+/* Whether the key belongs to another attempt at the same part. */
+static bool is_retry(struct slice key, const struct object_place *place)
+{
+    struct object_place other;
+    return object_key_parse(key, &other) && object_id_equal(other.id, place->id) && other.part == place->part &&
+           other.attempt != place->attempt;
+}
+
 static void after_name(struct machine *machine, enum areg_error error)
 {
     struct object_call *object = machine->object;
@@ -125,7 +133,9 @@ static void after_name(struct machine *machine, enum areg_error error)
     collector->key_count = collector->next_key = 0;
     for (unsigned i = 0; i < listed_count; i++) {
         struct object_place place;
-        if (object_key_parse(collector->keys[i].key, &place) && !name_protects(&object->read, &place))
+        if (object_key_parse(collector->keys[i].key, &place) &&
+            (!name_protects(&object->read, &place) || (PLANTED(PLANT_PART_FREES_OLD_ATTEMPT) && i + 1 < listed_count &&
+                                                       is_retry(collector->keys[i + 1].key, &place))))
             collector->keys[collector->key_count++] = collector->keys[i];
     }
     delete_more(machine);
@@ -148,10 +158,9 @@ static void take_keys(struct machine *machine)
         name = place.name;
         collector->keys[collector->key_count++] = (struct garbage){head->key, head->value_bytes};
     }
-    const bool has_read = slice_equal(name, object->name) && collector->due_count > 0;
     if (name.bytes > 0 && collector->is_whole_pool && collector->due_count == 0)
         object->name = name;
-    if (name.bytes > 0 && has_read && PLANTED(PLANT_COLLECT_READ_FIRST))
+    if (name.bytes > 0 && collector->due_count > 0 && PLANTED(PLANT_COLLECT_READ_FIRST))
         after_name(machine, AREG_OK);
     else if (name.bytes > 0)
         name_read(machine, after_name);

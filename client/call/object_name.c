@@ -262,16 +262,6 @@ enum areg_error name_prepare(struct machine *machine, uint64_t bytes, struct sli
                                &manifest->label);
 }
 
-static enum areg_error check_condition(struct machine *machine, const struct object_name *name)
-{
-    const struct object_call *object = machine->object;
-    if (object->flags & AREG_OBJECT_IF_ABSENT && name->has_manifest)
-        return object_fail(machine, AREG_ESTALE, "the object exists");
-    if (object->has_base && !name_is_current(name, object->base))
-        return object_fail(machine, AREG_ESTALE, "the object was replaced or deleted");
-    return AREG_OK;
-}
-
 /* Readers of the present object may go on for a while. */
 static void retire(const struct object_call *object, struct object_name *name)
 {
@@ -292,13 +282,17 @@ static enum areg_error edit_commit(struct machine *machine, struct object_name *
     const bool has_pieces = object->manifest.table.bytes > 0;
     const bool is_blind =
         has_pieces && PLANTED(object->is_in_doubt ? PLANT_OBJECT_COMMIT_AGAIN : PLANT_OBJECT_COMMIT_BLIND);
-    if (name_is_current(name, object->id) || (object->is_in_doubt && item && item->state == ITEM_REPLACED && !is_blind))
+    if (name_is_current(name, object->id) ||
+        (object->is_in_doubt && item && item->state == ITEM_REPLACED && !is_blind)) {
+        /* Another complete may have chosen other parts. */
+        object->info.bytes = name_is_current(name, object->id) ? name->manifest.bytes : item->bytes;
         return AREG_OK;
+    }
     if (object->is_in_doubt && (!item || item->state == ITEM_LEFTOVER) && !is_blind)
         return object_fail(machine, AREG_EMAYBE, "the name does not show whether this commit has taken effect");
     if (has_pieces && !is_open(name, object->id) && !is_blind)
         return refuse_ended(machine);
-    const enum areg_error error = check_condition(machine, name);
+    const enum areg_error error = object_check_condition(machine, name);
     if (error)
         return error;
     if (item)
@@ -324,7 +318,7 @@ static enum areg_error edit_delete(struct machine *machine, struct object_name *
         return AREG_EMAYBE;
     if (!name->has_manifest)
         return object_fail(machine, AREG_ENOTFOUND, "there is no such object");
-    const enum areg_error error = check_condition(machine, name);
+    const enum areg_error error = object_check_condition(machine, name);
     if (error)
         return error;
     retire(machine->object, name);

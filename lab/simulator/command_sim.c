@@ -45,6 +45,7 @@ struct sim_flags {
     bool is_decided;
     bool is_transactional;
     bool has_transactions;
+    bool has_objects;
     bool has_calls;
     bool has_watchers;
     bool has_roles;
@@ -154,6 +155,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
     options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
     options->has_sessions = may_watch;
+    options->objects = flags->has_objects ? SIM_OBJECTS_ANY : SIM_OBJECTS_OFF;
     return true;
 }
 
@@ -182,6 +184,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
         fprintf(to, " --delta %" PRIu64, flags->delta);
     if (flags->is_transactional)
         fputs(flags->has_transactions ? " --transactions" : " --transactional", to);
+    if (flags->has_objects)
+        fputs(" --objects", to);
     if (flags->has_watchers)
         fputs(" --watchers", to);
     fprintf(to, "%s%s%s%s%s%s\n",
@@ -191,6 +195,11 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             flags->has_roles ? " --roles" : "", flags->has_repairs ? " --repairs" : "",
             flags->has_restores ? " --restores" : "", flags->has_disaster ? " --disaster" : "",
             flags->has_map ? " --map" : "");
+}
+
+static bool may_have_objects(const struct sim_options *options)
+{
+    return !options->has_disaster && !options->has_ttls && (options->code.n == 0 || code_can_decide(options->code));
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -324,6 +333,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.shards = SIM_SHARDS_GIVEN;
     campaign.sim.has_sessions = plant_info(plant)->needs_sessions;
+    campaign.sim.objects = plant_info(plant)->needs_objects ? SIM_OBJECTS_ANY : SIM_OBJECTS_OFF;
     campaign.sim.map = plant_info(plant)->needs_map || flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
@@ -343,6 +353,8 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         campaign.sim.key_count = 8;
         campaign.sim.op_count = 100;
     }
+    if (campaign.sim.objects && !may_have_objects(&campaign.sim))
+        campaign.sim = (struct sim_options){.objects = SIM_OBJECTS_ANY};
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -457,7 +469,8 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->depth || flags->key_count || flags->value_bytes || flags->nemesis || flags->history || flags->diff ||
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
            flags->is_decided || flags->is_transactional || flags->has_transactions || flags->has_restores ||
-           flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers;
+           flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers ||
+           flags->has_objects;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -485,9 +498,13 @@ static int settle_and_run(struct sim_flags *flags)
         options.is_transactional = options.has_ttls = true;
     if (plant_info(plant)->needs_transactions)
         options.transactions = SIM_CALLS_ON;
+    if (plant_info(plant)->needs_objects)
+        options.objects = SIM_OBJECTS_ANY;
     if (plant_info(plant)->needs_map)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
+    if (options.objects && !may_have_objects(&options))
+        return program_fail_usage("objects need a repl or rs code, and a run without --disaster and --transactional");
     if (options.has_disaster &&
         flags->host_count > SIM_DISASTER_HOST_MAX - (options.map == SIM_MAP_ON ? SIM_SPARE_MAX : 0))
         return program_fail_usage("a run with a disaster has at most %d hosts, or %d with --map", SIM_DISASTER_HOST_MAX,
@@ -526,6 +543,8 @@ static enum exit_code run_sim(struct call *call)
          "like --decided, with transactional pools and keys that expire", 0, 0},
         {"transactions", 0, FLAG_SWITCH, &flags.has_transactions, NULL,
          "like --transactional, with transactions in every run", 0, 0},
+        {"objects", 0, FLAG_SWITCH, &flags.has_objects, NULL,
+         "like --map, with calls on objects in place of other operations", 0, 0},
         {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},

@@ -121,6 +121,16 @@ static void print_sessions(const struct sim_session_counts *counts, FILE *to)
                 counts->runs, counts->checked, counts->hits, counts->tokens);
 }
 
+static void print_objects(const struct sim_object_counts *counts, FILE *to)
+{
+    if (counts->runs > 0)
+        fprintf(to,
+                "objects   runs %" PRIu64 "; calls ok %" PRIu64 ", unknown %" PRIu64 "; commits %" PRIu64
+                ", bytes read %" PRIu64 ", entries listed %" PRIu64 ", keys collected %" PRIu64 "\n",
+                counts->runs, counts->calls.ok, counts->calls.unknown, counts->commits, counts->read_bytes,
+                counts->listed, counts->deleted_keys);
+}
+
 static void print_roles(const struct sim_role_counts *counts, FILE *to)
 {
     if (counts->runs == 0)
@@ -176,6 +186,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_decided(&report->decided, to);
     print_watches(&report->watches, to);
     print_sessions(&report->sessions, to);
+    print_objects(&report->objects, to);
     print_roles(&report->roles, to);
     print_maps(&report->maps, to);
     print_disasters(&report->disasters, to);
@@ -273,6 +284,14 @@ static void print_sessions_json(const struct sim_session_counts *counts, FILE *t
             counts->runs, counts->checked, counts->hits, counts->tokens);
 }
 
+static void print_objects_json(const struct sim_object_counts *counts, FILE *to)
+{
+    fprintf(to,
+            ",\"objects\":{\"runs\":%" PRIu64 ",\"commits\":%" PRIu64 ",\"read_bytes\":%" PRIu64 ",\"listed\":%" PRIu64
+            ",\"collected\":%" PRIu64 "}",
+            counts->runs, counts->commits, counts->read_bytes, counts->listed, counts->deleted_keys);
+}
+
 static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
 {
     fprintf(to,
@@ -317,6 +336,7 @@ static void print_counts_json(const struct sim_report *report, FILE *to)
     print_decided_json(&report->decided, to);
     print_watches_json(&report->watches, to);
     print_sessions_json(&report->sessions, to);
+    print_objects_json(&report->objects, to);
     print_roles_json(&report->roles, to);
     print_disasters_json(&report->disasters, to);
     print_maps_json(&report->maps, to);

@@ -10,6 +10,8 @@ modes=(
     "--transactional"
     "--transactional --map --nemesis all"
     "--transactions --nemesis all"
+    "--objects"
+    "--objects --nemesis all"
     "--transactions --disaster"
     "--transactions --disaster --map"
 )
