@@ -23,6 +23,9 @@
 #include "core/rescue.h"
 #include "core/summary.h"
 
+#define NO_OBJECT_POOL_TEXT                                                                                            \
+    "objects need an object pool; choose one by its name, or make one: areg-reconfig pool create NAME --objects"
+
 struct client;
 struct throttle;
 

@@ -53,9 +53,7 @@ static enum areg_error refuse_kind(const struct client *client, struct operation
                  "pool %s holds only objects; use areg_object_*(), client.open(), or areg put, get, ls and del",
                  client->pool.name);
     else
-        snprintf(detail, sizeof operation->outcome.detail,
-                 "objects need an object pool; choose one by its name, or make one: "
-                 "areg-reconfig pool create NAME --objects");
+        snprintf(detail, sizeof operation->outcome.detail, NO_OBJECT_POOL_TEXT);
     return AREG_EINVAL;
 }
 

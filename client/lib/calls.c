@@ -432,6 +432,8 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     call->slots = has_slots ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
     if (!call->slots || (copies && !copy_records(call, &request)))
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
+    if (call_is_object(request.kind) && !client->pool[0] && !listing)
+        return handle_detail(client, AREG_EINVAL, NO_OBJECT_POOL_TEXT);
     struct areg_object_options object = {0};
     struct areg_object_query query = {0};
     if (call_is_object(request.kind) && !copy_options(&request, &object, &query))
