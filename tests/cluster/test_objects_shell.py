@@ -201,6 +201,15 @@ class Commands(Shell):
             self.assertIn(b"nothing was changed", self.finish(writer, -number))
             assert_untouched()
 
+    def test_a_reader_of_a_collected_object_fails(self) -> None:
+        self.areg("put", "gone", stdin=DATA * 3)
+        reader = self.begin("get", "gone")
+        assert reader.stdout
+        os.read(reader.stdout.fileno(), 1)
+        self.areg("del", "gone")
+        self.areg("collect", "gone", "--now")
+        self.assertIn(b"replaced or deleted", self.finish(reader, CONFLICT))
+
     def test_output_replaces_a_file_at_once_and_writes_to_other_things(self) -> None:
         folder = self.cluster.dir / "output"
         folder.mkdir()
@@ -394,16 +403,16 @@ class Large(Shell):
             self.transfer("get", lambda: None)
 
     def test_a_long_stream_outlasts_a_dead_host_and_a_change_of_the_code(self) -> None:
-        with harness.Cluster(7, "rs:7,3", name="shell-change", objects=True) as self.cluster:
+        with harness.Cluster(5, name="shell-change", objects=True) as self.cluster:
             changes = []
 
             def disturb() -> None:
-                changes.append(self.cluster.reconfig_begin("apply", "--pool", "objects", "recode", "rs:7,4", "--force"))
                 self.cluster.kill("s2")
+                changes.append(self.cluster.reconfig_begin(*"apply --pool objects remove s2 recode rs:4,2".split()))
 
             self.transfer("put", disturb)
             harness.must(harness.finish(changes[0], 3600))
-            self.transfer("get", lambda: (self.cluster.start_hosts("s2"), self.cluster.kill("s5")))
+            self.transfer("get", lambda: self.cluster.kill("s5"))
 
 
 if __name__ == "__main__":

@@ -173,7 +173,7 @@ const struct command command_put = {
         "with the same --base may all succeed, and the last one stays; --if-absent is refused there.\n\n"
         "--ttl needs a transactional pool. A put without --ttl removes the key's TTL.\n\n"
         "In an object pool, write the object KEY of up to 5 TiB, and print its id, which --base takes instead of a\n"
-        "tag. After Ctrl-C, or an exit code other than 0 and 6, the old object is as it was.\n\n"
+        "tag. Unless the exit code is 0 or 6, the old object is as it was, also after Ctrl-C.\n\n"
         "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write." BATCH_HELP,
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"

@@ -111,6 +111,7 @@ struct source {
 
 static enum areg_error fail_source(struct transfer *transfer, const struct source *source)
 {
+    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
     snprintf(transfer->why, sizeof transfer->why, "%s: %s; nothing was changed", source->name, strerror(errno));
     return AREG_EIO;
 }
