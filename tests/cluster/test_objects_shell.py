@@ -116,10 +116,11 @@ class Commands(Shell):
 
     def test_a_range_of_one_byte_fetches_one_piece(self) -> None:
         for offset in (0, PIECE_BYTES - 1):
-            before = self.total("net", "bytes_out")
+            gets, sent_bytes = self.total("service", "gets"), self.total("net", "bytes_out")
             self.assertEqual(self.areg("get", "data", "--range", f"{offset}-{offset}"), DATA[offset:offset + 1])
-            # A read may ask all five hosts for their fragment, but two pieces need six fragments.
-            self.assertTrue(PIECE_BYTES <= self.total("net", "bytes_out") - before < 2 * PIECE_BYTES)
+            # Five hosts are asked for the name and for the piece; up to two more fragments may replace slow ones.
+            self.assertLess(self.total("service", "gets") - gets, 15)
+            self.assertTrue(PIECE_BYTES <= self.total("net", "bytes_out") - sent_bytes < 1.75 * PIECE_BYTES)
 
     def test_listings_and_stat_show_names_as_text(self) -> None:
         odd = "l/\x1b[2J\x9b\n\""
