@@ -220,19 +220,37 @@ static void print_string(FILE *to, const struct json_field *field)
         escape_print_bytes(to, text, bytes);
 }
 
+static bool is_same_text(const struct json_field *a, const struct json_field *b)
+{
+    return slice_equal(slice_borrow(a->text, a->text_bytes), slice_borrow(b->text, b->text_bytes));
+}
+
+/* Whether an earlier register is of the same object, and in the same state. */
+static bool repeats_object(const struct census *census, const struct lacking_key *key)
+{
+    for (const struct lacking_key *other = census->keys; key->object.text && other < key; other++)
+        if (shard_pool_number(other->shard) == shard_pool_number(key->shard) &&
+            is_same_text(&other->object, &key->object) && is_same_text(&other->state, &key->state))
+            return true;
+    return false;
+}
+
 static void print_keys(FILE *to, const struct cluster_view *view, const struct census *census, bool is_verbose)
 {
     unsigned count = 0;
     uint64_t unnamed_count = census->lost.count;
     for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++) {
-        if (!is_verbose && (!key->is_lost || count++ == SHOWN_KEY_COUNT_MAX))
+        const bool is_repeated = repeats_object(census, key);
+        if (!is_verbose && (!key->is_lost || (!is_repeated && count++ == SHOWN_KEY_COUNT_MAX)))
             break;
         unnamed_count -= key->is_lost;
+        if (is_repeated)
+            continue;
         fputs("  ", to);
         print_string(to, &key->state);
-        fputs(": \"", to);
-        print_string(to, &key->key);
-        fputs(key->is_base64 ? "\" (base64)" : "\"", to);
+        fputs(key->object.text ? ": object \"" : ": \"", to);
+        print_string(to, key->object.text ? &key->object : &key->key);
+        fputs((key->object.text ? key->is_object_base64 : key->is_base64) ? "\" (base64)" : "\"", to);
         fprintf(to, shards_founded_map(&view->shards) ? " in pool %s\n" : "\n", pool_of(view, key->shard));
     }
     if (unnamed_count > 0 && unnamed_count == census->lost.count)
@@ -318,6 +336,8 @@ void census_print_json(FILE *to, const struct cluster_view *view, const struct c
         fprintf(to, "%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\"", key > census->keys ? "," : "", key->shard,
                 pool_of(view, key->shard));
         print_string_json(to, key->is_base64 ? "key_base64" : "key", &key->key);
+        if (key->object.text)
+            print_string_json(to, key->is_object_base64 ? "object_base64" : "object", &key->object);
         print_string_json(to, "state", &key->state);
         fputc('}', to);
     }

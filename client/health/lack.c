@@ -146,6 +146,10 @@ static bool read_key(const struct json_field *element, struct lacking_key *key)
             continue;
         if (json_name_is(&field, "state"))
             key->state = field;
+        if (json_name_is(&field, "object") || json_name_is(&field, "object_base64")) {
+            key->object = field;
+            key->is_object_base64 = json_name_is(&field, "object_base64");
+        }
         if (json_name_is(&field, "key") || json_name_is(&field, "key_base64")) {
             key->key = field;
             key->is_base64 = json_name_is(&field, "key_base64");

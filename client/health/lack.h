@@ -48,7 +48,9 @@ struct lacking_key {
     uint32_t shard;
     struct json_field key;
     struct json_field state;
-    bool is_base64; /* the key is no UTF-8 */
+    struct json_field object; /* its name; no text: the pool has no objects */
+    bool is_base64;           /* the key is no UTF-8 */
+    bool is_object_base64;
     bool is_lost;
 };
 

@@ -1,5 +1,6 @@
 #include "client/health/lost.h"
 
+#include "client/call/object_stored.h"
 #include "client/map/job.h"
 #include "core/key.h"
 #include "core/key_page.h"
@@ -87,11 +88,30 @@ void lost_keys_fini(struct lost_keys *lost)
     *lost = (struct lost_keys){0};
 }
 
+struct slice lost_object(const struct pool *pool, struct slice key)
+{
+    struct object_place place;
+    return pool && pool->has_objects && object_key_parse(key, &place) ? place.name : (struct slice){0};
+}
+
+void lost_key_print_json(FILE *to, const struct pool *pool, struct slice key)
+{
+    const struct slice name = lost_object(pool, key);
+    json_print_member(to, "key", key.at, key.bytes);
+    if (name.bytes == 0)
+        return;
+    fputc(',', to);
+    json_print_member(to, "object", name.at, name.bytes);
+}
+
 void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, const struct map *map)
 {
     for (size_t i = 0; i < lost->count; i++) {
-        fprintf(to, "%s: \"", word);
-        escape_print_bytes(to, lost->at[i].key.at, lost->at[i].key.bytes);
+        const struct slice name = lost_object(lost->at[i].pool, lost->at[i].key);
+        const struct slice shown = name.bytes > 0 ? name : lost->at[i].key;
+        const char *part = lost->at[i].key.at[0] == OBJECT_KEY_NAME ? "object " : "a piece of object ";
+        fprintf(to, "%s: %s\"", word, name.bytes > 0 ? part : "");
+        escape_print_bytes(to, shown.at, shown.bytes);
         fprintf(to, map_is_founded(map) ? "\" in pool %s\n" : "\"\n", lost->at[i].pool->name);
     }
 }
@@ -102,7 +122,7 @@ void lost_keys_print_json(FILE *to, const struct lost_keys *lost)
     for (size_t i = 0; i < lost->count; i++) {
         fprintf(to, "%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\",", i > 0 ? "," : "", lost->at[i].shard,
                 lost->at[i].pool->name);
-        json_print_member(to, "key", lost->at[i].key.at, lost->at[i].key.bytes);
+        lost_key_print_json(to, lost->at[i].pool, lost->at[i].key);
         fputs(",\"state\":\"lost\"}", to);
     }
     fputc(']', to);

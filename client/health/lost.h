@@ -27,6 +27,10 @@ enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, s
                               const struct host_asked *hosts, unsigned host_count) MUST_USE;
 void lost_keys_fini(struct lost_keys *lost);
 
+/** The name of the object that a register belongs to; empty in other pools. `pool` may be NULL. */
+struct slice lost_object(const struct pool *pool, struct slice key);
+/** The member "key", and "object" if there is one. */
+void lost_key_print_json(FILE *to, const struct pool *pool, struct slice key);
 /** A line `WORD: "KEY"` for each. With a founded map, a key does not tell its pool, so ` in pool NAME` follows. */
 void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, const struct map *map);
 /** An array in the form of FIGURE_REPAIR_KEYS, with the pools. */

@@ -8,15 +8,21 @@
 #include <stdarg.h>
 #include <string.h>
 
+const char *pool_kind_of(const struct pool *pool)
+{
+    return pool->has_objects ? "objects" : pool_kind_name(pool->is_decided, pool->is_transactional);
+}
+
 void map_print_pool(FILE *to, const struct map *map, const struct map_pool *pool)
 {
     char code[CODE_TEXT_BYTES];
     const unsigned count = map_pool_host_count(map, pool);
     fprintf(to, "pool %s: %s on %u host%s%s", pool->pool.name, code_print(pool->pool.code, code), count,
             count == 1 ? "" : "s",
-            pool->pool.is_transactional ? " (transactional pool)"
-            : pool->pool.is_decided     ? " (decided pool)"
-                                        : "");
+            pool->pool.has_objects        ? " (object pool)"
+            : pool->pool.is_transactional ? " (transactional pool)"
+            : pool->pool.is_decided       ? " (decided pool)"
+                                          : "");
 }
 
 void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool *pool)
@@ -25,7 +31,8 @@ void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool 
     fprintf(to, "\"name\":\"%s\",\"code\":\"%s\",\"tolerance\":%u,\"delta\":%u,\"decided\":%s,", pool->pool.name,
             code_print(pool->pool.code, code), code_tolerance(pool->pool.code), pool->pool.delta,
             pool->pool.is_decided ? "true" : "false");
-    fprintf(to, "\"transactional\":%s,", pool->pool.is_transactional ? "true" : "false");
+    fprintf(to, "\"transactional\":%s,\"objects\":%s,", pool->pool.is_transactional ? "true" : "false",
+            pool->pool.has_objects ? "true" : "false");
     if (shard_is_genesis(pool->pool.shard_first))
         json_print_member(to, "prefix", pool->pool.prefix, strlen(pool->pool.prefix));
     else
@@ -95,7 +102,7 @@ static void compare_pools(struct list *list, const struct map *before, const str
     code_print(new->pool.code, code);
     if (!old)
         add(list, "creates pool %s: %s, %u shard%s, %s", name, code, new->pool.shard_count,
-            new->pool.shard_count == 1 ? "" : "s", pool_kind_name(new->pool.is_decided, new->pool.is_transactional));
+            new->pool.shard_count == 1 ? "" : "s", pool_kind_of(&new->pool));
     else if (old->state != new->state)
         add(list, new->state == POOL_READY ? "pool %s is ready" : "deletes pool %s, with all its values", name);
     if (!old || new->state != POOL_READY)

@@ -1,6 +1,7 @@
 #include "reconfig/cli/next_step.h"
 
 #include "client/health/balance.h"
+#include "client/health/census.h"
 #include "client/health/findings.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
@@ -435,6 +436,16 @@ bool find_stuck_intent(const struct cluster_view *view, char text[STUCK_TEXT_BYT
     return false;
 }
 
+static bool has_lost_object(const struct cluster_view *view)
+{
+    struct census census;
+    census_take(view, &census);
+    for (unsigned i = 0; i < census.key_count; i++)
+        if (census.keys[i].is_lost && census.keys[i].object.text)
+            return true;
+    return false;
+}
+
 static void print_lost_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
     if (remedy->needs_rescue) {
@@ -451,6 +462,9 @@ static void print_lost_remedy(FILE *to, const struct next_step *next, const stru
         print_command(to, next, remedy);
     }
     fputc('\n', to);
+    if (has_lost_object(next->view))
+        fputs("  a lost piece of an object stays until it is collected; to do that at once: areg collect NAME --now\n",
+              to);
     if (!next->rescue.needs_rescue)
         return;
     fputs("  or, for their newest readable values: ", to);

@@ -23,7 +23,7 @@ void print_config(FILE *to, const struct config *config)
     fprintf(to, "c%" PRIu32 " %s on ", config->index, code_print(config->code, code));
     print_members(to, config, voters_all(config->member_count), " ");
     if (config->is_decided)
-        fprintf(to, " (%s pool)", pool_kind_name(true, config->is_transactional));
+        fprintf(to, " (%s pool)", config->has_objects ? "object" : pool_kind_name(true, config->is_transactional));
 }
 
 struct shard_name shard_name(const struct shard *shard)

@@ -317,12 +317,15 @@ static const char *remedy_for_lost(const struct run *run)
 static void say_lost(const struct admin *admin, const struct run *stuck, const struct lost_keys *lost)
 {
     char first[KEY_TEXT_BYTES];
-    if (lost->count == 0)
+    if (lost->count == 0) {
         call_warn(admin->call, "for the next step, run: areg-reconfig status");
-    else
-        call_warn(admin->call, "%s%zu register%s lost, the first is \"%s\" in pool %s: %s",
-                  lost->has_more ? "more than " : "", lost->count, lost->count == 1 ? " is" : "s are",
-                  key_print(lost->at[0].key, first), lost->at[0].pool->name, remedy_for_lost(stuck));
+        return;
+    }
+    const struct slice name = lost_object(lost->at[0].pool, lost->at[0].key);
+    call_warn(admin->call, "%s%zu register%s lost, the first is %s\"%s\" in pool %s: %s",
+              lost->has_more ? "more than " : "", lost->count, lost->count == 1 ? " is" : "s are",
+              name.bytes > 0 ? "of object " : "", key_print(name.bytes > 0 ? name : lost->at[0].key, first),
+              lost->at[0].pool->name, remedy_for_lost(stuck));
 }
 
 void watch_print_results(const struct runs *runs)

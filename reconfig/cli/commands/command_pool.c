@@ -93,7 +93,10 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
         return call_fail_usage(
             call, "a pool has one kind: give only one of --plain, --transactional, --objects and --decided");
     if (creates && words->pool.is_transactional && !code_can_decide(words->pool.code))
-        return call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain", flags->code);
+        return flags->has_objects
+                   ? call_fail_usage(call, "an object pool needs a repl or rs code, not %s", flags->code)
+                   : call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain",
+                                     flags->code);
     if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)
         return call_fail_usage(call, "pool set needs --code, --on or --transactional");
     if (words->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !edit->is_plan)
@@ -131,7 +134,7 @@ static void describe(const struct map *map, const struct map_pool *pool, const s
     }
     memcpy(row->name, pool->pool.name, sizeof row->name);
     code_print(pool->pool.code, row->code);
-    snprintf(row->kind, sizeof row->kind, "%s", pool_kind_name(pool->pool.is_decided, pool->pool.is_transactional));
+    snprintf(row->kind, sizeof row->kind, "%s", pool_kind_of(&pool->pool));
     snprintf(row->shards, sizeof row->shards, "%u", pool->pool.shard_count);
     for (unsigned i = 0; i < map->host_count; i++)
         if (map_pool_may_use(map, pool, i))
@@ -300,7 +303,7 @@ const struct command command_pool = {
     .synopsis = "pool create NAME | set NAME | compact NAME | delete NAME | list",
     .summary = "create, change, compact, delete and list pools",
     .text =
-        "  create   make an empty pool with a --code: transactional, or --plain. Clients reach it by name, as in\n"
+        "  create   make an empty pool with a --code: transactional, --plain or --objects. Clients name it, as in\n"
         "           areg put --pool NAME. Choose --shards as 20 x hosts / n, for the largest cluster that you expect\n"
         "  set      change a pool's --code or the hosts that it is --on, or make it --transactional, under load\n"
         "  compact  drop the tombstones that deleted keys have left in a transactional pool\n"
