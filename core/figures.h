@@ -69,6 +69,7 @@
 #define FIGURE_KEPT_SHARDS "kept_shards"
 #define FIGURE_EXPIRY_LATE_S "expiry.late_s"
 #define FIGURE_EXPIRY_STUCK "expiry.stuck"
+#define FIGURE_POOL_GARBAGE "expiry.garbage"
 #define FIGURE_FENCE_CAN_MEND "fence.can_mend"
 #define FIGURE_FENCE_HAS_INDEX "fence.has_index"
 /* Arrays of counts, in the buckets of core/latency.h. */

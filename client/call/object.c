@@ -1,5 +1,6 @@
 #include "client/call/object.h"
 
+#include "client/call/object_hold.h"
 #include "core/key.h"
 #include "core/minmax.h"
 
@@ -76,7 +77,7 @@ void object_submit(struct machine *machine, struct client_op op, machine_then_fn
 {
     const struct list_options *pool = &machine->list_options;
     op.is_of_object = true;
-    if (machine->object->has_own_pool && op.kind != CLIENT_LIST) {
+    if (machine->object->has_own_pool && op.kind != CLIENT_LIST && !op.is_in_shard) {
         op.is_in_shard = true;
         op.shard = pool->shard_first + (uint32_t)(key_hash(op.key) % pool->shard_count);
     }
@@ -267,7 +268,7 @@ static void begin_in_pool(struct machine *machine)
     else if (kind == AREG_CALL_OBJECT_DELETE)
         object_delete_begin(machine);
     else if (kind == AREG_CALL_OBJECT_COLLECT)
-        object_collect_begin(machine);
+        hold_begin_collecting(machine);
     else if (is_listing(kind))
         object_list_begin(machine);
     else

@@ -4,6 +4,8 @@
 #include "client/health/census.h"
 #include "client/health/findings.h"
 
+#include <inttypes.h>
+
 const char *member_problem_name(enum member_problem problem)
 {
     static const char *const NAMES[PROBLEM_COUNT] = {
@@ -67,6 +69,45 @@ static void add_shard(struct pool_summary *pool, struct shard_health shard)
     pool->health_counts[shard.health]++;
 }
 
+/* False: the host reports nothing of this pool. */
+static bool add_garbage(struct garbage *sum, const struct host_asked *host, const struct pool *pool)
+{
+    char name[16];
+    struct json_field field;
+    snprintf(name, sizeof name, "%" PRIu32, pool->shard_first);
+    if (!host_figure(host, FIGURE_POOL_GARBAGE, &field) || field.kind != JSON_NESTED)
+        return false;
+    struct json_reader reader = json_reader_on(field.text, field.text_bytes);
+    do {
+        if (!json_next(&reader, &field))
+            return false;
+    } while (!json_name_is(&field, name) || field.kind != JSON_NESTED);
+    for (reader = json_reader_on(field.text, field.text_bytes); json_next(&reader, &field);) {
+        uint64_t count;
+        sum->is_held |= json_name_is(&field, "is_held") && field.kind == JSON_TRUE;
+        sum->bytes += json_name_is(&field, "bytes") && json_get_count(&field, &count) ? (double)count : 0;
+        sum->upload_count += json_name_is(&field, "uploads") && json_get_count(&field, &count) ? (double)count : 0;
+    }
+    return true;
+}
+
+/* Hosts report one sum for their slots in a pool. The slots of those that serve stand for all. */
+static struct garbage garbage_of(const struct cluster_view *view, const struct shard *first)
+{
+    struct garbage garbage = {0};
+    unsigned slot_count = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (findings_of_host(view, host).state != MEMBER_UP || !add_garbage(&garbage, host, first->pool))
+            continue;
+        for (const struct shard *shard = first; shard < first + first->pool->shard_count; shard++)
+            slot_count += shard->has_current && config_member_index(&shard->current, &host->id) >= 0;
+    }
+    garbage.is_known = slot_count > 0;
+    garbage.bytes *= garbage.is_known ? (double)first->pool->shard_count / slot_count : 0;
+    garbage.upload_count *= garbage.is_known ? (double)first->pool->shard_count / slot_count : 0;
+    return garbage;
+}
+
 struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first)
 {
     const struct shard *const end = view->shards.at + view->shards.count;
@@ -74,6 +115,8 @@ struct pool_summary pool_summarize(const struct cluster_view *view, const struct
         .pool = *first->pool, .read_spare_count = MEMBER_COUNT_MAX, .write_spare_count = MEMBER_COUNT_MAX};
     for (const struct shard *shard = first; shard < end && shard->pool == first->pool; shard++)
         add_shard(&pool, shard_health(shard, view->hosts, view->host_count, NULL, 0));
+    if (pool.pool.has_objects)
+        pool.garbage = garbage_of(view, first);
     return pool;
 }
 

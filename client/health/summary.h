@@ -31,7 +31,15 @@ struct member_summary {
     bool has_problem[PROBLEM_COUNT];
 };
 
-/** The figures are those of the pool's worst shard. */
+/** What the names of an object pool list. Sizes are those of objects, not of their fragments. */
+struct garbage {
+    bool is_known;
+    bool is_held; /* client/call/object_hold.h */
+    double bytes;
+    double upload_count;
+};
+
+/** The health and the tolerances are those of the pool's worst shard. */
 struct pool_summary {
     struct pool pool;
     enum health health;
@@ -39,6 +47,7 @@ struct pool_summary {
     int write_spare_count;
     unsigned change_counts[CHANGE_STATE_COUNT]; /* of shards */
     unsigned health_counts[HEALTH_STOPPED + 1];
+    struct garbage garbage;
 };
 /** Sum up the pool whose first shard this is. */
 struct pool_summary pool_summarize(const struct cluster_view *view, const struct shard *first);

@@ -164,9 +164,10 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
         fprintf(to, "map %" PRIu64 ": %s, %s", view->shards.map->serial, health_name(summary->health), code);
     else
         fprintf(to, "pool %s: %s, %s%s, %u shard%s", pool.name, health_name(summary->health), code,
-                pool.is_transactional ? ", transactional"
-                : pool.is_decided     ? ", decided"
-                                      : "",
+                pool.has_objects        ? ", objects"
+                : pool.is_transactional ? ", transactional"
+                : pool.is_decided       ? ", decided"
+                                        : "",
                 pool.shard_count, plural(pool.shard_count));
     if (host_count > 0) /* Otherwise no configuration could be read. */
         fprintf(to, " on %u host%s", host_count, plural(host_count));
@@ -178,6 +179,22 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     if (summary->health == HEALTH_STOPPED && pool.shard_count > 1)
         fprintf(to, "; unavailable shards: %u", summary->health_counts[HEALTH_STOPPED]);
     fputc('\n', to);
+}
+
+static void print_garbage(FILE *to, const struct pool_summary *summary)
+{
+    const struct garbage *garbage = &summary->garbage;
+    char bytes[UNITS_TEXT_BYTES];
+    if (garbage->is_known)
+        fprintf(
+            to, "  garbage: %s; open uploads: %.0f\n",
+            units_print_bytes(garbage->bytes < (double)INT64_MAX ? (uint64_t)(garbage->bytes + 0.5) : INT64_MAX, bytes),
+            garbage->upload_count);
+    if (garbage->is_held)
+        fprintf(to,
+                "  warning: collection is on hold since a rescue or a restore; when the recovery is complete, run: "
+                "areg collect --pool %s\n",
+                summary->pool.name);
 }
 
 static void print_unready_pools(FILE *to, const struct map *map)
@@ -201,6 +218,7 @@ static void print_pool_and_shards(FILE *to, const struct next_step *next, const 
     const struct pool_summary summary = pool_summarize(next->view, first);
     const unsigned pending_count = first->pool->shard_count - summary.change_counts[CHANGE_NONE];
     print_pool(to, next->view, first, &summary);
+    print_garbage(to, &summary);
     if (is_verbose)
         print_runs(to, next, first, "  ");
     else
@@ -291,6 +309,12 @@ static void print_pool_json(FILE *to, const struct cluster_view *view, const str
             summary.write_spare_count);
     fprintf(to, ",\"transactional\":%s,\"tombstones\":", pool.is_transactional ? "true" : "false");
     tombstones_print_json(to, view, first);
+    fprintf(to, ",\"objects\":%s,\"garbage\":", pool.has_objects ? "true" : "false");
+    if (summary.garbage.is_known)
+        fprintf(to, "{\"bytes\":%.0f,\"uploads\":%.0f,\"held\":%s}", summary.garbage.bytes,
+                summary.garbage.upload_count, summary.garbage.is_held ? "true" : "false");
+    else
+        fputs("null", to);
     fputc('}', to);
 }
 

@@ -188,6 +188,25 @@ static void print_changes(FILE *to, const struct cluster *cluster, const struct 
                               summary->pools[i].change_counts[state]);
 }
 
+static void print_garbage(FILE *to, const struct cluster *cluster, const struct health_summary *summary)
+{
+    static const char *const GAUGES[][2] = {
+        {"areg_cluster_pool_garbage_bytes",
+         "size of the replaced objects and aborted uploads that wait for collection"},
+        {"areg_cluster_pool_uploads", "open uploads"},
+        {"areg_cluster_pool_collection_held", "1 if hosts collect nothing until an admin runs areg collect"},
+    };
+    for (unsigned gauge = 0; gauge < sizeof GAUGES / sizeof GAUGES[0]; gauge++) {
+        exposition_family(to, GAUGES[gauge][0], FAMILY_GAUGE, GAUGES[gauge][1]);
+        for (const struct pool_summary *pool = summary->pools; pool < summary->pools + summary->pool_count; pool++) {
+            const double values[] = {pool->garbage.bytes, pool->garbage.upload_count, pool->garbage.is_held};
+            if (pool->garbage.is_known)
+                exposition_sample(to, GAUGES[gauge][0], LABELS({"cluster", cluster->name}, {"pool", pool->pool.name}),
+                                  values[gauge]);
+        }
+    }
+}
+
 static void print_judgement(FILE *to, const struct health_monitor *monitor)
 {
     const struct cluster *cluster = monitor->inquiry.cluster;
@@ -213,6 +232,7 @@ static void print_judgement(FILE *to, const struct health_monitor *monitor)
     print_members(to, cluster, summary);
     print_pools(to, cluster, summary);
     print_changes(to, cluster, summary);
+    print_garbage(to, cluster, summary);
 }
 
 void health_monitor_print(struct health_monitor *monitor, FILE *to)

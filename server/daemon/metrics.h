@@ -58,7 +58,7 @@ struct metrics {
     const char *security_state, *key, *cipher, *list_digest;
     const char *held_up, *stuck_intent;
     uint64_t map_serial, kept_tombstone_count;
-    const char *pool_tombstones;
+    const char *pool_tombstones, *pool_garbage;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
 
@@ -255,8 +255,8 @@ static const struct metric METRICS[] = {
         "`missing_s`, and the numbers of `missing`, `damaged`, `lost` and `bad_records`; `*` sums up the shards "
         "after the first 16"),
     JSON(FIGURE_REPAIR_KEYS, repair_keys, "up to 8 of the registers in the worst state, each with `shard`, `key` or "
-        "`key_base64`, and `state`; empty for the roles `read` and `write`"),
-    GAUGE("expiry.timers", "", store.timer_count, "stored values with a TTL, and intents of transactions"),
+        "`key_base64`, `state`, and in an object pool `object`; empty for the roles `read` and `write`"),
+    GAUGE("expiry.timers", "", store.timer_count, "stored values with a TTL, intents, and names with garbage"),
     GAUGE(FIGURE_EXPIRY_LATE_S, "s", repair.expiry.late_s,
         "for how long the oldest of them has been due; above a few seconds, expired keys are still readable"),
     COUNTER("expiry.deleted", "", repair.expiry.deleted_count, "expired keys that this host has deleted"),
@@ -265,6 +265,8 @@ static const struct metric METRICS[] = {
     COUNTER("expiry.rolled_back", "", repair.expiry.rolled_back_count, "locked keys that this host has rolled back"),
     TEXT(FIGURE_EXPIRY_STUCK, stuck_intent,
         "a key that stays locked, with the next step; empty: none, and for the roles `read` and `write`"),
+    JSON(FIGURE_POOL_GARBAGE, pool_garbage, "for each object pool, by the number of its first shard: the `bytes` "
+        "and open `uploads` of the names on this host, and `is_held`"),
     GAUGE("rebalancer.is_active", "", repair.rebalancer.is_active,
         "`true`: this host brings the shards to the hosts that the map wants; since 0.2.0"),
     GAUGE("rebalancer.serial", "", repair.rebalancer.serial, "number of the map that it follows"),

@@ -1,5 +1,6 @@
 #include "server/daemon/status.h"
 
+#include "client/health/lost.h"
 #include "core/check.h"
 #include "core/os/clock.h"
 #include "core/os/clock_id.h"
@@ -67,17 +68,18 @@ static const char *print_shards(struct status_text *text, const struct task_stat
 }
 
 /* Escapes can make a key six times as long. Keys that do not fit are left out. */
-static const char *print_examples(struct status_text *text, uint32_t shard, const struct examples *examples)
+static const char *print_examples(struct status_text *text, const struct map_pool *pool, uint32_t shard,
+                                  const struct examples *examples)
 {
     static const char *const STATES[] = {
         [LACK_MISSING] = "missing", [LACK_DAMAGED] = "damaged", [LACK_BAD_RECORD] = "bad_record", [LACK_LOST] = "lost"};
-    char list[2 * AREG_KEY_BYTES_MAX];
+    char list[3 * AREG_KEY_BYTES_MAX];
     long list_bytes = 0;
     struct slice key;
     FILE *to = examples->count > 0 ? fmemopen(list, sizeof list, "w") : NULL;
     for (size_t cursor = 0; to && examples_next(examples, &cursor, &key);) {
         fprintf(to, "%s{\"shard\":%" PRIu32 ",", list_bytes ? "," : "", shard);
-        json_print_member(to, "key", key.at, key.bytes);
+        lost_key_print_json(to, pool ? &pool->pool : NULL, key);
         fprintf(to, ",\"state\":\"%s\"}", STATES[examples->lack]);
         if (fflush(to) != 0 || ftell(to) >= (long)sizeof list - 1)
             break;
@@ -214,6 +216,19 @@ static void derive_tombstones(struct metrics *sample, const struct config_snapsh
     sample->pool_tombstones = take(add(texts, "}"));
 }
 
+/* NULL: there is no room. */
+static const char *print_garbage(struct status_text *text, const struct garbage_status *status)
+{
+    enum { POOL_BYTES_MAX = 96 };
+    if (text->used_bytes + (size_t)status->count * POOL_BYTES_MAX >= TEXTS_BYTES_MAX)
+        return NULL;
+    add(text, "{");
+    for (const struct pool_garbage *pool = status->pools; pool < status->pools + status->count; pool++)
+        add(text, "%s\"%" PRIu32 "\":{\"bytes\":%" PRIu64 ",\"uploads\":%" PRIu64 ",\"is_held\":%s}", comma(text),
+            pool->shard_first, pool->bytes, pool->upload_count, pool->is_held ? "true" : "false");
+    return take(add(text, "}"));
+}
+
 static void derive_configs(struct metrics *sample, struct host *host, struct store_txn *txn, struct status_text *texts)
 {
     struct config_snapshot *configs = host_configs(host);
@@ -224,7 +239,11 @@ static void derive_configs(struct metrics *sample, struct host *host, struct sto
     sample->kept_shards = print_shard_set(texts, &shards, true);
     sample->is_restored = strcmp(sample->restored_shards, "[]") != 0;
     shard_table_fini(&shards);
+    const uint32_t shard = sample->repair.example_shard;
+    sample->repair_keys =
+        print_examples(texts, map_pool_of_shard(configs->map, shard), shard, &sample->repair.examples);
     derive_tombstones(sample, configs, txn, texts);
+    sample->pool_garbage = print_garbage(texts, &sample->repair.garbage);
     config_snapshot_unref(configs);
 }
 
@@ -244,7 +263,8 @@ static void derive_work(struct metrics *sample, struct status_text *texts)
     sample->held_up = take(add(texts, "%s", sample->repair.rebalancer.held_up));
     sample->stuck_intent = take(add(texts, "%s", sample->repair.expiry.stuck));
     sample->repair_shards = print_shards(texts, &sample->repair);
-    sample->repair_keys = print_examples(texts, sample->repair.example_shard, &sample->repair.examples);
+    sample->repair_keys = "[]";
+    sample->pool_garbage = NULL;
 }
 
 static void derive_security(struct metrics *sample, struct status_text *texts)

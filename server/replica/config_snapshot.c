@@ -81,6 +81,7 @@ static enum areg_error describe(struct config_entry *entry, struct slice descrip
         .shard = config.shard,
         .index = config.index,
         .is_transactional = config.is_transactional,
+        .has_objects = config.has_objects,
         .member_index = (unsigned)own,
         .must_register = own >= 0 && config.member_count > 1 && config.members[own].incarnation == 0,
     };

@@ -20,6 +20,7 @@ struct config_entry {
     uint32_t shard;
     uint32_t index; /* in the shard's sequence */
     bool is_transactional;
+    bool has_objects;
 
     /* Only for a configuration that the host has joined. */
     uint32_t slot;

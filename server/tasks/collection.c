@@ -1,6 +1,6 @@
 #include "server/tasks/collection.h"
 
-#include "client/call/machine.h"
+#include "client/call/object_hold.h"
 #include "core/key.h"
 
 #include <stdlib.h>
@@ -13,29 +13,49 @@ struct collection {
     uint32_t shard_first;
     uint32_t shard_count;
     unsigned running_count;
+    bool may_write;                   /* no hold was found since the last read of a name */
+    uint64_t hold_id;                 /* of the running look for one; 0: none */
     uint64_t ids[MACHINE_SLOT_COUNT]; /* 0: the slot is free */
 };
 
-struct collection *collection_create(const struct pool *pool, struct slice key, struct tag tag, struct tag version,
-                                     uint64_t now_ns)
+static struct collection *create(const struct pool *pool, struct slice name, struct machine_options options,
+                                 uint64_t now_ns)
 {
-    const bool is_name = key.bytes > 1 && key.at[0] == OBJECT_KEY_NAME;
-    struct collection *collection = is_name ? calloc(1, sizeof *collection) : NULL;
+    struct collection *collection = calloc(1, sizeof *collection);
     if (!collection)
         return NULL;
     collection->shard_first = pool->shard_first;
     collection->shard_count = pool->shard_count;
     const struct areg_call_request request = {
-        .kind = AREG_CALL_OBJECT_COLLECT, .key = key.at + 1, .key_bytes = key.bytes - 1};
-    const struct machine_options options = {
-        .timeout_ms = TIMEOUT_MS,
-        .random_seed = now_ns,
-        .listing = {.shard_first = pool->shard_first, .shard_count = pool->shard_count},
-        .object = {.due_tag = tag, .due_version = version}};
+        .kind = AREG_CALL_OBJECT_COLLECT, .key = name.at, .key_bytes = name.bytes};
+    options.timeout_ms = TIMEOUT_MS;
+    options.random_seed = now_ns;
     if (machine_init(&collection->machine, &request, &options, (struct machine_time){.now_ns = now_ns}) == AREG_OK)
         return collection;
     collection_destroy(collection);
     return NULL;
+}
+
+struct collection *collection_create(const struct pool *pool, struct slice key, struct tag tag, struct tag version,
+                                     uint64_t now_ns)
+{
+    const struct machine_options options = {
+        .listing = {.shard_first = pool->shard_first, .shard_count = pool->shard_count},
+        .object = {.due_tag = tag, .due_version = version}};
+    const bool is_name = key.bytes > 1 && key.at[0] == OBJECT_KEY_NAME;
+    return is_name ? create(pool, slice_borrow(key.at + 1, key.bytes - 1), options, now_ns) : NULL;
+}
+
+struct collection *collection_create_sweep(const struct pool *pool, uint32_t shard, uint64_t now_ns)
+{
+    const struct machine_options options = {.listing = {.shard_first = shard, .shard_count = 1},
+                                            .object.only_sweeps = true};
+    return create(pool, (struct slice){0}, options, now_ns);
+}
+
+const struct areg_call *collection_result(const struct collection *collection)
+{
+    return &collection->machine.result;
 }
 
 void collection_destroy(struct collection *collection)
@@ -45,12 +65,37 @@ void collection_destroy(struct collection *collection)
     free(collection);
 }
 
+static void take_hold(struct collection *collection, uint64_t now_ns, enum areg_error error)
+{
+    collection->hold_id = 0;
+    collection->may_write = error == AREG_ENOTFOUND;
+    if (!collection->may_write)
+        machine_resume(&collection->machine, (struct machine_time){.now_ns = now_ns}, AREG_EBUSY,
+                       error ? "the map's shard cannot be read" : "collection is on hold");
+}
+
+static void look_for_hold(struct collection *collection, struct task *task, struct client *client, uint64_t now_ns)
+{
+    char key[HOLD_KEY_BYTES];
+    struct client_op op = hold_op(CLIENT_STAT, collection->shard_first, key);
+    op.deadline_ns = collection->machine.step.op.deadline_ns;
+    op.context = task;
+    const enum areg_error error = client_submit(client, now_ns, &op, &collection->hold_id);
+    if (error)
+        take_hold(collection, now_ns, error);
+}
+
 static void submit(struct collection *collection, struct task *task, struct client *client, uint64_t now_ns)
 {
     struct machine *machine = &collection->machine;
     struct client_op op = machine->step.op;
+    if ((op.kind == CLIENT_PUT || op.kind == CLIENT_DEL) && !collection->may_write) {
+        look_for_hold(collection, task, client, now_ns);
+        return;
+    }
+    collection->may_write &= op.kind != CLIENT_GET && op.kind != CLIENT_STAT;
     op.context = task;
-    if (op.kind != CLIENT_LIST) {
+    if (op.kind != CLIENT_LIST) { /* The machine of a sweep has only one of the pool's shards. */
         op.is_in_shard = true;
         op.shard = collection->shard_first + (uint32_t)(key_hash(op.key) % collection->shard_count);
     }
@@ -69,7 +114,8 @@ bool collection_step(struct collection *collection, struct task *task, struct cl
 {
     const struct machine_step *step = &collection->machine.step;
     for (;;) {
-        const bool may_submit = step->kind == MACHINE_SUBMIT && collection->running_count < RUNNING_COUNT_MAX;
+        const bool may_submit =
+            step->kind == MACHINE_SUBMIT && collection->running_count < RUNNING_COUNT_MAX && collection->hold_id == 0;
         if (step->kind == MACHINE_SLEEP && step->until_ns <= now_ns) {
             machine_resume(&collection->machine, (struct machine_time){.now_ns = now_ns}, AREG_OK, "");
         } else if (may_submit && client_room(client) > 0) {
@@ -85,6 +131,10 @@ bool collection_step(struct collection *collection, struct task *task, struct cl
 
 bool collection_take(struct collection *collection, uint64_t now_ns, const struct client_done *done)
 {
+    if (collection && collection->hold_id == done->id) {
+        take_hold(collection, now_ns, done->error);
+        return true;
+    }
     for (unsigned slot = 0; collection && slot < MACHINE_SLOT_COUNT; slot++) {
         if (collection->ids[slot] != done->id)
             continue;

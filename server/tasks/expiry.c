@@ -1,6 +1,6 @@
 /*
- * The task that deletes keys whose TTL is over, cleans up intents, and collects the garbage of objects
- * (docs/internals/expiry.md, "Timers").
+ * The task that deletes keys whose TTL is over, and cleans up intents (docs/internals/expiry.md, "Timers"). A second
+ * one, the *collector*, takes the timers of object pools, because collecting a name may last for hours.
  *
  * Four *walks* follow the index of due times. The first three see each timer once, at growing delays, and each takes
  * the timers for which this host has that turn among the members. So usually one member deletes a key. The last walk
@@ -12,6 +12,7 @@
 #include "core/key.h"
 #include "core/plant.h"
 #include "server/tasks/collection.h"
+#include "server/tasks/sweeper.h"
 
 #include <stdio.h>
 
@@ -48,7 +49,6 @@ struct deletion {
     enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
     bool is_retry;
     bool is_intent;
-    bool is_object;
     uint64_t id; /* RUNNING: of the engine's operation */
     uint32_t shard;
     struct slice key; /* counted */
@@ -72,6 +72,7 @@ struct pass {
 struct expiry {
     struct task task;
     struct config_snapshot *configs;
+    bool is_idle; /* a collector without an object pool */
     uint64_t beat_count;
     uint64_t time_ms;                     /* the running time at the last step */
     struct store_timer walks[WALK_COUNT]; /* each goes on after this timer */
@@ -95,18 +96,27 @@ static void fini(struct task *task)
     }
 }
 
+static bool is_collector(const struct expiry *expiry)
+{
+    return expiry->task.type == &collector_task;
+}
+
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     (void)txn;
     struct expiry *expiry = (struct expiry *)task;
     config_snapshot_unref(expiry->configs);
     expiry->configs = config_snapshot_ref(input->configs);
+    expiry->is_idle = is_collector(expiry);
+    for (uint32_t i = 0; i < input->configs->joined_count && expiry->is_idle; i++)
+        expiry->is_idle = !input->configs->joined[i].has_objects;
     return AREG_OK;
 }
 
 static bool has_input(const struct task *task)
 {
-    return ((const struct expiry *)task)->beat_count != replica_beat_count(task->host->replica);
+    const struct expiry *expiry = (const struct expiry *)task;
+    return !expiry->is_idle && expiry->beat_count != replica_beat_count(task->host->replica);
 }
 
 /* If the note is lost, the last walk meets the timer again. */
@@ -139,10 +149,21 @@ static void plan(struct expiry *expiry, const struct deletion *planned)
     expiry->retry_count += deletion->is_retry;
 }
 
+/* A long collection outlasts its claim, whose timer is then due. */
+static bool may_collect(const struct expiry *expiry, uint32_t shard, struct slice key)
+{
+    for (const struct deletion *other = expiry->deletions; other < expiry->deletions + DELETE_COUNT_MAX; other++)
+        if (other->collection && other->shard == shard && slice_equal(other->key, key))
+            return false;
+    return !sweeper_holds(expiry->task.siblings[TASK_SWEEPER], shard);
+}
+
 static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
 {
     const struct store_timer *timer = &expiry->walks[walk];
     const struct config_entry *joined = config_snapshot_find(expiry->configs, timer->slot);
+    if (is_collector(expiry) != (joined && joined->has_objects))
+        return;
     const bool is_retry = walk == RETRY_WALK;
     struct stored_register held;
     struct slice key;
@@ -151,7 +172,8 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
     /* The version of a corrupt record is unknown. The other members have timers of their own. */
     if (!due && is_retry && (error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT))
         end_timer(expiry, timer);
-    if (!due || !joined || joined->next == LINK_FINALIZED)
+    if (!due || !joined || joined->next == LINK_FINALIZED ||
+        (is_collector(expiry) && !may_collect(expiry, joined->shard, key)))
         return;
     if (is_retry && expiry->pass.late_s == 0)
         expiry->status.late_s = expiry->pass.late_s = (expiry->time_ms - timer->due_ms) / 1000;
@@ -163,7 +185,6 @@ static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
         return;
     plan(expiry, &(struct deletion){.is_retry = is_retry,
                                     .is_intent = is_intent,
-                                    .is_object = lineage_attributes(due->entry.lineage).summary.bytes > 0,
                                     .shard = joined->shard,
                                     .key = key,
                                     .tag = due->entry.tag,
@@ -231,7 +252,7 @@ static void read_timers(struct task *task, const struct task_turn *turn, struct 
     expiry->beat_count = replica_beat_count(task->host->replica);
     expiry->time_ms = store_time_ms(txn) + (PLANTED(PLANT_EXPIRY_WALL_CLOCK) ? follow_wall_clock(expiry, turn) : 0);
     struct store_stats stats;
-    if (store_stats_get(txn, &stats) == AREG_OK && stats.timer_count == 0) {
+    if (expiry->is_idle || (store_stats_get(txn, &stats) == AREG_OK && stats.timer_count == 0)) {
         expiry->status.late_s = expiry->pass.late_s = 0;
         expiry->status.stuck[0] = '\0';
         return;
@@ -401,7 +422,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
         struct deletion *deletion = &expiry->deletions[i];
         if (deletion->is_intent)
             clean_up(expiry, deletion, client, now_ns);
-        else if (deletion->state == DELETION_WAITING && deletion->is_object)
+        else if (deletion->state == DELETION_WAITING && is_collector(expiry))
             collect(expiry, deletion, client, now_ns);
         else if (deletion->state == DELETION_WAITING)
             submit_delete(expiry, deletion, client, now_ns);
@@ -446,4 +467,16 @@ const struct task_type expiry_task = {
     .step = step,
     .done = take_outcome,
     .status = show_status,
+};
+
+const struct task_type collector_task = {
+    .name = "collector",
+    .state_bytes = sizeof(struct expiry),
+    .needs_serving = true,
+    .fini = fini,
+    .load = load,
+    .has_input = has_input,
+    .read = read_timers,
+    .step = step,
+    .done = take_outcome,
 };

@@ -706,6 +706,7 @@ static void fill_status(const struct task *task, struct task_status *status)
     *status = (struct task_status){.scrub = status->scrub,
                                    .rebalancer = status->rebalancer,
                                    .expiry = status->expiry,
+                                   .garbage = status->garbage,
                                    .is_asked = task->is_asked,
                                    .counters = mender->counters};
     if (mender->turn == 0) { /* It has not looked at any shard yet. */

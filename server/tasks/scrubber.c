@@ -276,6 +276,7 @@ static void await_end(struct scrubber *scrubber, struct store_txn *txn, uint64_t
     const struct task_effect ended = {.kind = TASK_EFFECT_SCRUBBED, .scrubbed = scrubber->figures};
     if (store_meta_get(txn, REPLICA_SCRUB_NAME, &stored) == AREG_OK && slice_equal(stored, scrubber->progress) &&
         task_emit(&scrubber->task, &ended) &&
+        task_emit(&scrubber->task, &(struct task_effect){.kind = TASK_EFFECT_ASK, .asked = TASK_SWEEPER}) &&
         task_emit(&scrubber->task, &(struct task_effect){.kind = TASK_EFFECT_ASK, .asked = TASK_REPAIR}))
         scrubber->figures.is_running = scrubber->figures.is_urgent = scrubber->is_ending = false;
     else if (now_ns >= scrubber->save_ns)

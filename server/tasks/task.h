@@ -21,6 +21,8 @@
     ROW(TASK_TRANSFER, transfer_task)                                                                                  \
     ROW(TASK_REBALANCER, rebalancer_task)                                                                              \
     ROW(TASK_EXPIRY, expiry_task)                                                                                      \
+    ROW(TASK_SWEEPER, sweeper_task)                                                                                    \
+    ROW(TASK_COLLECTOR, collector_task)                                                                                \
     ROW(TASK_COMPACTOR, compactor_task)                                                                                \
     ROW(TASK_REPAIR, repair_task)                                                                                      \
     ROW(TASK_SCRUB, scrub_task)

@@ -108,12 +108,28 @@ struct expiry_status {
     char stuck[512]; /* a key whose intent stays, with the next step; empty: none */
 };
 
+/* ---------------------------------------------------------------- objects */
+
+/** What the names in the host's shards of an object pool list. */
+struct pool_garbage {
+    uint32_t shard_first;
+    bool is_held;
+    uint64_t bytes;
+    uint64_t upload_count; /* open ones */
+};
+
+struct garbage_status {
+    unsigned count;
+    struct pool_garbage pools[POOL_COUNT_MAX];
+};
+
 /* ---------------------------------------------------------------- all tasks */
 
 struct task_status {
     struct scrub_state scrub;
     struct rebalancer_status rebalancer;
     struct expiry_status expiry;
+    struct garbage_status garbage;
     /* The repair. */
     bool is_asked; /* the surveys of tasks_ask(), or their repairs, are under way */
     struct mender_counters counters;

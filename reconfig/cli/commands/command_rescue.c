@@ -4,6 +4,7 @@
 #include "core/os/clock.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/holds.h"
 #include "reconfig/cli/map_print.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/next_step.h"
@@ -283,7 +284,7 @@ static struct run repetition_of(const struct run *run)
 }
 
 /* Workers list only the lost registers that they keep. So these are found first, and deleted by a second run. */
-static void carry_out_runs(struct rescuer *rescuer, struct runs *runs, double register_count)
+static void carry_out_together(struct rescuer *rescuer, struct runs *runs, double register_count)
 {
     const bool deletes = rescuer->triage.on_lost == ON_LOST_DELETE;
     set_on_lost(rescuer, deletes ? ON_LOST_KEEP : rescuer->triage.on_lost);
@@ -305,6 +306,26 @@ static void carry_out_runs(struct rescuer *rescuer, struct runs *runs, double re
     runs->was_interrupted = again.was_interrupted;
     runs_fini(&again);
     warn_if_forced(rescuer, runs);
+}
+
+/* Holds must be there before names go back, and they need the map's shard. While that is down, no host collects. */
+static void carry_out_runs(struct rescuer *rescuer, struct runs *runs, double register_count)
+{
+    struct runs part = *runs;
+    unsigned done_count = 0;
+    if (holds_are_needed(&rescuer->triage, NULL)) {
+        part.count = done_count = runs->count > 0 && runs->at[0].shard->shard == MAP_SHARD;
+        carry_out_together(rescuer, &part, 0);
+        if (!part.was_interrupted)
+            holds_put(&rescuer->triage);
+    }
+    part.at += done_count;
+    part.count = runs->count - done_count;
+    for (unsigned i = 0; i < part.count && part.was_interrupted; i++)
+        run_skip(&part.at[i]);
+    if (!part.was_interrupted)
+        carry_out_together(rescuer, &part, register_count);
+    runs->was_interrupted = part.was_interrupted;
 }
 
 /* Returns whether the plans are outdated. */
@@ -440,6 +461,20 @@ static enum exit_code write_map(struct rescuer *rescuer)
     return code;
 }
 
+/* Once more, because the map's shard may have been created anew. */
+static enum exit_code put_holds(const struct rescuer *rescuer)
+{
+    const struct call *call = rescuer->admin->call;
+    if (!holds_are_needed(&rescuer->triage, NULL))
+        return EXIT_CODE_OK;
+    if (!holds_put(&rescuer->triage))
+        return call_fail(
+            call, EXIT_CODE_UNKNOWN_OUTCOME,
+            "the collection of objects may not be on hold yet; to complete the rescue, repeat the command");
+    call_warn(call, "hosts collect no garbage of objects until you run: areg collect --pool NAME");
+    return EXIT_CODE_OK;
+}
+
 static enum exit_code prepare(struct rescuer *rescuer)
 {
     rescuer->triage.treatments = calloc(rescuer->view.shards.count, sizeof *rescuer->triage.treatments);
@@ -475,8 +510,10 @@ static enum exit_code carry_out(struct rescuer *rescuer)
         return code;
     if (rescuer->proposal.plan_count > 0)
         make_changes(rescuer);
-    if (rescuer->map.draft && is_map_rescued(&rescuer->finishes) && is_map_rescued(&rescuer->changes))
+    if (rescuer->map.draft && is_map_rescued(&rescuer->finishes) && is_map_rescued(&rescuer->changes)) {
         code = write_map(rescuer);
+        code = code ? code : put_holds(rescuer);
+    }
     return code ? code : report(rescuer);
 }
 

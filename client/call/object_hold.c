@@ -1,0 +1,47 @@
+#include "client/call/object_hold.h"
+
+#include "client/call/object.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+struct client_op hold_op(enum client_op_kind kind, uint32_t shard, char key[HOLD_KEY_BYTES])
+{
+    snprintf(key, HOLD_KEY_BYTES, "hold/%" PRIu32, shard_pool_number(shard));
+    return (struct client_op){
+        .kind = kind, .key = slice_borrow(key, strlen(key)), .is_in_shard = true, .shard = MAP_SHARD};
+}
+
+static void submit(struct machine *machine, enum client_op_kind kind, machine_then_fn *then)
+{
+    object_submit(machine, hold_op(kind, machine->list_options.shard_first, (char *)machine->object->key.at), then);
+}
+
+static void after_delete(struct machine *machine, const struct machine_outcome *outcome)
+{
+    const enum areg_error error = object_error(machine, outcome);
+    if (error == AREG_EACCES)
+        object_fail(machine, error, "collection is on hold after a rescue or a restore; collect with an admin's key");
+    if (error)
+        object_end(machine, error == AREG_EMAYBE ? AREG_EUNAVAIL : error);
+    else
+        object_collect_begin(machine);
+}
+
+static void after_stat(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error == AREG_ENOTFOUND)
+        object_collect_begin(machine);
+    else if (!outcome->error || outcome->error == AREG_ECORRUPT)
+        submit(machine, CLIENT_DEL, after_delete);
+    else
+        object_end(machine, object_error(machine, outcome));
+}
+
+void hold_begin_collecting(struct machine *machine)
+{
+    if (machine->key.bytes == 0 && !machine->object->settings.only_sweeps)
+        submit(machine, CLIENT_STAT, after_stat);
+    else
+        object_collect_begin(machine);
+}

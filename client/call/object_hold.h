@@ -1,0 +1,18 @@
+/*
+ * After a recovery, names may have gone back, so pieces that look like garbage may be the only copy of an object. Hosts
+ * then collect nothing in a pool while its *hold* exists: an empty register in the map's shard, which only admins and
+ * hosts may write. It is written before a name can go back, and hosts look for it after each read of a name.
+ */
+#ifndef CLIENT_CALL_OBJECT_HOLD_H
+#define CLIENT_CALL_OBJECT_HOLD_H
+
+#include "client/call/machine.h"
+
+enum { HOLD_KEY_BYTES = 16 };
+
+/** A STAT, PUT or DEL of the hold of the pool with this shard. The operation borrows `key`. */
+struct client_op hold_op(enum client_op_kind kind, uint32_t shard, char key[HOLD_KEY_BYTES]);
+/** object_collect_begin(); a client that collects a whole pool first deletes the hold. */
+void hold_begin_collecting(struct machine *machine);
+
+#endif
