@@ -12,19 +12,22 @@ import os
 import pathlib
 import threading
 from collections.abc import AsyncIterator, Callable, Coroutine
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from . import _backup as backup
 from . import _library as c
+from . import _objects as objects
 from . import _registers as registers
 from . import _transactions as transactions
 from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, STOP_SECONDS, Call, Finalizer, Handle, Record, Seeds, Work
-from ._calls import Due, clone, like, public
+from ._calls import Batches, Due, clone, like, public
 from ._errors import Error, InvalidArgument, NotFound
+from ._files import AsyncObjectReader, AsyncObjectWriter
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import Kind, lib
 from ._logs import BaseLog, Cursor, Reading
+from ._objects import Note
 from ._sessions import AsyncSession, Hits, hits_of
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
@@ -87,17 +90,15 @@ def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concate
     return like(make, iterate, "AsyncIterator[Record]")  # type: ignore
 
 
-def _scanning(
-    make: Callable[Concatenate[Any, P], registers.Scan],
-) -> Callable[Concatenate[Any, P], AsyncIterator[c.Entry]]:
-    async def iterate(self: AsyncClient, /, *args: Any, **kwargs: Any) -> AsyncIterator[c.Entry]:
+def _scanning(make: Callable[Concatenate[Any, P], Batches[T]]) -> Callable[Concatenate[Any, P], AsyncIterator[T]]:
+    async def iterate(self: AsyncClient, /, *args: Any, **kwargs: Any) -> AsyncIterator[T]:
         call = make(self, *args, **kwargs)
         while call.has_more():
             await self._run(call)
             for entry in call.batch():
                 yield entry
 
-    return like(make, iterate, "AsyncIterator[Entry]")  # type: ignore
+    return like(make, iterate, "AsyncIterator[{}]")  # type: ignore
 
 
 class AsyncWatch(AsyncIterator[watches.Event]):
@@ -107,7 +108,7 @@ class AsyncWatch(AsyncIterator[watches.Event]):
         self._client = client
         self._call: watches.Watching | None = call
         self._dropper: Finalizer | None = Finalizer(functools.partial(client._dropped.append, call))
-        client._watches.add(call)  # The garbage collector must not free the call before its cancel.
+        client._lasting.add(call)
 
     async def __anext__(self) -> watches.Event:
         client, loop = self._client, asyncio.get_running_loop()
@@ -257,6 +258,20 @@ class AsyncTransaction(transactions.BaseTransaction):
 
 
 @public
+class AsyncUpload(objects.BaseUpload):
+    stat = _awaitable(objects.BaseUpload._stat)
+    complete = _awaitable(objects.BaseUpload._complete)
+    abort = _awaitable(objects.BaseUpload._abort)
+
+    def open_part(
+        self, number: int, *, label: Note = None, size: int | None = None, timeout: float | None = None
+    ) -> AsyncObjectWriter:
+        return AsyncObjectWriter(self._client, self._open_part(number, label, size, timeout))
+
+    open_part.__doc__ = objects.BaseUpload._open_part.__doc__
+
+
+@public
 class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncTransaction]):
     """
     Like Client, for asyncio:
@@ -288,7 +303,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         self._handle, self._fd = Handle(), -1
         self._running: dict[int, tuple[Call[Any], asyncio.Future[None]]] = {}  # by the id() of the call
         self._dropped: list[Call[Any]] = []  # to be canceled; any thread may add one
-        self._watches: set[Call[Any]] = set()
+        self._lasting: set[Call[Any]] = set()  # The garbage collector must not free them before their cancel.
         self._works: set[Work[Any]] = set()
 
     async def __aenter__(self) -> AsyncClient:
@@ -351,6 +366,45 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
     fenced_put = _awaitable(registers.fenced_put)
     transact = _awaitable(transactions.transact)
     get_many = _awaitable(transactions.get_many)
+
+    @overload
+    def open(self, name: str | bytes, mode: Literal["rb"] = "rb", **options: Any) -> AsyncObjectReader: ...
+    @overload
+    def open(self, name: str | bytes, mode: Literal["wb", "xb"], **options: Any) -> AsyncObjectWriter: ...
+
+    def open(
+        self,
+        name: str | bytes,
+        mode: str = "rb",
+        *,
+        metadata: Note = None,
+        label: Note = None,
+        size: int | None = None,
+        base: str | None = None,
+        timeout: float | None = None,
+        **text: str | None,
+    ) -> Any:
+        stream = objects.stream_of(name, mode, metadata, label, size, base, timeout)
+        if "b" not in mode or text:
+            raise InvalidArgument('AsyncClient has only the modes "rb", "wb" and "xb", without an encoding')
+        return (AsyncObjectReader if mode == "rb" else AsyncObjectWriter)(self, stream)
+
+    open.__doc__ = objects.stream_of.__doc__
+    stat_object = _awaitable(objects.stat_object)
+    list_objects = _scanning(objects.list_objects)
+    delete_object = _awaitable(objects.delete_object)
+    collect = _awaitable(objects.collect)
+
+    async def create_upload(
+        self, name: str | bytes, *, metadata: Note = None, label: Note = None, timeout: float | None = None
+    ) -> AsyncUpload:
+        """Begin an upload in parts. It expires after 7 days. `timeout` is also the default of its calls."""
+        info = await self._run(objects.create_upload(name, metadata, label, timeout))
+        return self.upload(name, info.id, timeout=timeout)
+
+    def upload(self, name: str | bytes, id: str, *, timeout: float | None = None) -> AsyncUpload:
+        """The upload in parts with this name and id, which any process may have begun."""
+        return AsyncUpload(self, name, id, timeout)
 
     def session(self, token: str | None = None, *, max_age: float = 1) -> AsyncSession:
         """
@@ -457,7 +511,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
         call.is_open = False  # No task waits for it.
         return keeper
 
-    def _cancel_dropped(self) -> None:
+    def _cancel_dropped(self, _: object = None) -> None:
         while self._dropped:
             call = self._dropped[0]
             if id(call) not in self._running:
@@ -465,7 +519,7 @@ class AsyncClient(BaseClient[AsyncLock, AsyncLease, AsyncQueue, AsyncLog, AsyncT
             lib.areg_call_cancel(self._handle.at, call.at)
             if not call.is_running():
                 self._wake(id(call))
-            self._watches.discard(call)
+            self._lasting.discard(call)
             del self._dropped[0]
 
     def _wake(self, number: int) -> None:

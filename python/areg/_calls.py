@@ -16,7 +16,7 @@ import inspect
 import operator
 import os
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Final, Generic, NamedTuple, TypeVar, Union
 
 from . import _library as c
@@ -252,6 +252,16 @@ class Lookup(Call[T]):
 
     def finish(self) -> Any:
         return None if self.at.contents.error == c.NOT_FOUND else super().finish()
+
+
+class Batches(Call[None], Generic[T]):
+    """Each run reads one batch of an iterator."""
+
+    def has_more(self) -> bool:
+        return not self.at or self.at.contents.state == c.PAUSED
+
+    def batch(self) -> Iterator[T]:
+        raise NotImplementedError
 
 
 class Work(Generic[T]):

@@ -7,19 +7,23 @@ import functools
 import threading
 import time
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, cast, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypeVar, cast, overload
 
 from . import _backup as backup
+from . import _files as files
 from . import _library as c
+from . import _objects as objects
 from . import _registers as registers
 from . import _transactions as transactions
 from . import _watch as watches
 from ._calls import GIVE_BACK_MS, SIGNAL_WAIT_MS, Call, Finalizer, Handle, Record, Seeds, Work
-from ._calls import Due, check, clone, like, public
+from ._calls import Batches, Due, check, clone, like, public
 from ._errors import Error, NotFound
+from ._files import ObjectReader, ObjectWriter
 from ._leases import BaseClient, BaseJob, BaseLease, BaseLock, BaseQueue, Holding, begin_keeping
 from ._library import lib
 from ._logs import BaseLog, Cursor, Reading
+from ._objects import Note
 from ._sessions import Hits, Session, hits_of
 
 if TYPE_CHECKING:  # Python 3.9 lacks these.
@@ -55,14 +59,14 @@ def _iterating(make: Callable[Concatenate[Any, P], Reading]) -> Callable[Concate
     return like(make, iterate, "Iterator[Record]")  # type: ignore
 
 
-def _scanning(make: Callable[Concatenate[Any, P], registers.Scan]) -> Callable[Concatenate[Any, P], Iterator[c.Entry]]:
-    def iterate(self: Client, /, *args: Any, **kwargs: Any) -> Iterator[c.Entry]:
+def _scanning(make: Callable[Concatenate[Any, P], Batches[T]]) -> Callable[Concatenate[Any, P], Iterator[T]]:
+    def iterate(self: Client, /, *args: Any, **kwargs: Any) -> Iterator[T]:
         call = make(self, *args, **kwargs)
         while call.has_more():
             self._run(call)
             yield from call.batch()
 
-    return like(make, iterate, "Iterator[Entry]")  # type: ignore
+    return like(make, iterate, "Iterator[{}]")  # type: ignore
 
 
 class Watch(Iterator[watches.Event]):
@@ -247,6 +251,20 @@ class Transaction(transactions.BaseTransaction):
 
 
 @public
+class Upload(objects.BaseUpload):
+    stat = _blocking(objects.BaseUpload._stat)
+    complete = _blocking(objects.BaseUpload._complete)
+    abort = _blocking(objects.BaseUpload._abort)
+
+    def open_part(
+        self, number: int, *, label: Note = None, size: int | None = None, timeout: float | None = None
+    ) -> ObjectWriter:
+        return ObjectWriter(files.RawWriter(self._client, self._open_part(number, label, size, timeout)))
+
+    open_part.__doc__ = objects.BaseUpload._open_part.__doc__
+
+
+@public
 class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     """
     Reads and writes registers, and waits for each operation. Use one client per thread; all clients share
@@ -281,6 +299,8 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     ) -> None:
         self._users: dict[int, int] = {}  # holds the thread that is using the handle
         self._works: set[Work[Any]] = set()
+        self._dropped: list[Call[Any]] = []  # streams of files, to be canceled; any thread may add one
+        self._lasting: set[Call[Any]] = set()  # The garbage collector must not free them before their cancel.
         cache = c.cache_bytes(cache)
         self._handle = Handle().open(seeds, pool, (secret, values), timeout, inflight_max).with_cache(cache)
 
@@ -360,6 +380,49 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
     transact = _blocking(transactions.transact)
     get_many = _blocking(transactions.get_many)
 
+    # These need an object pool, which refuses all of the above.
+
+    @overload
+    def open(self, name: str | bytes, mode: Literal["rb"] = "rb", **options: Any) -> ObjectReader: ...
+    @overload
+    def open(self, name: str | bytes, mode: Literal["wb", "xb"], **options: Any) -> ObjectWriter: ...
+    @overload
+    def open(self, name: str | bytes, mode: Literal["r", "rt"], **options: Any) -> files.TextReader: ...
+    @overload
+    def open(self, name: str | bytes, mode: Literal["w", "wt", "x", "xt"], **options: Any) -> files.TextWriter: ...
+
+    def open(
+        self,
+        name: str | bytes,
+        mode: str = "rb",
+        *,
+        metadata: Note = None,
+        label: Note = None,
+        size: int | None = None,
+        base: str | None = None,
+        timeout: float | None = None,
+        **text: str | None,
+    ) -> Any:
+        stream = objects.stream_of(name, mode, metadata, label, size, base, timeout)
+        return files.open_file(self, stream, mode, text)
+
+    open.__doc__ = objects.stream_of.__doc__
+    stat_object = _blocking(objects.stat_object)
+    list_objects = _scanning(objects.list_objects)
+    delete_object = _blocking(objects.delete_object)
+    collect = _blocking(objects.collect)
+
+    def create_upload(
+        self, name: str | bytes, *, metadata: Note = None, label: Note = None, timeout: float | None = None
+    ) -> Upload:
+        """Begin an upload in parts. It expires after 7 days. `timeout` is also the default of its calls."""
+        info = self._run(objects.create_upload(name, metadata, label, timeout))
+        return self.upload(name, info.id, timeout=timeout)
+
+    def upload(self, name: str | bytes, id: str, *, timeout: float | None = None) -> Upload:
+        """The upload in parts with this name and id, which any process may have begun."""
+        return Upload(self, name, id, timeout)
+
     def session(self, token: str | None = None, *, max_age: float = 1) -> Session:
         """
         Begin a session, or continue that of a token. It reads from the cache without a message, but sees its own writes
@@ -396,7 +459,16 @@ class Client(BaseClient[Lock, Lease, Queue, Log, Transaction]):
             if self._users.get(0) == thread:
                 self._users.clear()
 
+    def _cancel_dropped(self, handle: Any) -> None:
+        while self._dropped:
+            if (call := self._dropped[0]).at:
+                call.cancel(handle)
+            self._lasting.discard(call)
+            del self._dropped[0]
+
     def _run(self, call: Call[T] | Work[T]) -> T:
+        if self._dropped:
+            self._use(self._cancel_dropped)
         if isinstance(call, Work):
             return call.wait(self._use(clone), self._works, lambda: self._use(lib.areg_run, c.NO_WAIT))
         try:

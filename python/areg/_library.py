@@ -21,6 +21,7 @@ NO_WAIT, FOREVER = 0, 0xFFFFFFFF
 NOT_FOUND, STALE, BUSY = 1, 2, 5
 RUNNING, PAUSED, ENDED = 0, 1, 2
 REPORT, BORROW, LIMIT, PREFIX = 1, 2, 4, 8
+IF_ABSENT, HAS_SIZE, AFTER, NOW, ABORT_UPLOADS = 1, 2, 4, 8, 16
 
 
 class Kind(enum.IntEnum):
@@ -32,6 +33,8 @@ class Kind(enum.IntEnum):
     LEASE_ACQUIRE, LEASE_RENEW, LEASE_KEEP, LEASE_RELEASE = range(33, 37)
     SCAN, SCAN_KEYS, PUSH_LONG, QUEUE_DELETE = range(40, 44)
     TRANSACT, TXN_GET, TXN_EXPECT, TXN_COMMIT = range(44, 48)
+    OBJECT_WRITE, OBJECT_READ, OBJECT_DELETE, OBJECT_LIST, OBJECT_COLLECT = range(50, 55)
+    UPLOAD_BEGIN, UPLOAD_PART, UPLOAD_PARTS, UPLOAD_COMPLETE, UPLOAD_ABORT, UPLOAD_LIST = range(55, 61)
 
 
 class Tag(NamedTuple):
@@ -166,6 +169,40 @@ class CEvent(ctypes.Structure):
     ]
 
 
+def _sized(kind: Any, names: str) -> list[tuple[str, Any]]:
+    return [field for name in names.split() for field in ((name, kind), (f"{name}_bytes", c_size_t))]
+
+
+_LABEL: tuple[str, Any] = ("label", ctypes.c_uint8 * 48)
+_OBJECT_BEGIN: list[tuple[str, Any]] = [("struct_bytes", c_size_t), *_fields(c_uint32, "flags timeout_ms")]
+
+
+class CPart(ctypes.Structure):
+    _fields_ = [*_fields(c_uint32, "number label_bytes"), *_fields(c_uint64, "attempt bytes time_ms"), _LABEL]
+
+
+class CObjectInfo(ctypes.Structure):
+    _fields_ = [
+        *_sized(_BYTES, "name"),
+        ("id", ctypes.c_uint8 * 16),
+        *_fields(c_uint64, "bytes time_ms"),
+        *_sized(_BYTES, "metadata"),
+        ("parts", POINTER(CPart)),
+        ("part_count", c_size_t),
+        ("label_bytes", c_uint32),
+        ("is_prefix", c_bool),
+        _LABEL,
+    ]
+
+
+class CObjectOptions(ctypes.Structure):
+    _fields_ = [*_OBJECT_BEGIN, *_sized(c_char_p, "metadata label"), ("base", c_char_p), ("size_bytes", c_uint64)]
+
+
+class CObjectQuery(ctypes.Structure):
+    _fields_ = [*_OBJECT_BEGIN, *_sized(c_char_p, "prefix start delimiter"), ("limit", c_uint64)]
+
+
 class CRequest(ctypes.Structure):
     _fields_ = [
         ("struct_bytes", c_size_t),
@@ -188,6 +225,11 @@ class CRequest(ctypes.Structure):
         ("txn", c_void_p),
         ("keys", POINTER(CNewKey)),
         ("key_count", c_size_t),
+        ("object", POINTER(CObjectOptions)),
+        ("query", POINTER(CObjectQuery)),
+        ("upload", c_char_p),
+        ("parts", POINTER(CPart)),
+        ("part_count", c_size_t),
     ]
 
 
@@ -212,6 +254,9 @@ class CCall(ctypes.Structure):
         ("ttl_ms", c_uint64),
         ("txn", c_void_p),
         ("is_repeat", c_bool),
+        ("object", POINTER(CObjectInfo)),
+        *_sized(c_void_p, "room"),
+        ("freed_bytes", c_uint64),
     ]
 
 
@@ -282,6 +327,9 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_call_wait": (c_int, [c_void_p, CALL, c_uint32]),
     "areg_call_next": (c_bool, None),
     "areg_call_resume": (c_int, [c_void_p, CALL, c_int, c_char_p, c_size_t]),
+    "areg_call_write": (c_int, [c_void_p, CALL, c_void_p, c_size_t]),
+    "areg_call_commit": (c_int, [c_void_p, CALL, POINTER(CObjectOptions)]),
+    "areg_call_read": (c_int, [c_void_p, CALL, c_uint64, c_uint64]),
     "areg_call_cancel": (c_int, [c_void_p, CALL]),
     "areg_call_lease_left_ms": (c_uint32, [CALL]),
     "areg_call_free": (None, None),

@@ -7,9 +7,9 @@ from collections.abc import Awaitable, Callable, Iterator, Sequence
 from typing import Any, Optional, TypeVar, Union
 
 from . import _library as c
-from ._calls import DELETE, LEAVE, Call, Change, Lookup
+from ._calls import DELETE, LEAVE, Batches, Call, Change, Lookup
 from ._errors import Error
-from ._library import Data, Kind, Tag
+from ._library import Data, Entry, Kind, Tag
 
 T = TypeVar("T")
 Base = Union[str, Sequence[int], None]  # a tag, also as text or from JSON
@@ -111,13 +111,8 @@ def list_keys(self: object, prefix: str | bytes = b"", *, timeout: float | None 
     return Listing(Kind.LIST, prefix, timeout, collect)
 
 
-class Scan(Call[None]):
-    """Each run reads one batch."""
-
+class Scan(Batches[Entry]):
     on_unreadable: Callable[[bytes, Error], object] | None
-
-    def has_more(self) -> bool:
-        return not self.at or self.at.contents.state == c.PAUSED
 
     def batch(self) -> Iterator[c.Entry]:
         for each in self.at.contents.entries[: self.at.contents.count]:
@@ -139,7 +134,7 @@ def scan(
     limit: int | None = None,
     on_unreadable: Callable[[bytes, Error], object] | None = None,
     timeout: float | None = None,
-) -> Scan:
+) -> Batches[Entry]:
     """
     Iterate over (key, value, tag) of the keys that begin with a prefix, in order, from the key `start` on.
 

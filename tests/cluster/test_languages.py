@@ -26,7 +26,8 @@ class Languages(unittest.TestCase):
     has_pools = False
 
     def setUp(self):
-        self.cluster = self.enterContext(harness.Cluster(secure=self.is_secure, pools=self.has_pools))
+        pools = {"pools": self.has_pools, "objects": self.has_pools}
+        self.cluster = self.enterContext(harness.Cluster(secure=self.is_secure, **pools))
         self.environment = harness.environment(self.cluster.seeds) | {
             "CPATH": f"{SOURCE_DIR}/include",
             "LIBRARY_PATH": str(LIBRARY_DIR),

@@ -106,7 +106,7 @@ class Blocking(unittest.TestCase):
         asyncio.run(use())
 
     def test_the_blocking_classes_have_the_methods_and_documentation_of_the_async_ones(self):
-        for name in ("Client", "Lock", "Queue", "Job", "Log"):
+        for name in ("Client", "Lock", "Queue", "Job", "Log", "Upload"):
             for method, twin in inspect.getmembers(getattr(areg, f"Async{name}"), inspect.isfunction):
                 if not method.startswith("_"):
                     blocking = getattr(getattr(areg, name), method)
@@ -413,7 +413,7 @@ class Ordinary(unittest.TestCase):
         self.assertEqual((asyncio.run(read()), areg.check_export(export).value_count), (b"value", 1))
 
     def test_every_call_has_a_timeout(self) -> None:
-        for name in ("Client", "Lock", "Queue", "Job", "Log"):
+        for name in ("Client", "Lock", "Queue", "Job", "Log", "Upload"):
             for owner in (getattr(areg, name), getattr(areg, f"Async{name}")):
                 for method, function in inspect.getmembers(owner, inspect.isfunction):
                     if not method.startswith("_") and method not in ("close", "due", "session"):

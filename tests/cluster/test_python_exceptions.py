@@ -12,6 +12,7 @@ import dis
 import gc
 import importlib
 import inspect
+import io
 import itertools
 import os
 import pathlib
@@ -37,7 +38,7 @@ KEYS = (f"key {number}" for number in itertools.count())
 RECORDS = [(b"a", (), 1), (b"b", (), 2)]
 ASYNC_NAMES = {"__aenter__": "__enter__", "__aexit__": "__exit__", "__aiter__": "__iter__", "__anext__": "__next__"}
 
-cluster = harness.Cluster(1, "repl:1", name="python_exceptions", sync="none", transactional=True)
+cluster = harness.Cluster(1, "repl:1", name="python_exceptions", sync="none", transactional=True, objects=True)
 small = harness.Cluster(1, "repl:1", name="python_exceptions_small", sync="none")  # for listing all keys
 
 
@@ -50,6 +51,8 @@ def setUpModule() -> None:
     client.export_to(cluster.dir / "export", "fixed/")
     with areg.Client(unittest.enterModuleContext(small).seeds, timeout=SECONDS) as other:
         other["1"] = other["2"] = b""
+    with areg.Client(cluster.seeds, pool="objects", timeout=SECONDS) as other, other.open("fixed", "wb") as file:
+        file.write(b"value")
 
 
 class CtrlC(KeyboardInterrupt):
@@ -95,6 +98,12 @@ def write_two(txn: Any) -> bytes:
     return b"value"
 
 
+def has_size(info: Any) -> bool:
+    return bool(info.size == 5)
+
+
+OBJECT_CALLS = "open", "stat_object", "list_objects", "delete_object", "collect", "create_upload", "upload"
+
 # By the names of the blocking classes.
 CASES: dict[str, list[Case]] = {
     "Client.__init__": [Case()],
@@ -139,6 +148,37 @@ CASES: dict[str, list[Case]] = {
     "Client.due": [Case((SECONDS,), is_a("Due"))],
     "Client.hits": [Case((), is_a("Hits"))],
     "Client.session": [Case((), is_a("Session")), Case(("no token",), areg.InvalidArgument)],
+    "Client.open": [Case(("fixed",), is_a("ObjectReader")), Case((NEW, "xb"), is_a("ObjectWriter"))],
+    "Client.stat_object": [Case(("fixed",), has_size)],
+    "Client.list_objects": [Case(("fixed",), lambda entries: [entry.size for entry in entries] == [5])],
+    "Client.delete_object": [Case((NEW,), areg.NotFound)],
+    "Client.collect": [Case((NEW,), 0)],
+    "Client.create_upload": [Case((NEW,), is_a("Upload"))],
+    "Client.upload": [Case((NEW, "0" * 32), is_a("Upload"))],
+    "Upload.open_part": [Case((2,), is_a("ObjectWriter"))],
+    "Upload.stat": [Case((), lambda info: has_size(info.parts[0]))],
+    "Upload.complete": [Case(([1],), has_size)],
+    "Upload.abort": [Case()],
+    "ObjectWriter.write": [Case((b"",), 0)],
+    "ObjectWriter.tell": [Case((), 5)],
+    "ObjectWriter.info": [Case()],
+    "ObjectWriter.commit": [Case((), has_size)],
+    "ObjectWriter.abort": [Case()],
+    "ObjectWriter.close": [Case()],
+    "ObjectWriter.__enter__": [Case((), is_a("ObjectWriter"))],
+    "ObjectWriter.__await__": [Case((), is_a("ObjectWriter"))],
+    "ObjectWriter.__exit__": [Case((None, None, None)), Case((OSError, OSError(), None))],
+    "ObjectReader.read": [Case((5,), b"value")],
+    "ObjectReader.readinto": [Case((bytearray(),), 0)],
+    "ObjectReader.readline": [Case((0,), b"")],
+    "ObjectReader.seek": [Case((-1, os.SEEK_END), 4)],
+    "ObjectReader.tell": [Case((), 0)],
+    "ObjectReader.close": [Case()],
+    "ObjectReader.__enter__": [Case((), is_a("ObjectReader"))],
+    "ObjectReader.__await__": [Case((), is_a("ObjectReader"))],
+    "ObjectReader.__exit__": [Case((None, None, None))],
+    "ObjectReader.__iter__": [Case((), is_a("ObjectReader"))],
+    "ObjectReader.__next__": [Case((), b"value")],
     "Session.read": [Case(("fixed/1",), has_value)],
     "Session.get": [Case((NEW, b"default"), b"default")],
     "Session.put": [Case((NEW, b""), is_a("Tag"))],
@@ -324,9 +364,12 @@ class Blocking(unittest.TestCase):
         self.thread = self.enterContext(ThreadPoolExecutor(1))
         self.client = self.opened(self.new_client())
         self.addCleanup(lambda: self.wait(self.client.close()))
+        self.objects = self.opened(self.new_client("objects"))
+        self.addCleanup(lambda: self.wait(self.objects.close()))
 
-    def new_client(self) -> Any:
-        return (areg.AsyncClient if self.is_async else areg.Client)(cluster.seeds, timeout=SECONDS, cache=1 << 20)
+    def new_client(self, pool: str | None = None) -> Any:
+        make = areg.AsyncClient if self.is_async else areg.Client
+        return make(cluster.seeds, pool=pool, timeout=SECONDS, cache=1 << 20)
 
     def opened(self, client: Any) -> Any:
         return self.wait(client.__aenter__()) if self.is_async else client
@@ -336,7 +379,7 @@ class Blocking(unittest.TestCase):
 
         async def outcome() -> tuple[Any, BaseException | None]:
             try:
-                if not isinstance(result, AsyncIterator):
+                if inspect.isawaitable(result):
                     return await result, None
                 async for each in result:
                     items.append(each)
@@ -344,6 +387,8 @@ class Blocking(unittest.TestCase):
             except BaseException as error:
                 return None, error
 
+        if isinstance(result, io.IOBase):
+            return result
         if isinstance(result, Iterator):
             items.extend(result)
             return items
@@ -375,6 +420,18 @@ class Blocking(unittest.TestCase):
             self.kept = client.lock(key, lease=SECONDS, auto_renew=True)
             self.wait(self.kept.acquire())
             return client
+        if owner == "Client" and name in OBJECT_CALLS:
+            return self.objects
+        if owner == "ObjectReader":
+            reader = self.objects.open("fixed")
+            return reader if name in ("__enter__", "__await__") else self.wait(reader)
+        if owner in ("ObjectWriter", "Upload"):
+            upload = self.wait(self.objects.create_upload(key)) if owner == "Upload" else None
+            writer = self.wait(upload.open_part(1) if upload else self.objects.open(key, "wb"))
+            self.wait(writer.write(b"value"))
+            if upload:
+                self.wait(writer.commit())
+            return upload or writer
         if owner in ("Lock", "Lease"):
             lock = self.client.lock(key, lease=SECONDS, auto_renew=auto_renew)
             lock = self.client.lease(key, b"", ttl=SECONDS) if owner == "Lease" else lock
@@ -415,7 +472,7 @@ class Blocking(unittest.TestCase):
         items: list[Any] = []
         try:
             trap.arm()
-            result = getattr(subject, member)
+            result = subject if name == "__await__" else getattr(subject, member)
             result = result(*arguments, **options) if callable(result) else result
             iterator = result if owner == "Log" and isinstance(result, (Iterator, AsyncIterator)) else None
             watch = result if name == "watch" else None
@@ -476,6 +533,17 @@ class Blocking(unittest.TestCase):
                 self.wait(self.client.delete(key))
                 self.assertEqual(self.next_event(subject).kind, "delete", "no event is repeated")
             self.wait(subject.close())
+        elif owner == "ObjectWriter":
+            self.wait(subject.abort())
+            self.wait_until(self.is_idle, "the commit has ended")
+            sizes = [entry.size for entry in self.wait(self.objects.list_objects(key, limit=1), [])]
+            may_commit = name in ("commit", "close", "__exit__")
+            self.assertIn(sizes, ([], [5]) if may_commit else ([],))
+        elif owner == "ObjectReader":
+            if has_arrived and name.startswith("read"):
+                self.wait(subject.seek(0))
+                self.assertEqual(self.wait(subject.read()), b"value", "the file goes on")
+            self.wait(subject.close())
         elif owner == "Pending":
             with contextlib.suppress(areg.Canceled) if name == "cancel" else contextlib.nullcontext():
                 self.assertTrue(has_value(subject.result()))
@@ -505,7 +573,8 @@ class Blocking(unittest.TestCase):
         self.wait_until(self.is_idle, "nothing renews a lease, and no export or import runs")
 
     def is_idle(self) -> bool:
-        calls = [call for call, _ in getattr(self.client, "_running", {}).values() if call.is_running()]
+        running = [entry for one in (self.client, self.objects) for entry in getattr(one, "_running", {}).values()]
+        calls = [call for call, _ in running if call.is_running()]
         return not calls and not any(work._is_started for work in self.client._works.copy())
 
     def wait_until(self, claim: Callable[[], bool], what: str) -> None:
@@ -537,8 +606,8 @@ class Blocking(unittest.TestCase):
         self.assertGreater(count, 0)
 
     def test_every_public_call_has_a_case(self) -> None:
-        names = {f"{owner}.{ASYNC_NAMES.get(name, name)}" for owner, name in public_calls(self.is_async)}
-        self.assertEqual(names - set(CASES) if self.is_async else names ^ set(CASES), set())
+        calls = [*public_calls(False), *public_calls(True)]
+        self.assertEqual({f"{owner}.{ASYNC_NAMES.get(name, name)}" for owner, name in calls}, set(CASES))
 
     def test_an_exception_at_any_line_does_no_harm(self) -> None:
         self.try_each(lambda number: Trap(number, ("line",)))

@@ -191,7 +191,7 @@ class BareDebian(unittest.TestCase):
     BEFORE_FRAGMENTS = "import contextlib; client = other = areg.Client(); client['users/ann'] = b'1'\n"
 
     def test_the_wheel_is_all_that_the_examples_of_the_page_need(self) -> None:
-        secured = self.enterContext(harness.Cluster(name="bare", secure=True, pools=True))
+        secured = self.enterContext(harness.Cluster(name="bare", secure=True, pools=True, objects=True))
         system = debian.Debian(secured.dir / "root")
         system.install("python3", "python3-venv")
         home = system.root / "root"

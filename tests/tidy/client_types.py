@@ -18,6 +18,11 @@ def use(client: areg.Client) -> None:
     assert_type(client.get("key", b""), bytes)
     assert_type(client.begin_put("key", b"", base="1.f").result(), areg.Tag)
     assert_type(client.transaction().get_many(["key"]), list[Optional[bytes]])
+    assert_type(client.open("name"), areg.ObjectReader)
+    assert_type(client.open("name", "xb").__enter__().commit(), areg.ObjectInfo)
+    assert_type(client.open("name", "r").read(), str)
+    assert_type(next(client.list_objects()), areg.ObjectInfo)
+    assert_type(client.create_upload("name").complete(), areg.ObjectInfo)
     client.update("key", lambda old: None)  # type: ignore[arg-type, return-value]
     # With --strict, a comment that hides no error is an error itself.
     client.increment("key", "two")  # type: ignore[arg-type]
