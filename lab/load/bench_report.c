@@ -83,16 +83,21 @@ static struct costs costs_of(const struct bench_result *result)
     const uint64_t *values = result->counters.values;
     const double reads = (double)values[AREG_COUNT_READS];
     const double writes = (double)values[AREG_COUNT_WRITES];
+    const struct load_tally *kinds = result->total.kinds;
+    /* The library counts operations on registers, and an object takes several. */
+    const double ops = result->options->has_objects
+                           ? (double)(kinds[LOAD_READ].latency_ns.count + kinds[LOAD_WRITE].latency_ns.count)
+                           : reads + writes;
     return (struct costs){
         .read_rounds = ratio((double)values[AREG_COUNT_READ_ROUNDS], reads),
         .write_rounds = ratio((double)values[AREG_COUNT_WRITE_ROUNDS], writes),
         .values_received_per_read = ratio((double)values[AREG_COUNT_BYTES_RECEIVED], (double)result->total.bytes_read),
         .values_sent_per_write = ratio((double)values[AREG_COUNT_BYTES_SENT], (double)result->total.bytes_written),
-        .packets_per_op = ratio((double)values[AREG_COUNT_PACKETS_SENT], reads + writes),
+        .packets_per_op = ratio((double)values[AREG_COUNT_PACKETS_SENT], ops),
         .overhead_bytes_per_op =
-            ratio((double)(values[AREG_COUNT_OVERHEAD_SENT] + values[AREG_COUNT_OVERHEAD_RECEIVED]), reads + writes),
-        .client_cpu_us_per_op = ratio((double)result->client_cpu_ns / 1e3, reads + writes),
-        .hosts_cpu_us_per_op = ratio((double)result->hosts_cpu_ns / 1e3, reads + writes),
+            ratio((double)(values[AREG_COUNT_OVERHEAD_SENT] + values[AREG_COUNT_OVERHEAD_RECEIVED]), ops),
+        .client_cpu_us_per_op = ratio((double)result->client_cpu_ns / 1e3, ops),
+        .hosts_cpu_us_per_op = ratio((double)result->hosts_cpu_ns / 1e3, ops),
     };
 }
 
@@ -205,7 +210,8 @@ static void print_load(const struct bench_result *result, FILE *to)
     const struct load_options *options = result->options;
     if (options->pool && options->pool[0])
         fprintf(to, "pool %s, ", options->pool);
-    fprintf(to, "mix %s, %" PRIu64 " keys (%s) of ", result->mix, options->keys.key_count, result->distribution);
+    fprintf(to, "mix %s, %" PRIu64 " %s (%s) of ", result->mix, options->keys.key_count,
+            options->has_objects ? "objects" : "keys", result->distribution);
     print_value_bytes(options, to);
     fprintf(to, ", ");
     if (options->reader_count)
@@ -239,6 +245,10 @@ static void print_shares(const struct bench_result *result, FILE *to)
     for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++) {
         const struct shares shares = bench_shares(result->options, &result->total.kinds[kind]);
         char due[UNITS_TEXT_BYTES];
+        char bytes[UNITS_TEXT_BYTES];
+        const double bytes_per_s = ratio((double)result->total.kinds[kind].ok_bytes, result->seconds);
+        if (bytes_per_s > 0)
+            fprintf(to, "  %s: %s/s\n", load_kind_name(kind), units_print_bytes((uint64_t)bytes_per_s, bytes));
         if (!isnan(shares.hit))
             fprintf(to, "  %s: %.1f %% hits of the cache, %.1f %% without a request\n", load_kind_name(kind),
                     floor(1000 * shares.hit) / 10, floor(1000 * shares.silent) / 10);
@@ -268,17 +278,22 @@ void bench_report_text(const struct bench_result *result, FILE *to)
     if (result->options->is_transacting)
         fprintf(to, "  conflicts made txn repeat %" PRIu64 " times, and multi %" PRIu64 " times\n",
                 result->total.kinds[LOAD_TRANSFER].conflict_count, result->total.kinds[LOAD_MULTI_READ].conflict_count);
-    if (result->counters.values[AREG_COUNT_READS])
+    const bool has_objects = result->options->has_objects;
+    if (has_objects && result->total.bytes_read > 0)
+        fprintf(to, "  a read took %.2f values received\n", costs.values_received_per_read);
+    if (has_objects && result->total.bytes_written > 0)
+        fprintf(to, "  a write took %.2f values sent\n", costs.values_sent_per_write);
+    if (!has_objects && result->counters.values[AREG_COUNT_READS])
         fprintf(to, "  a read took %.2f rounds and %.2f values received\n", costs.read_rounds,
                 costs.values_received_per_read);
-    if (result->counters.values[AREG_COUNT_WRITES])
+    if (!has_objects && result->counters.values[AREG_COUNT_WRITES])
         fprintf(to, "  a write took %.2f rounds and %.2f values sent\n", costs.write_rounds,
                 costs.values_sent_per_write);
     fprintf(to, "  an operation took %.1f packets and %.0f bytes of headers, %.0f us of CPU here", costs.packets_per_op,
             costs.overhead_bytes_per_op, costs.client_cpu_us_per_op);
     if (result->has_hosts_cpu)
         fprintf(to, " and %.0f us at the hosts", costs.hosts_cpu_us_per_op);
-    if (!result->options->is_transacting &&
+    if (!result->options->is_transacting && !has_objects &&
         result->options->sessions == LOAD_NO_SESSIONS) /* These do not report their configuration. */
         fprintf(to, "; the last configuration was c%" PRIu32, result->total.configuration);
     fputc('\n', to);
@@ -308,6 +323,8 @@ static void print_kind_json(const struct bench_result *result, enum load_kind ki
     const struct outcome_counts counts = bench_outcomes(tally);
     fprintf(to, "\"%s\":{", load_kind_name(kind));
     bench_json_outcomes(&tally->latency_ns, &counts, result->seconds, to);
+    if (kind <= LOAD_WRITE)
+        fprintf(to, ",\"bytes_per_second\":%.0f", ratio((double)tally->ok_bytes, result->seconds));
     if (kind == LOAD_TRANSFER || kind == LOAD_MULTI_READ)
         fprintf(to, ",\"conflicts\":%" PRIu64, tally->conflict_count);
     const struct shares shares = bench_shares(result->options, tally);

@@ -23,6 +23,7 @@ struct bench_flags {
     const char *dir;
     const char *mix;
     uint64_t key_count;
+    uint64_t directory_count;
     const char *prefix;
     const char *value;
     const char *distribution; /* NULL: the default of the mix */
@@ -89,7 +90,7 @@ static bool parse_value(const char *text, struct load_options *options)
         return false;
     options->value_bytes_min = min;
     options->value_bytes_max = max;
-    return max <= AREG_VALUE_BYTES_MAX && min <= max && (min > 0 || max == 0);
+    return max <= AREG_OBJECT_BYTES_MAX && min <= max && (min > 0 || max == 0);
 }
 
 /* ---------------------------------------------------------------- measuring */
@@ -355,6 +356,7 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
 {
     *options = (struct load_options){
         .prefix = bench->prefix,
+        .directory_count = bench->directory_count,
         .read_percent = mix->read_percent,
         .is_updating = mix->is_updating,
         .is_transacting = mix->is_transacting,
@@ -381,8 +383,9 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         return program_fail_usage(
             "--dist must be uniform, in-turn, latest or zipf:THETA with 0 < THETA < 1, not \"%s\"", distribution);
     if (!parse_value(bench->value, options))
-        return program_fail_usage("--value must be a size up to 16MiB, or a range like \"4KiB..1MiB\", not \"%s\"",
-                                  bench->value);
+        return program_fail_usage(
+            "--value must be a size up to 16MiB (objects: 5TiB), or a range like \"4KiB..1MiB\", not \"%s\"",
+            bench->value);
     if (bench->duration_ns == UINT64_MAX && bench->op_count_max == UINT64_MAX)
         options->duration_ns = UINT64_C(10000000000);
     if (strlen(bench->prefix) > LOAD_PREFIX_BYTES_MAX)
@@ -396,6 +399,23 @@ static int settle(const struct bench_flags *bench, const struct mix *mix, const 
         return program_fail_usage("a history needs values that differ: --value must be at least %d B",
                                   LOAD_STAMP_BYTES);
     return settle_cache(bench, options);
+}
+
+/* Object pools are reached only by name. If the cluster does not answer, a load of registers reports that itself. */
+static int settle_objects(const struct bench_flags *bench, struct load_options *options)
+{
+    char why[LOAD_WHY_BYTES] = "choose an object pool with --pool";
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment
+    const char *pool = options->pool ? options->pool : getenv("AREG_POOL");
+    const enum areg_error error = pool && pool[0] ? load_probe_objects(options, why) : AREG_EINVAL;
+    options->has_objects = error == AREG_OK;
+    if (error && options->value_bytes_max > AREG_VALUE_BYTES_MAX)
+        return program_fail(error, "--value must be a size up to 16MiB, except for objects; %s", why);
+    if (options->has_objects && (options->is_updating || options->is_transacting))
+        return program_fail_usage("an object pool has neither updates nor transactions: use the mix a, b, c, d or w");
+    if (options->has_objects && bench->cache)
+        return program_fail_usage("objects are not cached: leave out --cache and --max-age");
+    return EXIT_CODE_OK;
 }
 
 static int settle_and_run(struct bench_flags *bench, const struct cluster_choice *choice)
@@ -417,10 +437,11 @@ static int settle_and_run(struct bench_flags *bench, const struct cluster_choice
     options.pool = choice->pool;
     if (!bench->common.is_timeout_given && choice->timeout_ms > 0)
         options.timeout_ms = choice->timeout_ms;
-    struct bench_result *result = calloc(1, sizeof *result);
+    exit_code = settle_objects(bench, &options);
+    struct bench_result *result = exit_code ? NULL : calloc(1, sizeof *result);
     if (!result) {
         free(where);
-        return program_fail(AREG_ENOMEM, "out of memory");
+        return exit_code ? exit_code : program_fail(AREG_ENOMEM, "out of memory");
     }
     result->mix = mix->name;
     result->distribution = distribution;
@@ -467,8 +488,10 @@ static enum exit_code run_bench(struct call *call)
          "a local cluster, whose CPU is measured, too (default: $AREG_LAB_DIR, else ./areg-cluster)", 0, 0},
         {"mix", 0, FLAG_TEXT, &bench.mix, "MIX",
          "a: 50 % reads, b: 95 %, c: 100 %, d: latest, f: updates, t: transactions, w: writes (default: a)", 0, 0},
-        {"keys", 0, FLAG_COUNT, &bench.key_count, "N", "registers (default: 1000)", 1, LOAD_KEY_COUNT_MAX},
+        {"keys", 0, FLAG_COUNT, &bench.key_count, "N", "registers or objects (default: 1000)", 1, LOAD_KEY_COUNT_MAX},
         {"prefix", 0, FLAG_TEXT, &bench.prefix, "TEXT", "prefix of their keys (default: none)", 0, 0},
+        {"dirs", 0, FLAG_COUNT, &bench.directory_count, "N", "put the keys under PREFIXd0/, PREFIXd1/, ... in turn", 1,
+         LOAD_KEY_COUNT_MAX},
         {"value", 0, FLAG_TEXT, &bench.value, "SIZE", "size of a value, or a range: \"4KiB..1MiB\" (default: 4KiB)", 0,
          0},
         {"dist", 0, FLAG_TEXT, &bench.distribution, "DIST",
@@ -518,11 +541,13 @@ const struct command command_bench = {
             "have not started by the end count as failed.\n\n"
             "Mix d is b on the latest keys. Mix f is half reads, half updates. Mix t is half transfers between\n"
             "two keys (txn), half reads of four keys (multi), and needs a transactional pool.\n\n"
+            "In an object pool, reads and writes stream whole objects of any size.\n\n"
             "Mixes with reads write every key once before the measurement. A signal ends the load after the\n"
             "operations in progress, a second signal at once. On a terminal, progress is shown each second.",
     .examples = "  areg-lab bench --mix a --value 64KiB --clients 4 --depth 8 --run 10s\n"
                 "  areg-lab bench --mix a --rate 500 --depth 64 --run 10s --csv load.csv\n"
-                "  areg-lab bench --mix w --keys 100 --ops 1000 --history load.jsonl\n",
+                "  areg-lab bench --mix w --keys 100 --ops 1000 --history load.jsonl\n"
+                "  areg-lab bench --pool objects --mix w --value 1GiB --keys 1 --clients 1 --ops 1\n",
     .timeout_ms = 5000,
     .run = run_bench,
 };

@@ -136,7 +136,8 @@ static enum areg_error init_clients(struct load *load, char why[LOAD_WHY_BYTES])
 enum areg_error load_create(struct load **created, const struct load_options *options, char why[LOAD_WHY_BYTES])
 {
     CHECK(load_client_count(options) >= 1 && load_client_count(options) <= LOAD_CLIENT_COUNT_MAX);
-    CHECK(options->value_bytes_min <= options->value_bytes_max && options->value_bytes_max <= AREG_VALUE_BYTES_MAX);
+    CHECK(options->value_bytes_min <= options->value_bytes_max);
+    CHECK(options->value_bytes_max <= (options->has_objects ? AREG_OBJECT_BYTES_MAX : AREG_VALUE_BYTES_MAX));
     CHECK(options->depth >= 1 && options->depth <= LOAD_DEPTH_MAX);
     CHECK(strlen(options->prefix) <= LOAD_PREFIX_BYTES_MAX);
     *created = NULL;
@@ -206,6 +207,7 @@ int load_fd(const struct load *load)
 void load_tally_add(struct load_tally *total, const struct load_tally *tally)
 {
     histogram_merge(&total->latency_ns, &tally->latency_ns);
+    total->ok_bytes += tally->ok_bytes;
     total->conflict_count += tally->conflict_count;
     total->on_time_count += tally->on_time_count;
     total->read_count += tally->read_count;

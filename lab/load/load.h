@@ -56,12 +56,14 @@ struct load_options {
     const char *where; /* as for areg_open() */
     struct areg_keys key_files;
     const char *pool; /* as for areg_use_pool(), but NULL leaves it to AREG_POOL */
+    bool has_objects; /* the pool is an object pool: only reads and writes, of any size, and without a cache */
     struct key_choice keys;
-    const char *prefix;    /* of all keys; up to LOAD_PREFIX_BYTES_MAX */
-    bool owns_cluster;     /* there are no users, so keys go without LOAD_KEY_SUFFIX */
-    unsigned reader_count; /* clients that only read */
-    unsigned writer_count; /* clients that only write, or update */
-    unsigned mixed_count;  /* clients that do both, `read_percent` reads */
+    uint64_t directory_count; /* the keys lie in d0/, d1/, ... in turn; 0: in none */
+    const char *prefix;       /* of all keys; up to LOAD_PREFIX_BYTES_MAX */
+    bool owns_cluster;        /* there are no users, so keys go without LOAD_KEY_SUFFIX */
+    unsigned reader_count;    /* clients that only read */
+    unsigned writer_count;    /* clients that only write, or update */
+    unsigned mixed_count;     /* clients that do both, `read_percent` reads */
     unsigned read_percent;
     bool is_updating;       /* instead of a write: a read, then a conditional write with the tag that was read */
     bool is_transacting;    /* transfers instead of writes, and reads of several keys; needs 2 keys or more */
@@ -99,6 +101,7 @@ enum load_kind {
 struct load_tally {
     struct histogram latency_ns; /* of all outcomes; in an open loop, counted from the due time */
     uint64_t errors[AREG_EMAYBE + 1];
+    uint64_t ok_bytes;       /* of the single reads and writes that succeeded */
     uint64_t conflict_count; /* tries of transactions that were repeated */
     uint64_t partial_count;  /* requests that read only one of the two writes of another */
     uint64_t repeated_count; /* requests with a write that took effect twice */
@@ -130,6 +133,8 @@ struct load_effort {
     double busy_max;  /* of the busiest thread */
 };
 
+/** AREG_OK if the pool of a load is an object pool. AREG_EINVAL if not; otherwise, `why` says why that is unknown. */
+enum areg_error load_probe_objects(const struct load_options *options, char why[LOAD_WHY_BYTES]) MUST_USE;
 /**
  * Open the handles and start the threads. With `fills_first`, they begin by writing every key.
  *

@@ -18,13 +18,17 @@
 
 /* How often a waiting client checks whether it must stop. */
 enum { STOP_POLL_MS = 50 };
+/* The library's limit; each object has several pieces under way. */
+enum { OBJECT_INFLIGHT_MAX = 4096 };
 
 static enum areg_error open_handle(const struct load_options *load, struct areg_client **handle,
                                    char why[LOAD_WHY_BYTES])
 {
     const struct areg_options options = {
         .timeout_ms = load->timeout_ms,
-        .inflight_max = load->is_transacting ? LOAD_TXN_KEYS_MAX * load->depth : load->depth,
+        .inflight_max = load->has_objects      ? OBJECT_INFLIGHT_MAX
+                        : load->is_transacting ? LOAD_TXN_KEYS_MAX * load->depth
+                                               : load->depth,
         .detail = why,
         .detail_bytes = LOAD_WHY_BYTES,
     };
@@ -37,6 +41,22 @@ static enum areg_error open_handle(const struct load_options *load, struct areg_
     if (!error && load->cache_bytes > 0 && (error = areg_cache_set(*handle, load->cache_bytes)) != AREG_OK)
         snprintf(why, LOAD_WHY_BYTES, "cannot create the cache: %s", areg_strerror(error));
     return error;
+}
+
+enum areg_error load_probe_objects(const struct load_options *options, char why[LOAD_WHY_BYTES])
+{
+    struct areg_client *handle = NULL;
+    struct areg_object *object = NULL;
+    char key[LOAD_KEY_BYTES];
+    load_print_key(options, 0, key);
+    enum areg_error error = open_handle(options, &handle, why);
+    if (!error) {
+        error = areg_object_open(handle, key, strlen(key), NULL, &object);
+        snprintf(why, LOAD_WHY_BYTES, "%s", areg_detail(handle));
+    }
+    areg_object_close(object);
+    areg_close(handle);
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
 }
 
 enum areg_error load_client_init(struct load_client *client, struct load_shared *shared, unsigned index,
@@ -146,13 +166,14 @@ static void record(const struct load_slot *slot, const struct areg_result *resul
 {
     struct load_shared *shared = slot->client->shared;
     const enum history_status status = status_of(result->error);
+    const bool is_object = shared->options.has_objects; /* it has no tag at all */
     struct history_op op = {
         .kind = slot->op == AREG_GET ? HISTORY_READ : HISTORY_WRITE,
         .status = status,
-        .has_value = slot->op == AREG_PUT || result->value,
+        .has_value = slot->op == AREG_PUT || result->value || (is_object && !result->error),
         .value_hash = result->value ? hash_value(result->value) : slot->value_hash,
         /* A failed operation has no tag, and a write of unknown outcome may not have chosen one yet. */
-        .has_version = status == HISTORY_OK || (status == HISTORY_INFO && result->tag.z > 0),
+        .has_version = (status == HISTORY_OK && !is_object) || (status == HISTORY_INFO && result->tag.z > 0),
         .version = {.z = result->tag.z, .w = result->tag.writer},
     };
     if (slot->kind == LOAD_UPDATE && slot->op == AREG_PUT && !atomic_load(&shared->has_plain_keys)) {
@@ -181,6 +202,8 @@ static void count_request(struct load_client *client, const struct load_slot *sl
         window->bytes_written += slot->value_bytes;
     else if (result->error == AREG_OK)
         window->bytes_read += result->value_bytes;
+    if (result->error == AREG_OK && slot->kind <= LOAD_WRITE)
+        window->kinds[slot->kind].ok_bytes += slot->op == AREG_PUT ? slot->value_bytes : result->value_bytes;
     if (slot->op == AREG_GET)
         load_client_count_reads(client, 1, &window->kinds[slot->kind]);
     if (result->configuration > window->configuration)
@@ -206,7 +229,7 @@ void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_n
 
 static enum areg_error begin_conditional_write(struct load_slot *slot, const struct areg_tag *base);
 
-static void complete(const struct areg_result *result, void *arg)
+void load_slot_complete(const struct areg_result *result, void *arg)
 {
     struct load_slot *slot = arg;
     struct load_client *client = slot->client;
@@ -262,23 +285,25 @@ static size_t choose_value_bytes(struct load_client *client)
 }
 
 /* The value is the noise block, with every word XORed with a stamp that is used only once. */
+void load_client_write_noise(const struct load_client *client, uint64_t stamp, uint8_t *to, size_t bytes)
+{
+    const uint64_t *noise = client->shared->noise;
+    uint64_t words[NOISE_WORD_COUNT];
+    const size_t word_count = (bytes + sizeof words[0] - 1) / sizeof words[0];
+    for (size_t i = 0; i < NOISE_WORD_COUNT && i < word_count; i++)
+        words[i] = noise[i] ^ stamp;
+    for (size_t done_bytes = 0; done_bytes < bytes; done_bytes += sizeof words) {
+        const size_t left_bytes = bytes - done_bytes;
+        memcpy(to + done_bytes, words, left_bytes < sizeof words ? left_bytes : sizeof words);
+    }
+}
+
 struct areg_value *load_client_make_value(struct load_client *client)
 {
     const size_t value_bytes = choose_value_bytes(client);
     struct areg_value *value = areg_value_create(value_bytes);
-    if (!value)
-        return NULL;
-    uint8_t *at = areg_value_data_mutable(value);
-    const uint64_t *noise = client->shared->noise;
-    const uint64_t stamp = client->next_stamp++;
-    uint64_t words[NOISE_WORD_COUNT];
-    const size_t word_count = (value_bytes + sizeof words[0] - 1) / sizeof words[0];
-    for (size_t i = 0; i < NOISE_WORD_COUNT && i < word_count; i++)
-        words[i] = noise[i] ^ stamp;
-    for (size_t done_bytes = 0; done_bytes < value_bytes; done_bytes += sizeof words) {
-        const size_t left_bytes = value_bytes - done_bytes;
-        memcpy(at + done_bytes, words, left_bytes < sizeof words ? left_bytes : sizeof words);
-    }
+    if (value)
+        load_client_write_noise(client, client->next_stamp++, areg_value_data_mutable(value), value_bytes);
     return value;
 }
 
@@ -288,7 +313,9 @@ static bool prepare_request(struct load_slot *slot, enum areg_op op, struct areg
     struct load_client *client = slot->client;
     struct areg_value *value = NULL;
     slot->op = op;
-    if (op == AREG_PUT) {
+    if (op == AREG_PUT && client->shared->options.has_objects) {
+        slot->value_bytes = choose_value_bytes(client);
+    } else if (op == AREG_PUT) {
         value = load_client_make_value(client);
         if (!value)
             return false;
@@ -300,7 +327,7 @@ static bool prepare_request(struct load_slot *slot, enum areg_op op, struct areg
         .key = slot->key,
         .key_bytes = strlen(slot->key),
         .value = value,
-        .done = complete,
+        .done = load_slot_complete,
         .arg = slot,
     };
     return true;
@@ -334,7 +361,10 @@ static enum areg_error begin_conditional_write(struct load_slot *slot, const str
 
 void load_print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES])
 {
-    snprintf(key, LOAD_KEY_BYTES, "%sk%" PRIu64 "%s", options->prefix, key_index,
+    char directory[24] = "";
+    if (options->directory_count > 0)
+        snprintf(directory, sizeof directory, "d%" PRIu64 "/", key_index % options->directory_count);
+    snprintf(key, LOAD_KEY_BYTES, "%s%sk%" PRIu64 "%s", options->prefix, directory, key_index,
              options->owns_cluster ? "" : LOAD_KEY_SUFFIX);
 }
 
@@ -378,7 +408,7 @@ static void run_in_session(struct load_client *client, const struct areg_request
                                         areg_value_data(request->value), areg_value_bytes(request->value), NULL, NULL);
     result.value_bytes = result.value ? areg_value_bytes(result.value) : 0;
     areg_value_free(request->value);
-    complete(&result, request->arg);
+    load_slot_complete(&result, request->arg);
 }
 
 /* Submit a batch. If that fails, its operations complete at once with the error. */
@@ -396,12 +426,17 @@ static void submit(struct load_client *client, unsigned batch_count)
         run_in_session(client, client->requests);
         return;
     }
+    if (client->shared->options.has_objects) {
+        for (unsigned i = 0; i < batch_count; i++)
+            load_object_begin(client->requests[i].arg);
+        return;
+    }
     const enum areg_error error = areg_submit(client->handle, client->requests, batch_count, NULL);
     for (unsigned i = 0; i < batch_count; i++) {
         areg_value_free(client->requests[i].value);
         if (error)
-            complete(&(struct areg_result){.error = error, .detail = areg_detail(client->handle)},
-                     client->requests[i].arg);
+            load_slot_complete(&(struct areg_result){.error = error, .detail = areg_detail(client->handle)},
+                               client->requests[i].arg);
     }
 }
 
@@ -415,6 +450,16 @@ static unsigned submit_if_large(struct load_client *client, unsigned batch_count
         return batch_count;
     submit(client, batch_count);
     return 0;
+}
+
+static void run_handle(struct load_client *client, uint32_t wait_ms)
+{
+    if (client->shared->options.has_objects)
+        load_objects_run(client, wait_ms);
+    else if (client->shared->options.is_transacting && !client->is_filling)
+        load_txn_run(client, wait_ms);
+    else
+        areg_run(client->handle, wait_ms);
 }
 
 void load_client_fill(struct load_client *client)
@@ -439,7 +484,7 @@ void load_client_fill(struct load_client *client)
         }
         submit(client, batch_count);
         if (client->free_count < options->depth)
-            areg_run(client->handle, STOP_POLL_MS);
+            run_handle(client, STOP_POLL_MS);
     }
     client->is_filling = false;
 }
@@ -555,14 +600,6 @@ static void begin_txn(struct load_client *client, enum load_kind kind, uint64_t 
     pthread_mutex_unlock(&client->window_lock);
     tell_due(slot);
     load_txn_begin(slot);
-}
-
-static void run_handle(struct load_client *client, uint32_t wait_ms)
-{
-    if (client->shared->options.is_transacting)
-        load_txn_run(client, wait_ms);
-    else
-        areg_run(client->handle, wait_ms);
 }
 
 /* Wait for something to happen, or until it is time for the next operation. */

@@ -17,7 +17,7 @@
 enum {
     /* The random block from which values are built. It fits the L1 cache. */
     NOISE_WORD_COUNT = 2048,
-    LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 24 + sizeof LOAD_KEY_SUFFIX,
+    LOAD_KEY_BYTES = LOAD_PREFIX_BYTES_MAX + 48 + sizeof LOAD_KEY_SUFFIX,
     LOAD_TXN_KEYS_MAX = 4, /* those of a LOAD_MULTI_READ */
     LOAD_CHAIN_FUNCTION_COUNT = 3,
     LOAD_CHAIN_OP_COUNT = 2 * LOAD_CHAIN_FUNCTION_COUNT,
@@ -50,6 +50,14 @@ struct load_txn {
     bool is_committing; /* the writes of this try are not yet in the history */
 };
 
+/** The object that a slot streams. */
+struct load_object {
+    uint64_t stamp;
+    uint64_t offset;
+    uint32_t crc;      /* of the bytes before it */
+    bool is_abandoned; /* it is neither counted nor recorded */
+};
+
 /** One operation outstanding. */
 struct load_slot {
     struct load_client *client;
@@ -63,6 +71,7 @@ struct load_slot {
     struct tag base; /* of an update's put */
     unsigned index;
     struct load_txn txn;
+    struct load_object object;
 };
 
 struct load_client {
@@ -110,10 +119,13 @@ void load_client_probe_txn(struct load_client *client);
 void load_client_run(struct load_client *client);
 
 void load_print_key(const struct load_options *options, uint64_t key_index, char key[LOAD_KEY_BYTES]);
+void load_client_write_noise(const struct load_client *client, uint64_t stamp, uint8_t *to, size_t bytes);
 /** A unique value of a size that the options allow; NULL if out of memory. */
 struct areg_value *load_client_make_value(struct load_client *client);
 /** Append an operation that ends now to the history. Its client and its times are filled in. */
 void load_slot_record(const struct load_slot *slot, struct history_op op, const char *key);
+/** Record and count the outcome of a read or a write; `arg` is its slot. */
+void load_slot_complete(const struct areg_result *result, void *arg);
 /** Count a finished operation, and free its slot. */
 void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_ns);
 
@@ -121,6 +133,11 @@ void load_slot_end(struct load_slot *slot, enum areg_error error, uint64_t end_n
 void load_txn_begin(struct load_slot *slot);
 /** Like areg_run(), for a load of transactions. */
 void load_txn_run(struct load_client *client, uint32_t wait_ms);
+
+/** Begin the read or write of a prepared slot in an object pool. It ends with load_slot_complete(). */
+void load_object_begin(struct load_slot *slot);
+/** Like areg_run(), for a load of objects. */
+void load_objects_run(struct load_client *client, uint32_t wait_ms);
 
 /** Run and count one request of two functions on different keys. It blocks. */
 void load_functions_run_request(struct load_client *client, const uint64_t keys[LOAD_REQUEST_KEY_COUNT]);
