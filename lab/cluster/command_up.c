@@ -90,11 +90,8 @@ static enum areg_error create_and_start(struct local_cluster *cluster, const str
     if (error)
         return error;
     error = local_hosts_start_new(cluster, &options, (uint32_t)up->common.timeout_ms, signal_fd, why);
-    if (!error && spreads)
-        error = local_hosts_spread(cluster, signal_fd, why);
-    if (!error && up->has_objects)
-        error = local_hosts_add_object_pool(cluster, options.shard_count, spreads ? options.host_count : options.code.n,
-                                            signal_fd, why);
+    if (!error)
+        error = local_hosts_arrange(cluster, &options, spreads, signal_fd, why);
     local_cluster_close(cluster);
     return error;
 }
@@ -290,7 +287,7 @@ const struct command command_up = {
         "need that. With --pools, only the keys that begin with meta/ are in a transactional pool, \"meta\". All\n"
         "others are in the plain pool \"default\", to which --shards applies. Both pools have the same hosts and\n"
         "code; beside a grid or ldr code, \"meta\" has repl.\n\n"
-        "With --objects, there is also an object pool with the same code and number of shards. Clients reach it\n"
+        "With --objects, there is also an object pool with the same code, delta and shards. Clients reach it\n"
         "with --pool objects, or with AREG_POOL=objects.\n\n"
         "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
         "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"

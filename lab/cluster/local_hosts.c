@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { KILLED_WAIT_MS = 5000, ARGUMENT_COUNT_MAX = 16 };
+enum { KILLED_WAIT_MS = 5000, WORD_COUNT_MAX = 12 };
 
 static void log_path(const struct local_cluster *cluster, unsigned host_index, char path[LOCAL_PATH_BYTES])
 {
@@ -184,7 +184,7 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
     return AREG_EIO;
 }
 
-/* Run "areg-reconfig pool WORDS", splitting `words` in place. It ends by itself when it makes no progress. */
+/* Run areg-reconfig, which ends when it makes no progress. `words` is split in place; the third one is a pool. */
 static enum areg_error edit_pool(const struct local_cluster *cluster, const char *purpose, char *words,
                                  int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
@@ -197,9 +197,12 @@ static enum areg_error edit_pool(const struct local_cluster *cluster, const char
     char *where = local_cluster_where(cluster);
     if (!where)
         return why_fail(why, AREG_ENOMEM, "out of memory");
-    char *argv[ARGUMENT_COUNT_MAX + 1] = {program, (char[]){"pool"}, (char[]){"--seeds"}, where};
-    for (unsigned i = 4; words && i < ARGUMENT_COUNT_MAX; i++)
-        argv[i] = strsep(&words, " ");
+    char *argv[WORD_COUNT_MAX + 4] = {program};
+    unsigned count = 1;
+    while (words && count <= WORD_COUNT_MAX)
+        argv[count++] = strsep(&words, " ");
+    argv[count] = (char[]){"--seeds"};
+    argv[count + 1] = where;
     struct process process;
     struct pollfd fds[2] = {{.events = POLLIN}, {.fd = interrupt_fd, .events = POLLIN}};
     local_file_path(cluster, LOCAL_SPREAD_LOG_NAME, log);
@@ -216,40 +219,41 @@ static enum areg_error edit_pool(const struct local_cluster *cluster, const char
         return AREG_OK;
     local_last_log_line(log, line, sizeof line);
     return is_interrupted ? why_fail(why, AREG_ECANCELED, "interrupted")
-                          : why_fail(why, AREG_EIO, "cannot %s the pool %s: %s", purpose, argv[5], line);
+                          : why_fail(why, AREG_EIO, "cannot %s the pool %s: %s", purpose, argv[3], line);
 }
 
-static enum areg_error remove_after(struct local_cluster *cluster, enum areg_error error)
-{
-    if (!error)
-        return AREG_OK;
-    bool is_started[HOST_COUNT_MAX];
-    memset(is_started, true, sizeof is_started);
-    end_started(cluster, is_started);
-    (void)!local_cluster_forget(cluster);
-    return error;
-}
-
-enum areg_error local_hosts_spread(struct local_cluster *cluster, int interrupt_fd, char why[LOCAL_WHY_BYTES])
-{
-    enum areg_error error =
-        edit_pool(cluster, "spread", (char[]){"set " PLAIN_POOL_NAME " --on all"}, interrupt_fd, why);
-    if (!error && cluster->has_pools)
-        error = edit_pool(cluster, "spread", (char[]){"set " META_POOL_NAME " --on all"}, interrupt_fd, why);
-    return remove_after(cluster, error);
-}
-
-enum areg_error local_hosts_add_object_pool(struct local_cluster *cluster, unsigned shard_count, unsigned host_count,
-                                            int interrupt_fd, char why[LOCAL_WHY_BYTES])
+static enum areg_error add_object_pool(const struct local_cluster *cluster, const struct local_options *options,
+                                       bool spreads, int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
     char code[CODE_TEXT_BYTES];
     char words[128 + MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1)];
     /* As in the cluster file, the code may tolerate no failure. */
-    snprintf(words, sizeof words, "create " OBJECT_POOL_NAME " --objects --force --code %s --shards %u",
-             code_print(cluster->code, code), shard_count);
-    for (unsigned i = 0; host_count < cluster->host_count && i < host_count; i++)
+    snprintf(words, sizeof words, "pool create " OBJECT_POOL_NAME " --objects --force --code %s --shards %u",
+             code_print(cluster->code, code), options->shard_count);
+    for (unsigned i = 0; !spreads && cluster->host_count > cluster->code.n && i < cluster->code.n; i++)
         text_append(words, sizeof words, "%s%s", i ? "," : " --on ", cluster->hosts[i].id.text);
-    return remove_after(cluster, edit_pool(cluster, "create", words, interrupt_fd, why));
+    const enum areg_error error = edit_pool(cluster, "create", words, interrupt_fd, why);
+    snprintf(words, sizeof words, "apply --pool " OBJECT_POOL_NAME " --force delta %u", options->delta);
+    return error || options->delta == DELTA_DEFAULT ? error : edit_pool(cluster, "change", words, interrupt_fd, why);
+}
+
+enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct local_options *options, bool spreads,
+                                    int interrupt_fd, char why[LOCAL_WHY_BYTES])
+{
+    bool is_started[HOST_COUNT_MAX];
+    enum areg_error error = AREG_OK;
+    if (spreads)
+        error = edit_pool(cluster, "spread", (char[]){"pool set " PLAIN_POOL_NAME " --on all"}, interrupt_fd, why);
+    if (!error && spreads && cluster->has_pools)
+        error = edit_pool(cluster, "spread", (char[]){"pool set " META_POOL_NAME " --on all"}, interrupt_fd, why);
+    if (!error && cluster->has_objects)
+        error = add_object_pool(cluster, options, spreads, interrupt_fd, why);
+    if (!error)
+        return AREG_OK;
+    memset(is_started, true, sizeof is_started);
+    end_started(cluster, is_started);
+    (void)!local_cluster_forget(cluster);
+    return error;
 }
 
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,

@@ -25,11 +25,12 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
  */
 enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struct local_options *options,
                                       uint32_t wait_ms, int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Spread the pools of a new cluster over all its hosts, with areg-reconfig. After an error, the cluster is removed. */
-enum areg_error local_hosts_spread(struct local_cluster *cluster, int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;
-/** Likewise, create its object pool on the first `host_count` hosts. */
-enum areg_error local_hosts_add_object_pool(struct local_cluster *cluster, unsigned shard_count, unsigned host_count,
-                                            int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;
+/**
+ * With areg-reconfig, spread the pools of a new cluster over all its hosts, and create its object pool if it has one.
+ * That uses the shards and the delta of `options`. After an error, the cluster is removed.
+ */
+enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct local_options *options, bool spreads,
+                                    int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;
 
 /** Send SIGTERM to all running hosts, then wait. Hosts still running after `wait_ms` are killed, and counted. */
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,

@@ -63,7 +63,7 @@ static const struct setting settings[] = {
     {"workload.reads", SETTING_UNSIGNED, AT(read_percent), 0, 100},
     {"workload.depth", SETTING_UNSIGNED, AT(depth), 1, LOAD_DEPTH_MAX},
     {"workload.keys", SETTING_COUNT, AT(key_count), 1, 1 << 20},
-    {"workload.value", SETTING_BYTES, AT(value_bytes), 1, AREG_VALUE_BYTES_MAX},
+    {"workload.value", SETTING_BYTES, AT(value_bytes), 1, AREG_OBJECT_BYTES_MAX},
     {"workload.dist", SETTING_TEXT, AT(distribution), 0, 0},
     {"workload.rate", SETTING_COUNT, AT(rate_hz), 0, 10000000},
     {"workload.run", SETTING_DURATION, AT(duration_ns), 1000000, RUN_NS_MAX},
@@ -327,17 +327,32 @@ void settings_enter_group(struct trial *trial, unsigned index)
 static enum areg_error validate_pool(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
     const char *const kinds[] = {pool_kind_name(false, false), pool_kind_name(true, false), pool_kind_name(true, true),
-                                 NULL};
+                                 "objects", NULL};
     const int kind = text_find(trial->pool, kinds);
     char code[CODE_TEXT_BYTES];
     if (kind < 0)
-        return why_fail(why, AREG_EINVAL, "cluster.pool must be plain, decided or transactional, not \"%s\"",
-                        trial->pool);
+        return why_fail(why, AREG_EINVAL,
+                        "cluster.pool must be plain, decided or transactional, or objects, not \"%s\"", trial->pool);
     if (kind > 0 && !code_can_decide(trial->code))
-        return why_fail(why, AREG_EINVAL, "a %s pool needs a repl or rs code, not %s", trial->pool,
+        return why_fail(why, AREG_EINVAL, "%s %s pool needs a repl or rs code, not %s",
+                        trial_has_objects(trial) ? "an" : "a", trial_has_objects(trial) ? "object" : trial->pool,
                         code_print(trial->code, code));
     if (trial->backend != EXPERIMENT_LOCAL && (trial->is_spread || trial->is_secure))
         return why_fail(why, AREG_EINVAL, "cluster.spread and cluster.secure need backend = \"local\"");
+    return AREG_OK;
+}
+
+static enum areg_error validate_objects(const struct trial *trial, char why[WHY_TEXT_BYTES])
+{
+    if (!trial_has_objects(trial))
+        return trial->value_bytes <= AREG_VALUE_BYTES_MAX
+                   ? AREG_OK
+                   : why_fail(why, AREG_EINVAL,
+                              "workload.value must be a size from 1 B to 16 MiB, unless cluster.pool = \"objects\"");
+    if (trial->backend != EXPERIMENT_LOCAL)
+        return why_fail(why, AREG_EINVAL, "an object pool needs backend = \"local\"");
+    if (trial->is_updating || trial->is_transferring || trial->functions[0] || strcmp(trial->cache, "none") != 0)
+        return why_fail(why, AREG_EINVAL, "objects have no workload.updates, transfers, functions or cache");
     return AREG_OK;
 }
 
@@ -498,6 +513,8 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
     if (trial->backend == EXPERIMENT_SIM && trial->disk_bytes_per_s > 0 && !trial->syncs)
         return why_fail(why, AREG_EINVAL, "cluster.disk needs cluster.sync = true");
     enum areg_error error = validate_pool(trial, why);
+    if (!error)
+        error = validate_objects(trial, why);
     if (!error)
         error = settle_shift(trial, why);
     if (!error)

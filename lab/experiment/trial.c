@@ -15,12 +15,18 @@ bool trial_runs_chains(const struct trial *trial)
     return strcmp(trial->functions, "chains") == 0;
 }
 
+bool trial_has_objects(const struct trial *trial)
+{
+    return strcmp(trial->pool, "objects") == 0;
+}
+
 struct load_options trial_load_options(const struct trial *trial)
 {
     enum { OP_TIMEOUT_MS = 10000 };
     struct load_options options = {
         .key_files = {.secret = "", .values = ""}, /* whatever the environment says */
         .pool = "",
+        .has_objects = trial_has_objects(trial),
         .owns_cluster = true,
         .reader_count = trial->reader_count,
         .writer_count = trial->writer_count,

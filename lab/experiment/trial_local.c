@@ -32,7 +32,8 @@ enum {
     CHANGE_WAIT_MS = 60000, /* for a reconfiguration that is still running when the load ends */
     REST_LOOK_MS = 1000,
     REST_PAUSE_MS = 50,
-    REST_STILL_MS = 1000, /* storage is at rest when it has not shrunk for this long */
+    /* Storage is at rest when it has not shrunk for this long. Hosts may take two grace times to drop a version. */
+    REST_STILL_MS = 1400,
     REST_WAIT_MS = 4000,
     /* Hosts count whole pages, so less than this for each host says nothing about the space of a register. */
     DISK_BYTES_MIN = 32 << 10,
@@ -57,6 +58,7 @@ struct local_trial {
     const struct local_cluster *cluster; /* NULL: it is running already */
     struct trial_watch *watch;
     double empty_host_bytes; /* what a host uses of its disk before the load; NAN: unknown */
+    double map_bytes;        /* with an object pool: the fragments of all hosts before the load */
     uint64_t begin_ns;
     /* Events. */
     unsigned next_event;
@@ -330,7 +332,7 @@ static double sum_kind(const struct trial *trial, const struct load_counters cou
                        struct measurement *result)
 {
     const bool is_read = kind == LOAD_READ || kind == LOAD_MULTI_READ;
-    const bool is_single = kind <= LOAD_WRITE && !trial->functions[0];
+    const bool is_single = kind <= LOAD_WRITE && !trial->functions[0] && !trial_has_objects(trial);
     const unsigned own = 1u << (is_read ? DUTY_READ : DUTY_WRITE) | 1u << DUTY_MIXED;
     unsigned kind_count = 0;
     for (enum load_kind other = LOAD_READ; other < LOAD_KIND_COUNT; other++)
@@ -383,6 +385,11 @@ static double data_bytes_of(const struct local_trial *run)
     return bytes;
 }
 
+static double values_of(const struct local_trial *run, double fragment_bytes)
+{
+    return ratio(fragment_bytes - run->map_bytes, data_bytes_of(run));
+}
+
 /* CPU time, storage and changes are measured for all groups together. */
 static void share_figures(const struct measurement *first, struct measurement *other)
 {
@@ -398,11 +405,16 @@ static void share_figures(const struct measurement *first, struct measurement *o
 
 static enum areg_error start_watch(struct local_trial *run)
 {
-    const enum areg_error error = trial_watch_create(&run->watch, run->fleet, run->why);
+    enum areg_error error = trial_watch_create(&run->watch, run->fleet, run->why);
+    const bool has_map = run->cluster && trial_has_objects(run->trial);
+    bool is_there;
+    if (!error && has_map) /* until hosts have dropped its former versions */
+        error = await(run, -1, REST_STILL_MS, &is_there);
     if (error || !run->cluster)
         return error;
     const struct trial_store store = trial_watch_look(run->watch, SITE_START_MS);
     run->empty_host_bytes = ratio((double)store.used_bytes, store.answer_count);
+    run->map_bytes = has_map ? (double)store.bytes : 0;
     if (store.answer_count == 0 && run->trial->testbed)
         return why_fail(run->why, AREG_EUNAVAIL, "no host answers, such as %s: run areg-lab where it reaches the hosts",
                         run->cluster->hosts[0].address);
@@ -420,7 +432,7 @@ static double disk_bytes_of(const struct local_trial *run, struct trial_store st
 static enum areg_error await_rest(struct local_trial *run)
 {
     const double all_bytes = data_bytes_of(run);
-    const double aim_bytes = 1.001 * all_bytes * code_costs(run->trial->code, 0).sent;
+    const double aim_bytes = run->map_bytes + 1.001 * all_bytes * code_costs(run->trial->code, 0).sent;
     const uint64_t begin_ns = clock_now_ns();
     uint64_t still_since_ns = begin_ns;
     uint64_t least_bytes = UINT64_MAX;
@@ -445,8 +457,8 @@ static enum areg_error await_rest(struct local_trial *run)
         if (error)
             return error;
     }
-    run->result->stored_values_max = store.bytes_max > 0 ? ratio((double)store.bytes_max, all_bytes) : (double)NAN;
-    run->result->stored_values_rest = least_bytes < UINT64_MAX ? ratio((double)least_bytes, all_bytes) : (double)NAN;
+    run->result->stored_values_max = store.bytes_max > 0 ? values_of(run, (double)store.bytes_max) : (double)NAN;
+    run->result->stored_values_rest = least_bytes < UINT64_MAX ? values_of(run, (double)least_bytes) : (double)NAN;
     run->result->disk_values_rest = ratio(disk_bytes, all_bytes);
     return AREG_OK;
 }
@@ -468,8 +480,10 @@ static enum areg_error measure(struct local_trial *run)
     result->configuration_max = configuration > run->finalized_count ? configuration : run->finalized_count;
     result->moved_values =
         run->autopilot_read_bytes > 0 ? (double)NAN : ratio((double)run->moved_bytes, data_bytes_of(run));
-    result->stored_values_mean = ratio(trial_watch_mean_bytes(run->watch), data_bytes_of(run));
+    result->stored_values_mean = values_of(run, trial_watch_mean_bytes(run->watch));
     result->stored_values_max = result->stored_values_rest = result->disk_values_rest = NAN;
+    if (run->cluster && trial_has_objects(run->trial))
+        trial_watch_collect(run->watch);
     error = run->cluster ? await_rest(run) : AREG_OK;
     for (unsigned i = 1; i < run->group_count; i++)
         share_figures(result, &result[i]);

@@ -108,6 +108,13 @@ struct trial_store trial_watch_look(struct trial_watch *watch, uint32_t wait_ms)
     return now;
 }
 
+void trial_watch_collect(struct trial_watch *watch)
+{
+    const struct areg_object_options options = {.flags = AREG_OBJECT_NOW};
+    if (areg_use_pool(watch->handle, OBJECT_POOL_NAME) == AREG_OK)
+        (void)!areg_object_collect(watch->handle, "", 0, &options, NULL);
+}
+
 static void *look_at_stores(void *arg)
 {
     struct trial_watch *watch = arg;

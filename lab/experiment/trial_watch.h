@@ -32,6 +32,8 @@ void trial_watch_end(struct trial_watch *watch);
 double trial_watch_mean_bytes(const struct trial_watch *watch);
 /** Sample the storage once, within `wait_ms`. Other modules must not call this while the threads run. */
 struct trial_store trial_watch_look(struct trial_watch *watch, uint32_t wait_ms);
+/** Likewise, delete the replaced objects, which hosts would keep for an hour. What remains shows as storage. */
+void trial_watch_collect(struct trial_watch *watch);
 /** The index of the newest configuration that clients have used. */
 uint64_t trial_watch_configuration(const struct trial_watch *watch);
 /** Call fleet_stop() first if the loads have not ended. */

@@ -179,6 +179,7 @@ static enum areg_error found_cluster(struct fleet *fleet)
         .addresses = addresses,
         .code = trial->code,
         .delta = trial->delta,
+        .has_objects = trial_has_objects(trial),
         .is_decided = strcmp(trial->pool, pool_kind_name(false, false)) != 0,
         .is_transactional = strcmp(trial->pool, pool_kind_name(true, true)) == 0,
         .is_secure = trial->is_secure,
@@ -236,8 +237,11 @@ static enum areg_error start_cluster(struct fleet *fleet)
     request->hosts = UINT64_MAX;
     if (!error)
         error = ask_first(fleet, fleet->host_post_count);
-    if (!error && fleet->trials->is_spread && fleet->trials->host_count > fleet->trials->code.n)
-        error = local_hosts_spread(&fleet->cluster, fleet->stop.fd, fleet->why);
+    const struct trial *trial = fleet->trials;
+    const struct local_options options = {.delta = trial->delta, .shard_count = trial->shard_count};
+    const bool spreads = trial->is_spread && trial->host_count > trial->code.n;
+    if (!error)
+        error = local_hosts_arrange(&fleet->cluster, &options, spreads, fleet->stop.fd, fleet->why);
     return error;
 }
 
@@ -317,7 +321,10 @@ static enum areg_error create_loads(struct fleet *fleet, unsigned group, const c
         request->has_history = trial->history_path != NULL;
         request->is_guest = !fleet->has_cluster;
         request->first_client = (uint64_t)first * trial->depth;
-        snprintf(request->name, sizeof request->name, "%s", request->is_guest ? trial->testbed->pool : "");
+        snprintf(request->name, sizeof request->name, "%s",
+                 request->is_guest          ? trial->testbed->pool
+                 : trial_has_objects(trial) ? OBJECT_POOL_NAME
+                                            : "");
         print_prefix(trial, request->prefix);
         set_text(request, where);
         post->is_loaded = true;

@@ -91,7 +91,8 @@ static bool take_pool(const char *pool, struct trial *trial)
     trial->delta = get_count(pool, "delta");
     trial->shard_count = get_count(pool, "shards");
     snprintf(trial->pool, sizeof trial->pool, "%s",
-             pool_kind_name(has_flag(pool, "decided"), has_flag(pool, "transactional")));
+             has_flag(pool, "objects") ? "objects"
+                                       : pool_kind_name(has_flag(pool, "decided"), has_flag(pool, "transactional")));
     return true;
 }
 
@@ -195,6 +196,24 @@ static bool note_key(const void *key, size_t key_bytes, struct areg_tag tag, voi
     return fprintf(keys, "%.*s%c", (int)key_bytes, (const char *)key, 0) > 0;
 }
 
+static bool note_object(const struct areg_object_info *info, void *keys)
+{
+    return note_key(info->name, info->name_bytes, (struct areg_tag){0}, keys);
+}
+
+/* Like delete_keys(). The space is freed at once. */
+static enum areg_error delete_objects(struct areg_client *handle, const char *keys, size_t keys_bytes)
+{
+    const struct areg_object_options now = {.flags = AREG_OBJECT_NOW};
+    enum areg_error error = AREG_OK;
+    for (const char *key = keys; !error && key < keys + keys_bytes; key += strlen(key) + 1) {
+        error = areg_object_delete(handle, key, strlen(key), NULL);
+        if (!error)
+            error = areg_object_collect(handle, key, strlen(key), &now, NULL);
+    }
+    return error;
+}
+
 /* `keys` has one NUL-terminated key after the other. */
 static enum areg_error delete_keys(struct areg_client *handle, const char *keys, size_t keys_bytes)
 {
@@ -220,13 +239,15 @@ enum areg_error running_remove_keys(const struct trial *trial, char why[WHY_TEXT
     size_t keys_bytes = 0;
     FILE *list = open_memstream(&keys, &keys_bytes);
     running_print_prefix(trial, prefix);
+    const struct areg_object_query query = {.prefix = prefix, .prefix_bytes = strlen(prefix)};
     enum areg_error error = list ? open_handle(trial->testbed, &handle, why) : AREG_ENOMEM;
     if (!error)
-        error = areg_list(handle, prefix, strlen(prefix), NULL, note_key, list);
+        error = trial_has_objects(trial) ? areg_object_list(handle, &query, note_object, list)
+                                         : areg_list(handle, prefix, strlen(prefix), NULL, note_key, list);
     if (list && !file_close(list) && !error)
         error = AREG_ENOMEM;
     if (!error)
-        error = delete_keys(handle, keys, keys_bytes);
+        error = (trial_has_objects(trial) ? delete_objects : delete_keys)(handle, keys, keys_bytes);
     areg_close(handle);
     free(keys);
     return error ? why_fail(why, error, "cannot delete the trial's keys, which begin with %s: %s", prefix,

@@ -212,6 +212,25 @@ class OnMachines(unittest.TestCase):
             self.assertEqual(cluster.areg("get", "k0").stdout, b"mine")
 
     @slow
+    def test_remote_clients_stream_objects_to_new_hosts_and_to_a_running_cluster(self):
+        bed, _ = self.make(2)
+        bed.enter()
+        load = 'workload : { readers = 1; writers = 1; keys = 2; value = "5MiB"; ops = 8; };\n'
+        points = bed.run(HEAD + CLUSTER + load, [1, 2], [1, 2], "--set", "cluster.pool=objects",
+                         "--set", "cluster.secure=true")
+        self.assertAlmostEqual(float(points[0]["stored_values_rest"]), 3, delta=0.1)
+        cluster = bed.stack.enter_context(harness.Clients("running", secure=False))
+        addresses = {f"s{i}": f"tcp://10.9.0.254:{harness.free_port()}" for i in (1, 2, 3)}
+        harness.start_genesis(bed.stack, cluster, addresses, code="repl:3")
+        harness.must(cluster.reconfig("pool", "create", "media", "--objects", "--code", "rs:3,1", "--shards", "2"))
+        harness.must(cluster.areg("put", "--pool", "media", "k0", "mine"))
+        points = bed.run(HEAD + load, [], [1, 2], more=f'running : {{ seeds = "{cluster.seeds}"; pool = "media"; }};')
+        self.assertEqual({row["pool"] for row in points}, {"objects"})
+        self.assertEqual(cluster.areg("ls", "--pool", "media").stdout.split(), [b"k0"])
+        harness.wait_until(lambda: cluster.status()["s1"]["status"]["store"]["fragment_bytes"] < 1 << 20, 20,
+                           "the trial's pieces are gone")
+
+    @slow
     def test_remote_clients_use_a_pool_of_a_secure_running_cluster_with_a_limited_key(self):
         bed, run_dir = self.make(2)
         bed.enter()
