@@ -196,6 +196,9 @@ class Readme(unittest.TestCase):
     def test_the_start_is_as_its_page_shows(self):
         self.run_page("start.md")
 
+    def test_the_page_on_objects_works(self):
+        self.run_page("use/objects.md")
+
     def test_changes_are_as_their_page_shows(self):
         self.run_page("operate/change.md")
 
