@@ -244,12 +244,16 @@ static void end_wait_for_cluster(struct handle_call *call)
     calls_advance(call);
 }
 
+static bool cancel(struct handle_call *call);
+
 static void take_timer(struct handle_call *call, struct machine_time time)
 {
     struct machine *machine = &call->machine;
     admission_extend(call);
     const bool is_due = machine->step.until_ns <= time.now_ns;
-    if ((machine->step.kind == MACHINE_PAUSE && (is_due || is_freed(call))) || (machine->watcher && is_freed(call))) {
+    if (machine->step.kind == MACHINE_PAUSE && machine->object && is_freed(call)) {
+        cancel(call); /* Its upload would stay open for a day. */
+    } else if ((machine->step.kind == MACHINE_PAUSE && (is_due || is_freed(call))) || (machine->watcher && is_freed(call))) {
         detach(call);
     } else if (!is_due) {
         set_timer(call);

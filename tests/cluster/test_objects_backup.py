@@ -132,7 +132,7 @@ class Objects(unittest.TestCase):
         for name, change in (("deleted", self.old.delete_object), ("replaced", lambda it: put(self.old, it, LARGE))):
             name = self.prefix + name
             put(self.old, name, bytes(40 * MIB))
-            command = [harness.program("areg"), "export", "--pool", "objects", name]
+            command = [harness.program("areg"), "export", "--pool", "objects", "-q", name]
             with subprocess.Popen(command, stdout=subprocess.PIPE, env=harness.environment(self.source.seeds)) as run:
                 data = run.stdout.read(MIB)
                 change(name)
