@@ -208,7 +208,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
         AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py
-    for name in bank growth hosts_and_pools transactional; do
+    for name in bank growth hosts_and_pools objects_shell objects_speed transactional; do
         run_long "cluster_$name" env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/release/bin" \
             AREG_WORK_DIR="$PWD/build/long" python3 "tests/cluster/test_$name.py"
     done

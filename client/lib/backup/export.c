@@ -477,7 +477,7 @@ static bool write_header(struct exporter *exporter)
                    .begin_ms = report->begin_ms,
                    .floor_z = exporter->floor_z},
     };
-    snprintf(record.header.pool, sizeof record.header.pool, "%s", exporter->pools[0].name);
+    memcpy(record.header.pool, exporter->pools[0].name, sizeof record.header.pool);
     snprintf(report->pool, sizeof report->pool, "%s", record.header.pool);
     return writer_put(&exporter->writer, &record, NULL, 0);
 }
