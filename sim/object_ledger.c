@@ -248,6 +248,16 @@ void ledger_read_disk(struct sim *sim, uint32_t host_index)
 
 /* ---------------------------------------------------------------- O3 */
 
+void ledger_check_replaced(struct sim *sim)
+{
+    for (uint32_t i = 0; i < sim->objects->register_count; i++) {
+        const struct object_register *piece = &sim->objects->registers[i];
+        const struct object_change *commit = piece->is_visible ? owner_of(sim->objects, piece->key) : NULL;
+        if (commit && commit->replaced_at)
+            accuse(sim, "O3", piece->key, "is still stored, but the name has forgotten its replaced object");
+    }
+}
+
 /* An entry below the effective version is only one that its host has yet to replace. */
 static bool check_protected(struct slice key, const struct stored_register *found, void *arg)
 {

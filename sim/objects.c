@@ -2,6 +2,7 @@
  * Calls on objects with tiny pieces and short due times, and the checks of their results.
  */
 #include "core/key.h"
+#include "core/lineage.h"
 #include "sim/inside.h"
 
 #include <inttypes.h>
@@ -45,6 +46,7 @@ struct objects {
     unsigned strike_permyriad;
     bool may_force;
     bool is_encrypted;
+    bool has_gaps;                       /* each version misses one member */
     struct upload uploads[UPLOAD_COUNT]; /* the newest first */
     struct {
         enum areg_call_kind kind;
@@ -138,6 +140,7 @@ static void *create(struct sim *sim)
     objects->strike_permyriad = (unsigned)draw_scale(sim, 300, 3000);
     objects->may_force = one_in(sim, 2);
     objects->is_encrypted = one_in(sim, 3);
+    objects->has_gaps = objects->mix == SIM_OBJECTS_LISTINGS || one_in(sim, 4);
     add_change(&objects->ledger, (struct object_change){0});
     calls_expect_value(sim, 16 << 10);
     sim->objects = &objects->ledger;
@@ -173,6 +176,10 @@ static void draw_change(struct sim *sim, const struct sim_call *call, enum areg_
     struct object_change change = {.kind = kind, .name = work->name, .id = work->upload.id};
     change.has_base = !call->is_final && current && one_in(sim, 4);
     change.is_if_absent = !call->is_final && !change.has_base && kind != AREG_CALL_OBJECT_DELETE && one_in(sim, 6);
+    if (kind == AREG_CALL_OBJECT_WRITE) {
+        change.streams[change.stream_count++] = work->stream;
+        change.bytes = work->bytes;
+    }
     change.base = work->base = ledger->changes[current].id;
     uint32_t *index = &ledger->running[call->client_index];
     *index = add_change(ledger, change);
@@ -282,6 +289,8 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     if (kind == AREG_CALL_OBJECT_WRITE || kind == AREG_CALL_UPLOAD_PART) {
         request->position = draw_scale(sim, 1, OBJECT_PART_COUNT);
         draw_stream(sim, objects, work);
+        if (kind == AREG_CALL_OBJECT_WRITE && one_in(sim, 4))
+            draw_change(sim, call, kind);
     } else if (kind == AREG_CALL_OBJECT_LIST || kind == AREG_CALL_UPLOAD_LIST) {
         work->cursor.kind = kind == AREG_CALL_OBJECT_LIST ? OBJECT_KEY_NAME : OBJECT_KEY_UPLOAD;
         work->cursor.begin_at = work->begin_at;
@@ -372,6 +381,19 @@ uint64_t objects_strike(struct sim *sim, struct sim_call *call)
     return timeout_ns < 400 * round_ns && one_in(sim, 4) ? timeout_ns : draw_scale(sim, round_ns, 100 * round_ns);
 }
 
+bool objects_loses(const struct sim *sim, uint32_t host_index, const struct request *request)
+{
+    const struct entry *entry = &request->put_data.entry;
+    if (!sim->objects || !((const struct objects *)sim->objects)->has_gaps || request->kind != MESSAGE_PUT_DATA ||
+        sim->nemesis.is_over || !fault_is_on(sim, FAULT_LOSS))
+        return false;
+    const struct sim_config *config = sim->configs[sequence_find(sim, request->config)];
+    const struct tag version = lineage_version(entry->lineage, entry->tag);
+    struct random_source random = {version.z ^ version.w};
+    return config->config.has_objects && code_tolerance(config->config.code) > 0 &&
+           config->hosts[random_below(&random, config->config.member_count)] == host_index;
+}
+
 void objects_blur(struct sim *sim, const struct sim_call *call, struct client_done *done)
 {
     const bool is_known = done->error == AREG_OK || done->error == AREG_ESTALE;
@@ -398,12 +420,11 @@ static void write_more(struct sim *sim, struct sim_call *call)
         CHECK(machine_write(&call->machine, slice_borrow(data, bytes)) == AREG_OK);
         return;
     }
-    if (call->machine.request.kind == AREG_CALL_OBJECT_WRITE) {
+    if (call->machine.request.kind == AREG_CALL_OBJECT_WRITE &&
+        (!ledger->running[call->client_index] || call->machine.result.error))
         draw_change(sim, call, AREG_CALL_OBJECT_WRITE);
-        struct object_change *change = &ledger->changes[ledger->running[call->client_index]];
-        change->streams[change->stream_count++] = work->stream;
-        change->bytes = work->bytes;
-    }
+    else if (call->machine.request.kind == AREG_CALL_OBJECT_WRITE)
+        work->options = (struct areg_object_options){0}; /* It has them from its start. */
     CHECK(machine_commit(&call->machine, &work->options) == AREG_OK);
 }
 
@@ -626,6 +647,7 @@ void objects_await(struct sim *sim)
     }
     for (unsigned i = 0; i < name_count; i++)
         await_collectors(sim, names[i]);
+    ledger_check_replaced(sim);
     run_final(sim, AREG_CALL_OBJECT_COLLECT, "", 0);
     ledger_check_garbage(sim);
     for (unsigned i = 0; i < name_count; i++)

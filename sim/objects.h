@@ -98,6 +98,8 @@ void objects_begin(struct sim *sim);
 void objects_await(struct sim *sim);
 /** Aim faults at the operation that a call is about to submit. Returns by how long to delay it. */
 uint64_t objects_strike(struct sim *sim, struct sim_call *call);
+/** Whether this request to a host is lost, so that the members' pages differ. Allowed in any run. */
+bool objects_loses(const struct sim *sim, uint32_t host_index, const struct request *request);
 /** Now and then, hide the outcome of a write, as an engine may. */
 void objects_blur(struct sim *sim, const struct sim_call *call, struct client_done *done);
 
@@ -122,7 +124,9 @@ bool ledger_may_be_due(const struct sim *sim, uint64_t since_ns, uint32_t time_m
 uint32_t ledger_check_info(struct sim *sim, const char *check, const struct areg_object_info *info, uint64_t begin_at);
 /** O5: the listing shows this entry next. NULL: it has ended. */
 void ledger_check_entry(struct sim *sim, struct object_cursor *cursor, const struct areg_object_info *info);
-/** O3, once no name has items: the disks have no other keys than names, and the pieces of their objects. */
+/** O3, once no name has items: the pieces of all replaced objects are deleted. */
+void ledger_check_replaced(struct sim *sim);
+/** O3, after a further sweep: the disks have no other keys than names, and the pieces of their objects. */
 void ledger_check_garbage(struct sim *sim);
 
 #endif

@@ -260,26 +260,26 @@ static const struct plant_info plants[] = {
                                    "a request past its deadline goes before those that can still meet theirs",
                                    .scenario = "test", .has_own_test = true},
     [PLANT_OBJECT_PIECE_FIRST] = {"object-piece-first", "a piece is written before its id is open",
-                                  .needs_objects = true, .has_own_test = true},
+                                  .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_OBJECT_COMMIT_BLIND] = {"object-commit-blind", "a commit does not look for its open id",
-                                   .needs_objects = true, .has_own_test = true},
+                                   .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_OBJECT_COMMIT_AGAIN] = {"object-commit-again", "a commit of unknown outcome is repeated without looking",
-                                   .needs_objects = true, .has_own_test = true},
-    [PLANT_OBJECT_COMMIT_PLAIN] = {"object-commit-plain", "a commit is no compare-and-set", .needs_objects = true,
-                                   .has_own_test = true},
+                                   .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
+    [PLANT_OBJECT_COMMIT_PLAIN] = {"object-commit-plain", "a commit is no compare-and-set",
+                                   .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_COLLECT_READ_FIRST] = {"collect-read-first", "the collector reads the name before it lists the pieces",
-                                  .needs_objects = true, .has_own_test = true},
+                                  .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_COLLECT_OPEN_UPLOAD] = {"collect-open-upload", "the collector deletes the pieces of an open upload",
-                                   .needs_objects = true, .has_own_test = true},
+                                   .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_COLLECT_ON_ERROR] = {"collect-on-error", "a name that cannot be read protects nothing",
-                                .needs_objects = true, .has_own_test = true},
+                                .objects = SIM_OBJECTS_STREAMS, .has_own_test = true},
     [PLANT_PART_FREES_OLD_ATTEMPT] = {"part-frees-old-attempt",
                                       "of two attempts at a part, one is deleted while the upload is open",
-                                      .needs_objects = true, .has_own_test = true},
+                                      .objects = SIM_OBJECTS_PARTS, .has_own_test = true},
     [PLANT_LIST_TRUSTS_NEWEST] = {"list-trusts-newest", "a listing trusts the newest tag of a name",
-                                  .needs_objects = true, .has_own_test = true},
+                                  .objects = SIM_OBJECTS_LISTINGS, .has_own_test = true},
     [PLANT_LIST_TRUSTS_WITNESS] = {"list-trusts-witness", "a listing leaves a directory whose witness was deleted",
-                                   .needs_objects = true, .has_own_test = true},
+                                   .objects = SIM_OBJECTS_LISTINGS, .has_own_test = true},
     [PLANT_AUTOPILOT_FLAPS] = {"autopilot-flaps", "the autopilot acts on a single measurement", .scenario = "test",
                                .has_own_test = true},
     [PLANT_AUTOPILOT_WHILE_DEGRADED] = {"autopilot-while-degraded", "the autopilot changes a pool that has a host down",
@@ -293,6 +293,18 @@ enum plant plant_active;
 const struct plant_info *plant_info(enum plant plant)
 {
     return &plants[plant];
+}
+
+struct sim_options plant_object_options(enum sim_objects mix)
+{
+    return (struct sim_options){.objects = mix,
+                                .code = code_plain(3, 1),
+                                .has_spares = true,
+                                .reconfigurer_count = 1,
+                                .client_count = 5,
+                                .op_count = 200,
+                                .has_faults = true,
+                                .faults = 1u << FAULT_DELAY | 1u << FAULT_LOSS | 1u << FAULT_PARTITION};
 }
 
 void plant_set(enum plant plant)

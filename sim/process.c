@@ -115,6 +115,8 @@ static void send_requests(struct sim *sim, uint32_t client_index)
         if (client->peer_hosts[send.peer_index] == PROCESS_NONE ||
             !reconfigurer_sends(sim, client_index, &send.request))
             continue;
+        if (objects_loses(sim, client->peer_hosts[send.peer_index], &send.request))
+            continue;
         if (process_role(sim, client_index) == ROLE_AGENT)
             nemesis_meet_task(sim, agent_host(sim, client_index), &send.request);
         maps_sent(sim, &send.request);

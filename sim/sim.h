@@ -338,11 +338,13 @@ struct plant_info {
     bool needs_ttls;            /* it shows only with keys that expire */
     bool needs_transactions;    /* it shows only in a run with transactions */
     bool needs_sessions;        /* it shows only to a session */
-    bool needs_objects;         /* it shows only in a run with objects */
     bool has_own_test;          /* the tests of its feature find it */
+    enum sim_objects objects;   /* it shows only in a run with objects, and soonest with these calls */
 };
 
 const struct plant_info *plant_info(enum plant plant);
+/** Short runs with these calls on objects, and with the faults that their planted bugs need. */
+struct sim_options plant_object_options(enum sim_objects mix);
 /** Enable one bug, or PLANT_NONE, for all simulations in this process. */
 void plant_set(enum plant plant);
 

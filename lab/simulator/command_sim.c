@@ -333,7 +333,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
     campaign.sim.roles = plant_info(plant)->needs_roles || flags->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF;
     campaign.sim.shards = SIM_SHARDS_GIVEN;
     campaign.sim.has_sessions = plant_info(plant)->needs_sessions;
-    campaign.sim.objects = plant_info(plant)->needs_objects ? SIM_OBJECTS_ANY : SIM_OBJECTS_OFF;
+    campaign.sim.objects = SIM_OBJECTS_OFF;
     campaign.sim.map = plant_info(plant)->needs_map || flags->has_map ? SIM_MAP_ON : SIM_MAP_OFF;
     campaign.sim.repairs = flags->has_repairs ? SIM_REPAIRS_ON : SIM_REPAIRS_OFF;
     campaign.sim.restores =
@@ -353,8 +353,8 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         campaign.sim.key_count = 8;
         campaign.sim.op_count = 100;
     }
-    if (campaign.sim.objects && !may_have_objects(&campaign.sim))
-        campaign.sim = (struct sim_options){.objects = SIM_OBJECTS_ANY};
+    if (plant_info(plant)->objects)
+        campaign.sim = plant_object_options(plant_info(plant)->objects);
     campaign.jobs = 1;
     campaign.broken_max = 1;
     campaign.shows_progress = false;
@@ -498,8 +498,8 @@ static int settle_and_run(struct sim_flags *flags)
         options.is_transactional = options.has_ttls = true;
     if (plant_info(plant)->needs_transactions)
         options.transactions = SIM_CALLS_ON;
-    if (plant_info(plant)->needs_objects)
-        options.objects = SIM_OBJECTS_ANY;
+    if (plant_info(plant)->objects && !flags->has_objects)
+        options.objects = plant_info(plant)->objects;
     if (plant_info(plant)->needs_map)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;

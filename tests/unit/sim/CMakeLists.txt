@@ -6,7 +6,8 @@ foreach(name world sequence invariants nemesis costs latency latency_reconfig ld
 endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_step)
-foreach(name plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions)
+foreach(name plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions
+        objects)
     target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)
 endforeach()
 # Sanitizers make these much slower and add nothing, because the other tests cover the same code.
