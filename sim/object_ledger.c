@@ -217,19 +217,22 @@ struct disk_scan {
     struct sim *sim;
     uint32_t host_index;
     uint32_t number;
+    struct slice garbage; /* borrowed from the ledger */
 };
 
-static void scan_disk(struct sim *sim, uint32_t host_index, store_scan_fn *each)
+static struct slice scan_disk(struct sim *sim, uint32_t host_index, store_scan_fn *each)
 {
     const struct sim_host *host = &sim->hosts[host_index];
     struct store_txn *txn = host_begin(host, STORE_READ);
+    struct disk_scan scan = {.sim = sim, .host_index = host_index};
     for (uint32_t i = 0; i < host->config_count; i++) {
-        struct disk_scan scan = {sim, host_index, host->configs[i]};
+        scan.number = host->configs[i];
         if (sim->configs[scan.number]->config.has_objects)
             CHECK(store_register_scan(txn, shadow_of(sim, host_index, scan.number)->slot, (struct slice){0},
                                       (struct slice){0}, each, &scan) == AREG_OK);
     }
     store_abort(txn);
+    return scan.garbage;
 }
 
 static bool count_votes(struct slice key, const struct stored_register *found, void *arg)
@@ -259,9 +262,9 @@ void ledger_check_replaced(struct sim *sim)
 }
 
 /* An entry below the effective version is only one that its host has yet to replace. */
-static bool check_protected(struct slice key, const struct stored_register *found, void *arg)
+static bool note_garbage(struct slice key, const struct stored_register *found, void *arg)
 {
-    const struct disk_scan *scan = arg;
+    struct disk_scan *scan = arg;
     struct sim *sim = scan->sim;
     if (key.at[0] == OBJECT_KEY_NAME || !found || found->entry_count == 0 ||
         scan->number != sequence_base(sim->configs[scan->number]->sequence))
@@ -270,15 +273,17 @@ static bool check_protected(struct slice key, const struct stored_register *foun
     const struct object_change *commit = owner_of(sim->objects, key);
     if (!(newest->flags & ENTRY_TOMBSTONE) && (!commit || commit->replaced_at) &&
         tag_compare(lineage_version(newest->lineage, newest->tag), find(sim->objects, key)->version) >= 0)
-        accuse(sim, "O3", key, "is still stored after a sweep, but belongs to no object");
+        scan->garbage = find(sim->objects, key)->key;
     return true;
 }
 
-void ledger_check_garbage(struct sim *sim)
+struct slice ledger_find_garbage(struct sim *sim)
 {
-    for (uint32_t i = 0; i < sim->host_count; i++)
+    struct slice garbage = {0};
+    for (uint32_t i = 0; i < sim->host_count && garbage.bytes == 0; i++)
         if (host_is_well(sim, i))
-            scan_disk(sim, i, check_protected);
+            garbage = scan_disk(sim, i, note_garbage);
+    return garbage;
 }
 
 /* ---------------------------------------------------------------- O5 */

@@ -10,7 +10,7 @@
 /* Hosts claim a name for 60 s, and their clocks may run at half speed. */
 #define COLLECTED_NS (400 * SECOND)
 
-enum { UPLOAD_COUNT = 2, PIECE_BYTES = 128, UPLOAD_DAYS = 7 };
+enum { UPLOAD_COUNT = 2, PIECE_BYTES = 128, UPLOAD_DAYS = 7, TIMEOUT_MS = 2000 };
 
 /* A limited key has the prefix "a", and so the first ones. */
 static const char *const names[] = {"a/1", "a/2", "a", "a/3/x", "a/3/y", "a0", "b/1", "b/2", "c"};
@@ -129,7 +129,7 @@ static void *create(struct sim *sim)
     struct object_settings *settings = &objects->ledger.settings;
     settings->piece_bytes = (uint32_t)draw_scale(sim, 4, PIECE_BYTES);
     settings->inline_bytes_max = (uint32_t)draw_between(sim, 1, settings->piece_bytes);
-    settings->open_ms = (uint32_t)draw_scale(sim, 30, 2000);
+    settings->open_ms = (uint32_t)draw_scale(sim, 30, 1000);
     settings->replaced_ms = (uint32_t)draw_scale(sim, 10, 4000);
     settings->claim_ms = (uint32_t)draw_scale(sim, 10, 2000);
     objects->mix = sim->options.objects;
@@ -284,6 +284,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     *request = (struct areg_call_request){
         .kind = kind, .key = work->name, .object = &work->options, .upload = &work->upload.id};
     options->object = sim->objects->settings;
+    options->timeout_ms = call->is_final ? AREG_FOREVER : TIMEOUT_MS;
     options->cipher = (struct value_cipher){seal, reveal, open_pieces, objects->is_encrypted ? objects : NULL};
     sim->objects->running[call->client_index] = 0;
     if (kind == AREG_CALL_OBJECT_WRITE || kind == AREG_CALL_UPLOAD_PART) {
@@ -633,6 +634,20 @@ static void await_collectors(struct sim *sim, const char *name)
     }
 }
 
+/* By a client, or after the hosts' next scrubs. */
+static void await_sweep(struct sim *sim)
+{
+    const bool is_by_client = one_in(sim, 2);
+    const uint64_t until_ns = sim->now_ns + COLLECTED_NS;
+    char text[KEY_TEXT_BYTES];
+    if (is_by_client)
+        run_final(sim, AREG_CALL_OBJECT_COLLECT, "", 0);
+    for (struct slice key; !sim->is_broken && (key = ledger_find_garbage(sim)).bytes > 0; sim_pass(sim, SECOND))
+        if (is_by_client || sim->now_ns >= until_ns)
+            broken(sim, "O3", "%s is garbage, but has outlasted the sweep of %s", key_print(key, text),
+                   is_by_client ? "a client" : "the hosts");
+}
+
 void objects_await(struct sim *sim)
 {
     if (!sim->objects || sim->is_broken)
@@ -648,8 +663,7 @@ void objects_await(struct sim *sim)
     for (unsigned i = 0; i < name_count; i++)
         await_collectors(sim, names[i]);
     ledger_check_replaced(sim);
-    run_final(sim, AREG_CALL_OBJECT_COLLECT, "", 0);
-    ledger_check_garbage(sim);
+    await_sweep(sim);
     for (unsigned i = 0; i < name_count; i++)
         run_final(sim, AREG_CALL_OBJECT_READ, names[i], 0);
     run_final(sim, AREG_CALL_OBJECT_LIST, "", 0);

@@ -126,7 +126,7 @@ uint32_t ledger_check_info(struct sim *sim, const char *check, const struct areg
 void ledger_check_entry(struct sim *sim, struct object_cursor *cursor, const struct areg_object_info *info);
 /** O3, once no name has items: the pieces of all replaced objects are deleted. */
 void ledger_check_replaced(struct sim *sim);
-/** O3, after a further sweep: the disks have no other keys than names, and the pieces of their objects. */
-void ledger_check_garbage(struct sim *sim);
+/** A key on the disks that is neither a name nor a piece of a visible object; empty: there is none. */
+struct slice ledger_find_garbage(struct sim *sim);
 
 #endif

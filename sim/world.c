@@ -328,13 +328,18 @@ static void draw_objects(struct sim_options *options)
     options->map = SIM_MAP_ON;
     options->watchers = SIM_CALLS_OFF;
     options->depth = 1;
+    if (!options->has_faults && random_below(&random, 2)) { /* Without changes, a run has time for many more calls. */
+        options->has_faults = true;
+        options->faults = (uint32_t)random_next(&random) & ((UINT32_C(1) << FAULT_RECONFIG) - 1);
+        options->has_spares = true;
+    }
     options->pool_count = options->pool_count ? options->pool_count : 1;
     options->shard_count = options->shard_count ? options->shard_count : 1;
     options->key_count = options->key_count ? options->key_count : 1;
     if (options->client_count == 0)
         options->client_count = 3 + (unsigned)random_below(&random, 4);
     if (options->op_count == 0)
-        options->op_count = 60 + (unsigned)random_below(&random, 240);
+        options->op_count = 100 + (unsigned)random_below(&random, 300);
 }
 
 static void draw_options(struct sim *sim)
