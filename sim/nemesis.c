@@ -600,10 +600,7 @@ static bool strike_rot(struct sim *sim)
     const struct nemesis *nemesis = &sim->nemesis;
     if (nemesis->rot_max == 0 || !nemesis_has_begun(sim))
         return true;
-    const struct object_register *of_object =
-        sim->objects && sim->objects->register_count > 0
-            ? &sim->objects->registers[sim->objects->register_count - draw_scale(sim, 1, sim->objects->register_count)]
-            : NULL;
+    const struct object_register *of_object = ledger_draw_register(sim);
     const struct sequence *sequence = of_object ? sequence_find_shard(sim, of_object->shard)
                                       : sim->sequences.count > 1
                                           ? sim->keys[random_below(&sim->random, sim->key_count)].sequence

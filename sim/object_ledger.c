@@ -47,6 +47,12 @@ const struct object_register *ledger_name(struct object_ledger *ledger, const ch
     return find_place(ledger, (struct object_place){.name = slice_of_text(name)});
 }
 
+const struct object_register *ledger_draw_register(struct sim *sim)
+{
+    const uint32_t count = sim->objects ? sim->objects->register_count : 0;
+    return count > 0 ? &sim->objects->registers[count - draw_scale(sim, 1, count)] : NULL;
+}
+
 uint32_t ledger_find(const struct object_ledger *ledger, struct areg_id id)
 {
     for (uint32_t i = ledger->change_count; --i > 0;)

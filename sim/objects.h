@@ -116,6 +116,8 @@ void ledger_read_disk(struct sim *sim, uint32_t host_index);
 
 /** Lent until the next request is sent. */
 const struct object_register *ledger_name(struct object_ledger *ledger, const char *name);
+/** Mostly a recent one, lent likewise. NULL: there is none, or the run has no objects. */
+const struct object_register *ledger_draw_register(struct sim *sim);
 /** The change that has committed or aborted this id; 0: none has. */
 uint32_t ledger_find(const struct object_ledger *ledger, struct areg_id id);
 /** Whether a due time may have passed that was set no earlier than `since_ns`. */
