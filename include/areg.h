@@ -1071,7 +1071,7 @@ AREG_API enum areg_error areg_upload_complete(struct areg_client *client, const 
 /** Hosts then delete the parts. */
 AREG_API enum areg_error areg_upload_abort(struct areg_client *client, const struct areg_upload *upload,
                                            const struct areg_object_options *options) AREG_MUST_USE;
-/** Like areg_object_list(), for open uploads in parts. */
+/** Like areg_object_list(), for open uploads in parts. A limit may end it between two uploads of one name. */
 AREG_API enum areg_error areg_upload_list(struct areg_client *client, const struct areg_object_query *query,
                                           areg_object_fn *each, void *arg) AREG_MUST_USE;
 

@@ -67,7 +67,7 @@ struct object_settings {
     uint32_t open_ms; /* of a stream; an upload in parts has seven times as long */
     uint32_t replaced_ms;
     uint32_t claim_ms;
-    /* For a host's AREG_CALL_OBJECT_COLLECT. The driver sets the shards of `listing`. */
+    /* For a host's AREG_CALL_OBJECT_COLLECT. `listing` has the shards. In a sweep, the driver routes the keys. */
     bool only_sweeps;       /* without a name: edit no name, and only delete the garbage that these shards have */
     struct tag due_tag;     /* with a name: of the host's entry whose timer is due, */
     struct tag due_version; /* and its version */

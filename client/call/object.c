@@ -288,8 +288,8 @@ static void after_pool(struct machine *machine, const struct machine_outcome *ou
 
 void object_begin(struct machine *machine)
 {
-    machine->object->has_own_pool = machine->list_options.shard_count > 0;
-    if (machine->object->has_own_pool)
+    machine->object->has_own_pool = machine->list_options.shard_count > 0 && !machine->object->settings.only_sweeps;
+    if (machine->list_options.shard_count > 0)
         begin_in_pool(machine);
     else
         object_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_pool);
