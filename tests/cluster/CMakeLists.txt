@@ -78,6 +78,7 @@ areg_cluster_test(top WAITS)
 areg_cluster_test(floors WAITS LABELS install)
 areg_cluster_test(transactional WAITS LABELS install)
 areg_cluster_test(objects_shell LABELS repeats)
+areg_cluster_test(objects_hosts WAITS LABELS repeats)
 areg_cluster_test(outcomes WAITS SECURE)
 areg_cluster_test(plan WAITS LABELS repeats)
 # Its preloaded layer, which cluster.upgrade uses too, replaces the same functions as a sanitizer.
