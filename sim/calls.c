@@ -95,7 +95,8 @@ static struct sim_call *call_of(const struct sim *sim, uint32_t client_index)
 struct machine_time calls_now(const struct sim *sim, uint32_t client_index)
 {
     const uint64_t now_ns = process_now(sim, client_index);
-    return (struct machine_time){now_ns, WALL_BEGIN_MS + now_ns / MS};
+    const uint64_t wrong_ms = sim->objects ? client_index * UINT64_C(60000) : 0; /* No date may matter to them. */
+    return (struct machine_time){now_ns, WALL_BEGIN_MS + wrong_ms + now_ns / MS};
 }
 
 uint32_t calls_draw_ms(struct sim *sim)

@@ -320,6 +320,17 @@ static const struct object_stream *find_attempt(const struct object_ledger *ledg
     return NULL;
 }
 
+/* Whether another attempt at this part has begun after this one, and has finished before `until_ns`. */
+static bool is_outdated(const struct object_ledger *ledger, const struct object_stream *stream, uint64_t until_ns)
+{
+    for (const struct object_stream *other = stream; other < ledger->streams + ledger->stream_count; other++)
+        if (stream->is_finished && other->is_finished && object_id_equal(other->id, stream->id) &&
+            other->part.number == stream->part.number && other->begin_ns > stream->finished_ns &&
+            other->finished_ns < until_ns)
+            return true;
+    return false;
+}
+
 /* Only the manifest tells which attempts a complete has chosen, and whether an object has pieces. */
 static void take_manifest(struct sim *sim, const struct sim_call *call, struct slice table)
 {
@@ -339,6 +350,8 @@ static void take_manifest(struct sim *sim, const struct sim_call *call, struct s
             broken(sim, "O2", "a complete of %s commits other parts than it was asked to", change->name);
             return;
         }
+        if ((request->part_count == 0 || !wanted->attempt) && is_outdated(ledger, stream, call->begin_ns))
+            broken(sim, "O2", "a complete of %s commits an attempt that a later one has replaced", change->name);
         change->streams[change->stream_count++] = (uint32_t)(stream - ledger->streams);
         change->bytes += row.bytes;
     }
@@ -555,7 +568,10 @@ static void take_success(struct sim *sim, const struct sim_call *call)
         objects->uploads[1] = objects->uploads[0];
         objects->uploads[0] = (struct upload){work->name, info->id, call->begin_ns};
     } else if (kind == AREG_CALL_UPLOAD_PART) {
-        sim->objects->streams[work->stream].is_finished = true;
+        struct object_stream *stream = &sim->objects->streams[work->stream];
+        stream->is_finished = true;
+        stream->begin_ns = call->begin_ns;
+        stream->finished_ns = sim->now_ns;
     } else if (work->cursor.kind) {
         ledger_check_entry(sim, &work->cursor, NULL);
     }

@@ -20,7 +20,9 @@ enum { OBJECT_PART_COUNT = 3, OBJECT_BUCKET_COUNT = 1024 };
 struct object_stream {
     struct areg_id id;
     struct areg_part part; /* only number, attempt and bytes */
-    bool is_finished;      /* a part whose call has succeeded */
+    bool is_finished;      /* a part whose call has succeeded, */
+    uint64_t finished_ns;  /* at this time */
+    uint64_t begin_ns;
 };
 
 /** A commit, a complete, a delete or an abort. Its index is the object's label and metadata; 0 stands for none. */

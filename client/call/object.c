@@ -4,6 +4,7 @@
 #include "core/key.h"
 #include "core/minmax.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -38,6 +39,9 @@ enum areg_error object_error(struct machine *machine, const struct machine_outco
 {
     if (!outcome->error)
         return AREG_OK;
+    if (outcome->error == AREG_EFULL)
+        return object_fail(machine, AREG_EFULL,
+                           "too many hosts are full; add space, or delete objects and run: areg collect --now");
     return machine_detail(machine, outcome->error,
                           outcome->detail[0] ? outcome->detail : error_sentence(outcome->error));
 }
@@ -50,6 +54,16 @@ enum areg_error object_check_condition(struct machine *machine, const struct obj
     if (object->has_base && !name_is_current(name, object->base))
         return object_fail(machine, AREG_ESTALE, "the object was replaced or deleted");
     return AREG_OK;
+}
+
+enum areg_error object_check_size(struct machine *machine, uint64_t bytes)
+{
+    const struct object_call *object = machine->object;
+    if (!(object->flags & AREG_OBJECT_HAS_SIZE) || bytes == object->size_bytes)
+        return AREG_OK;
+    return object_fail(machine, AREG_EINVAL,
+                       "the data has ended after %" PRIu64 " of %" PRIu64 " bytes; nothing was changed", bytes,
+                       object->size_bytes);
 }
 
 struct areg_id object_new_id(struct machine *machine)
@@ -155,12 +169,12 @@ uint32_t object_open_label(struct machine *machine, struct slice key, struct sli
     return bytes;
 }
 
-enum areg_error object_summarize(struct machine *machine, struct slice key, uint64_t bytes, struct slice *summary)
+enum areg_error object_summarize(struct machine *machine, struct slice key, struct areg_part part,
+                                 struct slice *summary)
 {
     struct object_call *object = machine->object;
-    struct summary made = {.is_visible = true, .id = object->id, .bytes = bytes, .time_ms = machine->time.wall_ms};
-    const enum areg_error error =
-        object_seal(machine, key, slice_borrow(object->info.label, object->info.label_bytes), &made.label);
+    struct summary made = {.is_visible = true, .id = object->id, .bytes = part.bytes, .time_ms = part.time_ms};
+    const enum areg_error error = object_seal(machine, key, slice_borrow(part.label, part.label_bytes), &made.label);
     if (error)
         return error;
     *summary = slice_borrow(object->summary, summary_encode(&made, object->summary));

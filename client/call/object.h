@@ -89,6 +89,7 @@ void object_end(struct machine *machine, enum areg_error error);
 /** The outcome's error, with its detail. */
 enum areg_error object_error(struct machine *machine, const struct machine_outcome *outcome);
 enum areg_error object_check_condition(struct machine *machine, const struct object_name *name);
+enum areg_error object_check_size(struct machine *machine, uint64_t bytes);
 struct areg_id object_new_id(struct machine *machine);
 /** The key of the call's name and id at this level; lent until the next one. */
 struct slice object_key_at(struct machine *machine, enum object_level level);
@@ -107,8 +108,8 @@ enum areg_error object_open_body(struct machine *machine, struct slice key, stru
 /** A label that cannot be decrypted is shown as empty. */
 uint32_t object_open_label(struct machine *machine, struct slice key, struct slice stored,
                            uint8_t label[AREG_LABEL_BYTES_MAX]);
-/** The summary of a part or an upload, with the call's label; lent like a key. */
-enum areg_error object_summarize(struct machine *machine, struct slice key, uint64_t bytes,
+/** The summary of a part, or of an upload with such a time and label; lent like a key. */
+enum areg_error object_summarize(struct machine *machine, struct slice key, struct areg_part part,
                                  struct slice *summary) MUST_USE;
 
 /* ---------------------------------------------------------------- object_name.c */

@@ -17,7 +17,7 @@ static void submit(struct machine *machine, enum client_op_kind kind, machine_th
     object_submit(machine, hold_op(kind, machine->list_options.shard_first, (char *)machine->object->key.at), then);
 }
 
-static void after_delete(struct machine *machine, const struct machine_outcome *outcome)
+static void after_write(struct machine *machine, const struct machine_outcome *outcome)
 {
     const enum areg_error error = object_error(machine, outcome);
     if (error == AREG_EACCES)
@@ -33,14 +33,14 @@ static void after_stat(struct machine *machine, const struct machine_outcome *ou
     if (outcome->error == AREG_ENOTFOUND)
         object_collect_begin(machine);
     else if (!outcome->error || outcome->error == AREG_ECORRUPT)
-        submit(machine, CLIENT_DEL, after_delete);
+        submit(machine, machine->key.bytes == 0 ? CLIENT_DEL : CLIENT_PUT, after_write); /* Both need an admin. */
     else
         object_end(machine, object_error(machine, outcome));
 }
 
 void hold_begin_collecting(struct machine *machine)
 {
-    if (machine->key.bytes == 0 && !machine->object->settings.only_sweeps)
+    if (!machine->object->settings.only_sweeps && tag_is_zero(machine->object->settings.due_version))
         submit(machine, CLIENT_STAT, after_stat);
     else
         object_collect_begin(machine);

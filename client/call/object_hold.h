@@ -12,7 +12,7 @@ enum { HOLD_KEY_BYTES = 16 };
 
 /** A STAT, PUT or DEL of the hold of the pool with this shard. The operation borrows `key`. */
 struct client_op hold_op(enum client_op_kind kind, uint32_t shard, char key[HOLD_KEY_BYTES]);
-/** object_collect_begin(); a client that collects a whole pool first deletes the hold. */
+/** object_collect_begin(); under a hold, a client must be an admin. Collecting a whole pool deletes the hold. */
 void hold_begin_collecting(struct machine *machine);
 
 #endif

@@ -328,6 +328,11 @@ void name_put(struct object_name *name, struct name_item item)
     while (oldest->state == ITEM_OPEN)
         oldest++;
     name_drop(name, oldest);
+    /* Otherwise no item might ever be due, and the collector would not find the pieces of the dropped ones. */
+    for (unsigned count = 0; count < NAME_ENDED_COUNT_MAX / 10; oldest++) {
+        oldest->left_ms = oldest->state == ITEM_OPEN ? oldest->left_ms : 0;
+        count += oldest->state != ITEM_OPEN;
+    }
 }
 
 static bool table_has(struct slice table, const struct object_place *place)

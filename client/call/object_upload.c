@@ -94,7 +94,9 @@ static void after_open(struct machine *machine, enum areg_error error)
         object_body_encode(&(struct object_body){.seal_id = object->id, .table = table, .metadata = object->metadata});
     if (!error)
         error = table.owner && body.owner ? object_seal(machine, op.key, body, &machine->next) : AREG_ENOMEM;
-    error = error ? error : object_summarize(machine, op.key, 0, &op.summary);
+    struct areg_part whole = {.time_ms = machine->time.wall_ms, .label_bytes = object->info.label_bytes};
+    memcpy(whole.label, object->info.label, sizeof whole.label);
+    error = error ? error : object_summarize(machine, op.key, whole, &op.summary);
     slice_unref(&table);
     slice_unref(&body);
     op.value = machine->next;
@@ -161,6 +163,7 @@ static enum areg_error prepare(struct machine *machine)
             return object_fail(machine, AREG_ETOOBIG, "an object can have at most 5 TiB");
         bytes += object->parts[i].bytes;
     }
+    error = error ? error : object_check_size(machine, bytes);
     if (error)
         return error;
     struct slice table = table_encode(object->settings.piece_bytes, object->parts, object->info.part_count);
@@ -193,13 +196,32 @@ static void fail_complete(struct machine *machine, enum areg_error error)
         object_end(machine, error);
 }
 
+static bool takes_latest(const struct machine *machine, uint32_t number)
+{
+    const struct choice *choice = machine->object->own;
+    for (size_t i = 0; choice && i < choice->count; i++)
+        if (choice->parts[i].number == number)
+            return choice->parts[i].attempt == 0;
+    return choice && choice->count == 0;
+}
+
 static void take_records(struct machine *machine)
 {
     struct object_call *object = machine->object;
     for (const struct listed_key *head; (head = key_merge_head(machine)); key_merge_pop(machine)) {
         const struct summary summary = summary_decode(head->summary);
         struct object_place place;
-        if (!summary.is_visible || !object_key_parse(head->key, &place) || place.part - 1 >= AREG_PARTS_MAX)
+        if (!object_key_parse(head->key, &place) || place.part - 1 >= AREG_PARTS_MAX)
+            continue;
+        if (!summary.is_visible && takes_latest(machine, place.part)) {
+            object_end(
+                machine,
+                object_fail(machine, AREG_ECORRUPT,
+                            "a record of part %u is lost; start the hosts that are down, or begin another upload",
+                            place.part));
+            return;
+        }
+        if (!summary.is_visible)
             continue;
         if (!array_grow((void **)&object->parts, object->info.part_count, &object->part_room, sizeof *object->parts)) {
             object_end(machine, AREG_ENOMEM);

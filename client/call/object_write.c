@@ -218,6 +218,8 @@ static void after_commit(struct machine *machine, enum areg_error error)
     if (error == AREG_ESTALE && !writer->is_copy) {
         writer->commits = false;
         machine->result.error = error;
+        machine->result.room = NULL;
+        machine->result.room_bytes = 0;
         object_pause(machine, take_event);
     } else if (error) {
         go_on(machine, error);
@@ -274,23 +276,40 @@ static void after_record(struct machine *machine, const struct machine_outcome *
                       after_check);
 }
 
-static void commit_part(struct machine *machine)
+static void write_record(struct machine *machine)
 {
     struct object_call *object = machine->object;
     struct writer *writer = object->own;
     struct client_op op = {.kind = CLIENT_PUT,
                            .key = object_key(place_of(object, OBJECT_PART, writer->part, 0), &object->key),
                            .is_unlocking = true};
-    struct areg_object_info upload = object->info;
-    object->info.label_bytes = writer->part.label_bytes;
-    memcpy(object->info.label, writer->part.label, sizeof object->info.label);
-    writer->part.time_ms = machine->time.wall_ms;
-    const enum areg_error error = object_summarize(machine, op.key, writer->written_bytes, &op.summary);
-    object->info = upload;
+    const enum areg_error error = object_summarize(machine, op.key, writer->part, &op.summary);
     if (error)
         go_on(machine, error);
     else
         object_submit(machine, op, after_record);
+}
+
+/* An attempt gets a later time than those that have finished, whatever the clocks of their writers show. */
+static void take_attempts(struct machine *machine)
+{
+    struct areg_part *part = &((struct writer *)machine->object->own)->part;
+    for (const struct listed_key *head; (head = key_merge_head(machine)); key_merge_pop(machine))
+        part->time_ms = u64_max(part->time_ms, summary_decode(head->summary).time_ms + 1);
+    if (key_merge_has_ended(machine))
+        write_record(machine);
+    else
+        key_merge_resume(machine);
+}
+
+static void commit_part(struct machine *machine)
+{
+    struct object_call *object = machine->object;
+    struct writer *writer = object->own;
+    struct slice prefix = object_key(place_of(object, OBJECT_PART, writer->part, 0), &object->key);
+    prefix.bytes -= sizeof writer->part.attempt;
+    writer->part.time_ms = machine->time.wall_ms;
+    key_merge_open(machine, &(struct object_listing){.prefix = prefix, .deliver = take_attempts});
 }
 
 /* ---------------------------------------------------------------- choosing the next step */
@@ -335,7 +354,7 @@ static bool needs_name(const struct machine *machine, const struct writer *write
     if (object->is_in_parts)
         return false;
     if (writer->is_open)
-        return machine->time.now_ns >= writer->renewal_ns && has_piece(object, writer);
+        return machine->time.now_ns >= writer->renewal_ns && (!writer->commits || has_piece(object, writer));
     if (writer->is_copy)
         return object->manifest.table.bytes > 0;
     return PLANTED(PLANT_OBJECT_PIECE_FIRST) ? writer->next_index > 0 : has_piece(object, writer);
@@ -469,11 +488,10 @@ enum areg_error machine_commit(struct machine *machine, const struct areg_object
     const enum areg_error error = (object->is_in_parts ? take_part_options : object_take_options)(machine, options);
     if (error)
         return error;
-    if (object->flags & AREG_OBJECT_HAS_SIZE && writer->written_bytes < object->size_bytes)
-        note_error(machine,
-                   object_fail(machine, AREG_EINVAL,
-                               "the data has ended after %" PRIu64 " of %" PRIu64 " bytes; nothing was changed",
-                               writer->written_bytes, object->size_bytes));
+    note_error(machine, object_check_size(machine, writer->written_bytes));
+    object->flags |= options->flags & AREG_OBJECT_HAS_SIZE;
+    object->size_bytes = options->flags & AREG_OBJECT_HAS_SIZE ? options->size_bytes : object->size_bytes;
+    note_error(machine, object_check_size(machine, writer->written_bytes));
     writer->commits = writer->has_tried_commit = true;
     return AREG_OK;
 }

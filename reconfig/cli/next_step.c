@@ -472,6 +472,14 @@ static void print_lost_remedy(FILE *to, const struct next_step *next, const stru
     fputs(" --on-lost older\n", to);
 }
 
+static void print_collection(FILE *to, const struct map *map)
+{
+    for (unsigned i = 0; map && i < map->pool_count; i++)
+        if (map->pools[i].pool.has_objects && map->pools[i].state == POOL_READY)
+            fprintf(to, "  deleted objects free their space after an hour, or by: areg collect --now --pool %s\n",
+                    map->pools[i].pool.name);
+}
+
 static void print_accept(FILE *to, const struct cluster_view *view, const struct remedy *remedy)
 {
     bool mends_all = true;
@@ -538,6 +546,7 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
         print_hosts(to, "make room on", remedy,
                     view_has_tombstone_pile(next->view) ? ": drop tombstones (see above)" : ": delete values");
         fputs(", free disk space, or raise storage.quota\n", to);
+        print_collection(to, shards_founded_map(&next->view->shards));
         if (shards_founded_map(&next->view->shards))
             fputs("  or start a new host, and run: areg-reconfig host add NEW@ADDRESS\n", to);
         break;

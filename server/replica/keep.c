@@ -183,5 +183,6 @@ enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
     uint8_t record[sizeof last_slot];
     struct bytes_writer writer = bytes_writer_on(record, sizeof record);
     bytes_put_u32(&writer, last_slot);
-    return store_meta_put(txn, RESTORED_NAME, slice_borrow(record, writer.used_bytes));
+    error = store_meta_put(txn, KEEP_OWES_HOLDS_NAME, slice_borrow("1", 1));
+    return error ? error : store_meta_put(txn, RESTORED_NAME, slice_borrow(record, writer.used_bytes));
 }

@@ -9,6 +9,9 @@
 #include "server/replica/memberships.h"
 #include "server/store/store.h"
 
+/** The store has this name from keep_accept() until MESSAGE_HOLDS_PUT. */
+#define KEEP_OWES_HOLDS_NAME "owes-holds"
+
 /** Note that the directory was restored, with its last slot, and undo what was kept. `*revived_count`: configurations.
  */
 enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count) MUST_USE;

@@ -383,6 +383,8 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
 {
     if (request->kind == MESSAGE_TIMER_ENDED)
         return store_timer_delete(txn, request->key);
+    if (request->kind == MESSAGE_HOLDS_PUT)
+        return store_meta_delete(txn, KEEP_OWES_HOLDS_NAME);
     if (request->kind == MESSAGE_SCRUBBED)
         return store_meta_put(txn, REPLICA_SCRUB_NAME, request->payload);
     if (request->kind == MESSAGE_WRITE_MAP)

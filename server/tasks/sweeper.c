@@ -69,7 +69,9 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
 {
     struct sweeper *self = (struct sweeper *)task;
     uint32_t restored_slot;
-    const enum areg_error error = keep_last_slot(txn, &restored_slot);
+    struct slice record;
+    enum areg_error error = keep_last_slot(txn, &restored_slot);
+    error = error ? error : store_meta_get(txn, KEEP_OWES_HOLDS_NAME, &record);
     config_snapshot_unref(self->configs);
     self->configs = config_snapshot_ref(input->configs);
     self->pools.slot_bytes = sizeof(struct object_pool);
@@ -130,6 +132,15 @@ static void take_hold(struct object_pool *pool, uint64_t now_ns, const struct cl
         pool->shown.is_held = done->error != AREG_ENOTFOUND;
     if (done->error != AREG_ENOTFOUND)
         pool->look_ns = u64_min(pool->look_ns, now_ns + LOOK_SOON_NS);
+}
+
+/* Otherwise each later start would put the holds again. */
+static void note_holds(struct sweeper *self)
+{
+    for (uint32_t i = 0; i < self->pools.count; i++)
+        if (pool_at(self, i)->is_joined && must_put(pool_at(self, i)))
+            return;
+    task_note(&self->task, &(struct request){.kind = MESSAGE_HOLDS_PUT});
 }
 
 /* ---------------------------------------------------------------- counting */
@@ -257,6 +268,8 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     for (uint32_t i = 0; i < self->pools.count; i++)
         if (pool_at(self, i)->id == done->id)
             take_hold(pool_at(self, i), now_ns, done);
+    if (done->kind == CLIENT_PUT)
+        note_holds(self);
     if (done->id != self->greeting_id)
         return;
     self->greeting_id = 0;

@@ -188,6 +188,10 @@ class Holds(ObjectTest):
         self.await_pool(held=True)
         self.collect(pool="other")
         self.await_pool("other", held=False)
+        self.cluster.stop()
+        self.cluster.start_hosts()
+        self.await_pool(held=True)
+        self.await_pool("other", held=False)
         self.assertIn("areg collect", self.admin(0, "rescue", "--force"))
         self.await_pool("other", held=True)
         self.collect(pool="other")
@@ -199,9 +203,11 @@ class Holds(ObjectTest):
         self.write("a")
         self.admin(0, "rescue", "--on-lost", "older", "--pool", "media")
         self.admin(0, "allow", "add", "writer", harness.keygen(self.cluster.dir, "writer"), "--role", "write")
-        refused = self.areg("collect", client=self.cluster.with_key("writer"))
-        self.assertEqual(refused.returncode, DENIED)
-        self.assertIn(b"on hold", refused.stderr)
+        for name in (), ("a",):
+            refused = self.areg("collect", *name, client=self.cluster.with_key("writer"))
+            self.assertEqual(refused.returncode, DENIED)
+            self.assertIn(b"on hold", refused.stderr)
+        self.collect("a")
         self.assert_held(0)
 
     @slow
@@ -265,7 +271,7 @@ class Limits(ObjectTest):
         harness.start_genesis(stack, self.cluster, addresses, "--sync", "none", "--quota", "24MiB", code="repl:3")
         self.create("media")
         self.write("a", 3 * PIECE)
-        self.assertRegex(self.areg("put", "a", stdin=bytes(6 * PIECE)).stderr, b"full|space")
+        self.assertRegex(self.areg("put", "a", stdin=bytes(6 * PIECE)).stderr, b"(full|space).*areg collect --now")
         self.await_stored(3 * PIECE)
         for size in (PIECE // 2, SMALL, 20_000, 1000):
             while not (result := self.areg("put", name := f"f{len(self.objects)}", stdin=bytes(size))).returncode:

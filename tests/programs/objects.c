@@ -101,6 +101,10 @@ static void only_a_commit_whose_condition_holds_changes_the_object(void)
     expect("b", 2);
     MUST(areg_object_commit(object, NULL) == AREG_OK);
     areg_object_close(object);
+    object = written("b", 3);
+    MUST(areg_object_commit(object, &(struct areg_object_options){.flags = AREG_OBJECT_HAS_SIZE, .size_bytes = 4}) ==
+         AREG_EINVAL);
+    areg_object_close(object);
     object = written("b", PIECE_BYTES + 1);
     collect(AREG_OBJECT_ABORT_UPLOADS);
     MUST(areg_object_commit(object, NULL) == AREG_ECANCELED);

@@ -49,6 +49,9 @@ static enum exit_code run_call(const struct call *call, struct areg_client *clie
     enum exit_code code = cli_object_options(call, flags, &options, &base);
     if (code)
         return code;
+    options.flags |=
+        request.kind == AREG_CALL_UPLOAD_COMPLETE && flags->size_bytes != UINT64_MAX ? AREG_OBJECT_HAS_SIZE : 0;
+    options.size_bytes = flags->size_bytes;
     request.object = &options;
     enum areg_error error = areg_call_begin(client, &request, &done);
     error = error ? error : areg_call_wait(client, done, AREG_FOREVER);
@@ -106,11 +109,12 @@ static enum exit_code run_parts(struct call *call)
 
 static enum exit_code run_complete(struct call *call)
 {
-    struct object_flags own = {0};
+    struct object_flags own = {.size_bytes = UINT64_MAX};
     const struct flag flags[] = {
         {"base", 0, FLAG_TEXT, &own.base, "ID", "refuse (exit code 5) if the present object has another id", 0, 0},
         {"if-absent", 0, FLAG_SWITCH, &own.is_create, NULL, "refuse (exit code 5) if there is an object", 0, 0},
         OBJECT_LABEL_FLAG(&own),
+        OBJECT_SIZE_FLAG(&own),
         {0}};
     return run_step(call, AREG_CALL_UPLOAD_COMPLETE, flags, &own, cli_print_object_id);
 }

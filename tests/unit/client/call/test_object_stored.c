@@ -40,7 +40,7 @@ static void test_the_longest_name_has_valid_keys_at_every_level(void **state)
     const enum object_level levels[] = {OBJECT_NAME, OBJECT_UPLOAD, OBJECT_PART, OBJECT_PIECE};
     for (size_t i = 0; i < sizeof levels / sizeof levels[0]; i++) {
         struct object_key room;
-        struct object_place parsed;
+        struct object_place parsed = {0};
         const struct object_place place = {levels[i], slice_borrow(text, sizeof text), id_of(0), AREG_PARTS_MAX, 1, 2};
         const struct slice key = object_key(place, &room);
         assert_true(key_is_valid(key) && object_key_parse(key, &parsed));
@@ -89,14 +89,15 @@ static void test_an_object_of_5_tib_has_its_pieces_and_a_larger_one_is_refused(v
     }
 }
 
-static void test_a_full_name_drops_its_oldest_garbage_and_never_an_open_upload(void **state)
+static void test_a_full_name_drops_its_oldest_garbage_and_calls_the_collector(void **state)
 {
     (void)state;
     struct slice encoded = {0};
     struct object_name name;
     for (unsigned number = 0; number <= NAME_ENDED_COUNT_MAX + 1; number++) {
         assert_int_equal(name_decode(encoded, &name), AREG_OK);
-        name_put(&name, (struct name_item){.id = id_of(number), .state = number == 0 ? ITEM_OPEN : ITEM_REPLACED});
+        name_put(&name, (struct name_item){
+                            .id = id_of(number), .state = number == 0 ? ITEM_OPEN : ITEM_REPLACED, .left_ms = 1000});
         const struct slice next = name_encode(&name);
         name_fini(&name);
         slice_unref(&encoded);
@@ -104,6 +105,7 @@ static void test_a_full_name_drops_its_oldest_garbage_and_never_an_open_upload(v
     }
     assert_int_equal(name_decode(encoded, &name), AREG_OK);
     assert_true(name_find(&name, id_of(0)) && !name_find(&name, id_of(1)) && name_find(&name, id_of(2)));
+    assert_int_equal(name.timer_ms, 1);
     name_fini(&name);
     slice_unref(&encoded);
 }
@@ -115,7 +117,7 @@ int main(void)
         cmocka_unit_test(test_the_longest_name_has_valid_keys_at_every_level),
         cmocka_unit_test(test_a_walk_shows_each_piece_once_for_all_small_tables),
         cmocka_unit_test(test_an_object_of_5_tib_has_its_pieces_and_a_larger_one_is_refused),
-        cmocka_unit_test(test_a_full_name_drops_its_oldest_garbage_and_never_an_open_upload),
+        cmocka_unit_test(test_a_full_name_drops_its_oldest_garbage_and_calls_the_collector),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
