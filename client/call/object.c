@@ -106,19 +106,13 @@ void object_pause(struct machine *machine, machine_then_fn *then)
     machine->step.until_ns = UINT64_MAX;
 }
 
-void object_window_note(struct object_window *window, uint64_t now_ns)
+void object_window_note(const struct machine *machine, const struct client_done *done, unsigned *window)
 {
-    if (window->is_settled || (window->begin_ns && ++window->piece_count < 4 * window->size))
-        return;
-    if (window->begin_ns) {
-        const uint64_t piece_ns = (now_ns - window->begin_ns) / window->piece_count;
-        const bool has_risen = window->best_ns == 0 || piece_ns < window->best_ns - window->best_ns / 10;
-        window->is_settled = !has_risen || window->size == OBJECT_WINDOW_MAX;
-        window->size = !has_risen ? window->size - 1 : (unsigned)u64_min(window->size + 1, OBJECT_WINDOW_MAX);
-        window->best_ns = piece_ns;
-    }
-    window->begin_ns = now_ns;
-    window->piece_count = 0;
+    const uint64_t took_ms = (machine->time.now_ns - u64_min(done->begin_ns, machine->time.now_ns)) / 1000000;
+    if (took_ms < machine->request.timeout_ms / 8 && *window < OBJECT_WINDOW_MAX)
+        ++*window;
+    else if (took_ms > machine->request.timeout_ms / 4 && *window > 1)
+        --*window;
 }
 
 /* ---------------------------------------------------------------- encryption */

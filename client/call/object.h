@@ -18,18 +18,10 @@
 enum {
     OBJECT_PIECE_BYTES = 4 << 20,
     OBJECT_INLINE_BYTES_MAX = 256 << 10,
+    OBJECT_WINDOW_FIRST = 2, /* pieces under way */
     OBJECT_WINDOW_MAX = 8,
     /* Puts that were on their way when an upload ended arrive within this time, as a rule. */
     OBJECT_ENDED_MS = 1000,
-};
-
-/** How many pieces are under way. It begins with two, and adds more only while the throughput rises. */
-struct object_window {
-    unsigned size;
-    unsigned piece_count; /* of the present round */
-    bool is_settled;
-    uint64_t begin_ns; /* of that round */
-    uint64_t best_ns;  /* for a piece */
 };
 
 enum name_change { NAME_STAYS, NAME_CHANGES, NAME_GROWS /* full hosts may refuse it */ };
@@ -97,7 +89,8 @@ struct slice object_key_at(struct machine *machine, enum object_level level);
 void object_submit(struct machine *machine, struct client_op op, machine_then_fn *then);
 /** Pause without a deadline. */
 void object_pause(struct machine *machine, machine_then_fn *then);
-void object_window_note(struct object_window *window, uint64_t now_ns);
+/** After a piece: allow one more under way while they end far within the timeout, or one less on a slow link. */
+void object_window_note(const struct machine *machine, const struct client_done *done, unsigned *window);
 
 /* These have a detail. Results are counted. */
 enum areg_error object_seal(struct machine *machine, struct slice key, struct slice plain,

@@ -33,7 +33,7 @@ struct reader {
     uint64_t wanted_end;
     uint64_t stream_begin; /* since here, no read has jumped */
     uint64_t shown_end;
-    struct object_window window;
+    unsigned window;
     unsigned running_count;
     struct piece_get gets[OBJECT_WINDOW_MAX];
 };
@@ -106,7 +106,7 @@ static void plan(struct object_call *object)
              (get->offset > reader->offset && !find(reader, reader->offset))))
             free_get(get);
     uint64_t offset = reader->offset;
-    for (unsigned count = 0; count < reader->window.size && offset < end; count++) {
+    for (unsigned count = 0; count < reader->window && offset < end; count++) {
         struct piece_get *get = find(reader, offset);
         for (unsigned i = 0; !get && i < OBJECT_WINDOW_MAX; i++)
             if (reader->gets[i].state == GET_FREE)
@@ -145,7 +145,7 @@ static void take_get(struct machine *machine, struct piece_get *get, struct clie
         get->slices[get->slice_count++] = slice_ref(done->pieces[i]);
     if (done->error)
         return;
-    object_window_note(&reader->window, machine->time.now_ns);
+    object_window_note(machine, done, &reader->window);
     machine_restart_timeout(machine);
 }
 
@@ -346,6 +346,6 @@ void object_read_begin(struct machine *machine)
     struct reader *reader = object_own(machine, sizeof *reader, fini);
     if (!reader)
         return;
-    reader->window.size = 2;
+    reader->window = OBJECT_WINDOW_FIRST;
     name_read(machine, after_name);
 }

@@ -28,7 +28,7 @@ struct writer {
     uint64_t renewal_ns;
     enum areg_error error;
     char detail[sizeof((struct machine *)NULL)->detail]; /* of that, or of the last failed put */
-    struct object_window window;
+    unsigned window;
     unsigned used_count;
     unsigned running_count;
     struct piece_put puts[OBJECT_WINDOW_MAX];
@@ -163,7 +163,7 @@ static void take_put(struct machine *machine, const struct machine_outcome *outc
     writer->used_count--;
     if (!writer->error)
         writer->detail[0] = 0;
-    object_window_note(&writer->window, machine->time.now_ns);
+    object_window_note(machine, outcome->done, &writer->window);
     machine_restart_timeout(machine);
 }
 
@@ -367,7 +367,7 @@ static void advance(struct machine *machine)
     if (machine->is_canceled && !writer->error)
         note_error(machine, machine_detail(machine, AREG_ECANCELED, ""));
     const bool must_edit = needs_name(machine, writer);
-    if (!writer->error && !must_edit && has_piece(object, writer) && writer->used_count < writer->window.size)
+    if (!writer->error && !must_edit && has_piece(object, writer) && writer->used_count < writer->window)
         note_error(machine, cut_piece(machine));
     if (!writer->error && submit_due(machine))
         return;
@@ -510,7 +510,7 @@ void object_write_begin(struct machine *machine)
     struct writer *writer = object_own(machine, sizeof *writer, fini);
     if (!writer)
         return;
-    writer->window.size = 2;
+    writer->window = OBJECT_WINDOW_FIRST;
     if (PLANTED(PLANT_OBJECT_PIECE_FIRST) && !object->is_in_parts)
         object->id = object_new_id(machine);
     if (!object->is_in_parts) {
