@@ -981,7 +981,8 @@ struct areg_object_options {
     const void *label; /* likewise, but the label of an upload in parts does not pass to its object */
     size_t label_bytes;
     const struct areg_id *base; /* commit, complete, delete, open: AREG_ESTALE unless this is the object's id */
-    uint64_t size_bytes;        /* writing: any other size is refused. Reading: read ahead only up to this offset */
+    /* Only with AREG_OBJECT_HAS_SIZE. Writing: any other size is refused. Reading: read ahead up to this offset. */
+    uint64_t size_bytes;
 };
 
 struct areg_object_query {

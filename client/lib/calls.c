@@ -253,7 +253,8 @@ static void take_timer(struct handle_call *call, struct machine_time time)
     const bool is_due = machine->step.until_ns <= time.now_ns;
     if (machine->step.kind == MACHINE_PAUSE && machine->object && is_freed(call)) {
         cancel(call); /* Its upload would stay open for a day. */
-    } else if ((machine->step.kind == MACHINE_PAUSE && (is_due || is_freed(call))) || (machine->watcher && is_freed(call))) {
+    } else if ((machine->step.kind == MACHINE_PAUSE && (is_due || is_freed(call))) ||
+               (machine->watcher && is_freed(call))) {
         detach(call);
     } else if (!is_due) {
         set_timer(call);

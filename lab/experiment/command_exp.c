@@ -66,7 +66,9 @@ static bool find_configs(const char *flag, char dir[EXP_PATH_BYTES])
 static int fail_configs(const char *flag)
 {
     return program_fail(AREG_ENOTFOUND,
-                        flag ? "there are no experiments in %s" : "no experiments found; give --configs DIR", flag);
+                        flag ? "there are no experiments in %s"
+                             : "no experiments found; give --configs SOURCE/configs/experiments",
+                        flag);
 }
 
 /* `name` is a path, or the name of an experiment that comes with areg. A run's directory may have that name. */
@@ -382,7 +384,7 @@ static enum exit_code run_exp(struct call *call)
         {"real", 0, FLAG_SWITCH, &exp.options.is_real, NULL, "with run: use real processes instead of the simulator", 0,
          0},
         {"configs", 0, FLAG_TEXT, &exp.configs, "DIR",
-         "directory of the experiments for list and paper (default: those of this installation)", 0, 0},
+         "directory of the experiments (default: those of this installation)", 0, 0},
         {0},
     };
     const char **command = keep_command(call->argc, call->argv);

@@ -202,7 +202,9 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     const uint64_t write_count = report->writes.ok;
     sim_report_setting(&report->drawn, to);
     print_counts(report, seconds, report->drawn.faults, to);
-    fprintf(to,
+    if (!report->drawn.objects) /* Their bytes would count as those of the few registers. */
+        fprintf(
+            to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
             " write-backs, %" PRIu64 " entries trimmed by force\n",
             ratio(report->write_rounds, write_count), ratio(report->payload_bytes_sent, report->write_bytes),

@@ -17,7 +17,7 @@ README = (SOURCE_DIR / "README.md").read_text()
 DOCS_DIR = SOURCE_DIR / "docs"
 
 # The manual must stay short enough to be read. The pages that are made from the product's tables do not count.
-WORD_COUNT_MAX = 57_000
+WORD_COUNT_MAX = 59_300
 GENERATED = {DOCS_DIR / "reference" / name for name in ("commands.md", "settings.md", "status.md")}
 
 

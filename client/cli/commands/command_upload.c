@@ -147,8 +147,9 @@ static const struct command steps[] = {
      "Print the number, the size and the time of each finished part, separated by tabs.",
      "  areg upload parts film.mp4 $id\n", 2, 2, .run = run_parts},
     {"complete", "complete [FLAG...] NAME ID", "make the object visible",
-     "Make the object NAME of all finished parts, in the order of their numbers, and print its id.",
-     "  areg upload complete film.mp4 $id\n", 2, 2, .is_write = true, .run = run_complete},
+     "Make the object NAME of all finished parts, in the order of their numbers, and print its id.\n"
+     "Only --size notices a part that is missing.",
+     "  areg upload complete film.mp4 $id --size 734003200\n", 2, 2, .is_write = true, .run = run_complete},
     {"abort", "abort [FLAG...] NAME ID", "end an upload without an object",
      "End the upload. The hosts then delete its parts.", "  areg upload abort film.mp4 $id\n", 2, 2, .is_write = true,
      .run = run_abort},
@@ -204,6 +205,8 @@ static enum exit_code run_collect(struct call *call)
     uint64_t freed_bytes;
     char size[UNITS_TEXT_BYTES];
     const enum areg_error error = areg_object_collect(client, name, strlen(name), &options, &freed_bytes);
+    if (error == AREG_EACCES && !name[0])
+        call_warn(call, "a key that is limited to prefixes can only collect one name: areg collect NAME");
     if (error)
         code = cli_fail_why(call, error, areg_detail(client));
     else if (call->flags.json)
