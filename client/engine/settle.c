@@ -49,6 +49,7 @@ void settle_end_read(struct client *client, struct operation *operation)
     operation->outcome.tag = operation->outcome.version = settled->tag;
     operation->outcome.value_bytes = settled->value_bytes;
     operation->outcome.ttl_left_ms = settled->ttl_left_ms;
+    operation->outcome.summary_bytes = 0; /* It is that of the version which was found. */
     carried_take_pieces(operation);
     operation_end(client, operation, settled->result == SETTLED_OTHER ? AREG_OK : AREG_ENOTFOUND);
 }
