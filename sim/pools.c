@@ -143,6 +143,13 @@ static bool was_ready(const struct sim_maps *maps, const struct sim_binding *bin
     return true;
 }
 
+/* A client that reaches only hosts without their data cannot learn that the cluster has a map. */
+static bool may_miss_map(const struct sim *sim, const struct sim_client *client)
+{
+    const struct map *map = client_map(client->engine);
+    return (!map || map->serial == 0) && sim->report->fault_counts[FAULT_LOST] > 0;
+}
+
 void pools_found(struct sim *sim, uint32_t client_index, const struct client_done *done)
 {
     struct sim_client *client = &sim->clients[client_index];
@@ -155,7 +162,8 @@ void pools_found(struct sim *sim, uint32_t client_index, const struct client_don
         binding->record = (uint32_t)(record - sim->maps.pools) + 1;
     else if (done->error == AREG_OK)
         broken(sim, "P1", "c%u has found a pool %s that was never ready", client_index + 1, binding->name);
-    else if (done->error == AREG_EINVAL ? was_ready(&sim->maps, binding) : done->error != AREG_EACCES)
+    else if (done->error == AREG_EINVAL ? was_ready(&sim->maps, binding) && !may_miss_map(sim, client)
+                                        : done->error != AREG_EACCES)
         broken(sim, "outcome", "c%u cannot find the pool %s: %s", client_index + 1, binding->name, done->detail);
     if (!binding->record)
         CHECK(client_use_pool(client->engine, NULL) == AREG_OK);
