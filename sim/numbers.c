@@ -111,10 +111,18 @@ static bool is_judged(const struct sim *sim, uint32_t host_index, const struct s
            (has_waited && code_is_quorum(config->config.code, QUORUM_READ, answered));
 }
 
-static bool has_retired(const struct sim *sim, uint32_t host_index, uint32_t number)
+/* It reads the disk: the shadow learns late that a new map has retired the configuration of a dropped pool. */
+static bool has_retired(struct sim *sim, uint32_t host_index, uint32_t number)
 {
-    const struct config_shadow *shadow = shadow_of(sim, host_index, number);
-    return !sim->hosts[host_index].heartbeat.copy_life && (shadow->link == LINK_FINALIZED || !shadow->slot);
+    if (sim->hosts[host_index].heartbeat.copy_life)
+        return false;
+    uint32_t slot;
+    struct link link = {.status = LINK_FINALIZED};
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
+    if (store_config_find(txn, sim->configs[number]->config.id, &slot) == AREG_OK)
+        CHECK(store_link_get(txn, slot, &link) == AREG_OK);
+    store_abort(txn);
+    return link.status == LINK_FINALIZED;
 }
 
 void numbers_watch_fence(struct sim *sim, uint32_t host_index)
