@@ -472,7 +472,7 @@ class Upgrade(Upgrades, unittest.TestCase):
                 client.put("k", b"second", base=client.put("k", b"first"))
             self.assert_values(cluster.seeds, {b"k": b"second"})
 
-    def test_old_clients_keep_their_pool_beside_transactional_ones(self) -> None:
+    def test_old_clients_keep_their_pool_beside_transactional_and_object_pools(self) -> None:
         with harness.Clients("upgrade-beside") as new, contextlib.ExitStack() as stack:
             addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(3)}
             meta = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; }'
@@ -482,10 +482,14 @@ class Upgrade(Upgrades, unittest.TestCase):
             load.wait_for_progress()
             harness.must(new.reconfig("pool", "create", "orders", "--code", "repl:3", "--shards", 2))
             harness.must(new.reconfig("pool", "compact", "orders"))
+            harness.must(new.reconfig("pool", "create", "media", "--objects", "--code", "repl:3", "--shards", 2))
+            harness.must(new.areg("put", "--pool", "media", "k", stdin=bytes(5 << 20)))
             harness.must(new.reconfig("apply", "--pool", "default", "delta", 4))
             load.wait_for_progress()
             load.end()
             harness.must(new.with_programs(self.old).areg("put", "k", "value"))
+            self.assertEqual(harness.must(new.with_programs(self.old).areg("ls", "n")).stdout, b"")
+            self.assertEqual(harness.must(new.areg("get", "--pool", "media", "k")).stdout, bytes(5 << 20))
 
     def test_the_old_release_refuses_the_directory_of_a_transactional_pool(self) -> None:
         with harness.Workspace("upgrade-transactional") as workspace:
