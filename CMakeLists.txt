@@ -13,7 +13,7 @@ include(scripts/cmake/AregTargets.cmake)
 set(AREG_FOLDERS
     core core/text core/os core/cli
     codec
-    net/wire net/link net/crypto net/socket net/server
+    net/wire net/link net/crypto net/socket net/server net/daemon
     client/dap client/engine client/map client/log client/txn client/call client/lib client/health
     client/cli client/cli/commands
     server/store server/dap server/replica server/tasks server/daemon
@@ -27,7 +27,7 @@ if(PROJECT_IS_TOP_LEVEL)
 else()
     # Inside another project (FetchContent, add_subdirectory), only the library is built.
     list(FILTER folders INCLUDE REGEX "^(core|codec|net|client)")
-    list(FILTER folders EXCLUDE REGEX "^(net/server|client/health|client/cli)")
+    list(FILTER folders EXCLUDE REGEX "^(net/server|net/daemon|client/health|client/cli|client/s3)")
 endif()
 foreach(folder ${folders})
     add_subdirectory(${folder})

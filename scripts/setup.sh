@@ -5,7 +5,7 @@
 #   --checks    also install the tools that check the sources, the manual pages and the completions
 #   --tests     install the extra packages for tests of applications and reports: the languages of
 #               docs/use/languages.md, valgrind, spin, tcpdump, mkfs, tmux, sshd, Prometheus, matplotlib, which draws
-#               reports, and a browser, about 1 GB together
+#               reports, S3 clients, and a browser, about 1 GB together
 #   --packages  install the tools that build and check Debian packages
 #   --full      install the extra packages for the long tests, which make and boot a bare Debian
 set -euo pipefail
@@ -13,7 +13,7 @@ set -euo pipefail
 packages=(
     build-essential ccache cmake ninja-build pkg-config python3
     libconfig-dev libisal-dev liblmdb-dev libmsgpack-dev libsodium-dev libssl-dev libxxhash-dev libzmq3-dev
-    libcmocka-dev libmicrohttpd-dev patchelf
+    libcmocka-dev libexpat1-dev libgnutls28-dev libmicrohttpd-dev patchelf
 )
 # The faster of the two cipher libraries exists only for this architecture.
 [[ $(dpkg --print-architecture 2>/dev/null) != amd64 ]] || packages+=(libipsec-mb-dev)
@@ -23,6 +23,7 @@ packages=(
 if [[ ${1-} == --tests ]]; then
     packages=(chromium fonts-dejavu-core libjna-java python3-matplotlib python3-venv spin tcpdump valgrind)
     packages+=(btrfs-progs e2fsprogs python3-pip xfsprogs tmux iproute2 openssh-client openssh-server)
+    packages+=(awscli openssl python3-boto3 rclone restic s3cmd)
     # A toolchain that was installed without apt is fine, too.
     command -v java >/dev/null || packages+=(default-jdk-headless)
     command -v go >/dev/null || packages+=(golang-go)

@@ -2,9 +2,9 @@
 
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "net/daemon/http_server.h"
+#include "net/daemon/process_series.h"
 #include "server/daemon/health_monitor.h"
-#include "server/daemon/http_server.h"
-#include "server/daemon/process_series.h"
 #include "server/daemon/readiness.h"
 #include "server/daemon/series.h"
 

@@ -6,7 +6,7 @@
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "server/daemon/exposition.h"
+#include "net/daemon/exposition.h"
 
 #include <poll.h>
 #include <stdlib.h>

@@ -9,8 +9,8 @@
 
 #include "core/cluster.h"
 #include "core/os/clock.h"
+#include "net/daemon/log.h"
 #include "net/socket/keyring.h"
-#include "server/daemon/log.h"
 #include "server/daemon/settings.h"
 #include "server/daemon/troubles.h"
 #include "server/replica/heartbeat.h"

@@ -7,8 +7,8 @@
 #define SERVER_DAEMON_REFUSALS_H
 
 #include "core/message.h"
+#include "net/daemon/log_limit.h"
 #include "net/server/gate.h"
-#include "server/daemon/log_limit.h"
 
 struct refusals;
 

@@ -4,7 +4,7 @@
 #ifndef SERVER_DAEMON_SERIES_H
 #define SERVER_DAEMON_SERIES_H
 
-#include "server/daemon/exposition.h"
+#include "net/daemon/exposition.h"
 #include "server/daemon/metrics.h"
 
 /** The name of a row's family. Returns `name`, which is empty if the row has none. */

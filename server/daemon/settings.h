@@ -11,7 +11,7 @@
 #include "core/access.h"
 #include "core/cli/conf.h"
 #include "core/moved.h"
-#include "server/daemon/log.h"
+#include "net/daemon/log.h"
 #include "server/tasks/task_status.h"
 
 #include <stdbool.h>

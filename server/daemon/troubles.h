@@ -5,7 +5,7 @@
 #ifndef SERVER_DAEMON_TROUBLES_H
 #define SERVER_DAEMON_TROUBLES_H
 
-#include "server/daemon/log_limit.h"
+#include "net/daemon/log_limit.h"
 #include "server/store/store.h"
 #include "server/tasks/task_status.h"
 

@@ -4,7 +4,7 @@
 #ifndef TESTS_DAEMON_CAPTURE_H
 #define TESTS_DAEMON_CAPTURE_H
 
-#include "server/daemon/log.h"
+#include "net/daemon/log.h"
 #include "tests/unit/server/daemon/scratch.h"
 
 #include <fcntl.h>

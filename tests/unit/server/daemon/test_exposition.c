@@ -1,5 +1,5 @@
 /* The text format of Prometheus, and the names of the table's series. */
-#include "server/daemon/exposition.h"
+#include "net/daemon/exposition.h"
 
 #include "server/daemon/series.h"
 #include "tests/unit/server/daemon/scratch.h"

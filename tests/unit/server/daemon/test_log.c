@@ -1,5 +1,5 @@
 /* Lines of the log: one line each, valid JSON strings, and no flood. */
-#include "server/daemon/log_limit.h"
+#include "net/daemon/log_limit.h"
 
 #include "server/daemon/host.h"
 #include "tests/unit/server/daemon/capture.h"

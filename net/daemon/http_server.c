@@ -1,4 +1,4 @@
-#include "server/daemon/http_server.h"
+#include "net/daemon/http_server.h"
 
 #include "core/check.h"
 #include "core/minmax.h"
@@ -211,7 +211,7 @@ static bool start(struct http_server *server)
                                       MHD_OPTION_CONNECTION_TIMEOUT, (unsigned)IDLE_S, MHD_OPTION_END);
     if (server->stop_fd < 0 || !server->daemon || pthread_create(&server->thread, NULL, run, server) != 0)
         return false;
-    pthread_setname_np(server->thread, "aregd http"); /* for top -H and profilers */
+    pthread_setname_np(server->thread, "areg http"); /* for top -H and profilers */
     return true;
 }
 

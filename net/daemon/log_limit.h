@@ -2,12 +2,12 @@
  * Keeps a recurring problem from flooding the log. Of one kind of message, a few lines are logged per period, and the
  * next line counts the rest. A message about a subject (a caller, a register, a host) is also logged only once.
  */
-#ifndef SERVER_DAEMON_LOG_LIMIT_H
-#define SERVER_DAEMON_LOG_LIMIT_H
+#ifndef NET_DAEMON_LOG_LIMIT_H
+#define NET_DAEMON_LOG_LIMIT_H
 
 #include "core/buffer.h"
 #include "core/os/clock.h"
-#include "server/daemon/log.h"
+#include "net/daemon/log.h"
 
 #define LOG_LIMIT_PERIOD_NS UINT64_C(10000000000)
 /* The same subject is logged again after this time. */

@@ -1,4 +1,4 @@
-#include "server/daemon/notify.h"
+#include "net/daemon/notify.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -1,8 +1,8 @@
 /*
  * Prints metrics in the text format of Prometheus, version 0.0.4. All samples of a family must follow its header.
  */
-#ifndef SERVER_DAEMON_EXPOSITION_H
-#define SERVER_DAEMON_EXPOSITION_H
+#ifndef NET_DAEMON_EXPOSITION_H
+#define NET_DAEMON_EXPOSITION_H
 
 #include "core/latency.h"
 

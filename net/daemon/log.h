@@ -1,13 +1,13 @@
 /*
- * The host's log: one line per event on stderr, as text or JSON. Any thread may log; lines of different threads never
+ * A service's log: one line per event on stderr, as text or JSON. Any thread may log; lines of different threads never
  * mix. Logging never fails.
  *
  * Between log_start() and log_stop() it never blocks either: a separate thread writes the lines, and if its queue is
  * full, lines are dropped and counted. stderr is not set to O_NONBLOCK, because other programs may share the terminal
  * or pipe.
  */
-#ifndef SERVER_DAEMON_LOG_H
-#define SERVER_DAEMON_LOG_H
+#ifndef NET_DAEMON_LOG_H
+#define NET_DAEMON_LOG_H
 
 #include "core/error.h"
 

@@ -1,11 +1,11 @@
 /*
- * Tells systemd the state of the host, by the protocol of sd_notify(3). Without NOTIFY_SOCKET it does nothing. The
+ * Tells systemd the state of a service, by the protocol of sd_notify(3). Without NOTIFY_SOCKET it does nothing. The
  * variable stays in the environment, for a host that executes itself again.
  */
-#ifndef SERVER_DAEMON_NOTIFY_H
-#define SERVER_DAEMON_NOTIFY_H
+#ifndef NET_DAEMON_NOTIFY_H
+#define NET_DAEMON_NOTIFY_H
 
-#include "server/daemon/log.h"
+#include "net/daemon/log.h"
 
 #include <sys/socket.h>
 #include <sys/un.h>

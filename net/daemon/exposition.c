@@ -1,4 +1,4 @@
-#include "server/daemon/exposition.h"
+#include "net/daemon/exposition.h"
 
 #include "core/text/json.h"
 

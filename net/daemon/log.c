@@ -1,4 +1,4 @@
-#include "server/daemon/log.h"
+#include "net/daemon/log.h"
 
 #include "core/check.h"
 #include "core/limits.h"
@@ -317,7 +317,7 @@ enum areg_error log_start(struct log *log)
         queue_free(queue);
         return AREG_ENOMEM;
     }
-    pthread_setname_np(queue->thread, "aregd log"); /* for top -H and profilers */
+    pthread_setname_np(queue->thread, "areg log"); /* for top -H and profilers */
     log->queue = queue;
     return AREG_OK;
 }

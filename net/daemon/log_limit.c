@@ -1,4 +1,4 @@
-#include "server/daemon/log_limit.h"
+#include "net/daemon/log_limit.h"
 
 #include "core/key.h"
 

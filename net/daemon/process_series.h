@@ -1,8 +1,8 @@
 /*
  * The series `process_*`, which every program that Prometheus scrapes has under the same names.
  */
-#ifndef SERVER_DAEMON_PROCESS_SERIES_H
-#define SERVER_DAEMON_PROCESS_SERIES_H
+#ifndef NET_DAEMON_PROCESS_SERIES_H
+#define NET_DAEMON_PROCESS_SERIES_H
 
 #include <dirent.h>
 #include <stdio.h>

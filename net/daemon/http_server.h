@@ -5,8 +5,8 @@
  * Whatever clients do, it takes a bounded share of the descriptors, the memory and the CPU. When all its places are
  * taken, a new connection replaces the oldest one, so clients that never read or never ask cannot lock out the others.
  */
-#ifndef SERVER_DAEMON_HTTP_SERVER_H
-#define SERVER_DAEMON_HTTP_SERVER_H
+#ifndef NET_DAEMON_HTTP_SERVER_H
+#define NET_DAEMON_HTTP_SERVER_H
 
 #include "net/server/listener.h"
 

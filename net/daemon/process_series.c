@@ -1,7 +1,7 @@
-#include "server/daemon/process_series.h"
+#include "net/daemon/process_series.h"
 
 #include "core/os/clock.h"
-#include "server/daemon/exposition.h"
+#include "net/daemon/exposition.h"
 
 #include <fcntl.h>
 #include <stdlib.h>
