@@ -243,14 +243,25 @@ static enum areg_error load_order(struct job *job, struct store_txn *txn)
     return AREG_OK;
 }
 
+static bool has_job_with_limit(const struct transfers *all, uint64_t bytes_per_s)
+{
+    for (unsigned i = 0; i < all->job_count; i++)
+        if (all->jobs[i]->progress.bytes_per_s == bytes_per_s)
+            return true;
+    return false;
+}
+
 static void drop_ended_jobs(struct transfers *all)
 {
     for (unsigned i = all->job_count; i-- > 0;) {
         struct job *job = all->jobs[i];
         if (job->is_known || job->moving_count > 0 || job->is_listing)
             continue;
-        job_destroy(job);
         all->jobs[i] = all->jobs[--all->job_count];
+        /* A new limit reaches the jobs one by one. The wait that the old limit caused ends with its last job. */
+        if (job->progress.bytes_per_s > 0 && !has_job_with_limit(all, job->progress.bytes_per_s))
+            all->pace_ns = 0;
+        job_destroy(job);
     }
 }
 

@@ -47,6 +47,40 @@ static void mark_done(uint32_t of_slot)
     assert_int_equal(store_commit(txn), AREG_OK);
 }
 
+/* Returns the slot of its configuration. */
+static uint32_t add_paused_job(struct store_txn *txn, unsigned number)
+{
+    struct config config = world.configs[target];
+    uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
+    uint32_t its_slot;
+    config.time_ns = 1 + number;
+    const size_t bytes = config_encode(&config, encoded, sizeof encoded);
+    assert_int_equal(store_config_put(txn, config.id, slice_borrow(encoded, bytes), &its_slot), AREG_OK);
+    const struct stored_transfer stored = {.source = world.descriptors[0],
+                                           .progress = {.parts_given = 1, .is_paused = true}};
+    assert_int_equal(store_transfer_put(txn, its_slot, &stored), AREG_OK);
+    return its_slot;
+}
+
+static void a_low_rate_limit_ends_with_its_last_job(void **state)
+{
+    (void)state;
+    char text[16];
+    open_worker("repl:3", "repl:3");
+    struct store_txn *txn = begin(STORE_WRITE);
+    add_paused_job(txn, 0); /* The worker is never without a job. */
+    assert_int_equal(store_commit(txn), AREG_OK);
+    hold(2, 100000);
+    const char *first = key_of(0, text);
+    give(UINT32_C(1) << key_part(slice_borrow(first, strlen(first))), false, 1000);
+    run_for(2000 * MS);
+    assert_int_equal(moved_count(2), 1); /* This register has used up the allowance of minutes. */
+    give(UINT32_MAX, false, 100000000);
+    run_for(1000 * MS);
+    assert_moved(UINT32_MAX, 2, 100000);
+    close_worker();
+}
+
 static void jobs_that_are_done_make_room_for_others(void **state)
 {
     (void)state;
@@ -56,16 +90,8 @@ static void jobs_that_are_done_make_room_for_others(void **state)
     /* Many transfers that are paused; only the last one is not. */
     uint32_t slots[MORE];
     struct store_txn *txn = begin(STORE_WRITE);
-    for (unsigned i = 0; i < MORE; i++) {
-        struct config config = world.configs[target];
-        uint8_t encoded[CONFIG_ENCODED_BYTES_MAX];
-        config.time_ns = 1 + i;
-        const size_t bytes = config_encode(&config, encoded, sizeof encoded);
-        assert_int_equal(store_config_put(txn, config.id, slice_borrow(encoded, bytes), &slots[i]), AREG_OK);
-        const struct stored_transfer stored = {.source = world.descriptors[0],
-                                               .progress = {.parts_given = 1, .is_paused = true}};
-        assert_int_equal(store_transfer_put(txn, slots[i], &stored), AREG_OK);
-    }
+    for (unsigned i = 0; i < MORE; i++)
+        slots[i] = add_paused_job(txn, i);
     assert_int_equal(store_commit(txn), AREG_OK);
     /* The one that is at work comes after all of them, so to say: it is not known to the worker yet. */
     stop_worker();
@@ -298,6 +324,7 @@ int main(void)
         cmocka_unit_test(what_a_host_has_missed_it_learns_within_a_minute_or_after_a_start),
         cmocka_unit_test(a_shard_that_was_moving_is_polled_at_once_when_a_host_leaves_the_map),
         cmocka_unit_test(what_is_finished_by_others_is_given_up),
+        cmocka_unit_test(a_low_rate_limit_ends_with_its_last_job),
         cmocka_unit_test(jobs_that_are_done_make_room_for_others),
         cmocka_unit_test(a_job_that_is_gone_is_forgotten),
         cmocka_unit_test(a_host_registers_with_a_majority_of_the_others),
