@@ -344,6 +344,7 @@ struct client_done {
     struct slice pending; /* its successor, if that is not finalized yet */
     uint64_t moved_count; /* registers that workers have moved for this change */
     uint64_t moved_bytes; /* network traffic of these moves */
+    uint64_t bytes_per_s; /* the rate limit that the workers reported last; 0: none */
     bool needs_force;     /* a rescue has too few survivors */
     bool is_forced;       /* a rescue has used force */
     /*

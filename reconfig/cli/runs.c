@@ -36,6 +36,15 @@ void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan)
     runs->at[runs->count++] = (struct run){.shard = shard, .plan = plan, .before = shard->current};
 }
 
+/* `throttle` reaches only the pending shards. Their workers report the new limit, which the later runs then take. */
+static void follow_throttle(const struct run *run, uint64_t bytes_per_s)
+{
+    const uint64_t before = run->progress.bytes_per_s;
+    const bool is_first_report = before == 0 && bytes_per_s == run->bytes_per_s;
+    if (run->plan && bytes_per_s != before && !is_first_report)
+        run->all->bytes_per_s = bytes_per_s;
+}
+
 static void end_run(struct areg_client *client, struct client_done *done, void *arg)
 {
     (void)client;
@@ -53,6 +62,9 @@ static void end_run(struct areg_client *client, struct client_done *done, void *
         run->progress.register_count = done->moved_count;
         run->progress.bytes = done->moved_bytes;
     }
+    /* With a higher limit, the run may have ended before the next poll. */
+    if (done->error == AREG_OK && done->moved_count > 0)
+        follow_throttle(run, done->bytes_per_s);
     run->has_met_map = done->later_serial > 0;
     run->needs_force = done->needs_force;
     run->is_forced = done->is_forced;
@@ -77,6 +89,7 @@ static void begin_run(struct runs *runs, struct run *run)
     }
     const struct ticket how = {.outcome = end_run, .arg = run};
     run->changed_ns = clock_now_ns();
+    run->all = runs;
     run->bytes_per_s = runs->bytes_per_s;
     run->error = ticket_begin(runs->admin->inquiry->client, &op, &how, &run->ticket);
     run->state = run->error ? RUN_ENDED : RUN_UNDER_WAY;
@@ -320,16 +333,6 @@ static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
         give_up(runs, run, stall.end, stall.text);
 }
 
-/* `throttle` reaches only the pending shards. Their workers report the new limit, which the later runs then take. */
-static void follow_throttle(struct runs *runs, const struct run *run, const struct reconfigure_progress *progress)
-{
-    const uint64_t before = run->progress.bytes_per_s;
-    const bool is_first_report = before == 0 && progress->bytes_per_s == run->bytes_per_s;
-    if (run->plan && progress->is_own && progress->step == RECONFIGURE_TRANSFERRING &&
-        progress->bytes_per_s != before && !is_first_report)
-        runs->bytes_per_s = progress->bytes_per_s;
-}
-
 static void look_at_run(struct runs *runs, struct run *run)
 {
     struct ticket *ticket = ticket_find(runs->admin->inquiry->client, run->ticket);
@@ -344,7 +347,8 @@ static void look_at_run(struct runs *runs, struct run *run)
     /* A worker that waits for its rate limit goes on reporting bytes, even when it has lost its quorum. */
     if (progress.bytes != run->progress.bytes)
         runs->changed_ns = now_ns;
-    follow_throttle(runs, run, &progress);
+    if (progress.is_own && progress.step >= RECONFIGURE_TRANSFERRING)
+        follow_throttle(run, progress.bytes_per_s);
     run->progress = progress;
     if (runs->is_trial && progress.step > RECONFIGURE_JOINING)
         give_up(runs, run, RUN_END_INTERRUPTED, ""); /* It has met another change, and would complete it. */

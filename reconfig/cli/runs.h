@@ -28,6 +28,7 @@ struct run {
     const struct rescue *rescue; /* borrowed; NULL: an ordinary change */
     struct config before;        /* the finalized configuration at its start */
     enum run_state state;
+    struct runs *all; /* set when it begins */
     uint64_t ticket;
     uint64_t bytes_per_s; /* the rate limit that it began with */
     enum run_end end;
