@@ -983,6 +983,7 @@ struct areg_object_options {
     const struct areg_id *base; /* commit, complete, delete, open: AREG_ESTALE unless this is the object's id */
     /* Only with AREG_OBJECT_HAS_SIZE. Writing: any other size is refused. Reading: read ahead up to this offset. */
     uint64_t size_bytes;
+    uint64_t piece_count_max; /* pieces of 4 MiB under way, 1..8: fewer need less memory; 0 = 8 */
 };
 
 struct areg_object_query {

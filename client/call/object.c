@@ -109,7 +109,7 @@ void object_pause(struct machine *machine, machine_then_fn *then)
 void object_window_note(const struct machine *machine, const struct client_done *done, unsigned *window)
 {
     const uint64_t took_ms = (machine->time.now_ns - u64_min(done->begin_ns, machine->time.now_ns)) / 1000000;
-    if (took_ms < machine->request.timeout_ms / 8 && *window < OBJECT_WINDOW_MAX)
+    if (took_ms < machine->request.timeout_ms / 8 && *window < machine->object->window_max)
         ++*window;
     else if (took_ms > machine->request.timeout_ms / 4 && *window > 1)
         --*window;
@@ -240,6 +240,8 @@ enum areg_error object_init(struct machine *machine, const struct areg_call_requ
     object->info = (struct areg_object_info){.name = object->name.at, .name_bytes = object->name.bytes};
     object->flags = options.flags;
     object->size_bytes = options.size_bytes;
+    object->window_max =
+        (unsigned)u64_min(options.piece_count_max ? options.piece_count_max : UINT64_MAX, OBJECT_WINDOW_MAX);
     machine->result.object = &object->info;
     machine->request.timeout_ms = !request->timeout_ms && timeout_ms ? timeout_ms : machine->request.timeout_ms;
     machine->request.ttl_ms = 0;

@@ -41,6 +41,7 @@ struct object_call {
     struct areg_id base;
     bool has_base;
     uint64_t size_bytes;
+    unsigned window_max;
     struct slice metadata; /* counted */
     bool has_metadata;
     struct object_key key; /* of the operation to submit */

@@ -7,7 +7,10 @@
 
 #include <stdlib.h>
 
-enum { BATCH_COUNT = 256 };
+enum {
+    BATCH_COUNT = 256,
+    SHORT_COUNT_MAX = 16 * KEY_PAGE_COUNT_MAX, /* up to this limit, a listing asks for shorter pages */
+};
 
 /** A key that begins with the kind's first byte. */
 struct listing_key {
@@ -144,7 +147,7 @@ enum areg_error object_list_init(struct machine *machine, const struct areg_obje
     lister->delimiter_bytes = query->delimiter_bytes;
     lister->is_after = query->flags & AREG_OBJECT_AFTER;
     lister->left_count = query->limit ? query->limit : UINT64_MAX;
-    machine->list_options.key_count_max = query->limit <= KEY_PAGE_COUNT_MAX ? 2 * (uint32_t)query->limit : 0;
+    machine->list_options.key_count_max = query->limit <= SHORT_COUNT_MAX ? 2 * (uint32_t)query->limit : 0;
     machine->result.object = lister->batch;
     return AREG_OK;
 }

@@ -6,7 +6,7 @@
 #include "core/minmax.h"
 #include "core/plant.h"
 
-enum { UPLOAD_DAYS = 7 };
+enum { UPLOAD_DAYS = 7, EMPTY_BODY_BYTES_MAX = 256 };
 
 static void read_name(struct machine *machine, enum client_op_kind kind);
 
@@ -295,6 +295,10 @@ static enum areg_error edit_commit(struct machine *machine, struct object_name *
     const enum areg_error error = object_check_condition(machine, name);
     if (error)
         return error;
+    /* Full hosts still take a commit whose pieces are stored, and an empty object in place of another one. */
+    const bool only_empties =
+        name->has_manifest && object->manifest.bytes == 0 && object->manifest.body.bytes <= EMPTY_BODY_BYTES_MAX;
+    *change = has_pieces || only_empties ? NAME_CHANGES : NAME_GROWS;
     if (item)
         name_drop(name, item);
     retire(object, name);
@@ -302,8 +306,6 @@ static enum areg_error edit_commit(struct machine *machine, struct object_name *
         name_put(name, (struct name_item){object->id, ITEM_LEFTOVER, true, OBJECT_ENDED_MS, 0});
     name->has_manifest = true;
     name->manifest = object->manifest;
-    /* The pieces are stored, so a refusal would only waste them. */
-    *change = has_pieces ? NAME_CHANGES : NAME_GROWS;
     return AREG_OK;
 }
 

@@ -346,6 +346,6 @@ void object_read_begin(struct machine *machine)
     struct reader *reader = object_own(machine, sizeof *reader, fini);
     if (!reader)
         return;
-    reader->window = OBJECT_WINDOW_FIRST;
+    reader->window = (unsigned)u64_min(OBJECT_WINDOW_FIRST, machine->object->window_max);
     name_read(machine, after_name);
 }

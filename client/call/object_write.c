@@ -510,7 +510,7 @@ void object_write_begin(struct machine *machine)
     struct writer *writer = object_own(machine, sizeof *writer, fini);
     if (!writer)
         return;
-    writer->window = OBJECT_WINDOW_FIRST;
+    writer->window = (unsigned)u64_min(OBJECT_WINDOW_FIRST, object->window_max);
     if (PLANTED(PLANT_OBJECT_PIECE_FIRST) && !object->is_in_parts)
         object->id = object_new_id(machine);
     if (!object->is_in_parts) {

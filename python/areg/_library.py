@@ -196,7 +196,12 @@ class CObjectInfo(ctypes.Structure):
 
 
 class CObjectOptions(ctypes.Structure):
-    _fields_ = [*_OBJECT_BEGIN, *_sized(c_char_p, "metadata label"), ("base", c_char_p), ("size_bytes", c_uint64)]
+    _fields_ = [
+        *_OBJECT_BEGIN,
+        *_sized(c_char_p, "metadata label"),
+        ("base", c_char_p),
+        *_fields(c_uint64, "size_bytes piece_count_max"),
+    ]
 
 
 class CObjectQuery(ctypes.Structure):
