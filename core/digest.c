@@ -15,8 +15,9 @@ void digest_of(struct slice bytes, uint8_t digest[DIGEST_BYTES])
 
 const char *hex_print(const uint8_t *from, size_t bytes, char *text)
 {
-    for (size_t i = 0; i < bytes; i++)
-        snprintf(text + 2 * i, 3, "%02x", from[i]);
+    for (size_t i = 0; i < 2 * bytes; i++)
+        text[i] = "0123456789abcdef"[i % 2 ? from[i / 2] & 15 : from[i / 2] >> 4];
+    text[2 * bytes] = 0;
     return text;
 }
 

@@ -11,7 +11,7 @@ enum { DIGEST_BYTES = 16 };
 
 void digest_of(struct slice bytes, uint8_t digest[DIGEST_BYTES]);
 
-/** Write `2 * bytes` lowercase hexadecimal digits and a NUL; `bytes` is not 0. Returns `text`. */
+/** Write `2 * bytes` lowercase hexadecimal digits and a NUL. Returns `text`. */
 const char *hex_print(const uint8_t *from, size_t bytes, char *text);
 /** Parse a string of exactly `2 * bytes` hexadecimal digits. False changes nothing. */
 bool hex_parse(const char *text, uint8_t *to, size_t bytes) MUST_USE;

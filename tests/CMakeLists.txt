@@ -1,6 +1,14 @@
 # What measures is no test.
 add_subdirectory(bench)
+
+# The S3 gateway with its planted bugs, for tests/cluster.
+file(GLOB_RECURSE s3_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/client/s3/*.c)
+add_executable(areg-s3-planted programs/s3_plant.c ${s3_sources})
+target_compile_definitions(areg-s3-planted PRIVATE AREG_S3_PLANTED)
+target_link_libraries(areg-s3-planted PRIVATE areg_client_s3)
+
 if(NOT BUILD_TESTING)
+    set_target_properties(areg-s3-planted PROPERTIES EXCLUDE_FROM_ALL ON)
     return()
 endif()
 

@@ -345,3 +345,18 @@ bool call_open(const struct call *call, struct areg_client **client, enum exit_c
         *code = outcome;
     return outcome == EXIT_CODE_OK;
 }
+
+enum exit_code call_run_group(struct call *call, const struct program *group)
+{
+    static const char *const unsupported_commands[] = {NULL};
+    struct program program = *call->program;
+    program.name = group->name;
+    program.help_begin = group->help_begin;
+    program.help_end = group->help_end;
+    program.commands = group->commands;
+    program.unsupported_commands = unsupported_commands;
+    struct call inner = {.program = &program};
+    const int code = program_main(&inner, call->argc + 1, call->argv - 1);
+    clearerr(stdout); /* A failed write has been reported. */
+    return (enum exit_code)code;
+}

@@ -77,6 +77,8 @@ struct call {
 
 /** All of main(): find the command among the flags, run it, and make sure that its output was written. */
 int program_main(struct call *call, int argc, char **argv);
+/** Run the rest of the command line as a program, of which `group` has the name, the help and the commands. */
+enum exit_code call_run_group(struct call *call, const struct program *group);
 /** Print one line on stderr, with control characters escaped: "areg: put: ..."; without a command, "areg: ...". */
 void program_talk(const char *program_name, const struct command *command, const char *format, va_list arguments);
 

@@ -17,9 +17,6 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-/* The longest ring of value keys takes a third of this. */
-enum { FILE_BYTES_MAX = 64 << 10 };
-
 enum areg_error secret_file_fail(enum areg_error error, char why[SECRET_FILE_WHY_BYTES], const char *path,
                                  const char *format, ...)
 {
@@ -119,7 +116,7 @@ static enum areg_error cannot_read(const char *path, const char *kind, char why[
     return secret_file_fail(error, why, path, "cannot read the %s: %s%s", kind, strerror(cause), remedy);
 }
 
-/* `text` has room for FILE_BYTES_MAX + 1. `*bytes` counts what was written to it, also after an error. */
+/* `text` has room for SECRET_FILE_BYTES_MAX + 1. `*bytes` counts what was written to it, also after an error. */
 static enum areg_error read_text(int fd, const char *path, const char *kind, char *text, size_t *bytes,
                                  char why[SECRET_FILE_WHY_BYTES])
 {
@@ -130,13 +127,13 @@ static enum areg_error read_text(int fd, const char *path, const char *kind, cha
         return secret_file_fail(AREG_EINVAL, why, path, "the %s must be a regular file", kind);
     if (!is_private(fd, &status))
         return refuse_shared(fd, &status, path, kind, why);
-    for (ssize_t count = 1; count != 0 && *bytes <= FILE_BYTES_MAX;) {
-        count = read(fd, text + *bytes, FILE_BYTES_MAX + 1 - *bytes);
+    for (ssize_t count = 1; count != 0 && *bytes <= SECRET_FILE_BYTES_MAX;) {
+        count = read(fd, text + *bytes, SECRET_FILE_BYTES_MAX + 1 - *bytes);
         if (count < 0 && errno != EINTR)
             return cannot_read(path, kind, why);
         *bytes += count > 0 ? (size_t)count : 0;
     }
-    if (*bytes > FILE_BYTES_MAX || memchr(text, 0, *bytes))
+    if (*bytes > SECRET_FILE_BYTES_MAX || memchr(text, 0, *bytes))
         return secret_file_fail(AREG_EINVAL, why, path, "this is not a %s", kind);
     text[*bytes] = 0;
     return AREG_OK;
@@ -202,7 +199,7 @@ enum areg_error secret_file_read(const char *path, const char *kind, secret_sett
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK); /* opening a FIFO would block */
     if (fd < 0)
         return cannot_read(path, kind, why);
-    char *text = malloc(FILE_BYTES_MAX + 1);
+    char *text = malloc(SECRET_FILE_BYTES_MAX + 1);
     size_t bytes = 0;
     enum areg_error error =
         text ? read_text(fd, path, kind, text, &bytes, why) : secret_file_fail(AREG_ENOMEM, why, path, "out of memory");

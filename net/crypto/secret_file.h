@@ -13,6 +13,8 @@
 #include "core/error.h"
 
 enum { SECRET_BYTES = 32, SECRET_TEXT_BYTES = 65, SECRET_FILE_WHY_BYTES = 512 };
+/* The longest ring of value keys takes a third of this. */
+enum { SECRET_FILE_BYTES_MAX = 64 << 10 };
 
 /** Judge one setting: NULL, or what is wrong with it (static). Borrows both strings. */
 typedef const char *secret_setting_fn(const char *name, const char *value, void *arg);

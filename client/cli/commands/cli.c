@@ -9,21 +9,6 @@
 #include <signal.h>
 #include <string.h>
 
-enum exit_code cli_run_group(struct call *call, const struct program *group)
-{
-    static const char *const unsupported_commands[] = {NULL};
-    struct program program = *call->program;
-    program.name = group->name;
-    program.help_begin = group->help_begin;
-    program.help_end = group->help_end;
-    program.commands = group->commands;
-    program.unsupported_commands = unsupported_commands;
-    struct call inner = {.program = &program};
-    const int code = program_main(&inner, call->argc + 1, call->argv - 1);
-    clearerr(stdout); /* A failed write has been reported. */
-    return (enum exit_code)code;
-}
-
 static void say_costs(const struct call *call, const struct areg_client *client)
 {
     const uint64_t rounds =

@@ -24,8 +24,6 @@ extern const struct command command_watch;
 
 enum { CLI_WHY_BYTES = 1024 };
 
-/** Run the rest of the command line as a program, of which `group` has the name, the help and the commands. */
-enum exit_code cli_run_group(struct call *call, const struct program *group);
 /** Close the handle. With --verbose, first print the costs: time, round trips and bytes. */
 void cli_close(const struct call *call, struct areg_client *client);
 /** Print why an operation on the register words[0] has failed: the error, and the handle's detail. */

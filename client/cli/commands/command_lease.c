@@ -272,7 +272,7 @@ static enum exit_code run_lease(struct call *call)
                     "  areg lease run leader web1 --ttl 10s -- ./scheduler\n",
         .commands = commands,
     };
-    return cli_run_group(call, &group);
+    return call_run_group(call, &group);
 }
 
 const struct command command_lease = {

@@ -287,7 +287,7 @@ static enum exit_code run_log(struct call *call)
                     "  areg log follow orders\n",
         .commands = commands,
     };
-    return cli_run_group(call, &group);
+    return call_run_group(call, &group);
 }
 
 const struct command command_log = {

@@ -268,7 +268,7 @@ static enum exit_code run_queue(struct call *call)
                     "  areg queue ls thumbnails\n",
         .commands = commands,
     };
-    return cli_run_group(call, &group);
+    return call_run_group(call, &group);
 }
 
 const struct command command_queue = {

@@ -172,7 +172,7 @@ static enum exit_code run_upload(struct call *call)
                     "  areg upload part film.mp4 $id 1 @film.aa && areg upload complete film.mp4 $id\n",
         .commands = commands,
     };
-    return cli_run_group(call, &group);
+    return call_run_group(call, &group);
 }
 
 const struct command command_upload = {

@@ -1,0 +1,77 @@
+/*
+ * Keeps the connections and their requests within the gateway's memory.
+ *
+ * The memory is cut into shares, so that slow clients and large transfers cannot hold up small requests. Requests wait
+ * for a share in turn. While one waits, holders whose clients have stalled are closed. At the limit of connections, a
+ * new one replaces the one that has been without progress for longest.
+ *
+ * No wait is circular: a request that holds SHARE_WORK or SHARE_STREAM never waits for memory.
+ */
+#ifndef CLIENT_S3_ADMISSION_H
+#define CLIENT_S3_ADMISSION_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/queue.h>
+
+enum {
+    GATEWAY_BYTES_MIN = 256 << 20,
+    CONNECTION_BODY_BYTES = 16 << 10, /* a body or a reply of this size needs no share */
+};
+
+enum share_kind {
+    SHARE_WORK,   /* for calls to the cluster; it is never held while the gateway waits for the client */
+    SHARE_BUFFER, /* for a small body or reply on its way */
+    SHARE_STREAM, /* for the pieces of a large object, and its calls */
+    SHARE_COUNT,
+};
+
+struct reservation {
+    enum share_kind share;
+    uint64_t bytes;
+};
+
+TAILQ_HEAD(connection_list, connection);
+
+struct admission_figures {
+    unsigned connection_count;
+    unsigned waiting_count;
+    uint64_t evicted_count;
+    uint64_t reserved_bytes;
+};
+
+struct admission {
+    pthread_mutex_t lock;
+    unsigned connection_count_max;
+    struct connection_list connections; /* without the evicted ones */
+    struct share {
+        uint64_t bytes;
+        uint64_t used_bytes;
+        uint64_t leaving_bytes; /* of those, held by evicted connections */
+        struct connection_list queue;
+    } shares[SHARE_COUNT];
+    struct admission_figures figures;
+};
+
+void admission_init(struct admission *admission, uint64_t memory_bytes, unsigned connection_count_max);
+struct admission_figures admission_figures(struct admission *admission);
+/** Shut down all connections, and end their waits. */
+void admission_evict_all(struct admission *admission);
+
+/** `fd` stays open until after connection_destroy(). NULL: it is refused, and has been shut down. */
+struct connection *connection_create(struct admission *admission, int fd);
+void connection_destroy(struct connection *connection);
+
+/* Between these two, the gateway works for the connection. The other time counts against its client. */
+void connection_enter(struct connection *connection);
+/** Returns the time since connection_enter(). `moved_bytes` is UINT32_MAX at the beginning and end of a request. */
+uint64_t connection_leave(struct connection *connection, uint64_t moved_bytes);
+
+/** Make the connection hold at least so much. False: it was evicted, or had no turn before the deadline (0: at once).
+ */
+bool connection_reserve(struct connection *connection, struct reservation wanted, uint64_t deadline_ns);
+bool connection_holds(const struct connection *connection, enum share_kind share);
+void connection_release(struct connection *connection, enum share_kind share);
+
+#endif

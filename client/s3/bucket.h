@@ -1,0 +1,35 @@
+/*
+ * The records of buckets (docs/internals/s3.md, "Buckets"). Every request reads its record; nothing is cached.
+ */
+#ifndef CLIENT_S3_BUCKET_H
+#define CLIENT_S3_BUCKET_H
+
+#include "client/s3/request.h"
+
+/** A read of an object's manifest, which runs beside others. */
+struct lookup {
+    enum areg_error error;
+    struct areg_call *call;
+};
+
+struct lookup lookup_begin(struct request *request, const char *name);
+/** Ends a read of any state, and frees it. NULL is allowed. */
+void lookup_close(struct request *request, struct areg_call *call);
+
+/** S3_NO_BUCKET: it does not exist. */
+enum s3_error bucket_read(struct request *request, const char *name, struct bucket *bucket);
+/** Also check the user's permission. */
+enum s3_error bucket_open(struct request *request, const char *name, enum access access, struct bucket *bucket);
+/** Read the record again. S3_NO_BUCKET: it is no longer that of the same bucket. */
+enum s3_error bucket_confirm(struct request *request, struct bucket *bucket);
+/** Write the record only over `base`, or with NULL only if it is absent. */
+enum areg_error bucket_write(struct request *request, struct bucket *bucket, const struct areg_id *base);
+/** Delete the record, if it is still this one. */
+enum areg_error bucket_erase(struct request *request, const struct bucket *bucket);
+
+/** False: it is a stray, which a slow request has left for a former bucket of this name. */
+bool bucket_holds(const struct bucket *bucket, const struct areg_object_info *info);
+/** List the objects of the request's bucket, without strays, until `each` stops. `query.limit` is only a hint. */
+enum s3_error bucket_list(struct request *request, struct areg_object_query query, areg_object_fn *each, void *arg);
+
+#endif

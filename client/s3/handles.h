@@ -1,0 +1,31 @@
+/*
+ * The pool of client handles that requests borrow. All share the process's connections to the hosts.
+ */
+#ifndef CLIENT_S3_HANDLES_H
+#define CLIENT_S3_HANDLES_H
+
+#include <areg.h>
+
+#include <pthread.h>
+
+/** A zeroed pool is empty, and lends nothing before handles_refresh(). */
+struct handles {
+    pthread_mutex_t lock;
+    struct areg_client *model; /* is only cloned */
+    struct areg_client **idle; /* a stack */
+    size_t idle_count;
+    size_t idle_room;
+    size_t unused_count; /* at its bottom, since the last refresh */
+};
+
+/**
+ * Clone new handles from this one, and close those that were idle since the last refresh. An idle handle does not
+ * follow changes of the cluster, so all hosts that it has found may be gone.
+ */
+void handles_refresh(struct handles *handles, struct areg_client *current);
+/** NULL: out of memory. */
+struct areg_client *handles_take(struct handles *handles);
+void handles_give(struct handles *handles, struct areg_client *client);
+void handles_fini(struct handles *handles);
+
+#endif

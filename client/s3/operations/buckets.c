@@ -1,0 +1,168 @@
+/*
+ * Creates, lists and deletes buckets (docs/internals/s3.md, "Buckets").
+ */
+#include "client/s3/bucket.h"
+#include "client/s3/operations/operations.h"
+#include "core/os/clock.h"
+#include "net/crypto/secret_file.h"
+
+enum { LISTED_COUNT_MAX = 10000 };
+
+/* ---------------------------------------------------------------- reading */
+
+struct bucket_page {
+    const struct user *user;
+    FILE *to;
+    uint64_t left_count;
+    bool is_truncated;
+    struct bucket last;
+};
+
+static bool print_bucket(const struct areg_object_info *record, void *arg)
+{
+    struct bucket_page *page = arg;
+    struct bucket bucket;
+    if (!bucket_decode(record, &bucket) || user_access(page->user, bucket.name, bucket.owner) == ACCESS_NONE)
+        return true;
+    page->is_truncated = page->left_count-- == 0;
+    if (page->is_truncated)
+        return false;
+    page->last = bucket;
+    fputs("<Bucket>", page->to);
+    xml_print(page->to, "Name", bucket.name);
+    xml_print_time(page->to, "CreationDate", bucket.created_s * UINT64_C(1000));
+    fputs("</Bucket>", page->to);
+    return true;
+}
+
+enum s3_error list_buckets(struct request *request)
+{
+    const char *prefix = head_parameter(&request->head, "prefix");
+    const char *token = head_parameter(&request->head, "continuation-token");
+    struct bucket_page page = {.user = &request->user, .left_count = LISTED_COUNT_MAX};
+    if (request_parameter(request, "max-buckets", &page.left_count) || page.left_count - 1 >= LISTED_COUNT_MAX)
+        return request_fail(request, S3_BAD_ARGUMENT, "max-buckets must be 1 to 10000");
+    char names[2][2 * BUCKET_NAME_BYTES_MAX];
+    snprintf(names[0], sizeof *names, BUCKETS_PREFIX "%s", prefix ? prefix : "");
+    snprintf(names[1], sizeof *names, BUCKETS_PREFIX "%s", token ? token : "");
+    const struct areg_object_query query = {.flags = AREG_OBJECT_AFTER,
+                                            .prefix = names[0],
+                                            .prefix_bytes = strlen(names[0]),
+                                            .start = names[1],
+                                            .start_bytes = strlen(names[1])};
+    page.to = reply_xml(request, XML_ROOT("ListAllMyBucketsResult"));
+    xml_print_user(page.to, "Owner", request->user.name);
+    fputs("<Buckets>", page.to);
+    const enum areg_error error = areg_object_list(request->client, &query, print_bucket, &page);
+    fputs("</Buckets>", page.to);
+    xml_print(page.to, "ContinuationToken", page.is_truncated ? page.last.name : NULL);
+    xml_print(page.to, "Prefix", prefix);
+    fputs("</ListAllMyBucketsResult>", page.to);
+    return request_outcome(request, error);
+}
+
+static bool is_region(const char *text)
+{
+    return !text[strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_")];
+}
+
+static const char *region_of(const struct bucket *bucket, const char *fallback)
+{
+    return bucket->region[0] && is_region(bucket->region) ? bucket->region : fallback;
+}
+
+enum s3_error head_bucket(struct request *request)
+{
+    reply_header(request, "x-amz-bucket-region", "%s", region_of(&request->bucket, "us-east-1"));
+    return S3_OK;
+}
+
+enum s3_error get_bucket_location(struct request *request)
+{
+    fprintf(reply_xml(request, XML_ROOT("LocationConstraint")), "%s</LocationConstraint>",
+            region_of(&request->bucket, ""));
+    return S3_OK;
+}
+
+/* ---------------------------------------------------------------- creating and deleting */
+
+static bool note_object(const struct areg_object_info *info, void *has_object)
+{
+    (void)info;
+    *(bool *)has_object = true;
+    return false;
+}
+
+static enum s3_error check_empty(struct request *request, enum s3_error refusal)
+{
+    const struct areg_object_query query = {.prefix = request->name, .prefix_bytes = strlen(request->name), .limit = 1};
+    bool has_object = false;
+    const enum s3_error error = bucket_list(request, query, note_object, &has_object);
+    return has_object ? refusal : error;
+}
+
+static enum s3_error take_region(const char *path, const char *text, void *arg)
+{
+    struct request *request = arg;
+    if (!text_is(path, "LocationConstraint"))
+        return request_fail(request, S3_NOT_IMPLEMENTED, "the element %s", path);
+    if (!is_region(text) || !text_copy(request->bucket.region, sizeof request->bucket.region, slice_of_text(text)))
+        return request_fail(request, S3_BAD_ARGUMENT, "a region has up to 63 letters, digits and dashes");
+    return S3_OK;
+}
+
+/* Some clients create their bucket before each upload, so that succeeds for all who may write to it. */
+static enum s3_error check_existing(struct request *request)
+{
+    struct bucket existing;
+    const enum s3_error error = bucket_open(request, request->head.bucket, ACCESS_WRITE, &existing);
+    if (error != S3_DENIED && error != S3_NO_BUCKET)
+        return error;
+    return !request->user.creates_buckets ? S3_DENIED : error == S3_DENIED ? S3_BUCKET_EXISTS : error;
+}
+
+enum s3_error create_bucket(struct request *request)
+{
+    struct bucket *bucket = &request->bucket;
+    const struct slice body = slice_borrow(request->body.at, request->body.bytes);
+    if (!secret_generate(&bucket->id, sizeof bucket->id))
+        return S3_INTERNAL;
+    bucket->id = S3_PLANTED("s3-bucket-no-id") ? 1 : bucket->id | 1;
+    bucket->created_s = (uint32_t)(clock_wall_ns() / 1000000000);
+    memcpy(bucket->name, request->head.bucket, sizeof bucket->name);
+    memcpy(bucket->owner, request->user.name, sizeof bucket->owner);
+    reply_header(request, "Location", "/%s", bucket->name);
+    enum s3_error error = body.bytes > 0 ? xml_read(body, "CreateBucketConfiguration", take_region, request) : S3_OK;
+    for (uint64_t since_ns = 0; !error; error = request_back_off(request, &since_ns)) {
+        if ((error = check_existing(request)) != S3_NO_BUCKET)
+            return error;
+        /* Objects that were written without a gateway would become this user's. */
+        if (user_access(&request->user, bucket->name, "") < ACCESS_WRITE &&
+            (error = check_empty(request, S3_PREFIX_IN_USE)))
+            return error;
+        const enum areg_error outcome = bucket_write(request, bucket, NULL);
+        if (outcome != AREG_ESTALE)
+            return request_outcome(request, outcome);
+    }
+    return error;
+}
+
+enum s3_error delete_bucket(struct request *request)
+{
+    struct bucket *bucket = &request->bucket;
+    enum s3_error error = S3_OK;
+    request->reply.status = 204;
+    for (uint64_t since_ns = 0; !error;) {
+        const bool was_deleting = bucket->is_deleting;
+        bucket->is_deleting = true;
+        enum areg_error outcome = was_deleting ? AREG_OK : bucket_write(request, bucket, &bucket->record_id);
+        if (!outcome && (error = check_empty(request, S3_NOT_EMPTY)))
+            return error;
+        outcome = outcome ? outcome : bucket_erase(request, bucket);
+        if (outcome != AREG_ESTALE && outcome != AREG_ENOTFOUND)
+            return request_outcome(request, outcome);
+        error = request_back_off(request, &since_ns);
+        error = error ? error : bucket_confirm(request, bucket);
+    }
+    return error;
+}

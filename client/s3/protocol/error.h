@@ -1,0 +1,78 @@
+/*
+ * The errors that clients get. Several share one code of S3, and differ in their message.
+ */
+#ifndef CLIENT_S3_PROTOCOL_ERROR_H
+#define CLIENT_S3_PROTOCOL_ERROR_H
+
+/* clang-format off */
+#define S3_ERRORS(ROW) \
+    ROW(BAD_URI, 400, "InvalidURI", "The URI is malformed, repeats a parameter, or has the byte 0.") \
+    ROW(HEAD_TOO_LARGE, 400, "RequestHeaderSectionTooLarge", "A request can have 256 headers and a URI of 16 KiB.") \
+    ROW(BAD_BUCKET_NAME, 400, "InvalidBucketName", "A bucket needs a DNS name of 3 to 63 characters, in lower case.") \
+    ROW(KEY_TOO_LONG, 400, "KeyTooLongError", "A key can have at most 896 bytes.") \
+    ROW(BAD_ARGUMENT, 400, "InvalidArgument", "An argument is not valid.") \
+    ROW(BAD_REQUEST, 400, "InvalidRequest", "The request is not valid.") \
+    ROW(BAD_XML, 400, "MalformedXML", "The XML is malformed, has a DOCTYPE, or has too few or too many entries.") \
+    ROW(XML_TOO_LARGE, 400, "MaxMessageLengthExceeded", "The body of this request can have at most 2 MiB.") \
+    ROW(METADATA_TOO_LARGE, 400, "MetadataTooLarge", "Metadata can have 2 KiB, and 7 KiB with the other headers.") \
+    ROW(TOO_LARGE, 400, "EntityTooLarge", "One request can write 5 GiB, and a multipart upload 5 TiB.") \
+    ROW(PART_TOO_SMALL, 400, "EntityTooSmall", "Every part except the last needs at least 5 MiB.") \
+    ROW(BAD_PART, 400, "InvalidPart", "There is no part with this number, ETag and checksum.") \
+    ROW(BAD_PART_ORDER, 400, "InvalidPartOrder", "The numbers of the parts must ascend.") \
+    ROW(WRONG_LENGTH, 400, "IncompleteBody", "The body differs from its announced length; nothing was changed.") \
+    ROW(BAD_CHUNK, 400, "IncompleteBody", "The chunks of the body are malformed or cut off; nothing was changed.") \
+    ROW(BAD_TRAILER, 400, "MalformedTrailerError", "The trailer differs from x-amz-trailer; nothing was changed.") \
+    ROW(BAD_MD5, 400, "InvalidDigest", "Content-MD5 must be 16 bytes in base64.") \
+    ROW(WRONG_MD5, 400, "BadDigest", "Content-MD5 does not match the body; nothing was changed.") \
+    ROW(WRONG_CHECKSUM, 400, "BadDigest", "The checksum does not match the data; nothing was changed.") \
+    ROW(WRONG_SHA256, 400, "XAmzContentSHA256Mismatch", "The SHA-256 does not match the body; nothing was changed.") \
+    ROW(BAD_SHA256, 400, "InvalidArgument", "x-amz-content-sha256 is missing or not valid; try UNSIGNED-PAYLOAD.") \
+    ROW(BAD_ALGORITHM, 400, "InvalidRequest", "Give one checksum, in the algorithm of the request and its upload.") \
+    ROW(BAD_AUTHORIZATION, 400, "AuthorizationHeaderMalformed", "The signature or its date is malformed.") \
+    ROW(BAD_PRESIGNING, 400, "AuthorizationQueryParametersError", "The URL is malformed, or lasts over 7 days.") \
+    ROW(DENIED, 403, "AccessDenied", "This user has no permission for that; see areg-s3 user list.") \
+    ROW(UNSIGNED, 403, "AccessDenied", "The request needs a signature.") \
+    ROW(UNSIGNED_HEADER, 403, "AccessDenied", "The signature must cover Host and every x-amz header.") \
+    ROW(EXPIRED, 403, "AccessDenied", "The presigned URL has expired.") \
+    ROW(GATEWAY_DENIED, 403, "AccessDenied", "The gateway's own keys do not allow this.") \
+    ROW(SKEWED, 403, "RequestTimeTooSkewed", "The clocks of client and gateway differ by more than 15 minutes.") \
+    ROW(UNKNOWN_KEY, 403, "InvalidAccessKeyId", "No user has this access key. For a new user, reload the gateway.") \
+    ROW(WRONG_SIGNATURE, 403, "SignatureDoesNotMatch", "The signature does not match; check the secret key.") \
+    ROW(NO_BUCKET, 404, "NoSuchBucket", "The bucket does not exist.") \
+    ROW(NO_KEY, 404, "NoSuchKey", "The key does not exist.") \
+    ROW(NO_UPLOAD, 404, "NoSuchUpload", "The upload does not exist: it was completed or aborted, or has expired.") \
+    ROW(NO_POLICY, 404, "NoSuchBucketPolicy", "Buckets have no policy.") \
+    ROW(NO_CORS, 404, "NoSuchCORSConfiguration", "Buckets have no CORS configuration.") \
+    ROW(NO_LIFECYCLE, 404, "NoSuchLifecycleConfiguration", "Buckets have no lifecycle configuration.") \
+    ROW(NO_TAGS, 404, "NoSuchTagSet", "Buckets have no tags.") \
+    ROW(BUCKET_EXISTS, 409, "BucketAlreadyExists", "Another user has a bucket of this name.") \
+    ROW(PREFIX_IN_USE, 409, "BucketAlreadyExists", "The pool has objects below this name; the user needs --write.") \
+    ROW(NOT_EMPTY, 409, "BucketNotEmpty", "The bucket has objects; delete them first.") \
+    ROW(NO_LENGTH, 411, "MissingContentLength", "The request needs Content-Length.") \
+    ROW(PRECONDITION, 412, "PreconditionFailed", "A condition of the request does not hold.") \
+    ROW(BAD_RANGE, 416, "InvalidRange", "The range is outside the object.") \
+    ROW(INTERNAL, 500, "InternalError", "The request has failed.") \
+    ROW(UNKNOWN_OUTCOME, 500, "InternalError", "The write may have taken effect; repeat it.") \
+    ROW(NOT_IMPLEMENTED, 501, "NotImplemented", "The gateway does not offer this; nothing was changed.") \
+    ROW(OTHER_SIGNATURE, 501, "NotImplemented", "Use signature version 4 (AWS4-HMAC-SHA256).") \
+    ROW(UNAVAILABLE, 503, "SlowDown", "The cluster is unavailable or busy; try again.") \
+    ROW(NO_MEMORY, 503, "SlowDown", "The gateway has no memory for this request; try again, or raise --memory.") \
+    ROW(FULL, 507, "InsufficientStorage", "The cluster is full; nothing was changed.")
+/* clang-format on */
+
+enum s3_error {
+    S3_OK = 0,
+#define ROW(name, status, code, message) S3_##name,
+    S3_ERRORS(ROW)
+#undef ROW
+};
+
+struct s3_error_row {
+    unsigned status;
+    const char *code;
+    const char *message;
+};
+
+struct s3_error_row s3_error_row(enum s3_error error);
+
+#endif

@@ -1,0 +1,124 @@
+#include "client/s3/protocol/head.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+static enum s3_error parse_query(struct head *head, char *query)
+{
+    for (char *plus = query; (plus = strchr(plus, '+'));)
+        *plus = ' ';
+    for (char *value; (value = strsep(&query, "&"));) {
+        if (!*value)
+            continue;
+        char *name = strsep(&value, "=");
+        if (!uri_decode(name) || (value && !uri_decode(value)) || head_parameter(head, name) ||
+            head->parameter_count == PARAMETER_COUNT_MAX)
+            return S3_BAD_URI;
+        head->parameters[head->parameter_count++] = (struct field){name, value ? value : ""};
+    }
+    return S3_OK;
+}
+
+enum s3_error head_init(struct head *head, const char *uri)
+{
+    head->path = head->key = "";
+    if (strlen(uri) > URI_BYTES_MAX)
+        return S3_HEAD_TOO_LARGE;
+    const size_t path_bytes = strcspn(uri, "?");
+    head->raw_path = malloc(path_bytes + strlen(uri) + 2);
+    if (!head->raw_path)
+        return S3_NO_MEMORY;
+    text_copy(head->raw_path, path_bytes + 1, slice_borrow(uri, path_bytes));
+    char *query = memcpy(head->raw_path + path_bytes + 1, uri, strlen(uri) + 1);
+    char *path = strsep(&query, "?");
+    if (path[0] != '/' || !uri_decode(path))
+        return S3_BAD_URI;
+    head->path = path;
+    return query ? parse_query(head, query) : S3_OK;
+}
+
+enum s3_error head_add(struct head *head, struct field header)
+{
+    if (head->header_count == HEADER_COUNT_MAX)
+        return S3_HEAD_TOO_LARGE;
+    head->headers[head->header_count++] = header;
+    return S3_OK;
+}
+
+static enum s3_error take_bucket(struct slice name, char bucket[BUCKET_NAME_BYTES_MAX + 1])
+{
+    if (name.bytes < 3 || !text_copy(bucket, BUCKET_NAME_BYTES_MAX + 1, name))
+        return S3_BAD_BUCKET_NAME;
+    unsigned dot_count = 0;
+    for (size_t i = 0; i < name.bytes; i++)
+        dot_count += bucket[i] == '.';
+    const bool is_address = dot_count == 3 && strspn(bucket, "0123456789.") == name.bytes;
+    const bool is_dns = strspn(bucket, "abcdefghijklmnopqrstuvwxyz0123456789.-") == name.bytes && isalnum(name.at[0]) &&
+                        isalnum(name.at[name.bytes - 1]) && !strstr(bucket, "..") && !strstr(bucket, ".-") &&
+                        !strstr(bucket, "-.");
+    return is_dns && !is_address ? S3_OK : S3_BAD_BUCKET_NAME;
+}
+
+enum s3_error path_split(const char *path, char bucket[BUCKET_NAME_BYTES_MAX + 1], const char **key)
+{
+    const size_t bytes = strcspn(path, "/");
+    *key = path + bytes + (path[bytes] == '/');
+    return take_bucket(slice_borrow(path, bytes), bucket);
+}
+
+/* The part before ".DOMAIN"; empty if the host is not below the domain. */
+static struct slice subdomain_of(const char *host, const char *domain)
+{
+    const size_t host_bytes = strcspn(host, ":");
+    if (host_bytes <= strlen(domain))
+        return (struct slice){0};
+    const size_t bytes = host_bytes - strlen(domain) - 1;
+    return slice_borrow(host, host[bytes] == '.' && text_begins(host + bytes + 1, domain) ? bytes : 0);
+}
+
+enum s3_error head_finish(struct head *head, const char *domain)
+{
+    head->sent_count = head->header_count;
+    for (const struct field *field = head->parameters; field < head->parameters + head->parameter_count; field++)
+        if (text_begins(field->name, "x-amz-") && !head_header(head, field->name) && head_add(head, *field))
+            return S3_HEAD_TOO_LARGE;
+    const char *host = head_header(head, "host");
+    const struct slice subdomain = host && domain ? subdomain_of(host, domain) : (struct slice){0};
+    head->is_virtual = subdomain.bytes > 0;
+    head->key = head->path + 1;
+    if (head->is_virtual)
+        return take_bucket(subdomain, head->bucket);
+    return head->key[0] ? path_split(head->key, head->bucket, &head->key) : S3_OK;
+}
+
+void head_fini(struct head *head)
+{
+    free(head->raw_path);
+}
+
+const char *head_header(const struct head *head, const char *name)
+{
+    for (unsigned i = 0; i < head->header_count; i++)
+        if (strcasecmp(head->headers[i].name, name) == 0)
+            return head->headers[i].value;
+    return NULL;
+}
+
+const char *head_parameter(const struct head *head, const char *name)
+{
+    for (unsigned i = 0; i < head->parameter_count; i++)
+        if (strcmp(head->parameters[i].name, name) == 0)
+            return head->parameters[i].value;
+    return NULL;
+}
+
+bool field_is_printable(struct field field)
+{
+    for (const char *at = field.name; *at; at++)
+        if (!isalnum((unsigned char)*at) && !strchr("!#$%&'*+-.^_`|~", *at))
+            return false;
+    for (const char *at = field.value; *at; at++)
+        if (iscntrl((unsigned char)*at) && *at != '\t')
+            return false;
+    return true;
+}

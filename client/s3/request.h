@@ -1,0 +1,117 @@
+/*
+ * One request, and what all operations do with it. It lives on the thread of its connection.
+ */
+#ifndef CLIENT_S3_REQUEST_H
+#define CLIENT_S3_REQUEST_H
+
+#include "client/s3/gateway.h"
+#include "client/s3/protocol/conditions.h"
+#include "client/s3/protocol/payload.h"
+#include "client/s3/protocol/plant.h"
+#include "client/s3/protocol/xml.h"
+#include "client/s3/stored.h"
+
+#define PUT_BYTES_MAX (UINT64_C(5) << 30)
+/** For memory, and for a turn among the writers of a key. Clients give up after 60 s. */
+#define WAIT_NS_MAX UINT64_C(30000000000)
+
+enum {
+    SMALL_BYTES_MAX = 256 << 10, /* such a body is kept whole, so that a slow client holds no handle */
+    WORK_BYTES = 1 << 20,        /* a handle, and the copies of a small object */
+    PIECE_BYTES = 4 << 20,
+    WINDOW_COUNT = 2, /* the pieces that a stream has under way; clients run several streams */
+    PAGE_COUNT_MAX = 1000,
+};
+
+struct request;
+typedef enum s3_error step_fn(struct request *request);
+
+struct reply {
+    unsigned status;
+    struct draft headers; /* names and values, each with a NUL */
+    struct draft body;
+    /* In place of `body`: `bytes` (or LENGTH_UNKNOWN) from `produce`, which lends them until its next call. */
+    enum s3_error (*produce)(struct request *request, size_t bytes_max, struct slice *data);
+    uint64_t bytes;
+    uint64_t sent_bytes;
+};
+
+/** An object that is open for reading. */
+struct source {
+    struct areg_call *call;
+    const struct areg_object_info *info;
+    struct s3_label label;
+    char etag[ETAG_TEXT_BYTES];
+    struct range left;
+    struct slice fetched; /* the first bytes of `left` */
+};
+
+struct request {
+    struct gateway *gateway;
+    struct connection *connection;
+    char id[17];
+    uint64_t begin_ns;
+    struct head head;
+    const struct operation *operation; /* NULL: it is not known */
+    struct signature signature;
+    struct user user;
+    struct bucket bucket;               /* as it was first read; its id is 0 before */
+    char name[AREG_NAME_BYTES_MAX + 1]; /* BUCKET/KEY */
+    enum s3_error error;
+    char detail[256];
+    uint64_t failed_ns;
+
+    struct payload payload;
+    struct digests digests;
+    bool is_streamed;
+    struct draft body; /* unless it is streamed */
+    struct metadata metadata;
+
+    struct areg_client *client;
+    struct reservation lacked; /* see request_reserve() */
+    struct areg_object *writer;
+    uint64_t written_bytes;
+    struct source source;
+    struct reply reply;
+};
+
+/** Add a detail to the error's message; returns `error`. */
+enum s3_error request_fail(struct request *request, enum s3_error error, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/** Translate the outcome of the handle's last blocking call. */
+enum s3_error request_outcome(struct request *request, enum areg_error error);
+/** Wait for a call, unless beginning or resuming it has failed with `error`. Returns its outcome. */
+enum areg_error request_await(struct request *request, enum areg_error error, struct areg_call *call);
+/** Translate that outcome. `call` may be NULL. */
+enum s3_error request_call_outcome(struct request *request, enum areg_error error, const struct areg_call *call);
+/** Pause for a random time after a conflict. `*since_ns` is 0 at first. An error ends the retries. */
+enum s3_error request_back_off(struct request *request, uint64_t *since_ns);
+
+/**
+ * Reserve memory whose amount only the cluster could tell. If that needs a wait, it fails: the operation returns the
+ * error, and is run again with the memory. So call it before any write.
+ */
+enum s3_error request_reserve(struct request *request, struct reservation wanted);
+/** The memory for reading or writing so many bytes as a stream. */
+uint64_t stream_bytes(uint64_t bytes);
+
+/** Parse `field.value`; if that is NULL, `*number` stays. */
+enum s3_error request_number(struct request *request, struct field field, uint64_t *number);
+/** The same for a parameter. */
+enum s3_error request_parameter(struct request *request, const char *name, uint64_t *number);
+/** The parameter partNumber, or 0. */
+enum s3_error request_part_number(struct request *request, uint32_t *number);
+/** The parameter uploadId. */
+enum s3_error request_upload(const struct request *request, struct areg_upload *upload);
+enum s3_error name_join(char name[AREG_NAME_BYTES_MAX + 1], const char *bucket, const char *key);
+
+void reply_header(struct request *request, const char *name, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/** Begin the reply's document with this text. Returns the body. */
+FILE *reply_xml(struct request *request, const char *opening);
+/** Print the elements Code and Message. */
+void reply_print_error(const struct request *request, enum s3_error error);
+/** Print the whole element Error. */
+void reply_print_failure(const struct request *request);
+
+#endif

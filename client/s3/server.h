@@ -1,0 +1,22 @@
+/*
+ * HTTP and TLS, by libmicrohttpd. Each connection has a thread, on which its requests may block.
+ */
+#ifndef CLIENT_S3_SERVER_H
+#define CLIENT_S3_SERVER_H
+
+#include "client/s3/gateway.h"
+#include "client/s3/tls.h"
+
+/** Connections beyond the limit, for the time that evicted ones take to end. */
+enum { SPARE_CONNECTION_COUNT = 64 };
+
+struct MHD_Daemon;
+
+/** It takes `listen_fd`. A certificate must have been loaded. NULL: a resource is lacking. */
+struct MHD_Daemon *server_open(struct gateway *gateway, int listen_fd, struct tls_files tls);
+/** Refuse new connections. */
+void server_quiesce(struct MHD_Daemon *server);
+/** End all connections, and wait for their threads. */
+void server_close(struct MHD_Daemon *server, struct gateway *gateway);
+
+#endif

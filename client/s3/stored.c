@@ -1,0 +1,211 @@
+#include "client/s3/stored.h"
+
+#include "core/bytes.h"
+#include "core/text/append.h"
+
+#include <ctype.h>
+
+#define USER_PREFIX "x-amz-meta-"
+#define CHECKSUMS "checksums:"
+
+/* No UTF-8 text begins with these bytes, so no label from the shell does. */
+enum { BUCKET_MARK = 0x01B3, OBJECT_MARK = 0x01A3 };
+enum { USER_BYTES_MAX = 2 << 10, HEADERS_BYTES_MAX = 7 << 10 };
+
+/* ---------------------------------------------------------------- labels */
+
+size_t bucket_encode(const struct bucket *bucket, uint8_t label[AREG_LABEL_BYTES_MAX])
+{
+    struct bytes_writer writer = bytes_writer_on(label, AREG_LABEL_BYTES_MAX);
+    bytes_put_u16(&writer, BUCKET_MARK);
+    bytes_put_u64(&writer, bucket->id);
+    bytes_put_u8(&writer, bucket->is_deleting);
+    bytes_put_u32(&writer, bucket->created_s);
+    bytes_put_raw(&writer, bucket->owner, strlen(bucket->owner));
+    return writer.used_bytes;
+}
+
+bool bucket_decode(const struct areg_object_info *record, struct bucket *bucket)
+{
+    const size_t prefix_bytes = strlen(BUCKETS_PREFIX);
+    const struct slice name =
+        slice_borrow((const char *)record->name + prefix_bytes, record->name_bytes - prefix_bytes);
+    const struct slice region = slice_borrow(record->metadata ? record->metadata : "", record->metadata_bytes);
+    struct bytes_reader reader = bytes_reader_on(record->label, record->label_bytes);
+    const bool is_marked = bytes_get_u16(&reader) == BUCKET_MARK;
+    bucket->id = bytes_get_u64(&reader);
+    bucket->is_deleting = bytes_get_u8(&reader);
+    bucket->created_s = bytes_get_u32(&reader);
+    bucket->record_id = record->id;
+    return is_marked && !reader.failed && bucket->id != 0 && text_copy(bucket->name, sizeof bucket->name, name) &&
+           text_copy(bucket->owner, sizeof bucket->owner, slice_borrow(reader.at, reader.left_bytes)) &&
+           text_copy(bucket->region, sizeof bucket->region, region);
+}
+
+size_t label_encode(const struct s3_label *label, uint8_t encoded[AREG_LABEL_BYTES_MAX])
+{
+    struct bytes_writer writer = bytes_writer_on(encoded, AREG_LABEL_BYTES_MAX);
+    bytes_put_u16(&writer, OBJECT_MARK);
+    bytes_put_u64(&writer, label->bucket_id);
+    bytes_put_raw(&writer, label->md5, MD5_BYTES);
+    bytes_put_u16(&writer, label->part_count);
+    bytes_put_u8(&writer, (uint8_t)label->algorithm);
+    bytes_put_u8(&writer, label->is_composite);
+    return writer.used_bytes;
+}
+
+struct s3_label label_of(const struct areg_object_info *info)
+{
+    struct bytes_reader reader = bytes_reader_on(info->label, info->label_bytes);
+    const bool is_marked = bytes_get_u16(&reader) == OBJECT_MARK;
+    struct s3_label label = {.bucket_id = bytes_get_u64(&reader)};
+    bytes_get_raw(&reader, label.md5, MD5_BYTES);
+    label.part_count = bytes_get_u16(&reader);
+    const uint8_t algorithm = bytes_get_u8(&reader);
+    label.algorithm = algorithm < ALGORITHM_MD5 ? algorithm : ALGORITHM_NONE;
+    label.is_composite = bytes_get_u8(&reader);
+    if (is_marked && !reader.failed)
+        return label;
+    /* With a count of parts, no tool takes the id for an MD5. */
+    label = (struct s3_label){.part_count = 1};
+    memcpy(label.md5, info->id.bytes, MD5_BYTES);
+    return label;
+}
+
+const char *label_etag(const struct s3_label *label, char etag[ETAG_TEXT_BYTES])
+{
+    etag[0] = '"';
+    hex_print(label->md5, MD5_BYTES, etag + 1);
+    if (label->part_count > 0)
+        text_append(etag, ETAG_TEXT_BYTES, "-%u", label->part_count);
+    text_append(etag, ETAG_TEXT_BYTES, "\"");
+    return etag;
+}
+
+const char *label_checksum_type(const struct s3_label *label)
+{
+    return label->is_composite ? "COMPOSITE" : "FULL_OBJECT";
+}
+
+size_t part_encode(const struct checksum *md5, const struct checksum *checksum, uint8_t label[AREG_LABEL_BYTES_MAX])
+{
+    memcpy(label, md5->bytes, MD5_BYTES);
+    memcpy(label + MD5_BYTES, checksum->bytes, sizeof checksum->bytes);
+    return MD5_BYTES + algorithm_row(checksum->algorithm)->bytes;
+}
+
+struct s3_label part_label(const struct areg_part *part)
+{
+    struct s3_label label = {0};
+    memcpy(label.md5, part->label, MD5_BYTES);
+    return label;
+}
+
+struct checksum part_checksum(const struct areg_part *part, enum algorithm algorithm)
+{
+    const bool has_it = part->label_bytes == MD5_BYTES + algorithm_row(algorithm)->bytes;
+    struct checksum checksum = {.algorithm = has_it ? algorithm : ALGORITHM_NONE};
+    memcpy(checksum.bytes, part->label + MD5_BYTES, algorithm_row(checksum.algorithm)->bytes);
+    return checksum;
+}
+
+/* ---------------------------------------------------------------- metadata */
+
+static bool is_stored(const char *name)
+{
+    return text_begins(name, USER_PREFIX) || list_has(STORED_HEADERS, ' ', name);
+}
+
+/* The framing of the request is no encoding of the object. */
+static void add_encodings(struct metadata *metadata, const char *list)
+{
+    unsigned count = 0;
+    for (struct slice item; list_next(&list, ',', &item);)
+        if (!text_begins((const char *)item.at, "aws-chunked"))
+            text_append(metadata->text, sizeof metadata->text, "%s%.*s",
+                        count++ ? ", " : "content-encoding: ", (int)item.bytes, (const char *)item.at);
+    if (count > 0)
+        text_append(metadata->text, sizeof metadata->text, "\n");
+}
+
+enum s3_error metadata_from_head(struct metadata *metadata, const struct head *head)
+{
+    size_t user_bytes = 0;
+    metadata->text[metadata->bytes = 0] = 0;
+    for (const struct field *field = head->headers; field < head->headers + head->header_count; field++) {
+        if (!is_stored(field->name))
+            continue;
+        if (!field_is_printable(*field))
+            return S3_BAD_ARGUMENT;
+        if (text_begins(field->name, USER_PREFIX))
+            user_bytes += strlen(field->name) - strlen(USER_PREFIX) + strlen(field->value);
+        if (strcasecmp(field->name, "content-encoding") == 0 && list_has(field->value, ',', "aws-chunked"))
+            add_encodings(metadata, field->value);
+        else
+            text_append(metadata->text, sizeof metadata->text, "%s: %s\n", field->name, field->value);
+        for (char *at = metadata->text + metadata->bytes; *at && *at != ':'; at++)
+            *at = (char)tolower((unsigned char)*at);
+        metadata->bytes = strlen(metadata->text);
+    }
+    return user_bytes > USER_BYTES_MAX || metadata->bytes > HEADERS_BYTES_MAX ? S3_METADATA_TOO_LARGE : S3_OK;
+}
+
+/* The line of checksums is the last one, and the only one without a line feed. */
+static size_t headers_bytes(const struct areg_object_info *info)
+{
+    const char *end = info->metadata_bytes ? memrchr(info->metadata, '\n', info->metadata_bytes) : NULL;
+    return end ? (size_t)(end + 1 - (const char *)info->metadata) : 0;
+}
+
+void metadata_from_object(struct metadata *metadata, const struct areg_object_info *info)
+{
+    const size_t bytes = label_of(info).bucket_id ? headers_bytes(info) : 0;
+    if (bytes == 0 || !text_copy(metadata->text, HEADERS_BYTES_MAX + 1, slice_borrow(info->metadata, bytes)))
+        metadata->text[0] = 0;
+    metadata->bytes = strlen(metadata->text);
+}
+
+bool metadata_next(struct metadata *metadata, size_t *offset, struct field *header)
+{
+    while (*offset < metadata->bytes) {
+        char *value = metadata->text + *offset;
+        *strchrnul(value, '\n') = 0;
+        *offset += strlen(value) + 1;
+        header->name = strsep(&value, ":");
+        header->value = value ? value + (*value == ' ') : NULL;
+        if (value && is_stored(header->name) && field_is_printable(*header))
+            return true;
+    }
+    return false;
+}
+
+void metadata_add_checksums(struct metadata *metadata, const struct checksum *whole, const struct areg_part *parts,
+                            size_t part_count)
+{
+    char text[CHECKSUM_TEXT_BYTES];
+    if (!whole->algorithm)
+        return;
+    text_append(metadata->text, sizeof metadata->text, CHECKSUMS " %s", checksum_print(whole, text));
+    const bool fits = strlen(metadata->text) + part_count * (1 + strlen(text)) <= AREG_METADATA_BYTES_MAX;
+    for (size_t i = 0; fits && i < part_count; i++) {
+        const struct checksum checksum = part_checksum(&parts[i], whole->algorithm);
+        text_append(metadata->text, sizeof metadata->text, " %s", checksum_print(&checksum, text));
+    }
+    metadata->bytes = strlen(metadata->text);
+}
+
+const char *stored_checksum(const struct areg_object_info *info, size_t position, char text[CHECKSUM_TEXT_BYTES])
+{
+    const struct s3_label label = label_of(info);
+    const size_t bytes = algorithm_row(label.algorithm)->bytes;
+    const size_t step = BASE64_TEXT_BYTES(bytes);
+    const size_t offset = headers_bytes(info) + strlen(CHECKSUMS) + position * step;
+    struct checksum checksum = {.algorithm = label.algorithm};
+    if (!label.algorithm || offset + step > info->metadata_bytes ||
+        !base64_parse(slice_borrow((const char *)info->metadata + offset + 1, step - 1), checksum.bytes, bytes))
+        return NULL;
+    checksum_print(&checksum, text);
+    if (position == 0 && label.is_composite)
+        text_append(text, CHECKSUM_TEXT_BYTES, "-%u", label.part_count);
+    return text;
+}
