@@ -16,7 +16,7 @@ target_link_libraries(fuzz_packet PUBLIC areg_server_dap areg_client_lib areg_cl
 
 foreach(decoder requests replies lines link status zmtp handshake config cluster map key_page allow stored history_page
         index record wal report syntax batch_input export watch_page history_lines token txn channel env_line
-        object)
+        object s3_head s3_chunks s3_xml)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
     add_test(NAME fuzz.corpus.${decoder} COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
@@ -34,6 +34,12 @@ target_link_libraries(replay_index PRIVATE areg_server_store)
 target_link_libraries(replay_record PRIVATE areg_server_store)
 target_link_libraries(replay_wal PRIVATE areg_server_store)
 target_link_libraries(replay_batch_input PRIVATE areg_client_cli_commands)
+foreach(decoder s3_head s3_chunks s3_xml)
+    target_link_libraries(replay_${decoder} PRIVATE areg_client_s3)
+    if(AREG_FUZZ)
+        target_link_libraries(fuzz_${decoder} PRIVATE areg_client_s3)
+    endif()
+endforeach()
 # These are compiled in, because the rest of the laboratory needs the shared library.
 set(channel_source ${PROJECT_SOURCE_DIR}/lab/remote/channel.c)
 set(env_line_source ${PROJECT_SOURCE_DIR}/lab/simulator/tenants_line.c)
