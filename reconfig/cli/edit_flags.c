@@ -29,7 +29,7 @@ static struct rows rows_of(struct edit_flags *to)
          {"shards", 0, FLAG_COUNT, &to->shard_count, "N", "the new pool's shards; this cannot be changed (default: 64)",
           1, MAP_SHARD_COUNT_MAX}},
         {EDIT_POOL_CREATE, {"plain", 0, FLAG_SWITCH, &to->is_plain, NULL, "a plain pool: the last write wins", 0, 0}},
-        {EDIT_POOL_CREATE, {"objects", 0, FLAG_SWITCH, &to->has_objects, NULL, "a pool for objects of any size", 0, 0}},
+        {EDIT_POOL_CREATE, {"objects", 0, FLAG_SWITCH, &to->has_objects, NULL, "a pool for objects, as for S3", 0, 0}},
         {EDIT_POOL_CREATE | EDIT_POOL_SET,
          {"transactional", 0, FLAG_SWITCH, &to->is_transactional, NULL,
           "with compare-and-set and expiry (the default of create); this cannot be undone", 0, 0}},

@@ -403,7 +403,7 @@ const struct command command_import = {
         "Write the registers of an export to the cluster, which may have any code. They overwrite registers with\n"
         "the same keys; all others stay. To continue an interrupted import, repeat the command. --timeout is for\n"
         "each operation. The cluster needs the pools of the file. --pool imports only that pool. A file of one pool\n"
-        "can go into any other pool, unless it has encrypted values: those are bound to their pool. The pools of\n"
+        "can go into another pool, unless it has encrypted values: those are bound to their pool. The pools of\n"
         "the cluster file count as one; if this cluster has several, merging them into another pool needs --force.\n\n"
         "Import a full export first, then each one that was made --since the last; another order is refused (exit\n"
         "code 5). A log is never set back: if the cluster's is further, the log is named and skipped (exit code 5).\n"

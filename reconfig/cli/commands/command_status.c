@@ -420,7 +420,7 @@ const struct command command_status = {
         "Show the hosts, the rebalancing, and for each pool how many more hosts may fail. Shards that are not healthy\n"
         "are shown with their configurations and members; with --verbose, all are. Hosts from 80 % on get a warning,\n"
         "and so does a cluster that has no room to repair the loss of its largest host.\n\n"
-        "Full and fenced hosts count, hosts that cannot reach each\n"
+        "The tolerance is lowered by full and fenced hosts, hosts that cannot reach each\n"
         "other, and fragments that hosts have found to be damaged or missing. Also show lost values (with --verbose\n"
         "also others that lack fragments), the last scrub, and whether the cluster is open to everybody. If\n"
         "something needs an admin, the line \"next\" names the step that keeps the most data.\n\n"
