@@ -4,6 +4,7 @@
 #include "lab/cluster/command_up.h"
 
 #include "core/cli/file.h"
+#include "lab/cluster/variables.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -15,23 +16,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static bool set_environment(const struct local_cluster *cluster)
+static bool set_path(void)
 {
-    char *seeds = local_cluster_where(cluster);
-    if (!seeds)
-        return false;
-    bool done = setenv("AREG_SEEDS", seeds, 1) == 0 && setenv("AREG_LAB_DIR", cluster->dir, 1) == 0;
-    free(seeds);
-    /* A key for another cluster would keep clients from using an open one. */
-    done = done && unsetenv("AREG_SECURITY_SECRET") == 0;
-    done = done && (!cluster->has_objects || setenv("AREG_POOL", OBJECT_POOL_NAME, 1) == 0);
     char own_dir[PATH_MAX];
     const char *path = getenv("PATH");
     char *longer;
-    if (!done || !program_own_dir(own_dir, sizeof own_dir) ||
+    if (!program_own_dir(own_dir, sizeof own_dir) ||
         asprintf(&longer, "%s%s%s", own_dir, path && *path ? ":" : "", path ? path : "") < 0)
         return false;
-    done = setenv("PATH", longer, 1) == 0;
+    const bool done = setenv("PATH", longer, 1) == 0;
     free(longer);
     return done;
 }
@@ -55,7 +48,7 @@ static int await_child(pid_t child, int signal_fd)
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-static int run_child(const struct local_cluster *cluster, char *const *words, int signal_fd)
+static int run_child(const struct local_cluster *cluster, const struct up_flags *up, char *const *words, int signal_fd)
 {
     const char *shell = getenv("SHELL");
     char shell_path[PATH_MAX];
@@ -63,7 +56,7 @@ static int run_child(const struct local_cluster *cluster, char *const *words, in
     char *const shell_words[] = {shell_path, NULL};
     if (!words)
         words = shell_words;
-    if (!set_environment(cluster))
+    if (!variables_set(cluster, up) || !set_path())
         return program_fail(AREG_ENOMEM, "cannot set the environment");
     const pid_t child = fork();
     if (child < 0)
@@ -100,7 +93,7 @@ static enum exit_code run_shell(struct call *call)
     struct local_cluster cluster;
     exit_code = signal_fd < 0 ? EXIT_CODE_ERROR : up_start(&cluster, &up, dir, signal_fd);
     if (!exit_code) {
-        exit_code = run_child(&cluster, call->rest, signal_fd);
+        exit_code = run_child(&cluster, &up, call->rest, signal_fd);
         const struct common_flags end = {.timeout_ms = up.common.timeout_ms, .quiet = up.common.quiet || !up.dir};
         const enum exit_code end_code = up_end(dir, &end);
         exit_code = exit_code ? exit_code : end_code;
@@ -119,7 +112,7 @@ const struct command command_shell = {
     .text = "Start a cluster, and a shell in which AREG_SEEDS, AREG_LAB_DIR and PATH point to it; or run COMMAND\n"
             "instead of the shell. The cluster stops when the shell or command ends. Without --dir, its data is in\n"
             "a temporary directory, which is removed. The exit code is that of the shell or command.\n"
-            "With --objects, AREG_POOL is set, too.",
+            "With --objects, AREG_POOL is set, too; with --s3, the variables of S3 clients, as by areg-lab up.",
     .examples = "  areg-lab shell\n"
                 "  areg-lab shell -n 3 -- areg put greeting hello\n",
     .takes_rest = true,

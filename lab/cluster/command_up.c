@@ -4,7 +4,9 @@
 #include "core/cli/cluster_file.h"
 #include "core/switch_command.h"
 #include "core/text/json.h"
+#include "lab/cluster/local_gateway.h"
 #include "lab/cluster/local_keys.h"
+#include "lab/cluster/variables.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -33,7 +35,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->is_decided = up->is_decided || up->is_transactional;
     options->is_transactional = up->is_transactional;
     options->has_pools = up->has_pools;
-    options->has_objects = up->has_objects;
+    options->has_objects = up->has_objects || up->has_gateway;
     options->is_secure = up->is_secure;
     options->has_metrics = up->has_metrics;
     options->sync = up->sync ? up->sync : "batch";
@@ -43,9 +45,12 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
         if (code_parse(up->code, &options->code) != AREG_OK)
             return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
                             MEMBER_COUNT_MAX, up->code);
-        if ((options->is_decided || up->has_objects) && !code_can_decide(options->code))
+        if ((options->is_decided || options->has_objects) && !code_can_decide(options->code))
             return why_fail(why, AREG_EINVAL, "--%s needs a repl or rs code, not %s",
-                            up->has_objects ? "objects" : pool_kind_name(true, up->is_transactional), up->code);
+                            up->has_gateway   ? "s3"
+                            : up->has_objects ? "objects"
+                                              : pool_kind_name(true, up->is_transactional),
+                            up->code);
         options->host_count = host_count == UINT64_MAX ? options->code.n : (unsigned)host_count;
         return AREG_OK;
     }
@@ -72,6 +77,19 @@ static bool asks_for_another(const struct up_flags *up, const struct local_clust
 
 /* ---------------------------------------------------------------- starting */
 
+/* After an error, the hosts are killed that were not running before. */
+static enum areg_error start_gateway(struct local_cluster *cluster, const struct up_flags *up, const bool *was_running,
+                                     int signal_fd, char why[LOCAL_WHY_BYTES])
+{
+    if (!up->has_gateway && !cluster->gateway.port)
+        return AREG_OK;
+    const enum areg_error error = local_gateway_start(cluster, (uint32_t)up->common.timeout_ms, signal_fd, why);
+    for (unsigned i = 0; error && i < cluster->host_count; i++)
+        if (!was_running[i])
+            local_kill(cluster->hosts[i].process);
+    return error;
+}
+
 static enum areg_error create_and_start(struct local_cluster *cluster, const struct up_flags *up, const char *dir,
                                         int signal_fd, char why[LOCAL_WHY_BYTES])
 {
@@ -92,6 +110,8 @@ static enum areg_error create_and_start(struct local_cluster *cluster, const str
     error = local_hosts_start_new(cluster, &options, (uint32_t)up->common.timeout_ms, signal_fd, why);
     if (!error)
         error = local_hosts_arrange(cluster, &options, spreads, signal_fd, why);
+    if (!error)
+        error = start_gateway(cluster, up, (bool[HOST_COUNT_MAX]){false}, signal_fd, why);
     local_cluster_close(cluster);
     return error;
 }
@@ -130,6 +150,9 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
             "the cluster in %.300s was created without --objects: start it without that flag, then run: "
             "areg-reconfig pool create " OBJECT_POOL_NAME " --objects --code %s",
             dir, code_print(code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1), code));
+    if (!error && up->has_gateway && !cluster->has_objects)
+        error = why_fail(why, AREG_EINVAL,
+                         "the cluster in %.300s was created without --s3 or --objects: give another --dir", dir);
     if (!error && up->is_secure && !cluster->is_secure)
         error = why_fail(
             why, AREG_EINVAL,
@@ -141,9 +164,14 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
         snprintf(cluster->sync, sizeof cluster->sync, "%s", up->sync);
     if (!error && up->aregd && !find_aregd(up->aregd, cluster->aregd))
         error = why_fail(why, AREG_EINVAL, "%s is not a program", up->aregd);
+    bool was_running[HOST_COUNT_MAX] = {false};
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        was_running[i] = process_is_there(cluster->hosts[i].process);
     unsigned failed_index;
     if (!error)
         error = local_hosts_start(cluster, NULL, (uint32_t)up->common.timeout_ms, signal_fd, &failed_index, why);
+    if (!error)
+        error = start_gateway(cluster, up, was_running, signal_fd, why);
     local_cluster_close(cluster);
     return error;
 }
@@ -157,6 +185,8 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         return program_fail_usage(
             "give --%s or --pools: the first is for all keys, the second only for those under " META_POOL_PREFIX,
             pool_kind_name(true, up->is_transactional));
+    if (up->has_gateway && local_gateway_find((char[PATH_MAX]){0}, why) != AREG_OK)
+        return program_fail_usage("%s", why);
     const bool is_new = !local_cluster_exists(dir);
     const enum areg_error error =
         is_new ? create_and_start(cluster, up, dir, signal_fd, why) : open_and_start(cluster, up, dir, signal_fd, why);
@@ -176,6 +206,8 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
             fprintf(stderr,
                     "areg-lab: metrics of %s: http://127.0.0.1:%u/metrics; of all hosts: %s/" LOCAL_TARGETS_NAME "\n",
                     cluster->hosts[0].id.text, cluster->hosts[0].metrics_port, cluster->dir);
+        if (cluster->gateway.port)
+            fprintf(stderr, "areg-lab: S3 gateway at %s\n", cluster->gateway.endpoint);
     }
     return EXIT_CODE_OK;
 }
@@ -210,6 +242,21 @@ int up_end(const char *dir, const struct common_flags *common)
 
 /* ---------------------------------------------------------------- up */
 
+static void print_gateway(const struct local_cluster *cluster)
+{
+    const struct local_gateway *gateway = &cluster->gateway;
+    char path[LOCAL_PATH_BYTES];
+    printf(",\"s3\":{\"pid\":%d", (int)gateway->process.pid);
+    json_print_next(stdout, "endpoint", gateway->endpoint);
+    json_print_next(stdout, "region", LOCAL_S3_REGION);
+    json_print_next(stdout, "access_key", gateway->access_key);
+    json_print_next(stdout, "secret_key", gateway->secret_key);
+    json_print_next(stdout, "users", local_file_path(cluster, LOCAL_S3_USERS_NAME, path));
+    if (gateway->metrics_port)
+        printf(",\"metrics\":\"127.0.0.1:%u\"", gateway->metrics_port);
+    putchar('}');
+}
+
 static void print_document(const struct local_cluster *cluster, const char *seeds)
 {
     char code[CODE_TEXT_BYTES];
@@ -229,6 +276,8 @@ static void print_document(const struct local_cluster *cluster, const char *seed
     }
     if (cluster->has_metrics)
         json_print_next(stdout, "targets", local_file_path(cluster, LOCAL_TARGETS_NAME, path));
+    if (cluster->gateway.port)
+        print_gateway(cluster);
     printf(",\"hosts\":[");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
@@ -271,7 +320,14 @@ static enum exit_code run_up(struct call *call)
     struct local_cluster cluster;
     exit_code = up_start(&cluster, &up, program_lab_dir(up.dir), signal_fd);
     close(signal_fd);
-    return exit_code ? exit_code : print_up(&cluster, up.common.json);
+    if (!up.has_gateway || up.common.json)
+        return exit_code ? exit_code : print_up(&cluster, up.common.json);
+    if (!exit_code && !variables_print(&cluster, &up))
+        exit_code = program_fail(AREG_ENOMEM, "out of memory");
+    /* An empty eval would succeed, and a script would go on with the user's usual S3 store. */
+    if (exit_code && !isatty(STDOUT_FILENO))
+        puts("false");
+    return exit_code;
 }
 
 const struct command command_up = {
@@ -289,6 +345,10 @@ const struct command command_up = {
         "code; beside a grid or ldr code, \"meta\" has repl.\n\n"
         "With --objects, there is also an object pool with the same code, delta and shards. Clients reach it\n"
         "with --pool objects, or with AREG_POOL=objects.\n\n"
+        "With --s3, an S3 gateway serves that pool, with the users in DIR/s3-users.conf. Instead of the seeds, shell\n"
+        "commands for eval are printed. They set the variables of areg, of AWS clients, and of the rclone remote\n"
+        "\"areg\"; AREG_POOL only if you also give --objects. Older AWS clients, like those of Debian 12, ignore\n"
+        "AWS_ENDPOINT_URL, and contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
         "With --secure, the hosts and an admin get keys, and nobody else is admitted. Instead of the seeds, the\n"
         "path of a client settings file with the admin's key is printed; it is used in the same way.\n\n"
         "With --metrics, each host keeps a free port for its metrics, also one that is added later. Prometheus\n"
@@ -296,6 +356,7 @@ const struct command command_up = {
     .examples = "  export AREG_SEEDS=$(areg-lab up --transactional)\n"
                 "  export AREG_SEEDS=$(areg-lab up --pools --secure)\n"
                 "  export AREG_SEEDS=$(areg-lab up --objects) AREG_POOL=objects\n"
+                "  eval \"$(areg-lab up --s3)\" && rclone copy docs areg:docs\n"
                 "  areg-lab up -n 9 --code rs:9,5 --dir /tmp/nine\n"
                 "  areg-lab up -n 12 --code rs:5,3 --racks 6 --dir /tmp/twelve\n",
     .timeout_ms = 10000,
@@ -321,8 +382,8 @@ const struct command command_down = {
     .name = "down",
     .summary = "stop a local cluster",
     .synopsis = "down [FLAG...]",
-    .text = "Stop the hosts of a local cluster, and no other processes. Their data stays; areg-lab up starts them\n"
-            "again. It is not an error if all hosts are down already.",
+    .text = "Stop the hosts and the gateway of a local cluster, and no other processes. The data stays; areg-lab up\n"
+            "starts them again. It is not an error if all hosts are down already.",
     .examples = "  areg-lab down --dir /tmp/nine\n",
     .timeout_ms = 10000,
     .run = run_down,

@@ -90,7 +90,7 @@ static bool port_is_taken(const struct local_cluster *cluster, uint16_t port)
         if (strcmp(cluster->hosts[i].address, address) == 0 || strcmp(cluster->hosts[i].listens_at, inner) == 0 ||
             cluster->hosts[i].metrics_port == port)
             return true;
-    return false;
+    return port == cluster->gateway.port || port == cluster->gateway.metrics_port;
 }
 
 /* Pick a free port at random, so that clusters starting at the same time rarely collide; 0 if none is found. */
@@ -132,7 +132,7 @@ enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char wh
     if (local_file_is_in_the_way(cluster, LOCAL_TARGETS_NAME, why))
         return AREG_EINVAL;
     for (struct local_host *host = cluster->hosts; host < cluster->hosts + cluster->host_count; host++) {
-        if (process_is_there(host->process))
+        if (process_is_there(host->process) || process_is_there(cluster->gateway.process))
             return why_fail(why, AREG_EINVAL, "the cluster in %.300s runs without --metrics: run areg-lab down first",
                             cluster->dir);
         host->metrics_port = pick_port(cluster);
@@ -141,6 +141,21 @@ enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char wh
     }
     cluster->has_metrics = true;
     return AREG_OK;
+}
+
+static bool keep_or_pick_port(const struct local_cluster *cluster, uint16_t *port)
+{
+    if (!*port || !port_is_free(0, *port))
+        *port = pick_port(cluster);
+    return *port != 0;
+}
+
+enum areg_error local_cluster_pick_gateway_ports(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
+{
+    if (keep_or_pick_port(cluster, &cluster->gateway.port) &&
+        (!cluster->has_metrics || keep_or_pick_port(cluster, &cluster->gateway.metrics_port)))
+        return AREG_OK;
+    return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");
 }
 
 bool local_cluster_listen_apart(struct local_cluster *cluster, unsigned host_index, uint16_t *port)
@@ -222,6 +237,10 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     fprintf(to, "{\"v\":1,\"boot\":\"%s\",\"code\":\"%s\",\"sync\":\"%s\",\"aregd\":", boot_id,
             code_print(cluster->code, code), cluster->sync);
     json_print_string(to, cluster->aregd, strlen(cluster->aregd));
+    const struct local_gateway *gateway = &cluster->gateway;
+    if (gateway->port)
+        fprintf(to, ",\"s3_port\":%u,\"s3_metrics_port\":%u,\"s3_pid\":%d,\"s3_started_ticks\":%" PRIu64, gateway->port,
+                gateway->metrics_port, (int)gateway->process.pid, gateway->process.started_ticks);
     fprintf(to, "%s%s%s%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
             cluster->is_transactional ? ",\"transactional\":true" : "", cluster->has_pools ? ",\"pools\":true" : "",
             cluster->has_objects ? ",\"objects\":true" : "", cluster->is_secure ? ",\"secure\":true" : "");
@@ -235,8 +254,8 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     }
 }
 
-/* With this label, the alert rules can name a cluster whose hosts are all down. */
-static void print_target_labels(const struct local_cluster *cluster, FILE *to)
+/* With this label, the alert rules can name a cluster whose hosts are all down. `job` may be NULL. */
+static void print_target_labels(const struct local_cluster *cluster, const char *job, FILE *to)
 {
     char path[LOCAL_PATH_BYTES];
     char why[CONF_WHY_BYTES];
@@ -248,6 +267,8 @@ static void print_target_labels(const struct local_cluster *cluster, FILE *to)
     if (conf_get_text(config_root_setting(&conf), wanted, name, why) == AREG_OK) {
         fputs(",\"labels\":{", to);
         json_print_member(to, "cluster", name, strlen(name));
+        if (job)
+            json_print_next(to, "job", job);
         fputc('}', to);
     }
     config_destroy(&conf);
@@ -262,7 +283,11 @@ static enum areg_error save_targets(const struct local_cluster *cluster, char wh
         for (unsigned i = 0; i < cluster->host_count; i++)
             fprintf(file, "%s\"127.0.0.1:%u\"", i ? "," : "", cluster->hosts[i].metrics_port);
         fputc(']', file);
-        print_target_labels(cluster, file);
+        print_target_labels(cluster, NULL, file);
+        if (cluster->gateway.metrics_port) {
+            fprintf(file, "},{\"targets\":[\"127.0.0.1:%u\"]", cluster->gateway.metrics_port);
+            print_target_labels(cluster, "areg-s3", file);
+        }
         fputs("}]\n", file);
     }
     return file_replace_end(file, path, why);
@@ -276,6 +301,21 @@ enum areg_error local_cluster_save(const struct local_cluster *cluster, char why
         print_state(cluster, file);
     const enum areg_error error = file_replace_end(file, path, why);
     return error || !cluster->has_metrics ? error : save_targets(cluster, why);
+}
+
+static void read_gateway_field(struct local_gateway *gateway, const struct json_field *field)
+{
+    uint64_t count;
+    if (!json_get_count(field, &count))
+        return;
+    if (json_name_is(field, "s3_port") && count <= UINT16_MAX)
+        gateway->port = (uint16_t)count;
+    if (json_name_is(field, "s3_metrics_port") && count <= UINT16_MAX)
+        gateway->metrics_port = (uint16_t)count;
+    if (json_name_is(field, "s3_pid") && count <= INT32_MAX)
+        gateway->process.pid = (pid_t)count;
+    if (json_name_is(field, "s3_started_ticks"))
+        gateway->process.started_ticks = count;
 }
 
 /* Parse the first line of the state. `is_this_boot` is false if the machine has rebooted since it was written. */
@@ -307,9 +347,12 @@ static bool read_cluster_line(struct local_cluster *cluster, struct json_reader 
             cluster->has_objects = field.kind == JSON_TRUE;
         if (json_name_is(&field, "secure"))
             cluster->is_secure = field.kind == JSON_TRUE;
+        read_gateway_field(&cluster->gateway, &field);
     }
     process_boot_id(boot_now);
     *is_this_boot = strcmp(boot, boot_now) == 0;
+    if (!*is_this_boot)
+        cluster->gateway.process = (struct process){0};
     return !reader->failed && version == 1 && code_parse(code, &cluster->code) == AREG_OK && cluster->sync[0] &&
            cluster->aregd[0];
 }

@@ -15,6 +15,11 @@
  *     DIR/allow.conf     the allow-list that the hosts start with
  *     DIR/client.conf    client settings with the hosts' keys and the admin's key file
  *
+ * A cluster with an S3 gateway also has (lab/cluster/local_gateway.h):
+ *
+ *     DIR/s3-users.conf  its users
+ *     DIR/_gateway.log   its log
+ *
  * No other file is ever written or removed. The state records which processes were started. To find out which still
  * run, compare pids and start times (lab/cluster/process.h).
  */
@@ -44,6 +49,16 @@ struct local_host {
     struct process process;
 };
 
+struct local_gateway {
+    uint16_t port;         /* of 127.0.0.1; 0: the cluster has no gateway */
+    uint16_t metrics_port; /* 0: none */
+    struct process process;
+    /* Set by local_gateway_start(); not saved. */
+    char endpoint[sizeof "http://127.0.0.1:65535"];
+    char access_key[256];
+    char secret_key[256];
+};
+
 struct local_cluster {
     char dir[PATH_MAX]; /* absolute */
     char aregd[PATH_MAX];
@@ -59,6 +74,7 @@ struct local_cluster {
     uint32_t ip;  /* of a part */
     unsigned host_count;
     struct local_host hosts[HOST_COUNT_MAX];
+    struct local_gateway gateway;
     enum process_bond bond; /* for hosts started from now on; not saved */
     int lock_fd;            /* -1: not locked */
 };
@@ -139,6 +155,8 @@ bool local_host_port_is_free(const struct local_host *host);
 enum areg_error local_cluster_add(struct local_cluster *cluster, const char *id, char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Pick a port for the metrics of each host, if they have none yet. Not saved. AREG_EINVAL: a host runs. AREG_EIO. */
 enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES]) MUST_USE;
+/** Pick the ports of a gateway that is down; it keeps those that are still free. Not saved. AREG_EIO. */
+enum areg_error local_cluster_pick_gateway_ports(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES]) MUST_USE;
 /** Give a host, before it starts, a listening port other than the published one. Not saved. False: no free port. */
 bool local_cluster_listen_apart(struct local_cluster *cluster, unsigned host_index, uint16_t *port);
 /** The number of hosts in genesis.conf. */

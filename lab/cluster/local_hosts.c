@@ -86,37 +86,34 @@ void local_last_log_line(const char *path, char *line, size_t room_bytes)
     fclose(log);
 }
 
-/* Wait for "ready" of one host. */
-static enum areg_error await_ready(struct local_cluster *cluster, unsigned host_index, int ready_fd,
-                                   uint64_t deadline_ms, int interrupt_fd, char why[LOCAL_WHY_BYTES])
+enum areg_error local_await_ready(struct local_start start, uint64_t deadline_ms, int interrupt_fd,
+                                  char why[LOCAL_WHY_BYTES])
 {
-    const struct local_host *host = &cluster->hosts[host_index];
-    struct pollfd fds[2] = {{.fd = ready_fd, .events = POLLIN}, {.fd = interrupt_fd, .events = POLLIN}};
+    struct pollfd fds[2] = {{.fd = start.ready_fd, .events = POLLIN}, {.fd = interrupt_fd, .events = POLLIN}};
     const uint64_t now = clock_now_ms();
     const int count = poll(fds, 2, now < deadline_ms ? (int)(deadline_ms - now) : 0);
     if (count > 0 && fds[1].revents)
         return why_fail(why, AREG_ECANCELED, "interrupted");
     char text[16];
-    if (count > 0 && read(ready_fd, text, sizeof text) > 0)
+    if (count > 0 && read(start.ready_fd, text, sizeof text) > 0)
         return AREG_OK;
     char line[200];
-    char path[LOCAL_PATH_BYTES];
-    log_path(cluster, host_index, path);
-    local_last_log_line(path, line, sizeof line);
-    snprintf(why, LOCAL_WHY_BYTES, "%s %s: %s", host->id.text,
+    local_last_log_line(start.log_path, line, sizeof line);
+    snprintf(why, LOCAL_WHY_BYTES, "%s %s: %s", start.name,
              count > 0 ? "ended before it was ready" : "was not ready in time", line[0] ? line : "its log is empty");
     return count > 0 ? AREG_EIO : AREG_EUNAVAIL;
 }
 
+bool local_kill(struct process process)
+{
+    return process_signal(process, SIGKILL) != AREG_EIO && process_await_end(process, KILLED_WAIT_MS);
+}
+
 static void end_started(struct local_cluster *cluster, const bool *is_started)
 {
-    for (unsigned i = 0; i < cluster->host_count; i++) {
-        if (!is_started[i])
-            continue;
-        const enum areg_error error = process_signal(cluster->hosts[i].process, SIGKILL);
-        if (!error || error == AREG_ENOTFOUND)
-            process_await_end(cluster->hosts[i].process, KILLED_WAIT_MS);
-    }
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        if (is_started[i])
+            local_kill(cluster->hosts[i].process);
 }
 
 /* The running hosts admit an added host when they have read the allow file again. */
@@ -154,7 +151,10 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
         if (!is_started[i])
             continue;
         if (!error) {
-            error = await_ready(cluster, i, ready_fds[i], deadline_ms, interrupt_fd, why);
+            char log[LOCAL_PATH_BYTES];
+            log_path(cluster, i, log);
+            const struct local_start start = {cluster->hosts[i].id.text, log, ready_fds[i]};
+            error = local_await_ready(start, deadline_ms, interrupt_fd, why);
             *failed_index = i;
         }
         close(ready_fds[i]);
@@ -261,6 +261,11 @@ enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait
 {
     *ended_count = 0;
     *killed_count = 0;
+    /* The gateway's last requests need the hosts. */
+    const struct process gateway = cluster->gateway.process;
+    if (process_ask_to_end(gateway) == AREG_EIO || (!process_await_end(gateway, wait_ms) && !local_kill(gateway)))
+        return why_fail(why, AREG_EIO, "cannot end the S3 gateway (pid %d)", (int)gateway.pid);
+    cluster->gateway.process = (struct process){0};
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (process_is_there(cluster->hosts[i].process))
             ++*ended_count;
@@ -275,8 +280,7 @@ enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait
         const uint64_t now = clock_now_ms();
         if (!process_await_end(host->process, now < deadline_ms ? (uint32_t)(deadline_ms - now) : 0)) {
             ++*killed_count;
-            if (process_signal(host->process, SIGKILL) == AREG_EIO ||
-                !process_await_end(host->process, KILLED_WAIT_MS)) {
+            if (!local_kill(host->process)) {
                 error = why_fail(why, AREG_EIO, "cannot end %s (pid %d)", host->id.text, (int)host->process.pid);
                 continue;
             }

@@ -32,9 +32,25 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
 enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct local_options *options, bool spreads,
                                     int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;
 
-/** Send SIGTERM to all running hosts, then wait. Hosts still running after `wait_ms` are killed, and counted. */
+/**
+ * End the gateway. Then send SIGTERM to all running hosts, and wait. Hosts still running after `wait_ms` are killed,
+ * and counted.
+ */
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,
                                     unsigned *killed_count, char why[LOCAL_WHY_BYTES]) MUST_USE;
+
+/** A program that has just been started. */
+struct local_start {
+    const char *name;
+    const char *log_path;
+    int ready_fd;
+};
+
+/** Wait until it is ready. Errors as for local_hosts_start(). */
+enum areg_error local_await_ready(struct local_start start, uint64_t deadline_ms, int interrupt_fd,
+                                  char why[LOCAL_WHY_BYTES]) MUST_USE;
+/** Send SIGKILL, and wait; false if the process is still there. */
+bool local_kill(struct process process);
 
 /** The last line of a program's log, which usually explains why it exited; "" if there is none. */
 void local_last_log_line(const char *path, char *line, size_t room_bytes);
