@@ -95,8 +95,6 @@ struct filter {
     void *arg;
     bool goes_on;
     uint64_t count;
-    size_t last_bytes;
-    char last[AREG_NAME_BYTES_MAX];
 };
 
 static bool filter_entry(const struct areg_object_info *info, void *arg)
@@ -104,7 +102,6 @@ static bool filter_entry(const struct areg_object_info *info, void *arg)
     struct filter *filter = arg;
     const bool has_key = info->name_bytes > strlen(filter->bucket->name) + 1;
     filter->count++;
-    memcpy(filter->last, info->name, filter->last_bytes = info->name_bytes);
     return filter->goes_on = !has_key || !bucket_holds(filter->bucket, info) || filter->each(info, filter->arg);
 }
 
@@ -115,7 +112,5 @@ enum s3_error bucket_list(struct request *request, struct areg_object_query quer
         const enum areg_error error = areg_object_list(request->client, &query, filter_entry, &filter);
         if (error || !filter.goes_on || query.limit == 0 || filter.count < query.limit)
             return request_outcome(request, error);
-        query.start = filter.last;
-        query.start_bytes = filter.last_bytes;
     }
 }

@@ -29,7 +29,10 @@ enum areg_error bucket_erase(struct request *request, const struct bucket *bucke
 
 /** False: it is a stray, which a slow request has left for a former bucket of this name. */
 bool bucket_holds(const struct bucket *bucket, const struct areg_object_info *info);
-/** List the objects of the request's bucket, without strays, until `each` stops. `query.limit` is only a hint. */
+/**
+ * List the objects of the request's bucket, without strays, until `each` stops. `query.limit` is only a hint: if it
+ * is reached first, the listing begins again without it.
+ */
 enum s3_error bucket_list(struct request *request, struct areg_object_query query, areg_object_fn *each, void *arg);
 
 #endif

@@ -124,11 +124,11 @@ enum s3_error dispatch_head(struct request *request)
 
 /* ---------------------------------------------------------------- the body */
 
-/* XML takes its size again when it is parsed, and for its reply. */
+/* XML takes its size again when it is parsed, and up to six times in the escapes of its reply. */
 static enum s3_error keep(struct request *request, struct slice data)
 {
     const uint64_t bytes = u64_min(request->payload.bytes, XML_BYTES_MAX);
-    const struct reservation wanted = {SHARE_BUFFER, request->operation->body == BODY_XML ? 3 * bytes : bytes};
+    const struct reservation wanted = {SHARE_BUFFER, request->operation->body == BODY_XML ? 8 * bytes : bytes};
     if (request->payload.taken_bytes > CONNECTION_BODY_BYTES && await_memory(request, wanted))
         return S3_NO_MEMORY;
     fwrite(data.at, 1, data.bytes, request->body.file);
@@ -196,7 +196,8 @@ enum s3_error dispatch_run(struct request *request)
         request->lacked.bytes = 0;
         dispatch_release(request);
         draft_close(&request->reply.body);
-        connection_release(request->connection, SHARE_BUFFER);
+        if (wanted.share != SHARE_WORK)
+            connection_release(request->connection, SHARE_BUFFER);
         error = connection_reserve(request->connection, wanted, deadline_ns) ? run_once(request) : S3_NO_MEMORY;
     }
     if (!error && !(request->reply.produce && connection_holds(request->connection, SHARE_STREAM)))

@@ -10,7 +10,7 @@
 
 /* No UTF-8 text begins with these bytes, so no label from the shell does. */
 enum { BUCKET_MARK = 0x01B3, OBJECT_MARK = 0x01A3 };
-enum { USER_BYTES_MAX = 2 << 10, HEADERS_BYTES_MAX = 7 << 10 };
+enum { USER_BYTES_MAX = 2 << 10, STORED_BYTES_MAX = 7 << 10 };
 
 /* ---------------------------------------------------------------- labels */
 
@@ -147,7 +147,7 @@ enum s3_error metadata_from_head(struct metadata *metadata, const struct head *h
             *at = (char)tolower((unsigned char)*at);
         metadata->bytes = strlen(metadata->text);
     }
-    return user_bytes > USER_BYTES_MAX || metadata->bytes > HEADERS_BYTES_MAX ? S3_METADATA_TOO_LARGE : S3_OK;
+    return user_bytes > USER_BYTES_MAX || metadata->bytes > STORED_BYTES_MAX ? S3_METADATA_TOO_LARGE : S3_OK;
 }
 
 /* The line of checksums is the last one, and the only one without a line feed. */
@@ -160,7 +160,7 @@ static size_t headers_bytes(const struct areg_object_info *info)
 void metadata_from_object(struct metadata *metadata, const struct areg_object_info *info)
 {
     const size_t bytes = label_of(info).bucket_id ? headers_bytes(info) : 0;
-    if (bytes == 0 || !text_copy(metadata->text, HEADERS_BYTES_MAX + 1, slice_borrow(info->metadata, bytes)))
+    if (bytes == 0 || !text_copy(metadata->text, STORED_BYTES_MAX + 1, slice_borrow(info->metadata, bytes)))
         metadata->text[0] = 0;
     metadata->bytes = strlen(metadata->text);
 }

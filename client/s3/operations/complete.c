@@ -132,7 +132,9 @@ static enum s3_error check_checksum(const struct choice *choice)
         if (claim && !text_is(claim, choice->checksum) && !slice_equal(slice_of_text(claim), without_count))
             return S3_WRONG_CHECKSUM;
     }
-    return !type || text_is(type, label_checksum_type(&choice->label)) ? S3_OK : S3_WRONG_CHECKSUM;
+    if (type && !text_is(type, label_checksum_type(&choice->label)))
+        return request_fail(choice->request, S3_BAD_REQUEST, "the upload began with another x-amz-checksum-type");
+    return S3_OK;
 }
 
 static enum s3_error prepare(struct request *request, const struct areg_object_info *upload, void *arg)
@@ -182,9 +184,11 @@ static enum s3_error complete(struct choice *choice)
     struct completion completion = {.parts = choice->parts, .part_count = choice->count};
     enum s3_error error = upload_visit(request, &completion.upload, prepare, choice);
     if (!error) {
-        error = commit_object(request, &choice->label, &completion);
+        if ((error = commit_object(request, &choice->label, &completion)))
+            return error;
         /* The library also reports success if a concurrent request has completed the upload. */
-        return !error && find_completed(choice, &completion.upload.id) == S3_NO_UPLOAD ? S3_NO_UPLOAD : error;
+        error = find_completed(choice, &completion.upload.id);
+        return !error || error == S3_NO_KEY ? S3_OK : error == S3_NO_UPLOAD ? error : S3_UNKNOWN_OUTCOME;
     }
     if (error != S3_NO_UPLOAD && error != S3_BAD_PART)
         return error;

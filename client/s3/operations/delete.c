@@ -45,6 +45,7 @@ struct entry {
     char *version;
     struct areg_id id;
     struct areg_call *call;
+    bool is_absent;  /* and has no condition */
     bool is_present; /* and meets its condition */
 };
 
@@ -103,6 +104,7 @@ static void begin_batch(struct deletion *deletion, struct entry *first, const st
         if (name_of(deletion, entry, name) || note_outage(deletion, target_read(request, name, &target)))
             continue;
         entry->id = target.id;
+        entry->is_absent = target.state == TARGET_ABSENT && !entry->etag;
         entry->is_present =
             target.state == TARGET_PRESENT && !target_check(&target, &(struct conditions){.match = entry->etag});
     }
@@ -128,7 +130,7 @@ static enum s3_error finish_entry(struct deletion *deletion, const struct entry 
     if (outcome != AREG_ESTALE && outcome != AREG_ENOTFOUND)
         return request_call_outcome(request, outcome, entry->call);
     const enum s3_error error = name_of(deletion, entry, name);
-    return error ? error : delete_one(request, name, &(struct conditions){.match = entry->etag});
+    return error || entry->is_absent ? error : delete_one(request, name, &(struct conditions){.match = entry->etag});
 }
 
 static void delete_all(struct deletion *deletion)

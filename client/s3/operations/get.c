@@ -116,12 +116,15 @@ static enum s3_error send_bytes(struct request *request)
     struct reply *reply = &request->reply;
     const uint64_t object_bytes = request->source.info->bytes;
     enum s3_error error = S3_OK;
-    if (object_bytes > SMALL_BYTES_MAX) {
+    if (reply->bytes > SMALL_BYTES_MAX) {
         error = request_reserve(request, (struct reservation){SHARE_STREAM, stream_bytes(object_bytes)});
         return error ? error : source_fetch(request); /* After the head, an error could only close the connection. */
     }
+    if (object_bytes > SMALL_BYTES_MAX)
+        error = request_reserve(request,
+                                (struct reservation){SHARE_WORK, stream_bytes(u64_min(object_bytes, PIECE_BYTES))});
     reply->produce = NULL;
-    for (struct slice data; !(error = source_take(request, SIZE_MAX, &data)) && data.bytes > 0;)
+    for (struct slice data; !error && !(error = source_take(request, SIZE_MAX, &data)) && data.bytes > 0;)
         fwrite(data.at, 1, data.bytes, reply->body.file);
     return error;
 }

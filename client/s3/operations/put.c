@@ -66,6 +66,10 @@ static enum s3_error open_source(struct request *request)
         return request_fail(request, S3_BAD_ARGUMENT, "x-amz-copy-source must be BUCKET/KEY, encoded as in a URL");
     const struct source *source = &request->source;
     const struct conditions conditions = conditions_of(&request->head, "x-amz-copy-source-");
+    int64_t since_s;
+    if ((conditions.modified_since && !time_parse(conditions.modified_since, &since_s)) ||
+        (conditions.unmodified_since && !time_parse(conditions.unmodified_since, &since_s)))
+        return request_fail(request, S3_BAD_ARGUMENT, "a date must be like Thu, 01 Jan 2026 00:00:00 GMT");
     const enum s3_error error = source_open(request, bucket, key);
     if (error)
         return error;

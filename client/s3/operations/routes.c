@@ -8,6 +8,8 @@
 #define COMMON_HEADERS                                                                                                 \
     "x-amz-content-sha256 x-amz-date x-amz-decoded-content-length x-amz-algorithm x-amz-credential x-amz-expires "     \
     "x-amz-signedheaders x-amz-signature x-amz-user-agent x-amz-api-version x-amz-te x-amz-checksum-mode"
+/* Only their first line would count. */
+#define SINGLE_HEADERS "if-* range content-length content-md5 x-amz-copy-* x-amz-checksum-*"
 
 #define CHECKSUM_VALUES                                                                                                \
     " x-amz-checksum-crc32 x-amz-checksum-crc32c x-amz-checksum-crc64nvme x-amz-checksum-sha1 x-amz-checksum-sha256"
@@ -22,7 +24,7 @@
     "x-amz-copy-source-if-modified-since x-amz-copy-source-if-unmodified-since"
 #define DIRECTIVES                                                                                                     \
     " x-amz-metadata-directive=COPY x-amz-metadata-directive=REPLACE x-amz-tagging-directive=COPY "                    \
-    "x-amz-tagging-directive=REPLACE"
+    "x-amz-tagging-directive=REPLACE x-amz-object-annotation-directive"
 #define VERSION " versionId=null"
 #define LISTING " prefix delimiter encoding-type=url"
 #define NEVER_ARCHIVED " x-amz-optional-object-attributes=RestoreStatus"
@@ -79,10 +81,12 @@ static const struct operation operations[] = {
      check_put, .is_copy = true},
     {"PutObject", "PUT", ON_OBJECT, ACCESS_WRITE, NULL, put_object, "",
      NEW_OBJECT CHECKSUM IF_ETAG " x-amz-checksum-type=FULL_OBJECT", check_put, .body = BODY_DATA},
+    /* Some clients repeat here the headers of their copy, and at the end those of the upload's start. */
     {"CreateMultipartUpload", "POST", ON_OBJECT, ACCESS_WRITE, "uploads", create_upload, "",
-     NEW_OBJECT ALGORITHM " x-amz-checksum-type", .check = check_put},
+     DIRECTIVES NEW_OBJECT ALGORITHM " x-amz-checksum-type", .check = check_put},
     {"CompleteMultipartUpload", "POST", ON_OBJECT, ACCESS_WRITE, "uploadId", complete_upload, "",
-     CHECKSUM_VALUES ALGORITHM IF_ETAG " x-amz-checksum-type x-amz-mp-object-size", NULL, BODY_XML, .lists = true},
+     NEW_OBJECT CHECKSUM_VALUES ALGORITHM IF_ETAG " x-amz-checksum-type x-amz-mp-object-size", NULL, BODY_XML,
+     .lists = true},
     {"AbortMultipartUpload", "DELETE", ON_OBJECT, ACCESS_WRITE, "uploadId", abort_upload, .lists = true},
     {"DeleteObject", "DELETE", ON_OBJECT, ACCESS_WRITE, NULL, delete_object, VERSION,
      .headers = IF_ETAG " x-amz-bypass-governance-retention"},
@@ -142,8 +146,11 @@ enum s3_error route(struct request *request)
         request->operation = NULL;
         return request_fail(request, S3_NOT_IMPLEMENTED, "the parameter %.60s, or its value", field->name);
     }
-    for (const struct field *field = head->headers; field < head->headers + head->header_count; field++)
+    for (const struct field *field = head->headers; field < head->headers + head->header_count; field++) {
         if (!takes_header(request->operation, *field))
             return request_fail(request, S3_NOT_IMPLEMENTED, "the header %.60s, or its value", field->name);
+        if (is_listed(SINGLE_HEADERS, *field, strncasecmp) && !text_is(head_header(head, field->name), field->value))
+            return request_fail(request, S3_BAD_ARGUMENT, "the header %.60s comes twice", field->name);
+    }
     return S3_OK;
 }

@@ -7,7 +7,7 @@
 /* clang-format off */
 #define S3_ERRORS(ROW) \
     ROW(BAD_URI, 400, "InvalidURI", "The URI is malformed, repeats a parameter, or has the byte 0.") \
-    ROW(HEAD_TOO_LARGE, 400, "RequestHeaderSectionTooLarge", "A request can have 256 headers and a URI of 16 KiB.") \
+    ROW(HEAD_TOO_LARGE, 400, "RequestHeaderSectionTooLarge", "The limits are 256 headers in 24 KiB, and 16 KiB of URI.") \
     ROW(BAD_BUCKET_NAME, 400, "InvalidBucketName", "A bucket needs a DNS name of 3 to 63 characters, in lower case.") \
     ROW(KEY_TOO_LONG, 400, "KeyTooLongError", "A key can have at most 896 bytes.") \
     ROW(BAD_ARGUMENT, 400, "InvalidArgument", "An argument is not valid.") \

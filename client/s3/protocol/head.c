@@ -39,7 +39,8 @@ enum s3_error head_init(struct head *head, const char *uri)
 
 enum s3_error head_add(struct head *head, struct field header)
 {
-    if (head->header_count == HEADER_COUNT_MAX)
+    head->header_bytes += strlen(header.name) + strlen(header.value);
+    if (head->header_count == HEADER_COUNT_MAX || head->header_bytes > HEADERS_BYTES_MAX)
         return S3_HEAD_TOO_LARGE;
     head->headers[head->header_count++] = header;
     return S3_OK;

@@ -7,7 +7,13 @@
 #include "client/s3/protocol/encoding.h"
 #include "client/s3/protocol/error.h"
 
-enum { BUCKET_NAME_BYTES_MAX = 63, URI_BYTES_MAX = 16 << 10, PARAMETER_COUNT_MAX = 64, HEADER_COUNT_MAX = 256 };
+enum {
+    BUCKET_NAME_BYTES_MAX = 63,
+    URI_BYTES_MAX = 16 << 10,
+    PARAMETER_COUNT_MAX = 64,
+    HEADER_COUNT_MAX = 256,
+    HEADERS_BYTES_MAX = 24 << 10,
+};
 
 struct field {
     const char *name;
@@ -26,6 +32,7 @@ struct head {
     /* The sent headers come first. The others are parameters that stand for x-amz headers, as in a presigned URL. */
     unsigned sent_count;
     unsigned header_count;
+    size_t header_bytes;
     struct field headers[HEADER_COUNT_MAX];
 };
 
