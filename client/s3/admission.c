@@ -170,9 +170,10 @@ static bool take(struct connection *connection, struct reservation wanted)
 static void evict_stalled(struct admission *admission, struct reservation wanted, uint64_t now_ns)
 {
     const struct share *share = &admission->shares[wanted.share];
-    while (wanted.share != SHARE_WORK && share->used_bytes - share->leaving_bytes + wanted.bytes > share->bytes) {
+    const uint64_t patience_ns = PATIENCE_NS[wanted.share];
+    while (patience_ns > 0 && share->used_bytes - share->leaving_bytes + wanted.bytes > share->bytes) {
         struct connection *slowest = find_slowest(admission, wanted.share);
-        if (!slowest || slowest->progress_ns + PATIENCE_NS[wanted.share] > now_ns)
+        if (!slowest || slowest->progress_ns + patience_ns > now_ns)
             return;
         evict(slowest);
     }

@@ -64,8 +64,8 @@ static bool take(const struct areg_object_info *info, void *arg)
         return false;
     }
     struct listed *dropped = insert(listing, entry);
-    const bool is_complete =
-        listing->is_truncated && strncmp(entry->key, listing->entries[listing->count - 1]->key, ORDERED_BYTES) > 0;
+    const struct listed *last = listing->is_truncated ? listing->entries[listing->count - 1] : NULL;
+    const bool is_complete = last && strncmp(entry->key, last->key, ORDERED_BYTES) > 0;
     free(dropped);
     return !is_complete;
 }

@@ -10,7 +10,7 @@
 /** The headers that an object keeps, besides those of its user's metadata. */
 #define STORED_HEADERS "cache-control content-disposition content-encoding content-language content-type expires"
 
-enum { REGION_BYTES_MAX = 63, ETAG_TEXT_BYTES = 2 * MD5_BYTES + sizeof "\"-10000\"" };
+enum { REGION_BYTES_MAX = 63, ETAG_TEXT_BYTES = sizeof "\"0123456789abcdef0123456789abcdef-10000\"" };
 
 struct bucket {
     char name[BUCKET_NAME_BYTES_MAX + 1];
