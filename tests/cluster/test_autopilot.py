@@ -181,7 +181,7 @@ class AutopilotTest(unittest.TestCase):
             cluster.bench("--mix", "w", "--keys", 48, "--value", "1MiB", "--prefix", "large", "--dist", "in-turn",
                           "--clients", 1, "--ops", 48)  # fmt: skip
             load(cluster, "c")
-            pilot = Autopilot(cluster, "--tolerate", 2, "--slo-p99", "1m", "--bandwidth", "none")
+            pilot = Autopilot(cluster, "--tolerate", 2, "--slo-p99", "1m", "--bandwidth", "none", "--every", "2s")
             for _ in range(2):
                 self.assertEqual(pilot.expect("failed", "refused")["code"], "repl:5")
             must(pilot.stop())
