@@ -261,12 +261,12 @@ class Blocking(Case):
 
     def test_a_read_ends_at_its_own_timeout_and_the_transaction_goes_on(self) -> None:
         def read(txn: Any) -> None:
-            pid, begin = single.hosts()["s1"]["pid"], time.monotonic()
-            os.kill(pid, signal.SIGSTOP)
+            begin = time.monotonic()
+            single.pause("s1")
             try:
                 self.assertRaises(areg.Unavailable, txn.get, "x", timeout=0.2)
             finally:
-                os.kill(pid, signal.SIGCONT)
+                single.resume("s1")
             self.assertLess(time.monotonic() - begin, 10)
             txn["y"] = txn["x"]
 
