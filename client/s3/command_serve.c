@@ -66,7 +66,8 @@ static void reload(struct service *service)
     if (!has_users)
         log_write(log, LOG_ERROR, "users not reloaded, so the former ones stay: %s", service->why);
     if (service->tls.certificate && tls_load(service->tls, service->why) != AREG_OK)
-        log_write(log, LOG_ERROR, "certificate not reloaded, so the former one stays: %s", service->why);
+        log_write(log, LOG_ERROR, "%scertificate not reloaded, so the former one stays: %s",
+                  has_users ? "users applied, but " : "", service->why);
     else if (has_users)
         log_write(log, LOG_INFO, "reloaded; users: %zu", service->gateway.users.count);
 }
@@ -190,7 +191,12 @@ static enum areg_error start(struct service *service)
     if (!error && service->tls.certificate)
         error = tls_load(service->tls, service->why);
     error = error ? error : open_listeners(service, &fd);
-    if (error || ((error = probe(service)) && error != AREG_EUNAVAIL))
+    if (error)
+        return error;
+    error = probe(service);
+    if (error == AREG_EINVAL)
+        return why_fail(service->why, error, "check --pool: %s", areg_detail(service->client));
+    if (error && error != AREG_EUNAVAIL)
         return error;
     gateway->is_cluster_up = true;
     note_probe(service, error);
@@ -206,6 +212,9 @@ static void announce(const struct call *call, struct service *service)
     const struct gateway *gateway = &service->gateway;
     log_write(&gateway->log, LOG_INFO, "serving %s, for up to %u connections; users: %zu", service->endpoint,
               gateway->admission.connection_count_max, gateway->users.count);
+    if (service->metrics_server)
+        log_write(&gateway->log, LOG_INFO, "metrics at http://%s/metrics",
+                  http_server_address(service->metrics_server));
     if (call->flags.json) {
         fputs("{\"v\":1", stdout);
         json_print_next(stdout, "endpoint", service->endpoint);

@@ -5,6 +5,7 @@
 #include "client/s3/users.h"
 #include "core/cli/table.h"
 #include "core/os/clock.h"
+#include "core/text/append.h"
 #include "core/text/json.h"
 #include "net/crypto/secret_file.h"
 
@@ -71,17 +72,25 @@ static bool generate_key(char *key, size_t bytes)
     return true;
 }
 
+static const char *set_patterns(struct users *users, const char *name, const struct flag_texts *texts)
+{
+    char joined[PATTERNS_BYTES_MAX + 2] = "";
+    for (unsigned i = 0; i < texts->count; i++)
+        text_append(joined, sizeof joined, "%s%s", i ? "," : "", texts->at[i]);
+    return users_set(users, name, joined);
+}
+
 static enum exit_code run_add(struct call *call)
 {
     EDIT edit = {.path = USERS_PATH};
-    const char *read = "";
-    const char *write = "";
+    struct flag_texts read = {0};
+    struct flag_texts write = {0};
     bool creates = false;
     const struct flag flags[] = {
         USERS_FLAG(&edit.path),
         {"create-buckets", 0, FLAG_SWITCH, &creates, NULL, "may create buckets, and use and delete them", 0, 0},
-        {"read", 0, FLAG_TEXT, &read, "PATTERNS", "may list and read these buckets: 'photos,logs-*'", 0, 0},
-        {"write", 0, FLAG_TEXT, &write, "PATTERNS", "may list, read, write and delete objects in these buckets", 0, 0},
+        {"read", 0, FLAG_TEXTS, &read, "PATTERNS", "may list and read these buckets: 'photos,logs-*'", 0, 0},
+        {"write", 0, FLAG_TEXTS, &write, "PATTERNS", "may list, read, write and delete objects in these buckets", 0, 0},
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code) || (code = edit_begin(call, &edit)))
@@ -90,8 +99,8 @@ static enum exit_code run_add(struct call *call)
     if (users_find(&edit.users, name))
         return call_fail(call, EXIT_CODE_CONFLICT, "the user %s exists; delete it first, or edit %s", name, edit.path);
     const char *problem = users_set(&edit.users, "user", name);
-    problem = problem ? problem : users_set(&edit.users, "read", read);
-    problem = problem ? problem : users_set(&edit.users, "write", write);
+    problem = problem ? problem : set_patterns(&edit.users, "read", &read);
+    problem = problem ? problem : set_patterns(&edit.users, "write", &write);
     problem = problem || !creates ? problem : users_set(&edit.users, "create_buckets", "yes");
     if (problem)
         return call_fail_usage(call, "%s", problem);
@@ -101,7 +110,7 @@ static enum exit_code run_add(struct call *call)
         return call_fail(call, EXIT_CODE_ERROR, "the system gives no random numbers; nothing was changed");
     if ((code = edit_commit(call, &edit)))
         return code;
-    if (!creates && !read[0] && !write[0])
+    if (!creates && !user->read[0] && !user->write[0])
         call_say(call, "without --create-buckets, --read or --write, %s can use only buckets that it owns", name);
     if (call->flags.json)
         printf("{\"v\":1,\"name\":\"%s\",\"access_key\":\"%s\",\"secret_key\":\"%s\"}\n", name, user->access_key,

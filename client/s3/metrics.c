@@ -7,12 +7,16 @@
 void s3_metrics_count(struct s3_metrics *metrics, const char *operation, unsigned status, uint64_t begin_ns)
 {
     pthread_mutex_lock(&metrics->lock);
-    struct outcome_count *at = metrics->outcomes;
-    while (at->operation && (at->operation != operation || at->status != status))
+    struct operation_metrics *row = metrics->operations;
+    while (row->name && row->name != operation)
+        row++;
+    struct status_count *at = row->statuses;
+    while (at->status && at->status != status)
         at++;
-    CHECK(at < metrics->outcomes + OUTCOME_COUNT_MAX - 1);
-    *at = (struct outcome_count){operation, status, at->count + 1};
-    latency_add(&metrics->latency, 1, begin_ns, clock_now_ns());
+    CHECK(row + 1 < metrics->operations + METERED_OPERATIONS_MAX && at + 1 < row->statuses + METERED_STATUSES_MAX);
+    row->name = operation;
+    *at = (struct status_count){status, at->count + 1};
+    latency_add(&row->latency, 1, begin_ns, clock_now_ns());
     pthread_mutex_unlock(&metrics->lock);
 }
 
@@ -20,14 +24,17 @@ static void print_requests(FILE *to, struct s3_metrics *metrics)
 {
     pthread_mutex_lock(&metrics->lock);
     exposition_family(to, "areg_s3_requests_total", FAMILY_COUNTER, "Requests; the status 499 is a lost connection.");
-    for (const struct outcome_count *at = metrics->outcomes; at->operation; at++) {
-        char status[16];
-        snprintf(status, sizeof status, "%u", at->status);
-        exposition_sample(to, "areg_s3_requests_total", LABELS({"operation", at->operation}, {"status", status}),
-                          (double)at->count);
+    for (const struct operation_metrics *row = metrics->operations; row->name; row++) {
+        for (const struct status_count *at = row->statuses; at->status; at++) {
+            char status[16];
+            snprintf(status, sizeof status, "%u", at->status);
+            exposition_sample(to, "areg_s3_requests_total", LABELS({"operation", row->name}, {"status", status}),
+                              (double)at->count);
+        }
     }
     exposition_family(to, "areg_s3_request_seconds", FAMILY_HISTOGRAM, "Time until the last byte of the reply.");
-    exposition_latency(to, "areg_s3_request_seconds", &metrics->latency);
+    for (const struct operation_metrics *row = metrics->operations; row->name; row++)
+        exposition_latency(to, "areg_s3_request_seconds", (struct label){"operation", row->name}, &row->latency);
     pthread_mutex_unlock(&metrics->lock);
 }
 

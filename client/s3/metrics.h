@@ -11,16 +11,18 @@
 
 #include <pthread.h>
 
-enum { OUTCOME_COUNT_MAX = 512 }; /* more than the operations times the statuses */
+enum { METERED_OPERATIONS_MAX = 48, METERED_STATUSES_MAX = 24 };
 
 struct s3_metrics {
     pthread_mutex_t lock;
-    struct outcome_count {
-        const char *operation; /* NULL: the end */
-        unsigned status;
-        uint64_t count;
-    } outcomes[OUTCOME_COUNT_MAX];
-    struct latency latency;
+    struct operation_metrics {
+        const char *name; /* NULL: the end */
+        struct latency latency;
+        struct status_count {
+            unsigned status; /* 0: the end */
+            uint64_t count;
+        } statuses[METERED_STATUSES_MAX];
+    } operations[METERED_OPERATIONS_MAX];
     _Atomic uint64_t received_bytes;
     _Atomic uint64_t sent_bytes;
     /* Only for the thread of the metrics' server. */

@@ -211,9 +211,10 @@ static void report(const struct exchange *exchange, unsigned status)
     uri_print(path.file, slice_of_text(request->head.key), "/");
     const struct s3_error_row row = s3_error_row(request->error);
     if (draft_flush(&path))
-        log_write(log, level, "%s %s %s %s %.*s: %u in %.1f ms%s%s%s%s", request->id, peer,
-                  request->user.name[0] ? request->user.name : "-", operation, (int)u64_min(path.bytes, 1200), path.at,
-                  status, (double)(clock_now_ns() - request->begin_ns) / 1e6, request->error ? ": " : "", row.message,
+        log_write(log, level, "%s %s %s %s %.*s: %u in %.1f ms, %" PRIu64 " B in, %" PRIu64 " B out%s%s%s%s",
+                  request->id, peer, request->user.name[0] ? request->user.name : "-", operation,
+                  (int)u64_min(path.bytes, 1200), path.at, status, (double)(clock_now_ns() - request->begin_ns) / 1e6,
+                  request->payload.taken_bytes, request->reply.sent_bytes, request->error ? ": " : "", row.message,
                   request->detail[0] ? " " : "", request->detail);
     draft_close(&path);
 }

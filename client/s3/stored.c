@@ -25,11 +25,15 @@ size_t bucket_encode(const struct bucket *bucket, uint8_t label[AREG_LABEL_BYTES
     return writer.used_bytes;
 }
 
-bool bucket_decode(const struct areg_object_info *record, struct bucket *bucket)
+struct slice bucket_name_of(const struct areg_object_info *record)
 {
     const size_t prefix_bytes = strlen(BUCKETS_PREFIX);
-    const struct slice name =
-        slice_borrow((const char *)record->name + prefix_bytes, record->name_bytes - prefix_bytes);
+    return slice_borrow((const char *)record->name + prefix_bytes, record->name_bytes - prefix_bytes);
+}
+
+bool bucket_decode(const struct areg_object_info *record, struct bucket *bucket)
+{
+    const struct slice name = bucket_name_of(record);
     const struct slice region = slice_borrow(record->metadata ? record->metadata : "", record->metadata_bytes);
     struct bytes_reader reader = bytes_reader_on(record->label, record->label_bytes);
     const bool is_marked = bytes_get_u16(&reader) == BUCKET_MARK;

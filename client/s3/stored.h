@@ -39,6 +39,7 @@ struct metadata {
 
 /* Encoding returns the size. */
 size_t bucket_encode(const struct bucket *bucket, uint8_t label[AREG_LABEL_BYTES_MAX]);
+struct slice bucket_name_of(const struct areg_object_info *record);
 /** False: the object is no record of a bucket. */
 bool bucket_decode(const struct areg_object_info *record, struct bucket *bucket);
 size_t label_encode(const struct s3_label *label, uint8_t encoded[AREG_LABEL_BYTES_MAX]);

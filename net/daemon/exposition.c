@@ -2,7 +2,6 @@
 
 #include "core/text/json.h"
 
-#include <inttypes.h>
 #include <stdbool.h>
 #include <string.h>
 
@@ -42,14 +41,19 @@ void exposition_sample(FILE *to, const char *name, const struct label *labels, d
     fprintf(to, " %.15g\n", value);
 }
 
-void exposition_latency(FILE *to, const char *name, const struct latency *latency)
+void exposition_latency(FILE *to, const char *name, struct label label, const struct latency *latency)
 {
     uint64_t count = 0;
-    for (unsigned i = 0; i < LATENCY_BUCKET_COUNT - 1; i++) {
+    for (unsigned i = 0; i < LATENCY_BUCKET_COUNT; i++) {
+        char bound[16] = "+Inf";
+        if (i < LATENCY_BUCKET_COUNT - 1)
+            snprintf(bound, sizeof bound, "%g", LATENCY_BOUNDS_US[i] / 1e6);
         count += latency->counts[i];
-        fprintf(to, "%s_bucket{le=\"%g\"} %" PRIu64 "\n", name, LATENCY_BOUNDS_US[i] / 1e6, count);
+        fputs(name, to);
+        exposition_sample(to, "_bucket", LABELS({"le", bound}, label), (double)count);
     }
-    count += latency->counts[LATENCY_BUCKET_COUNT - 1];
-    fprintf(to, "%s_bucket{le=\"+Inf\"} %" PRIu64 "\n", name, count);
-    fprintf(to, "%s_sum %.15g\n%s_count %" PRIu64 "\n", name, latency->sum_s, name, count);
+    fputs(name, to);
+    exposition_sample(to, "_sum", LABELS(label), latency->sum_s);
+    fputs(name, to);
+    exposition_sample(to, "_count", LABELS(label), (double)count);
 }

@@ -26,7 +26,7 @@ struct label {
 void exposition_family(FILE *to, const char *name, enum family_type type, const char *help);
 /** `labels` is NULL, or ends with a label that has no name. */
 void exposition_sample(FILE *to, const char *name, const struct label *labels, double value);
-/** All samples of a histogram, in seconds. */
-void exposition_latency(FILE *to, const char *name, const struct latency *latency);
+/** All samples of a histogram, in seconds. `label` may be zeroed. */
+void exposition_latency(FILE *to, const char *name, struct label label, const struct latency *latency);
 
 #endif

@@ -106,7 +106,7 @@ static void print_row(FILE *to, const struct metric *metric, const void *field)
         return;
     exposition_family(to, name, TYPES[metric->kind], plain_help(metric, help));
     if (metric->kind == METRIC_HISTOGRAM)
-        exposition_latency(to, name, field);
+        exposition_latency(to, name, (struct label){0}, field);
     else if (metric->type == METRIC_STRING)
         print_states(to, name, metric, *(const char *const *)field);
     else

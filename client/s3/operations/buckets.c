@@ -16,13 +16,17 @@ struct bucket_page {
     uint64_t left_count;
     bool is_truncated;
     struct bucket last;
+    char unreadable[BUCKET_NAME_BYTES_MAX + 1];
 };
 
 static bool print_bucket(const struct areg_object_info *record, void *arg)
 {
     struct bucket_page *page = arg;
     struct bucket bucket;
-    if (!bucket_decode(record, &bucket) || user_access(page->user, bucket.name, bucket.owner) == ACCESS_NONE)
+    const bool is_valid = bucket_decode(record, &bucket);
+    if (!is_valid)
+        text_copy(page->unreadable, sizeof page->unreadable, bucket_name_of(record));
+    if (!is_valid || user_access(page->user, bucket.name, bucket.owner) == ACCESS_NONE)
         return true;
     page->is_truncated = page->left_count-- == 0;
     if (page->is_truncated)
@@ -58,6 +62,9 @@ enum s3_error list_buckets(struct request *request)
     xml_print(page.to, "ContinuationToken", page.is_truncated ? page.last.name : NULL);
     xml_print(page.to, "Prefix", prefix);
     fputs("</ListAllMyBucketsResult>", page.to);
+    /* With the wrong value keys, the pool would look empty. */
+    if (!error && page.unreadable[0] && bucket_read(request, page.unreadable, &page.last) == S3_GATEWAY_DENIED)
+        return S3_GATEWAY_DENIED;
     return request_outcome(request, error);
 }
 

@@ -29,7 +29,7 @@ static void a_bucket_includes_its_bound_and_all_below(void **state)
     latency_add(&latency, 2, 7, 7 + 5001);
     latency_add(&latency, 4, 0, UINT64_C(11000000000));
     FILE *to = fmemopen(page, sizeof page, "w");
-    exposition_latency(to, "m", &latency);
+    exposition_latency(to, "m", (struct label){0}, &latency);
     fclose(to);
     assert_contains(page, "m_bucket{le=\"5e-06\"} 1\nm_bucket{le=\"1e-05\"} 3\n");
     assert_contains(page, "m_bucket{le=\"10\"} 3\nm_bucket{le=\"+Inf\"} 7\nm_sum 44.000015002\nm_count 7\n");
