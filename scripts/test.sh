@@ -22,8 +22,9 @@ the tests that only compute run in the background, at a low priority; their resu
                  pools, all cases of recovery, the manual's simulator runs and clang-tidy's analyzer at full length,
                  10,000 handles, 100 rounds of the coordination tests, the night watch (eight faults of a loaded
                  cluster), 1,000 power cuts, an upgrade that is cut at each write, the packages and the wheel in a bare
-                 Debian (as root), and, each for AREG_TEST_SECONDS (default: 3600), the simulator with new seeds, real
-                 clusters with network faults, random handshakes, and the alerts in a real Prometheus
+                 Debian (as root), the newest S3 clients (with micromamba), and, each for AREG_TEST_SECONDS (default:
+                 3600), the simulator with new seeds, real clusters with network faults, random handshakes, and the
+                 alerts in a real Prometheus
 EOT
 }
 
@@ -208,7 +209,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
         AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py
-    for name in bank growth hosts_and_pools objects_shell objects_speed transactional; do
+    for name in bank growth hosts_and_pools objects_shell objects_speed s3_{clients,connections,races} transactional; do
         run_long "cluster_$name" env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/release/bin" \
             AREG_WORK_DIR="$PWD/build/long" python3 "tests/cluster/test_$name.py"
     done

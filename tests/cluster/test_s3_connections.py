@@ -1,0 +1,133 @@
+"""Slow connections keep the S3 gateway within its memory, and other clients are still served."""
+
+import contextlib
+import resource
+import select
+import socket
+import sys
+import time
+
+import harness
+from s3_harness import IS_SLOW, LARGE, MIB, SMALL, UNSIGNED, Connection, S3Test, in_parallel
+
+QUIET_MS = 1000 if IS_SLOW else 200  # If the gateway accepts no byte for this time, it has taken all that it will.
+BURST_COUNT = 16  # A larger burst can be refused while the connections that it has replaced are still closing.
+HUGE = LARGE * 8  # more than the pieces that one request holds
+
+
+def setUpModule():
+    resource.setrlimit(resource.RLIMIT_NOFILE, resource.getrlimit(resource.RLIMIT_NOFILE)[1:] * 2)
+
+
+class LeastMemory(S3Test):
+    """There are more slow clients than the gateway has connections."""
+
+    memory_mib = 256
+    count = 1000 if IS_SLOW else 300
+
+    def setUp(self):
+        self.start("--memory", f"{self.memory_mib}MiB")
+        self.stack = self.enterContext(contextlib.ExitStack())
+
+    def stall(self, messages):
+        """Send each message, a head and a body, on its own connection as far as the gateway takes it. Read nothing."""
+        unsent, poll = {}, select.poll()
+        for head, body in messages:
+            peer = self.stack.enter_context(self.gateway.connect())
+            peer.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 128 << 10)
+            peer.sendall(head)
+            unsent[peer.fileno()] = peer, memoryview(body)
+            poll.register(peer, select.POLLOUT)
+            if len(unsent) % BURST_COUNT == 0:
+                self.s3.head(self.bucket).expect()
+        print(f"{self.gateway.metric('connections'):.0f} connections", end=", ", file=sys.stderr)
+        while events := poll.poll(QUIET_MS):
+            for descriptor, _ in events:
+                peer, rest = unsent[descriptor]
+                try:
+                    rest = rest[peer.send(rest) :]
+                except ConnectionError:  # A newer connection has replaced it.
+                    rest = b""
+                unsent[descriptor] = peer, rest
+                if not rest:
+                    poll.unregister(descriptor)
+
+    def heads(self, count):
+        return [(b"GET / HTTP/1.1\r\nx-slow: ", b"a" * 7000)] * count
+
+    def uploads(self, count, data):
+        for i in range(count):
+            yield self.s3.sign("PUT", f"{self.path}{i}", data, kind=UNSIGNED).head(), memoryview(data)[:-1]
+
+    def readers(self, count):
+        self.s3.put(self.path, HUGE, kind=UNSIGNED).expect()
+        return [(self.s3.sign("GET", self.path).head(), b"")] * count
+
+    def assert_serves_beside(self, messages):
+        bob, bucket, slowest_s = self.gateway.client("bob"), self.new_bucket(owner="bob"), 0
+        self.stall(messages)
+        for _ in range(10):
+            started = time.monotonic()
+            bob.put(f"{bucket}/key", SMALL).expect()
+            self.assert_holds(SMALL, f"{bucket}/key", bob)
+            self.assertEqual(bob.keys(bucket), ["key"])
+            bob.delete_keys(bucket, "key").expect()
+            slowest_s = max(slowest_s, time.monotonic() - started)
+        self.assertLess(slowest_s, 15)  # less than any timeout that would end the slow connections
+        self.stack.close()
+        self.gateway.await_metric("connections|areg_s3_waiting_requests", 0)
+        self.s3.put(self.path, LARGE).expect()
+        print(f"peak {self.gateway.peak_bytes() // MIB} MiB, slowest round {slowest_s:.3f} s", file=sys.stderr)
+        self.assertLess(self.gateway.peak_bytes(), self.memory_mib * MIB)
+
+    def test_slow_heads_starve_no_small_request(self):
+        self.assert_serves_beside(self.heads(self.count))
+
+    def test_slow_small_uploads_starve_no_small_request(self):
+        self.assert_serves_beside(self.uploads(self.count, LARGE[: 256 << 10]))
+
+    def test_slow_large_uploads_starve_no_small_request(self):
+        self.assert_serves_beside(self.uploads(self.count, HUGE))
+
+    def test_slow_readers_starve_no_small_request(self):
+        self.assert_serves_beside(self.readers(self.count))
+
+    def test_large_requests_wait_for_memory_and_all_succeed(self):
+        def work(path):
+            self.s3.put(path, data, kind=UNSIGNED).expect()
+            self.s3.copy(path, path + "-copy").expect()
+            self.assert_holds(data, path + "-copy")
+
+        # A longer queue would get 503 on a busy machine: a request waits for at most 30 s.
+        count, data = (self.memory_mib // 64, HUGE) if IS_SLOW else (8, LARGE)
+        in_parallel(*(lambda i=i: work(f"{self.path}{i}") for i in range(count)))
+        print(f"peak {self.gateway.peak_bytes() // MIB} MiB", file=sys.stderr)
+        self.assertLess(self.gateway.peak_bytes(), self.memory_mib * MIB)
+
+
+if IS_SLOW:
+    class DefaultMemory(LeastMemory):
+        memory_mib = 1024
+
+
+class Stalls(S3Test):
+    def test_a_small_range_of_a_large_object_does_not_wait_for_a_large_upload(self):
+        self.start("--memory", "256MiB")
+        self.s3.put(self.path, LARGE).expect()
+        with self.s3.hold("PUT", self.path, HUGE, kind=UNSIGNED) as upload:
+            upload.send(HUGE[:-1])
+            reply = self.s3.get(self.path, headers={"range": f"bytes=-{256 << 10}"}).expect(206)
+            self.assertTrue(reply.body == LARGE[-(256 << 10) :])
+            upload.finish(len(HUGE) - 1).expect()  # The range has not displaced it.
+
+    def test_a_connection_without_progress_ends_and_writes_nothing(self):
+        self.start("--idle-timeout", "1s")
+        with Connection(self.gateway, None) as silent, self.s3.hold("PUT", self.path, LARGE) as upload:
+            upload.send(LARGE[:-1])
+            self.assertEqual([each.socket.recv(1) for each in (silent, upload)], [b"", b""])
+        self.gateway.await_metric("connections", 0)
+        self.s3.get(self.path).expect(404)
+
+
+if __name__ == "__main__":
+    harness.main()
