@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measure areg side by side with etcd, the floor and former builds, and print the ratios beside their goals.
+"""Measure areg side by side with other stores, the floor and former builds, and print the ratios beside their goals.
 
 Each figure is the median of the rounds; in each round, the sides take turns. Filled clusters are kept in $PEERS_TMP
 (default: build/peers), and used again. The exit code is 1 if a goal is missed.
@@ -7,6 +7,8 @@ Each figure is the median of the rounds; in each round, the sides take turns. Fi
 
 import argparse
 import contextlib
+import functools
+import itertools
 import json
 import os
 import shutil
@@ -30,6 +32,9 @@ SMALL_BYTES = 100
 FEW_KEYS = 1000
 IDLE_CHECKPOINT_SECONDS = 11
 NOISE = 0.05  # by which "no slower" may be missed
+S3_PEERS = {"MinIO": "minio", "SeaweedFS": "weed"}  # with their programs
+# Bytes of an object, outstanding requests, objects in a round, and the goal for the CPU time relative to MinIO's.
+S3_LOADS = {"4KiB": (4 << 10, 16, 4096, 0.5), "1MiB": (1 << 20, 16, 256, 0.9), "256MiB": (256 << 20, 1, 2, 1.7)}
 
 Point = dict[str, Any]
 
@@ -91,7 +96,7 @@ class Cluster:
 
     def is_catching_up(self) -> bool:
         """After a start, areg's hosts compare all their keys, and too slowly to be seen by their CPU time."""
-        if not self.prefix:
+        if self.peer != "areg":
             return False
         hosts = json.loads(run(*self.command("areg", "ping", "--json", "--seeds", self.seeds())))["hosts"]
         return '"is_catching_up": true' in json.dumps(hosts)
@@ -281,6 +286,36 @@ class Comparison:
         """values of 1 MiB: against etcd"""
         self.large_values(Cluster("etcd", "large"), "etcd", [1024])
 
+    def s3_load(self, clusters: list[Cluster], load: str) -> None:
+        """Each put creates an object. Whole passes are measured, since a time limit would cut long requests."""
+        size, outstanding, count, minio_goal = S3_LOADS[load]
+        prefixes = (f"new{i}-" for i in itertools.count())
+
+        def turn(cluster: Cluster, op: str) -> Point:
+            point = cluster.measure(op, size, count, "-c", outstanding, "-K", next(prefixes) if op == "fill" else "k")
+            cluster.settle()
+            return point
+
+        for cluster in clusters:
+            cluster.measure("fill", size, count, "-c", outstanding)
+            turn(cluster, "scan")
+        for name, op in (("get", "scan"), ("put", "fill")):
+            ours, *others = self.in_turns(*(functools.partial(turn, cluster, op) for cluster in clusters))
+            case = f"S3 {name} {load}, {outstanding} outstanding"
+            for peer, theirs in zip(self.options.s3_peers, others):
+                self.add_pair(case, ours, peer, theirs, cpu=minio_goal if peer == "MinIO" else 1)
+            if not others:
+                self.add(case + busy_mark(ours), "CPU ms", ours["cpu_ms_op"])
+                self.add(case + busy_mark(ours), "per second", ours["ops_s"])
+
+    def case_s3(self) -> None:
+        """objects through the S3 gateway: against MinIO and SeaweedFS"""
+        clusters = [Cluster("areg-s3", "s3", self.options.prefix)]
+        clusters += [Cluster(peer.lower(), "s3") for peer in self.options.s3_peers]
+        for load in self.options.s3_sizes:
+            with contextlib.ExitStack() as stack:
+                self.s3_load([stack.enter_context(cluster.fresh()) for cluster in clusters], load)
+
     def replace_host(self, original: Cluster) -> tuple[float, Point, Point]:
         """In a copy of the cluster. Returns the seconds, and a client's figures before and meanwhile."""
         cluster = Cluster("areg", "replace", original.prefix)
@@ -382,7 +417,7 @@ def parse_options() -> argparse.Namespace:
     cases = "cases:\n" + "\n".join(f"  {name:9}{case.__doc__}" for name, case in CASES.items())
     parser = argparse.ArgumentParser(description=__doc__, epilog=cases, formatter_class=argparse.RawTextHelpFormatter)
     add = parser.add_argument
-    add("cases", nargs="*", metavar="CASE", help="default: all whose builds are given")
+    add("cases", nargs="*", metavar="CASE", help="default: all whose builds and programs are there")
     add("--prefix", type=build, metavar="DIR", help="the build directory to measure (default: build build/release)")
     add("--before", type=build, metavar="DIR", help="a former build or installation, for the case large")
     add("--release", type=build, metavar="DIR", help="that of release 0.1.0, for the case replace")
@@ -391,14 +426,19 @@ def parse_options() -> argparse.Namespace:
     add("--long", type=float, default=600, metavar="S", help="seconds of the case bytes (default: 600)")
     add("--keys", type=int, default=10**6, metavar="N", help="default: 1000000")
     add("--registers", type=int, default=10**7, metavar="N", help="of the case host (default: 10000000)")
+    add("--s3-sizes", nargs="+", choices=S3_LOADS, default=list(S3_LOADS), help="of the case s3 (default: all)")
+    add("--s3-peers", nargs="*", choices=S3_PEERS, default=list(S3_PEERS), help="without a name: none (default: both)")
     add("--prepare", action="store_true", help="only fill the clusters; this needs no idle machine")
     options = parser.parse_args()
-    lacking = {case: flag for case, flag in (("large", "before"), ("replace", "release")) if not getattr(options, flag)}
+    builds = {"large": "before", "replace": "release"}
+    lacking = {case: f"--{flag}" for case, flag in builds.items() if not getattr(options, flag)}
+    if missing := [S3_PEERS[peer] for peer in options.s3_peers if not shutil.which(S3_PEERS[peer])]:
+        lacking["s3"] = f"{' and '.join(missing)} in PATH; see {HERE / 'README.md'}"
     for case in options.cases:
         if case not in CASES:
             parser.error(f"unknown case {case}; the cases are: {' '.join(CASES)}")
         if case in lacking:
-            parser.error(f"the case {case} needs --{lacking[case]}")
+            parser.error(f"the case {case} needs {lacking[case]}")
     if min(options.rounds, options.seconds, options.long, options.keys, options.registers) <= 0:
         parser.error("numbers must be above 0")
     options.cases = options.cases or [case for case in CASES if case not in lacking]
@@ -409,7 +449,7 @@ def main() -> None:
     options = parse_options()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     if not options.prefix:
-        run(ROOT / "scripts/build.sh", "release", "aregd", "areg", "areg-lab", "areg-reconfig", "store_fill")
+        run(ROOT / "scripts/build.sh", "release", "aregd", "areg", "areg-lab", "areg-reconfig", "areg-s3", "store_fill")
         options.prefix = ROOT / "build/release"
     comparison = Comparison(options)
     comparison.prepare(options.cases)

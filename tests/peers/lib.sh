@@ -31,14 +31,21 @@ need_packages() {
     done
 }
 
+# need_conda_package PACKAGE PROGRAM
+need_conda_package() {
+    command -v "$2" >/dev/null ||
+        fail "$2 is missing; run \"micromamba create -p DIR -c conda-forge $1\", and add DIR/bin to PATH"
+}
+
 # logged COMMAND...: shows the command's output only if it fails.
 logged() {
     "$@" >"$run/command.log" 2>&1 || fail "$1 failed: $(tail -n 30 "$run/command.log")"
 }
 
+# build_generator [BACKEND]
 build_generator() {
     logged cmake -S "$here/loadgen" -B "$bin" -G Ninja -DAREG_LIBRARY="${areg_library:-}"
-    logged cmake --build "$bin" --target "load_$peer"
+    logged cmake --build "$bin" --target "load_${1:-$peer}"
 }
 
 # ---------------------------------------------------------------- servers
@@ -85,6 +92,35 @@ await() {
         ((SECONDS < end)) || fail "timed out waiting for: $*; see the logs in $run"
         sleep 0.2
     done
+}
+
+await_bucket() {
+    await load -x create=1 -o fill -s 4096 -c 1 -k 1 -b 1 -K up
+}
+
+# A network namespace with only loopback, for stores that would contact their makers. The first server holds it.
+start_network() {
+    need_packages iproute2
+    logged unshare --map-root-user --net true
+    start_server network unshare --map-root-user --net \
+        sh -c 'PATH=$PATH:/usr/sbin ip link set lo up && exec sleep infinity'
+    await grep -qx sleep "/proc/$!/comm"
+}
+
+enter_network=(nsenter --user --net --preserve-credentials --target)
+
+network_pid() {
+    awk '{ print $1; exit }' "$run/servers"
+}
+
+# isolated COMMAND...: runs in that namespace.
+isolated() {
+    "${enter_network[@]}" "$(network_pid)" "$@"
+}
+
+# start_isolated NAME [VARIABLE=VALUE...] COMMAND...: a server in that namespace, without the caller's environment.
+start_isolated() {
+    start_server "$1" "${enter_network[@]}" "$(network_pid)" env -i -C "$data" PATH="$PATH" HOME="$data" "${@:2}"
 }
 
 all_have_exited() {

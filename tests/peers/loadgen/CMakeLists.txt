@@ -18,6 +18,9 @@ target_link_libraries(load_areg ${AREG_LIBRARY})
 load_generator(etcd etcd.c grpc.c tcp.c)
 load_generator(redis redis.c tcp.c)
 
+load_generator(s3 s3.c tcp.c)
+target_link_libraries(load_s3 sodium)
+
 load_generator(ceph ceph.c)
 target_link_libraries(load_ceph rados)
 

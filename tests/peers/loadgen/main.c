@@ -21,7 +21,8 @@ enum { ERROR_COUNT_MAX = 50, BACKEND_OPTION_COUNT_MAX = 16, VALUE_OFFSET_MAX = 4
 enum { EXTENDED_RUN_S = 8 };
 
 static struct {
-    const char *op;          /* -o: put; get; fill, which writes each key once; update, of one new counter;
+    const char *op;          /* -o: put; get; fill, which writes each key once; scan, which reads each key once;
+                                update, of one new counter;
                                 transfer, between two of all keys, which a fill with -s 8 has written */
     bool times_writes_only;  /* -W: the latency of an update or transfer of areg begins after its last read */
     long value_bytes;        /* -s */
@@ -53,6 +54,7 @@ struct user {
 struct thread {
     pthread_t id;
     void *connection;
+    uint8_t *space; /* for blocking gets */
     struct user *users;
     long user_count, active_count;
 };
@@ -67,7 +69,8 @@ static struct {
 static pid_t processes[CONCURRENCY_MAX + 1];   /* ends with 0 */
 static atomic_long conflict_count;             /* of the measured updates */
 static atomic_long added_count, unknown_count; /* updates in all phases */
-static bool is_fill, is_get, is_update, is_transfer;
+static bool is_one_pass;                       /* a fill or a scan */
+static bool is_get, is_update, is_transfer;
 static uint8_t *random_bytes; /* values are slices of it, so they differ and cannot be compressed */
 
 /* ---------------------------------------------------------------- options */
@@ -145,17 +148,18 @@ static void parse_options(int argument_count, char **arguments)
 {
     for (int flag; (flag = getopt(argument_count, arguments, "o:Ws:c:a:pk:K:w:t:b:q:P:d:L:x:")) != -1;)
         set_option(flag, optarg);
-    is_fill = strcmp(options.op, "fill") == 0;
-    is_get = strcmp(options.op, "get") == 0;
+    const bool is_scan = strcmp(options.op, "scan") == 0;
+    is_one_pass = is_scan || strcmp(options.op, "fill") == 0;
+    is_get = is_scan || strcmp(options.op, "get") == 0;
     is_update = strcmp(options.op, "update") == 0;
     is_transfer = strcmp(options.op, "transfer") == 0;
     if (is_transfer && (!backend.transfer || options.depth || options.key_count < 2))
         errx(2, "transfer needs a store with transactions, blocking calls, and at least two keys (-k)");
     if (is_update && (!backend.update || options.depth || options.key_count != 1))
         errx(2, "update needs a store with compare-and-set, blocking calls, and one key (-k 1)");
-    if (!is_fill && !is_get && !is_update && !is_transfer && strcmp(options.op, "put") != 0)
-        errx(2, "the operation (-o) must be put, get, fill, update or transfer");
-    if (options.has_processes && (is_fill || is_update || is_transfer || options.depth))
+    if (!is_one_pass && !is_get && !is_update && !is_transfer && strcmp(options.op, "put") != 0)
+        errx(2, "the operation (-o) must be put, get, fill, scan, update or transfer");
+    if (options.has_processes && (is_one_pass || is_update || is_transfer || options.depth))
         errx(2, "processes (-p) make only puts and gets, with blocking calls (-a 0)");
     if (options.value_bytes < 1 || options.key_count < 1 || options.written_mib_max < 1)
         errx(2, "the value size (-s), the number of keys (-k) and the limit in MiB (-b) must be at least 1");
@@ -175,10 +179,10 @@ static void format_key(char key[KEY_BYTES_MAX], long index)
 static bool prepare(struct user *user)
 {
     const long own_key_count = MAX(1, options.key_count / options.user_count);
-    const long own_index = is_fill ? user->begun_count++ : rand_r(&user->random) % own_key_count;
+    const long own_index = is_one_pass ? user->begun_count++ : rand_r(&user->random) % own_key_count;
     const long key_index = user->index + own_index * options.user_count;
     if (shared->phase == STOPPING || shared->error_count > ERROR_COUNT_MAX ||
-        (is_fill && key_index >= options.key_count))
+        (is_one_pass && key_index >= options.key_count))
         return false;
     format_key(user->operation.key, key_index);
     if (!is_get)
@@ -283,14 +287,12 @@ static void *run_one_user(void *arg)
 {
     struct thread *thread = arg;
     struct user *user = thread->users;
-    uint8_t *space = allocated(malloc(options.value_bytes + SPARE_BYTES));
-    user->operation.value = space;
+    user->operation.value = thread->space;
     while (prepare(user))
         if (is_update || is_transfer)
             update_once(user);
         else
             record(user, (is_get ? backend.get : backend.put)(thread->connection, &user->operation));
-    free(space);
     return NULL;
 }
 
@@ -353,10 +355,10 @@ static void start_users(struct thread *threads, long thread_count)
 
 static void run(struct thread *threads, long thread_count, struct usage *before, struct usage *after)
 {
-    shared->phase = is_fill ? MEASURING : WARMING_UP;
+    shared->phase = is_one_pass ? MEASURING : WARMING_UP;
     *before = measure();
     start_users(threads, thread_count);
-    if (!is_fill) {
+    if (!is_one_pass) {
         usleep(options.warm_up_s * 1e6);
         shared->phase = MEASURING;
         *before = measure();
@@ -370,7 +372,7 @@ static void run(struct thread *threads, long thread_count, struct usage *before,
             pthread_join(threads[i].id, NULL);
         else if (kill(processes[i], SIGKILL) == 0)
             waitpid(processes[i], NULL, 0);
-    if (is_fill)
+    if (is_one_pass)
         *after = measure();
 }
 
@@ -419,6 +421,14 @@ static void print_point(const struct user *users, const struct usage *before, co
     printf("\"errors\":%ld}\n", (long)shared->error_count);
 }
 
+/* A scan has no warm-up, and must not count these page faults. */
+static uint8_t *map_space(void)
+{
+    const int flags = MAP_PRIVATE | MAP_ANONYMOUS | (is_one_pass && is_get ? MAP_POPULATE : 0);
+    void *space = mmap(NULL, options.value_bytes + SPARE_BYTES, PROT_READ | PROT_WRITE, flags, -1, 0);
+    return allocated(space == MAP_FAILED ? NULL : space);
+}
+
 int main(int argument_count, char **arguments)
 {
     static struct user users[CONCURRENCY_MAX];
@@ -439,7 +449,8 @@ int main(int argument_count, char **arguments)
     for (long i = 0; i < options.user_count; i++) {
         if (i % MAX(options.depth, 1) == 0) {
             void *connection = options.has_processes ? NULL : backend.open(thread_count);
-            threads[thread_count++] = (struct thread){.connection = connection, .users = &users[i]};
+            threads[thread_count++] =
+                (struct thread){.connection = connection, .space = map_space(), .users = &users[i]};
         }
         users[i] = (struct user){.thread = &threads[thread_count - 1], .index = i, .random = rand_r(&seed)};
         users[i].operation = (struct operation){.is_put = !is_get, .value_bytes = options.value_bytes};

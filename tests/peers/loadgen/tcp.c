@@ -15,16 +15,22 @@ unsigned tcp_port_count(void)
     return count;
 }
 
-int tcp_connect(unsigned port_index)
+unsigned tcp_port(unsigned port_index)
 {
     const char *port = backend_option("ports", NULL);
     for (unsigned i = port_index % tcp_port_count(); i > 0; i--)
         port = strchr(port, ',') + 1;
+    return atoi(port);
+}
+
+int tcp_connect(unsigned port_index)
+{
+    const unsigned port = tcp_port(port_index);
     const struct sockaddr_in address = {
-        .sin_family = AF_INET, .sin_port = htons(atoi(port)), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+        .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || connect(fd, (const struct sockaddr *)&address, sizeof address) != 0)
-        err(2, "cannot connect to port %d", atoi(port));
+        err(2, "cannot connect to port %u", port);
     const struct timeval limit = {.tv_sec = 15};
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);

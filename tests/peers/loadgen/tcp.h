@@ -15,7 +15,9 @@ struct tcp_reader {
 
 /** The number of ports in "-x ports=A,B,...". */
 unsigned tcp_port_count(void);
-/** Connect to one of these ports, or exit. The index wraps around. */
+/** One of these ports. The index wraps around. */
+unsigned tcp_port(unsigned port_index);
+/** Connect to that port, or exit. */
 int tcp_connect(unsigned port_index);
 bool tcp_send(int fd, const void *from, size_t bytes);
 /** Changes `parts`. */
