@@ -3,6 +3,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 
+#include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -70,6 +71,7 @@ static void evict(struct connection *connection)
 {
     unlist(connection);
     connection->is_evicted = true;
+    connection->admission->leaving_count++;
     connection->admission->figures.evicted_count++;
     for (unsigned i = 0; i < SHARE_COUNT; i++)
         connection->admission->shares[i].leaving_bytes += connection->held_bytes[i];
@@ -111,7 +113,10 @@ struct connection *connection_create(struct admission *admission, int fd)
         struct connection *slowest = find_slowest(admission, SHARE_COUNT);
         evict(slowest ? slowest : connection);
     }
+    const int backlog = (int)admission->leaving_count - SPARE_CONNECTION_COUNT / 4;
     pthread_mutex_unlock(&admission->lock);
+    if (backlog > 0) /* Slow a burst down, so that it does not use up the spare connections. */
+        poll(NULL, 0, backlog * backlog);
     return connection;
 }
 
@@ -120,7 +125,9 @@ void connection_destroy(struct connection *connection)
     if (!connection)
         return;
     pthread_mutex_lock(&connection->admission->lock);
-    if (!connection->is_evicted)
+    if (connection->is_evicted)
+        connection->admission->leaving_count--;
+    else
         unlist(connection);
     pthread_mutex_unlock(&connection->admission->lock);
     pthread_cond_destroy(&connection->woken);

@@ -17,6 +17,7 @@
 
 enum {
     GATEWAY_BYTES_MIN = 256 << 20,
+    SPARE_CONNECTION_COUNT = 64,      /* beyond the limit, while evicted ones end */
     CONNECTION_BODY_BYTES = 16 << 10, /* a body or a reply of this size needs no share */
 };
 
@@ -44,6 +45,7 @@ struct admission_figures {
 struct admission {
     pthread_mutex_t lock;
     unsigned connection_count_max;
+    unsigned leaving_count;             /* evicted, but not yet destroyed */
     struct connection_list connections; /* without the evicted ones */
     struct share {
         uint64_t bytes;

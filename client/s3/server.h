@@ -7,9 +7,6 @@
 #include "client/s3/gateway.h"
 #include "client/s3/tls.h"
 
-/** Connections beyond the limit, for the time that evicted ones take to end. */
-enum { SPARE_CONNECTION_COUNT = 64 };
-
 struct MHD_Daemon;
 
 /** It takes `listen_fd`. A certificate must have been loaded. NULL: a resource is lacking. */
