@@ -11,7 +11,6 @@ import harness
 from s3_harness import IS_SLOW, LARGE, MIB, SMALL, UNSIGNED, Connection, S3Test, in_parallel
 
 QUIET_MS = 1000 if IS_SLOW else 200  # If the gateway accepts no byte for this time, it has taken all that it will.
-BURST_COUNT = 16  # A larger burst can be refused while the connections that it has replaced are still closing.
 HUGE = LARGE * 8  # more than the pieces that one request holds
 
 
@@ -38,8 +37,6 @@ class LeastMemory(S3Test):
             peer.sendall(head)
             unsent[peer.fileno()] = peer, memoryview(body)
             poll.register(peer, select.POLLOUT)
-            if len(unsent) % BURST_COUNT == 0:
-                self.s3.head(self.bucket).expect()
         print(f"{self.gateway.metric('connections'):.0f} connections", end=", ", file=sys.stderr)
         while events := poll.poll(QUIET_MS):
             for descriptor, _ in events:
