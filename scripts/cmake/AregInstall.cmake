@@ -18,3 +18,6 @@ install(FILES ${PROJECT_SOURCE_DIR}/include/areg.h DESTINATION ${CMAKE_INSTALL_I
 install(FILES ${generated_dir}/libareg.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(FILES ${generated_dir}/aregConfig.cmake ${generated_dir}/aregConfigVersion.cmake DESTINATION ${package_dir})
 install(EXPORT aregTargets NAMESPACE areg:: DESTINATION ${package_dir})
+if(TARGET areg-s3)
+    install(FILES ${PROJECT_SOURCE_DIR}/configs/systemd/areg-s3.service DESTINATION lib/systemd/system)
+endif()

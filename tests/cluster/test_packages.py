@@ -6,6 +6,7 @@ AREG_PACKAGES names a folder that has them already, in 1/ and 2/ by their revisi
 """
 
 import contextlib
+import json
 import os
 import pathlib
 import platform
@@ -19,11 +20,16 @@ import harness
 import machines
 from test_readme import SOURCE_DIR, commands_on_a_cluster
 
-PACKAGES = "areg-doc areg-host areg-tools libareg-dev libareg0 python3-areg"
+PACKAGES = "areg-doc areg-host areg-s3 areg-tools libareg-dev libareg0 python3-areg"
 INSTALL = "apt-get install -qy --no-install-recommends /packages/{}/*.deb"
 FAST_CIPHER = "'^libipsec-mb[0-9]$'" if platform.machine() == "x86_64" else ""
+S3_TOOLS = "openssl rclone"
 HOSTS = ["s1", "s2", "s3", "s4", "s5"]
 MAIN_PID = "$(systemctl show --property MainPID --value aregd)"
+# A system call that a unit forbids would fail unnoticed; with this, it kills the service.
+STRICT = ("mkdir /etc/systemd/system/{}.service.d; cd $_\n"
+          "printf '[Service]\\nSystemCallErrorNumber=\\nRestart=no\\n' >strict.conf; systemctl daemon-reload")
+HTTP_STATUS = r"exec 3<>/dev/tcp/127.0.0.1/{}; printf 'GET {} HTTP/1.0\r\n\r\n' >&3; head -n 1 <&3"
 
 
 class Packages(unittest.TestCase):
@@ -40,7 +46,7 @@ class Packages(unittest.TestCase):
                 debian.must([str(SOURCE_DIR / "scripts/package.sh"), "--revision", revision, "--output", output])
         system.install("systemd")
         # The machines cannot reach Debian's archive.
-        system.install("--download-only", "/packages/1/*.deb", FAST_CIPHER)
+        system.install("--download-only", "/packages/1/*.deb", FAST_CIPHER, S3_TOOLS)
 
         stack = contextlib.ExitStack()
         self.addCleanup(stack.close)
@@ -50,7 +56,7 @@ class Packages(unittest.TestCase):
 
     def tearDown(self) -> None:
         for host in self.hosts:
-            print(host.run("journalctl -u aregd").stdout.decode())
+            print(host.run("journalctl -u aregd -u areg-s3").stdout.decode())
 
     def await_health(self) -> None:
         harness.wait_until(lambda: self.admin.run("areg-reconfig status").returncode == 0, 120, "a healthy cluster")
@@ -59,17 +65,19 @@ class Packages(unittest.TestCase):
         for machine in [*self.hosts, self.admin]:
             machine.must(INSTALL.format(1))
         self.assertEqual(self.admin.run("command -v cc gcc make cmake").stdout, b"")
-        self.assertEqual(self.admin.run("systemctl is-enabled aregd; true").stdout, b"disabled\n")
-        self.assertEqual(self.admin.run("systemctl is-active aregd").stdout, b"inactive\n")
         self.assertEqual(self.admin.must("systemctl is-system-running"), "running")
-        self.assertEqual(self.admin.must("systemd-analyze verify aregd.service 2>&1"), "")
-        self.admin.must("systemd-analyze security --threshold 25 aregd.service")
+        for unit in ("aregd.service", "areg-s3.service"):
+            self.assertEqual(self.admin.run(f"systemctl is-enabled {unit}; true").stdout, b"disabled\n")
+            self.assertEqual(self.admin.run(f"systemctl is-active {unit}").stdout, b"inactive\n")
+            self.assertEqual(self.admin.must(f"systemd-analyze verify {unit} 2>&1"), "")
+            self.admin.must(f"systemd-analyze security --threshold 25 {unit}")
         self.admin.must("cd /usr/share; ls man/man1/areg-reconfig-init.1.gz doc/areg/docs/operate/recover.md "
-                        "areg/prometheus/areg.rules.yml areg/grafana/areg.json")
+                        "areg/prometheus/areg.rules.yml areg/grafana/areg.json man/man8/areg-s3-serve.8.gz")
+        self.admin.must(f"apt-get install -qy --no-install-recommends {S3_TOOLS}")
 
     def run_the_five_minutes(self) -> None:
-        script = "\n".join(["cd; cp /usr/share/doc/areg/README.md .", *commands_on_a_cluster()])
-        output = self.admin.must(f"useradd -m user && runuser user -- -ec {shlex.quote(script)}")
+        script = "\n".join(["cd; cp -r /usr/share/doc/areg/{README.md,docs} .", *commands_on_a_cluster()])
+        output = self.admin.must(f"useradd -m -s /bin/bash user && runuser user -- -ec {shlex.quote(script)}")
         self.assertEqual(output.count("hello, world"), 2, output)
 
     def start_a_cluster(self) -> None:
@@ -79,9 +87,7 @@ class Packages(unittest.TestCase):
             for file in (self.admin.root / "root/setup" / host.name).iterdir():
                 shutil.copy(file, host.root / "etc/areg")
         s1, s2, s3, s4, s5 = self.hosts
-        # A system call that the unit forbids would fail unnoticed; here it kills the host.
-        s1.must("mkdir /etc/systemd/system/aregd.service.d; cd $_\n"
-                "printf '[Service]\\nSystemCallErrorNumber=\\nRestart=no\\n' >strict.conf; systemctl daemon-reload")
+        s1.must(STRICT.format("aregd"))
         s1.must(f"apt-get install -qy {FAST_CIPHER}")
         s2.must("chmod 600 /etc/areg/*; touch /etc/areg/admin.secret; chmod 600 $_")  # as with umask 077
         s3.must("chown -R 1234:1234 /etc/areg; chmod 700 /etc/areg")  # as after rsync -a
@@ -96,13 +102,54 @@ class Packages(unittest.TestCase):
         # In a container, systemd silently leaves out what it cannot set up.
         self.assertRegex(s4.must(f"cat /proc/{MAIN_PID}/mountinfo"), " /etc ro,")
         self.await_health()
-        self.assertIn(" 200 ", s4.must(r"exec 3<>/dev/tcp/127.0.0.1/9600; printf 'GET /readyz HTTP/1.0\r\n\r\n' >&3; "
-                                       "head -n 1 <&3"))
+        self.assertIn(" 200 ", s4.must(HTTP_STATUS.format(9600, "/readyz")))
         self.admin.must("head -c 3000000 /dev/urandom >/root/large; areg put large @/root/large\n"
                         "python3 -c 'import areg; areg.Client().put(\"meta/small\", b\"from Python\")'")
 
+    def copy_to_gateway(self, *names: str) -> None:
+        """As new files, which only root can read."""
+        for name in names:
+            path = self.gateway.root / "etc/areg" / name
+            path.unlink(missing_ok=True)
+            shutil.copyfile(self.admin.root / "root" / name, path)
+            path.chmod(0o600)
+
+    def issue_certificate_and_user(self, name: str) -> None:
+        self.admin.must("cd; openssl req -x509 -newkey rsa:2048 -nodes -keyout s3-key.pem -out s3-cert.pem "
+                        f"-subj /CN=gateway -addext subjectAltName=IP:{self.gateway.address}")
+        self.copy_to_gateway("s3-cert.pem", "s3-key.pem")
+        user = json.loads(self.gateway.must(f"areg-s3 user add {name} --create-buckets --write files --json"))
+        self.rclone = ("AWS_EC2_METADATA_DISABLED=true rclone -q --ca-cert /root/s3-cert.pem --s3-provider Other "
+                       f"--s3-endpoint https://{self.gateway.address} --s3-access-key-id={user['access_key']} "
+                       f"--s3-secret-access-key={user['secret_key']}")
+
+    def start_a_gateway(self) -> None:
+        """On the machine of a host."""
+        self.gateway = self.hosts[1]
+        self.admin.must("""cd; areg-reconfig pool create s3 --objects --code rs:5,3
+            key=$(areg-reconfig keygen -q gateway -o s3-client.secret)
+            areg-reconfig allow add gateway $key --role write --pool s3
+            { areg-reconfig seeds --export; echo 'security = { secret = "s3-client.secret"; };'; } >s3-client.conf""")
+        self.copy_to_gateway("s3-client.conf", "s3-client.secret")
+        self.issue_certificate_and_user("alice")
+        self.gateway.must(STRICT.format("areg-s3"))
+        self.gateway.must("systemctl enable --now areg-s3")
+        self.assertIn(" 200 ", self.gateway.must(HTTP_STATUS.format(7680, "/-/healthz")))
+        self.assertNotEqual(self.gateway.run("runuser -u areg-s3 cat /etc/areg/host.secret").returncode, 0)
+        self.assertNotEqual(self.gateway.run("runuser -u areg cat /etc/areg/s3-users.conf").returncode, 0)
+        # The example in the unit's comment.
+        self.gateway.must("systemctl cat areg-s3 | sed -n 's/^# *FLAGS=/FLAGS=/p' >/etc/default/areg-s3\n"
+                          "systemctl restart areg-s3")
+        self.admin.must(f"{self.rclone} copy /root/large :s3:files")
+
+    def reload_the_gateway(self) -> None:
+        self.issue_certificate_and_user("bob")
+        self.gateway.must("systemctl reload areg-s3")
+        harness.wait_until(lambda: self.admin.run(f"{self.rclone} ls :s3:files").returncode == 0, 60, "bob is admitted")
+
     def check_values(self) -> None:
         self.admin.must("areg get large | cmp - /root/large")
+        self.admin.must(f"{self.rclone} cat :s3:files/large | cmp - /root/large")
         self.assertEqual(self.admin.must("areg get meta/small"), "from Python")
 
     def rotate_a_key(self) -> None:
@@ -144,16 +191,17 @@ class Packages(unittest.TestCase):
     def purge_and_install_again(self) -> None:
         listing = "find /etc/areg /var/lib/areg /disk -type f ! -name '*.example' -printf '%u %m ' -exec md5sum {} ';'"
         for host in self.hosts:
-            host.must("apt-get remove -qy areg-host")
-            self.assertEqual(host.run("systemctl is-active aregd").stdout, b"inactive\n")
+            host.must("apt-get remove -qy areg-host areg-s3")
+            self.assertEqual(host.run("systemctl is-active aregd areg-s3").stdout, b"inactive\n" * 2)
             before = host.run(listing).stdout.decode()
             self.assertRegex(before, r"(?s)areg 600 .*host\.secret.*areg 600 .*data\.mdb")
             host.must(f"apt-get purge -qy {PACKAGES}")
             self.assertEqual(host.run(listing).stdout.decode(), before)
-            self.assertEqual(host.must("find /usr /etc/systemd -iname '*areg*' ! -name aregd.service.d"), "")
+            self.assertEqual(host.must("find /usr /etc/systemd -iname '*areg*' ! -name '*.service.d'"), "")
         for host in self.hosts:
             host.must(INSTALL.format(2) + " && systemctl enable --now aregd")
         self.await_health()
+        self.gateway.must("systemctl enable --now areg-s3")
 
     def damage_a_host(self) -> None:
         """It executes itself again, and stays up to say that it is fenced."""
@@ -172,8 +220,9 @@ class Packages(unittest.TestCase):
         self.install()
         self.run_the_five_minutes()
         self.start_a_cluster()
-        for step in (self.rotate_a_key, self.crash_a_host, self.upgrade_under_load, self.purge_and_install_again,
-                     self.damage_a_host):
+        self.start_a_gateway()
+        for step in (self.reload_the_gateway, self.rotate_a_key, self.crash_a_host, self.upgrade_under_load,
+                     self.purge_and_install_again, self.damage_a_host):
             print(step.__name__, flush=True)
             step()
             self.check_values()

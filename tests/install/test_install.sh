@@ -90,10 +90,12 @@ printf 'point,op,p50_us\n0,read,100\n' >"$work/run/points.csv"
 "$prefix/bin/areg-lab" compare "$work/run" "$work/run" --metric p50_us 2>"$work/compare.log" |
     grep -q "nothing is worse" || fail "areg-lab compare: $(cat "$work/compare.log")"
 
-unit=$prefix/lib/systemd/system/aregd.service
-[[ -f $unit ]] || fail "$unit is missing"
-if command -v systemd-analyze >/dev/null; then
-    systemd-analyze verify --recursive-errors=no "$unit" || fail "systemd does not take $unit"
-    systemd-analyze security --offline=true --threshold=25 "$unit" >"$work/security.txt" ||
-        fail "$unit is not hardened: $(cat "$work/security.txt")"
-fi
+[[ -x $prefix/bin/areg-s3 ]] || fail "areg-s3 is missing"
+for unit in "$prefix"/lib/systemd/system/{aregd,areg-s3}.service; do
+    [[ -f $unit ]] || fail "$unit is missing"
+    if command -v systemd-analyze >/dev/null; then
+        systemd-analyze verify --recursive-errors=no "$unit" || fail "systemd does not take $unit"
+        systemd-analyze security --offline=true --threshold=25 "$unit" >"$work/security.txt" ||
+            fail "$unit is not hardened: $(cat "$work/security.txt")"
+    fi
+done

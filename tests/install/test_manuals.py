@@ -12,7 +12,7 @@ import unittest
 
 SOURCE_DIR = pathlib.Path(__file__).parents[2]
 BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", SOURCE_DIR / "build/dev/bin"))
-PROGRAMS = "areg areg-reconfig aregd areg-lab"
+PROGRAMS = "areg areg-reconfig aregd areg-s3 areg-lab"
 
 # What is typed, and the line that the shell makes of it. The folder has notes.txt, nook/ and backup.areg.
 COMPLETED = {
@@ -34,6 +34,7 @@ COMPLETED = {
     "areg-reconfig apply repl\t": "areg-reconfig apply replace",
     "areg-reconfig allow ad\t--role wr\t": "areg-reconfig allow add --role write",
     "aregd --log-format j\t--data no\tx": "aregd --log-format json --data nook/x",
+    "areg-s3 us\tad\tbob --cr\t--users not\t": "areg-s3 user add bob --create-buckets --users notes.txt",
     "areg-lab host s1 ki\t": "areg-lab host s1 kill",
 }
 
