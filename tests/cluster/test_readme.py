@@ -150,6 +150,7 @@ class Readme(unittest.TestCase):
         self.assertEqual(len(started), 6)
 
     def test_the_five_minutes_work_as_they_are_shown(self):
+        shutil.copytree(DOCS_DIR, self.directory / "docs")
         up = "areg-lab up --secure" if harness.IS_SECURE else "areg-lab up"
         result = self.run_script([line.replace("areg-lab up", up) for line in commands_on_a_cluster()])
         self.assertEqual(result.returncode, 0, result.stdout)
