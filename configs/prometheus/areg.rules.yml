@@ -459,3 +459,31 @@ groups:
             It uses {{ $value | humanizePercentage }} of its limit, at which it takes no new connections. Raise
             LimitNOFILE, or look for clients that leak connections.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#descriptors
+
+  - name: areg-s3
+    rules:
+      - alert: AregGatewayDown
+        expr: up{job="areg-s3"} == 0 or areg_s3_cluster_up == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: S3 gateway {{ $labels.instance }} does not serve
+          description: >-
+            It does not answer Prometheus, or cannot reach its cluster. See "journalctl -u areg-s3" on its machine.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#gateway-down
+
+      # 501 is no failure: clients try features that are not offered.
+      - alert: AregGatewayErrors
+        expr: |
+          sum without (operation, status) (rate(areg_s3_requests_total{status=~"5..", status!="501"}[5m]))
+          / sum without (operation, status) (rate(areg_s3_requests_total[5m])) > 0.05
+          unless areg_s3_cluster_up == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: S3 gateway {{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests
+          description: >-
+            The gateway is overloaded, or its pool is full or unavailable. See its log, and "areg-reconfig status".
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#gateway-errors

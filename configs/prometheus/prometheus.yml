@@ -17,3 +17,9 @@ scrape_configs:
       - labels:
           cluster: first
         targets: ["10.0.0.1:9600", "10.0.0.2:9600", "10.0.0.3:9600", "10.0.0.4:9600", "10.0.0.5:9600"]
+
+  - job_name: areg-s3  # The rules need this name, too.
+    static_configs:
+      - labels:
+          cluster: first
+        targets: []  # the --metrics of each S3 gateway, for example "10.0.0.1:9680"

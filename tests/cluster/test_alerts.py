@@ -193,6 +193,22 @@ class Logic(unittest.TestCase):
             story.add(MINUTE, view(), s5=view() | {"process_start_time_seconds{}": minute * MINUTE})
         story.raises("AregHostRestarting warning s5")
 
+    def test_a_gateway_raises_one_alert_for_failures_and_none_for_refusals(self) -> None:
+        def story(status: int, cluster_up: int = 1, up: int = 1) -> Story:
+            story = Story(MINUTE).add(15 * MINUTE, view())
+            target = 'job="areg-s3",instance="gateway",cluster="a"'
+            for minute in range(15):
+                story.samples[f"up{{{target}}}"][minute] = up
+                story.samples[f"areg_s3_cluster_up{{{target}}}"][minute] = cluster_up
+                for code, count in ((200, 90), (status, 10)):
+                    story.samples[f'areg_s3_requests_total{{{target},status="{code}"}}'][minute] = minute * count
+            return story
+
+        story(501).raises()
+        story(503).raises("AregGatewayErrors warning")
+        story(503, cluster_up=0).raises("AregGatewayDown critical")
+        story(404, up=0).raises("AregGatewayDown critical")
+
 
 class Files(unittest.TestCase):
     def test_promtool_accepts_the_sample_the_rules_and_the_queries_of_the_dashboard(self) -> None:
@@ -224,6 +240,7 @@ class Files(unittest.TestCase):
         known = set(re.findall(r"^(?:# TYPE )?(\w+)", page, re.MULTILINE))
         known |= set(re.findall(r"- record: (\S+)", RULES))
         known.add("areg_cluster_member_problem")  # A healthy cluster has none.
+        known |= {"areg_s3_cluster_up", "areg_s3_requests_total"}  # test_s3_lab.py checks these.
         used = re.findall(r"(?:\w+:)?\b(?:areg|process)_[\w:]+", " ".join([RULES, *prometheus.dashboard_queries()]))
         self.assertEqual(set(used) - known, set())
 
