@@ -308,7 +308,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
                                      op->has_visible_tag || op->intent.timer_ms > 0;
     operation->sees_intents = op->sees_intents || op->is_on_version || op->is_expiry;
     operation->is_of_transaction = operation->sees_intents || op->is_stored;
-    operation->is_of_object = op->is_of_object;
+    operation->outcome.is_of_object = op->is_of_object;
     operation->takes_any_pool = op->takes_any_pool;
     operation->timer_tag =
         op->is_expiry || (op->sees_intents && !operation_is_write(operation)) ? op->tag_floor : TAG_ZERO;

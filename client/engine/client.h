@@ -310,7 +310,8 @@ struct client_done {
      */
     struct tag version;
     struct intent_mark intent; /* of the version that was found. An intent is a value, so its read has AREG_OK */
-    uint8_t summary_bytes;     /* GET, STAT: of that version; a client that may only read can get none */
+    bool is_of_object;
+    uint8_t summary_bytes; /* GET, STAT: of that version; a client that may only read can get none */
     uint8_t summary[SUMMARY_BYTES_MAX];
     uint64_t begin_ns;    /* when it was submitted */
     uint32_t value_bytes; /* MOVE, LIST by a worker: of the fragments that have crossed the network */

@@ -62,7 +62,7 @@ static enum areg_error find_shard(struct client *client, struct operation *opera
     enum areg_error error = client_is_ready(client) ? AREG_OK : pool_find(client, operation, now_ns);
     if (error != AREG_OK || !client_is_ready(client))
         return error;
-    if (operation->is_of_object != client->pool.has_objects && !operation->takes_any_pool)
+    if (operation->outcome.is_of_object != client->pool.has_objects && !operation->takes_any_pool)
         return refuse_kind(client, operation);
     if (operation->kind == CLIENT_FIND_POOL) {
         operation->shard = operation->outcome.shard_first = client->pool.shard_first;

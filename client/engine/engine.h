@@ -272,7 +272,6 @@ struct operation {
     bool needs_decided;
     bool needs_transactional;
     bool is_of_transaction;
-    bool is_of_object;
     bool takes_any_pool;
     bool sees_intents;    /* it does not wait for them */
     struct tag timer_tag; /* of the host's entry whose timer is due; zero: none */

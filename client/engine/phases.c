@@ -286,7 +286,7 @@ static void after_get_tag(struct client *client, struct operation *operation, ui
 static void after_listing(struct client *client, struct operation *operation)
 {
     const enum areg_error error =
-        operation->is_of_object
+        operation->outcome.is_of_object
             ? listing_merge_objects(operation)
             : listing_merge(operation->list.pages, operation->list.page_count, operation->list.shows_deleted,
                             operation->list.keys.key_count_max, &operation->outcome);

@@ -208,6 +208,13 @@ void hub_leave(struct areg_client *client, uint32_t linger_ms)
         close(seat->event_fd);
 }
 
+/* The driver may sleep in gather(). */
+static void note_awake(struct hub *hub)
+{
+    if (atomic_fetch_sub(&hub->waking_count, 1) == 1 && hub->driver && !hub->is_inherited)
+        pthread_cond_signal(&hub->driver->seat.woken);
+}
+
 /* A mutex is not fair. The count tells a driver that never runs out of work to let this thread in. */
 static void take_lock(struct hub *hub)
 {
@@ -216,7 +223,7 @@ static void take_lock(struct hub *hub)
     atomic_fetch_add(&hub->waking_count, 1);
     hub->has_gathered = false;
     pthread_mutex_lock(&hub->lock);
-    atomic_fetch_sub(&hub->waking_count, 1);
+    note_awake(hub);
 }
 
 void hub_lock(struct areg_client *client)
@@ -444,7 +451,7 @@ static void wake_from_waiting(struct hub *hub, struct areg_client *client)
         rouse(hub, client);
         hub->woken = client->seat.woken_next; /* this thread is awake, and needs no signal */
     } else {
-        atomic_fetch_sub(&hub->waking_count, 1);
+        note_awake(hub);
     }
 }
 
@@ -460,6 +467,11 @@ static void leave_waiting(struct sleep *sleep)
     value_release();
 }
 
+static struct timespec timespec_at(uint64_t time_ns)
+{
+    return (struct timespec){.tv_sec = (time_t)(time_ns / 1000000000), .tv_nsec = (long)(time_ns % 1000000000)};
+}
+
 /* Sleep until the driver has news for this handle, or makes this thread the next driver. */
 static void follow(struct areg_client *client, uint64_t until_ns)
 {
@@ -469,7 +481,7 @@ static void follow(struct areg_client *client, uint64_t until_ns)
     seat->waiting_next = hub->waiting;
     hub->waiting = client;
     wake_others(hub);
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
+    const struct timespec until = timespec_at(until_ns);
     __attribute__((cleanup(leave_waiting))) struct sleep sleep = {.client = client};
     pthread_setcancelstate(seat->cancel_state, NULL);
     int rc = 0;
@@ -481,14 +493,25 @@ static void follow(struct areg_client *client, uint64_t until_ns)
     wake_from_waiting(hub, client);
 }
 
-/* Let the threads that are being woken make their next requests, which then leave in one packet. */
+/*
+ * Let the threads that are being woken make their next requests, which then leave in one packet. A few yields are
+ * enough for those on this core. Others may wait for their cores, and more yields would only burn this one.
+ */
 static void gather(struct hub *hub)
 {
-    const uint64_t until_ns = clock_now_ns() + TOGETHER_NS;
+    enum { YIELD_COUNT_MAX = 8 };
+    const struct timespec until = timespec_at(clock_now_ns() + TOGETHER_NS);
+    unsigned yield_count = 0;
     unlock(hub);
     do
         sched_yield();
-    while (atomic_load(&hub->waking_count) > 0 && clock_now_ns() < until_ns);
+    while (atomic_load(&hub->waking_count) > 0 && ++yield_count < YIELD_COUNT_MAX);
+    if (yield_count == YIELD_COUNT_MAX) {
+        pthread_mutex_lock(&hub->lock);
+        for (int rc = 0; rc == 0 && atomic_load(&hub->waking_count) > 0;)
+            rc = pthread_cond_timedwait(&hub->driver->seat.woken, &hub->lock, &until);
+        unlock(hub);
+    }
     sched_yield();
     pthread_mutex_lock(&hub->lock);
     hub->has_gathered = true;

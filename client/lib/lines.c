@@ -450,6 +450,9 @@ void hub_note_latency(struct areg_client *client, const struct client_done *done
 {
     struct hub *hub = client->seat.hub;
     const uint64_t now_ns = clock_now_ns();
+    /* Each large object has small operations on its name, which would keep its own pieces from travelling in bulk. */
+    if (done->is_of_object && !client->may_throttle)
+        return;
     if (hub->is_inherited || !client_note_latency(&hub->throttle, done, now_ns) || !client->may_throttle)
         return;
     uint64_t hurry_ns = UINT64_MAX;
