@@ -189,6 +189,7 @@ class Compiled(unittest.TestCase):
 class BareDebian(unittest.TestCase):
     # What the fragments at the end of the page take for granted.
     BEFORE_FRAGMENTS = "import contextlib; client = other = areg.Client(); client['users/ann'] = b'1'\n"
+    BEFORE_OBJECTS = "import shutil; client = areg.Client(pool='objects')\n"
 
     def test_the_wheel_is_all_that_the_examples_of_the_page_need(self) -> None:
         secured = self.enterContext(harness.Cluster(name="bare", secure=True, pools=True, objects=True))
@@ -203,6 +204,7 @@ class BareDebian(unittest.TestCase):
         install, examples, fragments = (
             re.findall(rf"```{language}\n(.*?)```", page, re.DOTALL) for language in ("sh", "python", "py")
         )
+        fragments = [self.BEFORE_OBJECTS + each if "list_objects" in each else each for each in fragments]
         program = "".join([*examples, self.BEFORE_FRAGMENTS, *fragments])
         (home / "page.py").write_text(re.sub('"tcp://h1:.*?"', f'"{secured.seed("s1")}"', program))
         script = f"""
