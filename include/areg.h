@@ -467,8 +467,8 @@ struct areg_watch_options {
 typedef bool areg_event_fn(const struct areg_event *event, void *arg);
 
 /**
- * Follow a key or a prefix, in any pool: call `each` with the present values, then with AREG_EVENT_CURRENT, and then
- * with changes. The watch goes on through outages, restarts and reconfigurations.
+ * Follow a key or a prefix, in any pool of registers: call `each` with the present values, then with
+ * AREG_EVENT_CURRENT, and then with changes. The watch goes on through outages, restarts and reconfigurations.
  *
  * Order    Each PUT and DELETE is the result of an atomic read. The events of one key follow the order of its writes.
  *          They may skip writes, but never the last one. Different keys have no common order.
@@ -730,7 +730,7 @@ AREG_API enum areg_error areg_create_expiring(struct areg_client *client, const 
                                               const void *data, size_t data_bytes, uint64_t ttl_ms,
                                               const struct areg_op_options *options,
                                               struct areg_tag *tag) AREG_MUST_USE;
-/** Like areg_stat(), with the time that is left: at least 1, or 0 if the key has no TTL. For any pool. */
+/** Like areg_stat(), with the time that is left: at least 1, or 0 if the key has no TTL. Also for plain pools. */
 AREG_API enum areg_error areg_ttl(struct areg_client *client, const void *key, size_t key_bytes,
                                   const struct areg_op_options *options, struct areg_tag *tag, uint64_t *value_bytes,
                                   uint64_t *ttl_ms) AREG_MUST_USE;

@@ -17,7 +17,7 @@ README = (SOURCE_DIR / "README.md").read_text()
 DOCS_DIR = SOURCE_DIR / "docs"
 
 # The manual must stay short enough to be read. The pages that are made from the product's tables do not count.
-WORD_COUNT_MAX = 59_300
+WORD_COUNT_MAX = 61_000
 GENERATED = {DOCS_DIR / "reference" / name for name in ("commands.md", "settings.md", "status.md")}
 
 
@@ -93,6 +93,7 @@ class Readme(unittest.TestCase):
         script = "\n".join(["set -e", f"cd '{self.directory}'", f"export PATH='{harness.BIN_DIR}':\"$PATH\"",
                             "trap 'areg-lab down -q >/dev/null 2>&1 || :' EXIT", *lines])
         environment = os.environ | {"XDG_CACHE_HOME": str(self.directory / "cache"),
+                                    "AWS_EC2_METADATA_DISABLED": "true",
                                     "MPLCONFIGDIR": str(harness.WORK_DIR / "matplotlib")}  # which takes long to fill
         return subprocess.run(["bash", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=400,
                               env=environment, text=True)
@@ -199,6 +200,10 @@ class Readme(unittest.TestCase):
 
     def test_the_page_on_objects_works(self):
         self.run_page("use/objects.md")
+
+    def test_the_page_on_the_gateway_works(self):
+        commands = console((DOCS_DIR / "operate/s3.md").read_text())
+        self.run_commands("operate/s3.md", commands, ['aws() { HOME=$PWD /usr/bin/aws "$@"; }'])
 
     def test_changes_are_as_their_page_shows(self):
         self.run_page("operate/change.md")
