@@ -19,7 +19,8 @@ SSHD = "/usr/sbin/sshd"
 HOSTILE = "-a b'\"$(touch pwned);\n`touch pwned`\\"
 HEAD = 'title = "t"; checks = [ "linearizable", "no-failures" ];\n'
 CLUSTER = 'cluster : { code = "rs:3,1"; sync = false; };\n'
-LOAD = 'workload : { readers = 2; writers = 1; keys = 4; value = "1KiB"; rate = 100; run = "%s"; };\n'
+# With a time instead of a count, operations that a busy machine delays past the end would count as failed.
+LOAD = 'workload : { readers = 2; writers = 1; keys = 4; value = "1KiB"; rate = 100; ops = %d; };\n'
 slow = unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow; set AREG_TEST_SLOW=1")
 
 
@@ -125,7 +126,7 @@ class OnMachines(unittest.TestCase):
         bed, run_dir = self.make(3)
         events = ('events = ( { at = "100ms"; do = "kill"; host = "s2"; }, { at = "200ms"; do = "start"; host = "s2"; '
                   '}, { at = "300ms"; do = "reconfigure"; words = "replace s3 s4"; } );\n')
-        harness.must(harness.run(bed.command(HEAD + CLUSTER + LOAD % "3s" + events, [1, 2], [2, 3], "--set",
+        harness.must(harness.run(bed.command(HEAD + CLUSTER + LOAD % 300 + events, [1, 2], [2, 3], "--set",
                                              "cluster.secure=true", "--set", "cluster.delay=2ms"), seconds_max=120))
         self.assertEqual(bed.leftovers(), [])
         points = rows(run_dir, "points.csv")
@@ -142,13 +143,13 @@ class OnMachines(unittest.TestCase):
         self.assertEqual({op["client"] for op in history if "client" in op}, {0, 1, 2})
         told = json.loads((run_dir / "manifest.json").read_text())["testbed"]
         self.assertEqual([machine["ssh"] for machine in told["clients"]], ["10.9.0.2", "10.9.0.3"])
-        other = harness.run(bed.command(HEAD + CLUSTER + LOAD % "3s" + events, [1], [2], "--set",
+        other = harness.run(bed.command(HEAD + CLUSTER + LOAD % 300 + events, [1], [2], "--set",
                                         "cluster.secure=true", "--set", "cluster.delay=2ms"))
         self.assertIn(b"was begun with another testbed", other.stderr)
 
     def test_ctrl_c_leaves_nothing(self):
         bed, _ = self.make(1)
-        run = harness.start(bed.command(HEAD + CLUSTER + LOAD % "600s", [1], [1]))
+        run = harness.start(bed.command(HEAD + CLUSTER + LOAD % 60000, [1], [1]))
         bed.await_load()
         run.send_signal(signal.SIGINT)
         self.assertEqual((harness.finish(run, 60).returncode, bed.leftovers()), (1, []))
@@ -156,7 +157,7 @@ class OnMachines(unittest.TestCase):
     @slow
     def test_ctrl_c_a_kill_and_lost_machines_leave_nothing_and_the_run_continues(self):
         bed, run_dir = self.make(4)
-        experiment = HEAD + CLUSTER + LOAD % "3s"
+        experiment = HEAD + CLUSTER + LOAD % 300
         for ending, lost in ((signal.SIGINT, None), (signal.SIGKILL, None), (None, 2), (None, 4)):
             run = harness.start(bed.command(experiment, [1, 2, 3], [1, 4], timeout="60s" if ending else "3s"))
             bed.await_load()
@@ -183,7 +184,7 @@ class OnMachines(unittest.TestCase):
         for host, programs, said in ((1, bed.dir / "none", "none/areg-lab"), (1, bed.dir, "has areg-lab 0.0.1, but"),
                                      (dash, None, "cannot start areg-lab on machine -oProxy"),
                                      ('{ ssh = "10.9.0.1"; address = "10.9.0.7"; }', None, "no address of this")):
-            result = harness.run(bed.command(HEAD + CLUSTER + LOAD % "1s", [host], [], programs=programs))
+            result = harness.run(bed.command(HEAD + CLUSTER + LOAD % 100, [host], [], programs=programs))
             self.assertIn(said, result.stderr.decode())
             self.assertEqual(b'"programs"' in result.stderr, programs == bed.dir / "none")
             self.assertEqual((result.returncode, bed.leftovers()), (1, []))
@@ -203,9 +204,9 @@ class OnMachines(unittest.TestCase):
         with harness.Cluster(hosts=3, code="repl:3") as cluster:
             harness.must(cluster.areg("put", "k0", "mine"))
             more = f'running : {{ seeds = "{cluster.seeds}"; }};'
-            refused = harness.run(bed.command(HEAD + CLUSTER + LOAD % "300ms", [], [], more=more)[2:])
+            refused = harness.run(bed.command(HEAD + CLUSTER + LOAD % 30, [], [], more=more)[2:])
             self.assertIn(b"add --set cluster.code=repl:3", refused.stderr)
-            harness.must(harness.run(bed.command(HEAD + LOAD % "300ms", [], [], more=more)[2:], seconds_max=120))
+            harness.must(harness.run(bed.command(HEAD + LOAD % 30, [], [], more=more)[2:], seconds_max=120))
             self.assertEqual({(row["code"], row["stored_values_max"]) for row in rows(run_dir, "points.csv")},
                              {("repl:3", "")})
             self.assertEqual(cluster.areg("ls").stdout.split(), [b"k0"])
@@ -242,17 +243,17 @@ class OnMachines(unittest.TestCase):
                                       "--pool", "bench", "--prefix", "lab/"))
         harness.must(cluster.areg("put", "--pool", "bench", "lab/k0", "mine"))
         more = f'running : {{ seeds = "{cluster.where(key="lab")}"; pool = "%s"; prefix = "%s"; }};'
-        points = bed.run(HEAD + LOAD % "1s", [], [1, 2], "--set", "workload.updates=true",
+        points = bed.run(HEAD + LOAD % 100, [], [1, 2], "--set", "workload.updates=true",
                          more=more % ("bench", "lab/"))
         self.assertEqual({(row["code"], row["pool"], row["shards"], row["secure"]) for row in points},
                          {("rs:3,1", "transactional", "2", "1")})
         self.assertEqual(len(clocks(run_dir / "history-0-0.jsonl")), 2)
         shutil.rmtree(run_dir)
         for pool, prefix, said in (("none", "lab/", b'no pool "none"'), ("bench", "other/", b"cannot write every key")):
-            refused = harness.run(bed.command(HEAD + LOAD % "1s", [], [1], more=more % (pool, prefix)))
+            refused = harness.run(bed.command(HEAD + LOAD % 100, [], [1], more=more % (pool, prefix)))
             self.assertIn(said, refused.stderr)
         shutil.rmtree(run_dir)
-        run = harness.start(bed.command(HEAD + LOAD % "600s", [], [1, 2], more=more % ("bench", "lab/")))
+        run = harness.start(bed.command(HEAD + LOAD % 60000, [], [1, 2], more=more % ("bench", "lab/")))
         bed.await_load()
         run.send_signal(signal.SIGINT)
         self.assertIn(b"interrupted", harness.finish(run, 60).stderr)
@@ -278,7 +279,7 @@ class OnMachines(unittest.TestCase):
         bed, _ = self.make(3)
         events = ('events = ( { at = "200ms"; do = "pause"; host = "s1"; }, { at = "200ms"; do = "pause"; host = "s2"; '
                   '}, { at = "1200ms"; do = "resume"; host = "s2"; } );\n')
-        for row in bed.run(HEAD + CLUSTER + LOAD % "3s" + events, [1, 2], [3]):
+        for row in bed.run(HEAD + CLUSTER + LOAD % 300 + events, [1, 2], [3]):
             self.assertGreater(float(row["max_us"]), 500000)
         load = 'workload : { writers = 4; value = "100kB"; keys = 4; ops = 20; };\n'
         (row,) = bed.run(HEAD + CLUSTER + load, [1, 2], [2, 3], "--set", "cluster.bandwidth=1MB/s")
@@ -287,7 +288,7 @@ class OnMachines(unittest.TestCase):
     @slow
     def test_an_experiment_of_the_simulator_runs_with_real_processes(self):
         bed, run_dir = self.make(2)
-        experiment = HEAD + 'backend = "sim";\n' + CLUSTER + LOAD % "300ms"
+        experiment = HEAD + 'backend = "sim";\n' + CLUSTER + LOAD % 30
         self.assertEqual({row["backend"] for row in bed.run(experiment, [1], [2])}, {"local"})
         command = [harness.program("areg-lab"), "exp", "run", bed.dir / "exp.cfg", "-o"]
         self.assertIn(b"was begun with another testbed", harness.run([*command, run_dir]).stderr)
