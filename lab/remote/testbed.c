@@ -91,7 +91,7 @@ static enum areg_error load_machines(struct testbed *testbed, const config_setti
             error = load_text(testbed, group, "ssh", &machine->ssh, why);
         if (!error)
             error = load_text(testbed, group, "address", &machine->address, why);
-        if (!error && strchr(machine->address, ':'))
+        if (!error && machine->address && strchr(machine->address, ':'))
             error = conf_blame(group, why,
                                "\"address\" must be an IPv4 address or a name, without a port: "
                                "areg-lab picks the ports");

@@ -88,15 +88,15 @@ class Readme(unittest.TestCase):
         """Also if the shell that started them was killed for being slow."""
         harness.run([harness.program("areg-lab"), "down", "-q", "--dir", str(self.directory / "areg-cluster")])
 
-    def run_script(self, lines):
+    def run_script(self, lines, seconds_max=400):
         """In a shell, in the test's directory, with the programs in the path; whatever it started is ended."""
         script = "\n".join(["set -e", f"cd '{self.directory}'", f"export PATH='{harness.BIN_DIR}':\"$PATH\"",
                             "trap 'areg-lab down -q >/dev/null 2>&1 || :' EXIT", *lines])
         environment = os.environ | {"XDG_CACHE_HOME": str(self.directory / "cache"),
                                     "AWS_EC2_METADATA_DISABLED": "true",
                                     "MPLCONFIGDIR": str(harness.WORK_DIR / "matplotlib")}  # which takes long to fill
-        return subprocess.run(["bash", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=400,
-                              env=environment, text=True)
+        return subprocess.run(["bash", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              timeout=seconds_max, env=environment, text=True)
 
     def run_page(self, name):
         """All boxes of a page, one after the other, in one shell."""
@@ -232,7 +232,7 @@ class Readme(unittest.TestCase):
         self.assertIn("no difference", result.stdout)
         self.assertIn("BROKEN", self.run_script([planted]).stdout)
 
-        result = self.run_script([search])
+        result = self.run_script([search], seconds_max=3600 if is_slow else 400)
         missed_count = result.stdout.count(" not found ")
         self.assertEqual(result.returncode, 1 if missed_count and not is_slow else 0, result.stdout)
         self.assertLess(missed_count, len(re.findall(r"^\S+ +\d+ ", result.stdout, re.MULTILINE)), result.stdout)

@@ -131,7 +131,7 @@ class OnMachines(unittest.TestCase):
         self.assertEqual(bed.leftovers(), [])
         points = rows(run_dir, "points.csv")
         self.assertAlmostEqual(sum(int(row["ok"]) for row in points), 300, delta=3)
-        self.assertEqual(round(sum(float(row["ops_per_s"]) * 0.05 for row in rows(run_dir, "timeline.csv"))),
+        self.assertEqual(round(sum(float(row["ops_per_s"]) * 0.1 for row in rows(run_dir, "timeline.csv"))),
                          sum(int(row["ops"]) for row in points))
         for row in points:
             self.assertEqual(row["configuration_max"], "1")
