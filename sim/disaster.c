@@ -288,6 +288,7 @@ void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted)
         if (host_is_up(sim, i))
             host_crash(sim, i);
         heartbeats_restore_disk(sim, i);
+        sim->disaster.restored_ns[i] = sim->now_ns;
     }
     sequence_rewind(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)

@@ -139,8 +139,7 @@ static void finish_configurations(struct sim *sim)
         broken(sim, "liveness", "the configuration cannot be changed after the faults ended: %s", error_name(error));
 }
 
-/* Time for hosts to find out that a configuration is retired and to delete it: several LOOKOUT_NS at half clock
- * speed. */
+/* Time for hosts to find out that a configuration is retired and to delete it, also at half clock speed. */
 #define EMPTY_NS (600 * SECOND)
 
 /* A configuration that a lapse has cut off may have any index. A later change retires it. */
