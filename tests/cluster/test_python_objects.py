@@ -290,17 +290,19 @@ class Commits(WithClient):
     def test_hosts_collect_the_pieces_of_aborted_and_dropped_files(self):
         def stored_bytes():
             self.client.stat_object(self.name)
-            return cluster.own_status("s1")["store"]["fragment_bytes"]
+            return own.own_status("s1")["store"]["fragment_bytes"]
 
-        self.client.collect(now=True)
-        before = stored_bytes()
+        # In the shared cluster, the garbage of other tests would vanish meanwhile.
+        own = self.enterContext(harness.Cluster(3, "rs:3,2", name="python_garbage", sync="none", objects=True))
+        self.client = self.enterContext(areg.Client(own.seeds, pool="objects", timeout=30))
+        self.write(b"old")
         for end in (areg.ObjectWriter.abort, lambda file: None):
             file = self.client.open(self.name, "wb")
             file.write(LARGE)
-            harness.wait_until(lambda: stored_bytes() > before + PIECE / 4, 30, "the piece is stored")
+            harness.wait_until(lambda: stored_bytes() > PIECE / 4, 30, "the piece is stored")
             end(file)
             del file
-            harness.wait_until(lambda: stored_bytes() < before + PIECE / 4, 30, "the piece is collected")
+            harness.wait_until(lambda: stored_bytes() < PIECE / 4, 30, "the piece is collected")
         self.assert_holds(b"old")
 
     def test_ctrl_c_ends_a_write_and_a_read_in_an_outage(self):
