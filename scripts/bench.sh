@@ -7,5 +7,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-scripts/build.sh release areg areg-lab areg-reconfig aregd areg-bare areg-calls areg-links >&2
+[[ ${1:-} =~ ^(-h|--help)$ ]] ||
+    scripts/build.sh release areg areg-lab areg-reconfig aregd areg-bare areg-calls areg-links >&2
 exec python3 -B tests/bench/compare.py --bin build/release/bin --dir build/bench "$@"
