@@ -53,6 +53,12 @@ class History(unittest.TestCase):
             cluster.kill("s4")
             self.assertEqual(reasons(cluster), ["one", "two", "rebuilt", "moved", "five", "undo"])
 
+    def test_it_lists_the_configuration_of_a_created_pool_that_never_changed(self) -> None:
+        with harness.Cluster(3, "repl:3", name="history", sync="none") as cluster:
+            harness.must(cluster.reconfig("pool", "create", "new", "--code", "repl:3", "--shards", 1))
+            listed = harness.must(stranger(cluster, "history", "-v")).stdout.decode()
+            self.assertRegex(listed, r"pool new, shard \d+\n  current .* c0 repl:3 ")
+
     def test_it_survives_an_apply_that_is_killed_while_it_replaces_all_hosts(self) -> None:
         with harness.Cluster(3, "repl:3", name="history", sync="none") as cluster:
             change(cluster, "one", "delta", 1)

@@ -44,6 +44,8 @@ static void list_shard(const struct admin *admin, const struct past *all, unsign
     unsigned count = 0;
     if (shard_is_genesis(shard->shard))
         cluster_genesis_config(admin->inquiry->cluster, shard->shard, &at[count++]);
+    else if (shard->has_current && shard->current.index == 0) /* no chain includes c0 */
+        at[count++] = shard->current;
     if (shard->has_pending)
         at[count++] = shard->pending;
     for (unsigned i = 0; i < past->count; i++)
