@@ -1,6 +1,7 @@
 /*
  * One run: the phase with faults, the liveness phase, and the final checks.
  */
+#include "core/compaction.h"
 #include "server/replica/keep.h"
 #include "sim/inside.h"
 
@@ -121,9 +122,12 @@ static void finish_configurations(struct sim *sim)
         return;
     for (uint32_t i = 0; i < sim->sequences.count; i++) {
         const struct sequence *sequence = sequence_at(sim, i);
+        const uint32_t count_before = sequence->count;
         reconfigurer_finish(sim, sequence);
         sim_await_ends(sim, "finishing a pending change");
-        if (sequence->base + 1 < sequence->count)
+        const bool is_new_compaction =
+            sequence->count > count_before && config_is_compaction(&sim->configs[sequence_last(sequence)]->config);
+        if (sequence->base + 1 + is_new_compaction < sequence->count)
             broken(sim, "liveness", "%s is still pending after a reconfigurer finished it",
                    sequence_describe(sim, sequence_last(sequence)).text);
         if (sim->is_broken)
