@@ -24,6 +24,8 @@ def measure_listing(cluster: harness.Cluster) -> tuple[float, float]:
     def sent_bytes() -> int:
         return sum(cluster.own_status(host)["net"]["bytes_out"] for host in cluster.ids)
 
+    # A host that has missed some writes lists the names of the others, which would count, too.
+    harness.must(cluster.reconfig("repair", seconds_max=SECONDS_MAX))
     seconds, sent = [], []
     for _ in range(9):
         before, begin = sent_bytes(), time.monotonic()
