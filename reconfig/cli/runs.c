@@ -45,6 +45,14 @@ static void follow_throttle(const struct run *run, uint64_t bytes_per_s)
         run->all->bytes_per_s = bytes_per_s;
 }
 
+/* Once the last shard is rescued, the rebalancer takes the lost hosts out of the map. Hosts may then refuse the sweep
+ * that ends a finish, but the rebalancer sweeps under its new map anyway. */
+static bool is_overtaken_after_rescue(const struct run *run)
+{
+    const bool has_finalized = run->shard->current.index > run->before.index && !run->shard->has_pending;
+    return run->rescue && !run->plan && run->all->map_serial > 0 && run->has_met_map && has_finalized;
+}
+
 static void end_run(struct areg_client *client, struct client_done *done, void *arg)
 {
     (void)client;
@@ -69,6 +77,8 @@ static void end_run(struct areg_client *client, struct client_done *done, void *
     run->needs_force = done->needs_force;
     run->is_forced = done->is_forced;
     shard_take(run->shard, done);
+    if (is_overtaken_after_rescue(run))
+        run->error = AREG_OK;
 }
 
 static void begin_run(struct runs *runs, struct run *run)
