@@ -158,6 +158,7 @@ areg_cluster_test(watch WAITS LABELS install)
 areg_cluster_test(watch_costs WAITS LABELS install)
 areg_cluster_test(languages WAITS LABELS install)
 areg_cluster_test(wheel WAITS LABELS install)
+set_tests_properties(cluster.wheel PROPERTIES TIMEOUT 1800) # with --full, it installs a Debian and compiles areg
 # Its example is a plain program, which cannot load a library with a sanitizer in it.
 areg_cluster_test(readme WAITS LABELS install)
 set_tests_properties(cluster.readme cluster.report cluster.admin PROPERTIES COST 50)
