@@ -39,6 +39,51 @@ static bool can_decode(struct sim *sim, uint32_t number, uint32_t key_index, str
            floors_may_drop(sim, number, key_index, completed);
 }
 
+struct loss {
+    struct sim *sim;
+    uint32_t number;
+    struct voters survivors;
+    bool is_harmless;
+};
+
+static bool check_untracked(struct slice key, const struct stored_register *lost, void *arg)
+{
+    static struct stored_register found;
+    struct loss *loss = arg;
+    const struct sim_config *config = loss->sim->configs[loss->number];
+    if (!lost || lost->entry_count == 0)
+        return true;
+    for (uint32_t i = 0; i < config->sequence->key_count; i++) {
+        const struct sim_key *tracked = &loss->sim->keys[config->sequence->keys[i]];
+        if (slice_equal(key, slice_borrow(tracked->text, tracked->text_bytes)))
+            return true;
+    }
+    const struct tag newest = lost->entries[lost->entry_count - 1].entry.tag;
+    unsigned holder_count = 0;
+    for (unsigned i = 0; i < config->config.member_count; i++)
+        if (voters_has(loss->survivors, i) && host_record(loss->sim, config->hosts[i], loss->number, key, &found) &&
+            found.entry_count > 0)
+            holder_count += tag_compare(found.entries[found.entry_count - 1].entry.tag, newest) >= 0;
+    loss->is_harmless = holder_count >= config->config.code.k;
+    return loss->is_harmless;
+}
+
+/* The keys of transactions' requests are not tracked, so any write of them on the host may have completed. */
+static bool requests_survive(struct sim *sim, uint32_t number, uint32_t host_index, struct voters survivors)
+{
+    const struct sim_config *config = sim->configs[number];
+    struct loss loss = {sim, number, survivors, true};
+    uint32_t slot;
+    if (!sim->txns || !config->is_finalized || config->config.shard == MAP_SHARD)
+        return true;
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
+    if (store_config_find(txn, config->config.id, &slot) == AREG_OK &&
+        store_register_scan(txn, slot, (struct slice){0}, (struct slice){0}, check_untracked, &loss) != AREG_OK)
+        loss.is_harmless = false;
+    store_abort(txn);
+    return loss.is_harmless;
+}
+
 /* Whether a rescue can still save every register of the configuration if this host is lost, too. */
 static bool survives(struct sim *sim, uint32_t number, uint32_t host_index)
 {
@@ -53,7 +98,7 @@ static bool survives(struct sim *sim, uint32_t number, uint32_t host_index)
     bool is_readable = voters_count(survivors) >= (sim->expiry ? config->config.code.k : 1u);
     for (uint32_t i = 0; i < config->sequence->key_count && config->is_finalized; i++)
         is_readable = is_readable && can_decode(sim, number, config->sequence->keys[i], survivors);
-    return is_readable;
+    return is_readable && requests_survive(sim, number, host_index, survivors);
 }
 
 /* A complete transfer may be finalized at any moment. So its target must tolerate the loss without a rescue. */
