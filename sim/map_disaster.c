@@ -51,13 +51,8 @@ static bool check_untracked(struct slice key, const struct stored_register *lost
     static struct stored_register found;
     struct loss *loss = arg;
     const struct sim_config *config = loss->sim->configs[loss->number];
-    if (!lost || lost->entry_count == 0)
+    if (!lost || lost->entry_count == 0 || host_key_index(loss->sim, key) != UINT32_MAX)
         return true;
-    for (uint32_t i = 0; i < config->sequence->key_count; i++) {
-        const struct sim_key *tracked = &loss->sim->keys[config->sequence->keys[i]];
-        if (slice_equal(key, slice_borrow(tracked->text, tracked->text_bytes)))
-            return true;
-    }
     const struct tag newest = lost->entries[lost->entry_count - 1].entry.tag;
     unsigned holder_count = 0;
     for (unsigned i = 0; i < config->config.member_count; i++)
