@@ -62,6 +62,7 @@
 #define FIGURE_TRANSFERS "transfers"
 
 /* Since 0.2.0. */
+#define FIGURE_IS_READY "is_ready"
 #define FIGURE_METRICS_ADDRESS "metrics_address"
 #define FIGURE_HELD_UP "rebalancer.held_up"
 #define FIGURE_RESTORED "restored"

@@ -1,8 +1,10 @@
 #include "lab/cluster/local_hosts.h"
 
 #include "core/cli/cluster_file.h"
+#include "core/figures.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
+#include "core/text/json_reader.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
 
@@ -15,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { KILLED_WAIT_MS = 5000, WORD_COUNT_MAX = 12 };
+enum { KILLED_WAIT_MS = 5000, PING_WAIT_MS = 1000, PING_PAUSE_MS = 10, WORD_COUNT_MAX = 12 };
 
 static void log_path(const struct local_cluster *cluster, unsigned host_index, char path[LOCAL_PATH_BYTES])
 {
@@ -164,6 +166,73 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
     return error;
 }
 
+enum areg_error local_hosts_connect(const struct local_cluster *cluster, struct areg_client **handle,
+                                    char why[LOCAL_WHY_BYTES])
+{
+    char secret[LOCAL_PATH_BYTES];
+    char *seeds = local_cluster_seeds(cluster, NULL);
+    const struct areg_options options = {.detail = why, .detail_bytes = LOCAL_WHY_BYTES};
+    const struct areg_keys keys = {
+        .secret = cluster->is_secure ? local_key_path(cluster, LOCAL_ADMIN_NAME, secret) : "", .values = ""};
+    const enum areg_error error =
+        seeds ? areg_open_with_keys(handle, seeds, &options, &keys) : why_fail(why, AREG_ENOMEM, "out of memory");
+    free(seeds);
+    return error;
+}
+
+/* Hosts of former releases do not report whether they serve. */
+static void count_starting(const struct areg_host_status *host, void *arg)
+{
+    unsigned *count = arg;
+    struct json_field figure;
+    *count += !host->is_up || (json_find(host->status, FIGURE_IS_READY, &figure) && figure.kind == JSON_FALSE);
+}
+
+static bool all_serve(struct areg_client *handle)
+{
+    const struct areg_op_options options = {.timeout_ms = PING_WAIT_MS};
+    unsigned starting_count = 0;
+    return areg_ping(handle, &options, count_starting, &starting_count) == AREG_OK && starting_count == 0;
+}
+
+/* A new host reports that it is ready before it has registered with the others, which must stay up until then. */
+static enum areg_error await_serving(const struct local_cluster *cluster, uint32_t wait_ms, int interrupt_fd,
+                                     char why[LOCAL_WHY_BYTES])
+{
+    const uint64_t deadline_ms = clock_now_ms() + wait_ms;
+    struct pollfd interrupt = {.fd = interrupt_fd, .events = POLLIN};
+    struct areg_client *handle = NULL;
+    enum areg_error error = local_hosts_connect(cluster, &handle, why);
+    while (!error && !all_serve(handle)) {
+        if (poll(&interrupt, 1, PING_PAUSE_MS) > 0)
+            error = why_fail(why, AREG_ECANCELED, "interrupted");
+        else if (clock_now_ms() >= deadline_ms)
+            error = why_fail(why, AREG_EUNAVAIL, "not all hosts serve yet; see areg-reconfig status");
+    }
+    areg_close(handle);
+    return error;
+}
+
+static void remove_new(struct local_cluster *cluster)
+{
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        local_kill(cluster->hosts[i].process);
+    (void)!local_cluster_forget(cluster);
+}
+
+static enum areg_error finish_start(struct local_cluster *cluster, uint32_t wait_ms, int interrupt_fd,
+                                    char why[LOCAL_WHY_BYTES])
+{
+    const enum areg_error error = await_serving(cluster, wait_ms, interrupt_fd, why);
+    if (error == AREG_ECANCELED) {
+        remove_new(cluster);
+        return error;
+    }
+    if (error)
+        (void)program_fail(error, "warning: %s", why);
+    return AREG_OK;
+}
+
 enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struct local_options *options,
                                       uint32_t wait_ms, int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
@@ -173,7 +242,7 @@ enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struc
         unsigned failed_index = 0;
         enum areg_error error = local_hosts_start(cluster, NULL, wait_ms, interrupt_fd, &failed_index, why);
         if (!error)
-            return AREG_OK;
+            return finish_start(cluster, wait_ms, interrupt_fd, why);
         const bool is_collision = error == AREG_EIO && !local_host_port_is_free(&cluster->hosts[failed_index]);
         if (!local_cluster_forget(cluster) || !is_collision)
             return error;
@@ -240,7 +309,6 @@ static enum areg_error add_object_pool(const struct local_cluster *cluster, cons
 enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct local_options *options, bool spreads,
                                     int interrupt_fd, char why[LOCAL_WHY_BYTES])
 {
-    bool is_started[HOST_COUNT_MAX];
     enum areg_error error = AREG_OK;
     if (spreads)
         error = edit_pool(cluster, "spread", (char[]){"pool set " PLAIN_POOL_NAME " --on all"}, interrupt_fd, why);
@@ -248,11 +316,8 @@ enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct 
         error = edit_pool(cluster, "spread", (char[]){"pool set " META_POOL_NAME " --on all"}, interrupt_fd, why);
     if (!error && cluster->has_objects)
         error = add_object_pool(cluster, options, spreads, interrupt_fd, why);
-    if (!error)
-        return AREG_OK;
-    memset(is_started, true, sizeof is_started);
-    end_started(cluster, is_started);
-    (void)!local_cluster_forget(cluster);
+    if (error)
+        remove_new(cluster);
     return error;
 }
 

@@ -7,6 +7,8 @@
 
 #include "lab/cluster/local_cluster.h"
 
+#include <areg.h>
+
 /**
  * Start the wanted hosts that are down, and wait until they are ready. On failure, the started hosts are killed.
  * In a secure cluster, all hosts first get the present keys (local_keys_publish(), which may fail, too).
@@ -22,6 +24,8 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
 /**
  * Start all hosts of a new cluster, retrying with other ports if one has been taken meanwhile. Errors as for
  * local_hosts_start(); the cluster's files are removed then, except the logs.
+ *
+ * It also waits up to `wait_ms` until all hosts serve. If that takes longer, it only prints a warning.
  */
 enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struct local_options *options,
                                       uint32_t wait_ms, int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;
@@ -38,6 +42,10 @@ enum areg_error local_hosts_arrange(struct local_cluster *cluster, const struct 
  */
 enum areg_error local_hosts_end_all(struct local_cluster *cluster, uint32_t wait_ms, unsigned *ended_count,
                                     unsigned *killed_count, char why[LOCAL_WHY_BYTES]) MUST_USE;
+
+/** Open a client, with the admin's key if the cluster is secure. */
+enum areg_error local_hosts_connect(const struct local_cluster *cluster, struct areg_client **handle,
+                                    char why[LOCAL_WHY_BYTES]) MUST_USE;
 
 /** A program that has just been started. */
 struct local_start {

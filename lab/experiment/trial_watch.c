@@ -4,7 +4,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
-#include "lab/cluster/local_keys.h"
+#include "lab/cluster/local_hosts.h"
 
 #include <areg.h>
 
@@ -144,17 +144,7 @@ enum areg_error trial_watch_create(struct trial_watch **created, struct fleet *f
     watch->ended_fd = eventfd(0, EFD_CLOEXEC);
     if (watch->ended_fd < 0)
         return why_fail(why, AREG_EIO, "out of descriptors");
-    if (!cluster)
-        return AREG_OK;
-    char secret[LOCAL_PATH_BYTES];
-    char *seeds = local_cluster_seeds(cluster, NULL);
-    const struct areg_options options = {.detail = why, .detail_bytes = WHY_TEXT_BYTES};
-    const struct areg_keys keys = {
-        .secret = cluster->is_secure ? local_key_path(cluster, LOCAL_ADMIN_NAME, secret) : "", .values = ""};
-    const enum areg_error error = seeds ? areg_open_with_keys(&watch->handle, seeds, &options, &keys)
-                                        : why_fail(why, AREG_ENOMEM, "out of memory");
-    free(seeds);
-    return error;
+    return cluster ? local_hosts_connect(cluster, &watch->handle, why) : AREG_OK;
 }
 
 uint64_t trial_watch_window_ns(const struct trial *trial)

@@ -120,7 +120,7 @@ static const struct metric METRICS[] = {
         .series = NO_SERIES),
     TEXT("address", address, "where the host listens", .label = "address"),
     TEXT(FIGURE_METRICS_ADDRESS, metrics_address, "where it serves `/metrics`, if it does; since 0.2.0"),
-    GAUGE("is_ready", "", is_ready, "`true`: the host can serve, and `/readyz` says so; since 0.2.0"),
+    GAUGE(FIGURE_IS_READY, "", is_ready, "`true`: the host can serve, and `/readyz` says so; since 0.2.0"),
     GAUGE(FIGURE_UPTIME_S, "s", uptime_s, "time since the host's start"),
     TEXT("clock_id", clock_id, "identifies the host's monotonic clock, for histories of several machines; since 0.2.0"),
     GAUGE("now_ns", "", now_ns, "the time of that clock, in nanoseconds; since 0.2.0", .series = NO_SERIES),

@@ -36,6 +36,12 @@ class LocalClusters(unittest.TestCase):
             self.assertEqual(seeds, cluster.seeds)
             self.assertEqual(harness.must(cluster.areg("get", "k")).stdout, b"kept")
 
+    def test_a_new_cluster_survives_the_loss_of_a_host_right_after_up(self):
+        for secure in (False, True):
+            with self.subTest(secure=secure), harness.Cluster(3, "repl:3", shards=64, secure=secure) as cluster:
+                cluster.kill("s3")
+                harness.must(cluster.areg("put", "k", "v"))
+
     def test_the_same_command_means_the_same_cluster(self):
         with harness.Cluster(hosts=3, code="rs:3,1", name="same") as cluster:
             for flags in ([], ["-n", 3], ["--code", "rs:3,1"], ["-n", 3, "--code", "rs:3,1"]):

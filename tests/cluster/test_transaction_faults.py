@@ -161,8 +161,6 @@ class Hosts(Faults):
         self.cluster = self.enterContext(
             harness.Cluster(host_count, code, name="intents", sync="none", transactional=True, **options)
         )
-        # A new host of three registers with both others, so none may stop before that.
-        wait_until(lambda: all(self.cluster.own_status(host)["is_ready"] for host in self.cluster.ids), 30, "all serve")
         self.client = self.open()
 
     def test_intents_and_their_timers_move_to_other_hosts(self) -> None:
