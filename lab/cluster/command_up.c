@@ -336,7 +336,8 @@ const struct command command_up = {
     .synopsis = "up [FLAG...]",
     .text =
         "Start a cluster on this machine and print its seeds. If the directory has a cluster already, start\n"
-        "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n\n"
+        "those of its hosts that are down, with their data. The cluster runs until areg-lab down.\n"
+        "For a new cluster, wait until all hosts serve, and warn if that takes longer than --timeout.\n\n"
         "With more hosts than the code takes, the pools are spread over all hosts by areg-reconfig, unless --spare\n"
         "is given. A cluster that is to grow later needs --shards 64.\n\n"
         "The pool is plain, unless you give --transactional: compare-and-set, locks, queues, logs, TTLs and leases\n"

@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { KILLED_WAIT_MS = 5000, PING_WAIT_MS = 1000, PING_PAUSE_MS = 10, WORD_COUNT_MAX = 12 };
+enum { KILLED_WAIT_MS = 5000, PING_WAIT_MS = 1000, PAUSE_STEP_MS = 10, WORD_COUNT_MAX = 12 };
 
 static void log_path(const struct local_cluster *cluster, unsigned host_index, char path[LOCAL_PATH_BYTES])
 {
@@ -180,7 +180,7 @@ enum areg_error local_hosts_connect(const struct local_cluster *cluster, struct 
     return error;
 }
 
-/* Hosts of former releases do not report whether they serve. */
+/* Hosts of former releases do not report whether they serve, so they count as serving. */
 static void count_starting(const struct areg_host_status *host, void *arg)
 {
     unsigned *count = arg;
@@ -203,11 +203,13 @@ static enum areg_error await_serving(const struct local_cluster *cluster, uint32
     struct pollfd interrupt = {.fd = interrupt_fd, .events = POLLIN};
     struct areg_client *handle = NULL;
     enum areg_error error = local_hosts_connect(cluster, &handle, why);
-    while (!error && !all_serve(handle)) {
-        if (poll(&interrupt, 1, PING_PAUSE_MS) > 0)
+    bool is_serving = false;
+    for (int pause_ms = PAUSE_STEP_MS; !error && !is_serving; pause_ms += PAUSE_STEP_MS) {
+        is_serving = all_serve(handle);
+        if (poll(&interrupt, 1, is_serving ? 0 : pause_ms) > 0)
             error = why_fail(why, AREG_ECANCELED, "interrupted");
-        else if (clock_now_ms() >= deadline_ms)
-            error = why_fail(why, AREG_EUNAVAIL, "not all hosts serve yet; see areg-reconfig status");
+        else if (!is_serving && clock_now_ms() >= deadline_ms)
+            error = why_fail(why, AREG_EUNAVAIL, "some hosts do not serve yet; see areg-reconfig status");
     }
     areg_close(handle);
     return error;
@@ -229,7 +231,7 @@ static enum areg_error finish_start(struct local_cluster *cluster, uint32_t wait
         return error;
     }
     if (error)
-        (void)program_fail(error, "warning: %s", why);
+        (void)program_fail(error, "warning: stopping a host now may block the cluster: %s", why);
     return AREG_OK;
 }
 

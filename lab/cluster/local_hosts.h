@@ -25,7 +25,7 @@ enum areg_error local_hosts_start(struct local_cluster *cluster, const bool *wan
  * Start all hosts of a new cluster, retrying with other ports if one has been taken meanwhile. Errors as for
  * local_hosts_start(); the cluster's files are removed then, except the logs.
  *
- * It also waits up to `wait_ms` until all hosts serve. If that takes longer, it only prints a warning.
+ * Then wait up to `wait_ms` more until all hosts serve. A timeout of this wait only prints a warning.
  */
 enum areg_error local_hosts_start_new(struct local_cluster *cluster, const struct local_options *options,
                                       uint32_t wait_ms, int interrupt_fd, char why[LOCAL_WHY_BYTES]) MUST_USE;

@@ -42,6 +42,12 @@ class LocalClusters(unittest.TestCase):
                 cluster.kill("s3")
                 harness.must(cluster.areg("put", "k", "v"))
 
+    def test_spare_hosts_and_keys_cause_no_warning_at_the_start(self):
+        with harness.Workspace("no-warning") as workspace:
+            result = lab("shell", "-q", "-n", 6, "--code", "rs:5,3", "--spare", "--secure", "--dir", workspace.dir,
+                         "--", "true")  # fmt: skip
+            self.assertEqual((result.returncode, result.stderr), (0, b""))
+
     def test_the_same_command_means_the_same_cluster(self):
         with harness.Cluster(hosts=3, code="rs:3,1", name="same") as cluster:
             for flags in ([], ["-n", 3], ["--code", "rs:3,1"], ["-n", 3, "--code", "rs:3,1"]):
