@@ -68,14 +68,9 @@ def read_values(seeds: str) -> Values:
 
 
 def await_registration(cluster: harness.Clients) -> None:
-    """A new host is ready before it has registered with the others, which must stay up until then."""
-    client = cluster.with_programs(harness.BIN_DIR)
-
-    def all_serve() -> bool:
-        rows = client.status().values()
-        return all((row.get("status") or {}).get("replica", {}).get("memberships") for row in rows)
-
-    harness.wait_until(all_serve, 20, "every host serves")
+    """areg-lab up cannot see whether old hosts have registered with each other. All must stay up until then."""
+    admin = cluster.with_programs(harness.BIN_DIR)
+    harness.wait_until(lambda: admin.reconfig("status").returncode == 0, 20, "every host serves")
 
 
 class LoneHost:
