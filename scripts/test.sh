@@ -32,6 +32,7 @@ arguments=("$@")
 presets=()
 names=()
 ctest_options=()
+is_quick=
 is_full=
 is_secure=
 is_background=
@@ -43,6 +44,7 @@ while (($#)); do
         shift
         ;;
     --quick)
+        is_quick=1
         presets=(dev)
         ctest_options+=(-LE '^cluster$')
         ;;
@@ -64,7 +66,7 @@ while (($#)); do
     shift
 done
 if [[ $is_secure ]]; then
-    [[ -z $is_full && ${#ctest_options[@]} == 0 ]] || { usage >&2 && exit 2; }
+    [[ -z $is_full && -z $is_quick ]] || { usage >&2 && exit 2; }
     export AREG_TEST_SECURE=1
     ((${#presets[@]})) || presets=(dev)
 fi
@@ -121,8 +123,7 @@ if [[ $is_background ]]; then
 fi
 
 scripts/setup.sh --checks || exit 1
-[[ $is_secure || ${#ctest_options[@]} != 0 ]] || scripts/setup.sh --tests ||
-    echo "test: tests that need missing packages will fail"
+[[ $is_quick ]] || scripts/setup.sh --tests || echo "test: tests that need missing packages will fail"
 
 # A passed test is one short line; the header and the summary of each run are left out for the one at the end.
 summary='^[0-9]+% tests passed, '
