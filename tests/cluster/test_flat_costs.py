@@ -13,7 +13,8 @@ from harness import Cluster, wait_until
 from test_backup import areg
 
 IDLE_S = 10
-KEY_COUNT, OP_COUNT, ROUND_COUNT = 200, 2000, 12
+KEY_COUNT, OP_COUNT = 200, 2000
+ROUND_COUNT = 60  # The ratio of a single round varies by about 0.1.
 
 
 def enter_own_network() -> bool:
