@@ -99,6 +99,9 @@ class SixthHost(GrowthTest):
     def kill_command(self, *, decided: bool) -> None:
         self.begin(decided=decided)
         self.begin_slowly().kill()
+        # Ask by signal first: each run of `progress` would add 0.3 MB to the counted traffic.
+        (active,) = self.rebalancers(self.cluster.addresses)
+        harness.wait_until(lambda: self.figures(active)["rebalancer"]["left"] == 0, 120, "no shard is left to move")
         harness.wait_until(lambda: self.reconfig("progress")["done"], 120, "the hosts complete the change")
         self.end()
 
