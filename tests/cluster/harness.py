@@ -498,8 +498,7 @@ class Load:
 
     def end(self):
         """The verdict; that an operation has failed, or is of unknown outcome, is an error, too."""
-        for bench in self.processes:
-            self._cluster.bench_end(bench)
+        self.results = [self._cluster.bench_end(bench) for bench in self.processes]
         verdict = self._cluster.check(*self.histories, flags=["--expect-no-failures"])
         assert verdict["linearizable"]
         return verdict

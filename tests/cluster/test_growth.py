@@ -16,9 +16,9 @@ import harness
 IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 slow_only = unittest.skipUnless(IS_SLOW, "needs AREG_TEST_SLOW=1")
 
-# Its values are small, so that its bytes do not count.
 LOAD_KEYS = ["--prefix", "load/", "--keys", 128, "--value", "32B"]
 LOAD_FLAGS = ["--rate", 20, "--depth", 16, "--timeout", "60s"]
+BYTE_COUNTERS = ["bytes_sent", "bytes_received", "overhead_sent", "overhead_received"]
 
 
 class GrowthTest(unittest.TestCase):
@@ -49,10 +49,10 @@ class SixthHost(GrowthTest):
     def begin(self, *, decided: bool) -> None:
         self.start(2048 if IS_SLOW else 256, "256KiB", shards=64, decided=decided)
         (self.word,) = self.cluster.add_hosts("s6")
-        self.load = harness.Load(self.cluster, LOAD_KEYS, clients=2, flags=LOAD_FLAGS)
         # The hosts share a disk, whose free space changes.
         self.reconfig("host", "set", *self.cluster.ids, "--weight", 100)
         self.uncounted_bytes = sum(map(self.traffic, self.cluster.addresses))
+        self.load = harness.Load(self.cluster, LOAD_KEYS, clients=2, flags=LOAD_FLAGS)
         self.add = ["host", "add", self.word, "--weight", 100]
 
     def traffic(self, host: str) -> int:
@@ -61,6 +61,9 @@ class SixthHost(GrowthTest):
         return int(net["bytes_in"] + net["bytes_out"])
 
     def end(self) -> None:
+        self.load.wait_for_progress()
+        self.load.end()
+        self.uncounted_bytes += sum(result["counters"][name] for result in self.load.results for name in BYTE_COUNTERS)
         moved_bytes = self.figures("s6")["store"]["fragment_bytes"]
         # The new host puts each fragment through a connection to itself.
         sent_bytes = sum(map(self.traffic, self.cluster.addresses)) - self.uncounted_bytes - moved_bytes
@@ -69,8 +72,6 @@ class SixthHost(GrowthTest):
         self.assertTrue(all(52 <= count <= 54 for count in slots), slots)
         # With few values, the messages of 53 changes weigh more, and a busy machine repeats some.
         self.assertLessEqual(sent_bytes, (1.3 if IS_SLOW else 2) * moved_bytes)
-        self.load.wait_for_progress()
-        self.load.end()
         self.expect_values()
 
     def add_at_once(self, *, decided: bool) -> None:
