@@ -16,13 +16,65 @@ enum { COMMAND_COUNT_MAX = 32, FLAG_COUNT_MAX = 64, MESSAGE_BYTES = 16 << 10 };
 
 /* ---------------------------------------------------------------- messages */
 
+static void print_line(const char *program_name, const struct command *command, const char *message)
+{
+    fprintf(stderr, "%s: %s%s", program_name, command ? command->name : "", command ? ": " : "");
+    escape_print_message(stderr, message);
+    fputc('\n', stderr);
+}
+
 void program_talk(const char *program_name, const struct command *command, const char *format, va_list arguments)
 {
     char message[MESSAGE_BYTES];
     vsnprintf(message, sizeof message, format, arguments);
-    fprintf(stderr, "%s: %s%s", program_name, command ? command->name : "", command ? ": " : "");
-    escape_print_message(stderr, message);
-    fputc('\n', stderr);
+    print_line(program_name, command, message);
+}
+
+char *call_complete(const struct call *call, const char *text)
+{
+    char *completed = NULL;
+    size_t bytes;
+    FILE *to = open_memstream(&completed, &bytes);
+    if (!to)
+        return NULL;
+    hint_complete(call->hint ? call->hint : &(struct hint_flags){0}, text, to);
+    const bool has_failed = ferror(to);
+    if (fclose(to) == 0 && !has_failed)
+        return completed;
+    free(completed);
+    return NULL;
+}
+
+void call_print(const struct call *call, FILE *to, const char *format, ...)
+{
+    char *text;
+    va_list arguments;
+    va_start(arguments, format);
+    const int bytes = vasprintf(&text, format, arguments);
+    va_end(arguments);
+    if (bytes < 0) {
+        fputs("(out of memory)\n", to);
+        return;
+    }
+    hint_complete(call->hint ? call->hint : &(struct hint_flags){0}, text, to);
+    free(text);
+}
+
+/* With the `name` of an error, also print the document of --json. */
+static void talk(const struct call *call, const char *name, const char *format, va_list arguments)
+{
+    char message[MESSAGE_BYTES];
+    vsnprintf(message, sizeof message, format, arguments);
+    char *completed = call_complete(call, message);
+    /* An incomplete command may reach another pool. */
+    const char *text = completed ? completed : areg_strerror(AREG_ENOMEM);
+    print_line(call->program->name, call->command, text);
+    if (name && call->flags.json) {
+        printf("{\"v\":1,\"error\":\"%s\",", name);
+        json_print_member(stdout, "message", text, strlen(text));
+        puts("}");
+    }
+    free(completed);
 }
 
 void call_say(const struct call *call, const char *format, ...)
@@ -30,7 +82,7 @@ void call_say(const struct call *call, const char *format, ...)
     va_list arguments;
     va_start(arguments, format);
     if (!call->flags.quiet)
-        program_talk(call->program->name, call->command, format, arguments);
+        talk(call, NULL, format, arguments);
     va_end(arguments);
 }
 
@@ -38,30 +90,15 @@ void call_warn(const struct call *call, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    program_talk(call->program->name, call->command, format, arguments);
+    talk(call, NULL, format, arguments);
     va_end(arguments);
-}
-
-static void fail(const struct call *call, const char *name, const char *format, va_list arguments)
-{
-    va_list again;
-    va_copy(again, arguments);
-    program_talk(call->program->name, call->command, format, arguments);
-    if (call->flags.json) {
-        char text[2048];
-        vsnprintf(text, sizeof text, format, again);
-        printf("{\"v\":1,\"error\":\"%s\",", name);
-        json_print_member(stdout, "message", text, strlen(text));
-        puts("}");
-    }
-    va_end(again);
 }
 
 enum exit_code call_fail(const struct call *call, enum exit_code code, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    fail(call, exit_code_name(code), format, arguments);
+    talk(call, exit_code_name(code), format, arguments);
     va_end(arguments);
     return code;
 }
@@ -71,7 +108,7 @@ enum exit_code call_fail_error(const struct call *call, enum areg_error error, c
     const enum exit_code code = exit_code_of(error);
     va_list arguments;
     va_start(arguments, format);
-    fail(call, call->program->names_errors ? error_name(error) : exit_code_name(code), format, arguments);
+    talk(call, call->program->names_errors ? error_name(error) : exit_code_name(code), format, arguments);
     va_end(arguments);
     return code;
 }
@@ -80,7 +117,7 @@ enum exit_code call_fail_usage(const struct call *call, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    program_talk(call->program->name, call->command, format, arguments);
+    talk(call, NULL, format, arguments);
     va_end(arguments);
     return EXIT_CODE_USAGE;
 }
@@ -186,6 +223,19 @@ static bool take_words(struct call *call, const struct command_line *line, enum 
     return *code == EXIT_CODE_OK;
 }
 
+static void note_hint(const struct call *call, const struct flag *flags)
+{
+    struct hint_flags *hint = call->hint;
+    *hint = (struct hint_flags){.words = call->words, .word_count = call->word_count};
+    for (const struct flag *flag = flags; flag->name; flag++)
+        for (unsigned i = 0; i < HINT_FLAG_COUNT; i++)
+            if (flag->kind == FLAG_TEXT && strcmp(flag->name, HINT_FLAG_NAMES[i]) == 0)
+                hint->values[i] = *(const char **)flag->to;
+    /* The variable may have been set for this one command. The settings file goes first; call_open() reads it. */
+    if (call->program->has_pool_flag && !call->flags.pool && !call->flags.config)
+        hint->values[HINT_POOL] = getenv("AREG_POOL");
+}
+
 bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
 {
     struct flag flags[FLAG_COUNT_MAX];
@@ -209,7 +259,11 @@ bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
         call->flags.is_timeout_given = call->flags.timeout_ms > 0;
         if (!call->flags.is_timeout_given)
             call->flags.timeout_ms = call->command->timeout_ms;
-        return take_words(call, &line, code);
+        if (!take_words(call, &line, code))
+            return false;
+        if (call->hint)
+            note_hint(call, flags);
+        return true;
     }
     return false;
 }
@@ -301,7 +355,11 @@ int program_main(struct call *call, int argc, char **argv)
     call->begin_ns = clock_now_ns();
     call->argc = argc - 1;
     call->argv = argv + 1;
-    return standard_fds_finish(call->program->name, run(call));
+    struct hint_flags hint = {0};
+    call->hint = &hint;
+    const enum exit_code code = run(call);
+    call->hint = NULL;
+    return standard_fds_finish(call->program->name, code);
 }
 
 /* ---------------------------------------------------------------- the cluster */
@@ -339,6 +397,8 @@ bool call_open(const struct call *call, struct areg_client **client, enum exit_c
     struct cluster_choice choice;
     char why[WHERE_WHY_BYTES];
     const enum areg_error error = cluster_choice_init(&choice, flags, why);
+    if (!error && call->hint && call->program->has_pool_flag && !choice.pool)
+        call->hint->values[HINT_POOL] = getenv("AREG_POOL");
     const enum exit_code outcome = error ? call_fail_error(call, error, "%s", why) : open_choice(call, &choice, client);
     cluster_choice_fini(&choice);
     if (outcome)

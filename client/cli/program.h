@@ -3,10 +3,12 @@
  * program provides a table of commands, and the flags common to them. A command provides its own flags and run().
  *
  * Results go to stdout, messages to stderr. With --json there is one document on stdout, also when a command fails.
+ * A command that a message suggests gets the seeds, settings and pool of the running command (hint.h).
  */
 #ifndef CLIENT_CLI_PROGRAM_H
 #define CLIENT_CLI_PROGRAM_H
 
+#include "client/cli/hint.h"
 #include "core/cli/command_line.h"
 #include "core/cli/exit_code.h"
 
@@ -69,6 +71,7 @@ struct call {
     int argc;                         /* the command line, without the names of program and command */
     char **argv;
     uint64_t begin_ns;
+    struct hint_flags *hint;   /* the flags for suggested commands */
     struct common_flags flags; /* call_parse() sets this field and the following ones */
     unsigned word_count;
     const char *const *words;
@@ -101,6 +104,11 @@ enum exit_code call_fail_error(const struct call *call, enum areg_error error, c
     __attribute__((format(printf, 3, 4)));
 /** Print what is wrong with the command line. Returns EXIT_CODE_USAGE. */
 enum exit_code call_fail_usage(const struct call *call, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+/** Like fprintf(), for results that suggest commands. The functions above complete their commands, too. */
+void call_print(const struct call *call, FILE *to, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/** A copy of `text` with its commands completed, for JSON; the caller frees it. NULL: out of memory. */
+char *call_complete(const struct call *call, const char *text);
 
 /** Whether --seeds, --config or AREG_SEEDS is given. */
 bool call_names_cluster(const struct call *call);

@@ -1,5 +1,6 @@
 #include "core/text/escape.h"
 
+#include "core/text/append.h"
 #include "core/text/json.h"
 
 #include <string.h>
@@ -38,27 +39,50 @@ void escape_print_message(FILE *to, const char *message)
     print(to, (const uint8_t *)message, strlen(message), 0);
 }
 
-void escape_print_shell_word(FILE *to, const char *word)
+static const char HARMLESS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.,/:@%+";
+
+/* Calls put() for each piece of the quoted word. */
+static void quote(const char *word, void (*put)(const char *piece, void *arg), void *arg)
 {
-    static const char harmless[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.,/:@%+";
     const uint8_t *at = (const uint8_t *)word;
     const size_t bytes = strlen(word);
-    if (bytes > 0 && strspn(word, harmless) == bytes) {
-        fputs(word, to);
+    if (bytes > 0 && strspn(word, HARMLESS) == bytes) {
+        put(word, arg);
         return;
     }
     /* Only $'...' can hold the bytes that a terminal must not see; not every shell has it. */
     bool is_text = json_is_utf8(word, bytes);
     for (size_t i = 0; i < bytes && is_text; i++)
         is_text = at[i] >= 0x20 && at[i] != 0x7F && !escape_begins_wide_control(at + i);
-    fputs(is_text ? "'" : "$'", to);
+    put(is_text ? "'" : "$'", arg);
     for (; *at; at++) {
-        if (is_text && *at == '\'')
-            fputs("'\\''", to);
-        else if (is_text || strchr(harmless, *at))
-            fputc(*at, to);
-        else
-            fprintf(to, "\\%03o", *at);
+        char piece[8] = {(char)*at};
+        if (!is_text && !strchr(HARMLESS, *at))
+            snprintf(piece, sizeof piece, "\\%03o", *at);
+        put(is_text && *at == '\'' ? "'\\''" : piece, arg);
     }
-    fputc('\'', to);
+    put("'", arg);
+}
+
+static void put_to_file(const char *piece, void *arg)
+{
+    fputs(piece, arg);
+}
+
+void escape_print_shell_word(FILE *to, const char *word)
+{
+    quote(word, put_to_file, to);
+}
+
+static void put_to_word(const char *piece, void *arg)
+{
+    struct shell_word *to = arg;
+    text_append(to->text, sizeof to->text, "%s", piece);
+}
+
+struct shell_word escape_shell_word(const char *word)
+{
+    struct shell_word quoted = {""};
+    quote(word, put_to_word, &quoted);
+    return strlen(quoted.text) < sizeof quoted.text - 1 ? quoted : (struct shell_word){"..."};
 }

@@ -17,4 +17,10 @@ void escape_print_message(FILE *to, const char *message);
 /** Print one word of a command that can be pasted into a shell, with quotes if it needs them. */
 void escape_print_shell_word(FILE *to, const char *word);
 
+/** The same for an argument of printf(): escape_shell_word(key).text. It has room for any key; else it is "...". */
+struct shell_word {
+    char text[4 * 1024 + 8];
+};
+struct shell_word escape_shell_word(const char *word);
+
 #endif
