@@ -1332,12 +1332,13 @@ struct areg_backup_report {
 
 /** Problems do not stop a call. Later releases may add kinds. */
 enum areg_problem_kind {
-    AREG_PROBLEM_UNREADABLE = 1, /* the export could not read this register; an import leaves it as it is */
+    AREG_PROBLEM_UNREADABLE = 1, /* the export could not read this register, or all of this log or object */
     AREG_PROBLEM_DAMAGED = 2,    /* the file is cut or damaged at `offset` */
     AREG_PROBLEM_SKIPPED = 3,    /* this register or log was not imported */
     AREG_PROBLEM_PLAIN_POOL = 4, /* this key of another kind of pool is now in a plain one; once for each pool */
     AREG_PROBLEM_FILE_KEPT = 5,  /* the replaced file was renamed: it may hold registers that this export lacks */
     AREG_PROBLEM_POOL = 6,       /* export: a pool is forbidden; import: a pool is missing, or needs a compaction */
+    AREG_PROBLEM_DOUBT = 7,      /* export: this log has no head, or cannot be checked without its value keys */
 };
 
 struct areg_problem {
@@ -1374,9 +1375,9 @@ struct areg_export_options {
  *          call continues. A pipe or a device is written to directly. NULL: options->fd.
  * @report  Set in any case; or NULL.
  *
- * Returns  AREG_ECORRUPT: the file is complete, except for the values of unreadable registers. AREG_EINVAL: `since` is
- *          damaged, or has another prefix; there is no such pool. AREG_EBUSY: another export is writing `path`. The
- *          errors of areg_list().
+ * Returns  AREG_ECORRUPT: the file is complete, except for unreadable registers, and for the holes of broken logs,
+ *          queues and objects. AREG_EINVAL: `since` is damaged, or has another prefix; there is no such pool.
+ *          AREG_EBUSY: another export is writing `path`. The errors of areg_list().
  */
 AREG_API enum areg_error areg_export(struct areg_client *client, const char *path,
                                      const struct areg_export_options *options,
@@ -1403,9 +1404,9 @@ struct areg_import_options {
  *
  * Returns  AREG_ECORRUPT: the file is cut or damaged; its intact records were imported. AREG_EVERSION: it is of a later
  *          format. AREG_ESTALE: it is out of order, and nothing was written. AREG_EINVAL: the cluster lacks a pool. If
- *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_EINVAL (no pool, or a TTL in
- *          a pool without expiry) or AREG_EACCES. The errors of areg_put(), with AREG_EUNAVAIL in place of
- *          AREG_EMAYBE.
+ *          keys were skipped, the reason for the first one: AREG_ESTALE (a log), AREG_ECORRUPT (a log or object
+ *          still has a hole), AREG_EINVAL (no pool, or a TTL in a pool without expiry) or AREG_EACCES. The errors of
+ *          areg_put(), with AREG_EUNAVAIL in place of AREG_EMAYBE.
  */
 AREG_API enum areg_error areg_import(struct areg_client *client, const char *path,
                                      const struct areg_import_options *options,
