@@ -46,17 +46,37 @@ def find_matplotlib() -> int:
                 "apt-get install python3-matplotlib, or pip install matplotlib")  # fmt: skip
 
 
-def write_file(path: pathlib.Path, data: bytes) -> None:
-    """Write a file completely or not at all; a device is written directly. An OSError names the file."""
-    is_device = path.exists() and not path.is_file()
-    partial = path if is_device else path.with_name(f"{path.name}.partial")
+def _inherit(path: pathlib.Path, draft_fd: int) -> None:
+    """Give the draft the mode of the file that it replaces, and its group and owner as far as we may."""
+    old = path.stat()
+    with contextlib.suppress(OSError):
+        os.fchown(draft_fd, -1, old.st_gid)
+        os.fchown(draft_fd, old.st_uid, -1)
+    with contextlib.suppress(OSError):  # Some file systems have no modes.
+        os.fchmod(draft_fd, old.st_mode & 0o777)
+
+
+def _replace(path: pathlib.Path, data: bytes) -> None:
+    draft = path.with_name(f"{path.name}.{os.getpid()}.draft")
     try:
-        partial.write_bytes(data)
-        if not is_device:
-            partial.replace(path)
+        with open(draft, "wb") as file:
+            if path.exists():
+                _inherit(path, file.fileno())
+            file.write(data)
+        draft.replace(path)
+    finally:
+        draft.unlink(missing_ok=True)
+
+
+def write_file(path: pathlib.Path, data: bytes) -> None:
+    """Write a file completely or not at all, by the rules of core/os/replacement.h. An OSError names the file."""
+    try:
+        if str(path).startswith(("/dev/std", "/dev/fd/", "/proc/")) or (path.exists() and not path.is_file()):
+            with open(path, "ab") as file:
+                file.write(data)
+        else:
+            _replace(pathlib.Path(os.path.realpath(path)), data)
     except OSError as error:
-        if not is_device and partial.is_file():
-            partial.unlink()
         error.filename = path
         raise
 
