@@ -62,6 +62,7 @@ enum message_kind {
     /* Only to hosts whose HELLO shows `knows_watch`. It ignores `config`. */
     MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/watch_page.h) */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
+    MESSAGE_RELEASE = 248,     /* a quorum serves `config`, so the kept data of its predecessors may be deleted */
     MESSAGE_HOLDS_PUT = 249,   /* the object pools of a restored directory have been put on hold */
     MESSAGE_TIMER_ENDED = 250, /* delete the timer whose id is in `key` */
     MESSAGE_MARK = 251,        /* record that a fragment is damaged, or that this no longer matters */
@@ -508,6 +509,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_READ_MAP:      return ROW("read-map", READERS, NETWORK, ALWAYS, "0.2.0", TRAIT_EARLY);
     case MESSAGE_WRITE_MAP:     return ROW("write-map", ADMINS, WRITER, NO_VOTE, "0.2.0", 0);
     case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
+    case MESSAGE_RELEASE:       return ROW("release", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_NO_REPLY);
     case MESSAGE_HOLDS_PUT:     return ROW("holds-put", NOBODY, WRITER, JUDGED, "0.2.0", TRAIT_NO_REPLY);
     case MESSAGE_TIMER_ENDED:   return ROW("timer-ended", NOBODY, WRITER, JUDGED, "0.2.0", TRAIT_NO_REPLY);
     case MESSAGE_MARK:          return ROW("mark", NOBODY, WRITER, JUDGED, "0.1.0", TRAIT_KEY | TRAIT_NO_REPLY);
