@@ -1065,7 +1065,8 @@ AREG_API enum areg_error areg_upload_parts(struct areg_client *client, const str
                                            void *arg) AREG_MUST_USE;
 /**
  * Commit these parts, whose numbers must ascend. Only `number` and `attempt` count; attempt 0 is the latest. Without
- * parts, commit the latest attempt of each. It may be repeated while the object is the present one.
+ * parts, commit the latest attempt of each. It may be repeated while the object is the present one; that fails with
+ * AREG_ENOTFOUND if the object has other parts, or another size, label or metadata than the repetition asks for.
  */
 AREG_API enum areg_error areg_upload_complete(struct areg_client *client, const struct areg_upload *upload,
                                               const struct areg_part *parts, size_t part_count,

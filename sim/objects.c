@@ -228,6 +228,15 @@ static void draw_parts(struct sim *sim, struct work *work, struct areg_call_requ
     }
 }
 
+/* A complete of an upload that has ended may ask for no label and no metadata, so that only its parts decide. */
+static void draw_repeat(struct sim *sim, struct work *work)
+{
+    if (!ledger_find(sim->objects, work->upload.id) || one_in(sim, 4))
+        return;
+    work->options.label = work->options.metadata = NULL;
+    work->options.label_bytes = work->options.metadata_bytes = 0;
+}
+
 static void draw_query(struct sim *sim, struct areg_object_query *query, bool is_limited)
 {
     static const char *const prefixes[] = {"a", "a/", "a/3", "b/", "", "", ""};
@@ -305,8 +314,10 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     } else if (kind == AREG_CALL_OBJECT_DELETE || kind == AREG_CALL_UPLOAD_COMPLETE || kind == AREG_CALL_UPLOAD_ABORT) {
         draw_change(sim, call, kind);
     }
-    if (kind == AREG_CALL_UPLOAD_COMPLETE)
+    if (kind == AREG_CALL_UPLOAD_COMPLETE) {
         draw_parts(sim, work, request);
+        draw_repeat(sim, work);
+    }
     return true;
 }
 
@@ -529,6 +540,27 @@ static bool has_cause(struct sim *sim, const struct sim_call *call, const struct
     }
 }
 
+/* Whether a commit is the one that a complete has asked for. Of a replaced object, its name keeps only the size. */
+static bool is_as_asked(const struct sim *sim, const struct sim_call *call, const struct object_change *commit)
+{
+    const struct object_ledger *ledger = sim->objects;
+    const struct areg_call_request *request = &call->machine.request;
+    const struct object_change *own = &ledger->changes[ledger->running[call->client_index]];
+    if (commit->kind != AREG_CALL_UPLOAD_COMPLETE || commit->bytes != call->machine.result.object->bytes)
+        return false;
+    if (commit == own || (commit->replaced_at && own->stream_count > 0 && commit->bytes == own->bytes))
+        return true;
+    if (work_of(call)->options.label || (request->part_count > 0 && request->part_count != commit->stream_count))
+        return false;
+    for (size_t i = 0; i < request->part_count; i++) {
+        const struct areg_part *wanted = &work_of(call)->parts[i];
+        const struct areg_part *part = &ledger->streams[commit->streams[i]].part;
+        if (wanted->number != part->number || (wanted->attempt && wanted->attempt != part->attempt))
+            return false;
+    }
+    return true;
+}
+
 /* Check an error against its cause, and the outcome of a change against its effect. */
 static void check_outcome(struct sim *sim, const struct sim_call *call)
 {
@@ -545,8 +577,7 @@ static void check_outcome(struct sim *sim, const struct sim_call *call)
     const enum areg_call_kind ended_by = ledger->changes[ledger_find(ledger, change->id)].kind;
     bool is_true = (change->effect_at != 0) == !result->error;
     if (!result->error && change->kind == AREG_CALL_UPLOAD_COMPLETE) /* It may repeat another one. */
-        is_true = ended_by == AREG_CALL_UPLOAD_COMPLETE &&
-                  ledger->changes[ledger_find(ledger, change->id)].bytes == result->object->bytes;
+        is_true = is_as_asked(sim, call, &ledger->changes[ledger_find(ledger, change->id)]);
     if (!result->error && change->kind == AREG_CALL_UPLOAD_ABORT) {
         is_true = ended_by != AREG_CALL_UPLOAD_COMPLETE;
         change->effect_at = ++ledger->clock;

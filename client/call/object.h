@@ -136,5 +136,7 @@ void upload_begin(struct machine *machine);
 /** Read the upload into `info`, and its size of a piece into `settings`. */
 void upload_read(struct machine *machine, object_then_fn *then);
 enum areg_error upload_refuse(struct machine *machine);
+/** The upload is the present object of `read`. Show it in `info`, or refuse a complete that asks for another one. */
+enum areg_error upload_take_completed(struct machine *machine) MUST_USE;
 
 #endif

@@ -282,12 +282,11 @@ static enum areg_error edit_commit(struct machine *machine, struct object_name *
     const bool has_pieces = object->manifest.table.bytes > 0;
     const bool is_blind =
         has_pieces && PLANTED(object->is_in_doubt ? PLANT_OBJECT_COMMIT_AGAIN : PLANT_OBJECT_COMMIT_BLIND);
-    if (name_is_current(name, object->id) ||
-        (object->is_in_doubt && item && item->state == ITEM_REPLACED && !is_blind)) {
-        /* Another complete may have chosen other parts. */
-        object->info.bytes = name_is_current(name, object->id) ? name->manifest.bytes : item->bytes;
-        return AREG_OK;
-    }
+    if (name_is_current(name, object->id))
+        return object->is_in_parts ? upload_take_completed(machine) : AREG_OK;
+    /* Another complete may have committed this upload, and only its size is left to tell. */
+    if (object->is_in_doubt && item && item->state == ITEM_REPLACED && !is_blind)
+        return item->bytes == object->manifest.bytes ? AREG_OK : refuse_ended(machine);
     if (object->is_in_doubt && (!item || item->state == ITEM_LEFTOVER) && !is_blind)
         return object_fail(machine, AREG_EMAYBE, "the name does not show whether this commit has taken effect");
     if (has_pieces && !is_open(name, object->id) && !is_blind)

@@ -4,7 +4,9 @@
 #include "client/call/object.h"
 
 #include "core/array.h"
+#include "core/plant.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 enum areg_error upload_refuse(struct machine *machine)
@@ -172,20 +174,81 @@ static enum areg_error prepare(struct machine *machine)
     return error;
 }
 
+/* ---------------------------------------------------------------- a repeated complete */
+
+/* Without a choice, the table must have each part that was listed. The others' records may have been collected. */
+static bool has_wanted_parts(const struct object_call *object, struct slice table)
+{
+    const struct choice *choice = object->own;
+    const struct areg_part *wanted = choice->count > 0 ? choice->parts : object->parts;
+    const size_t wanted_count = choice->count > 0 ? choice->count : object->info.part_count;
+    size_t found_count = 0;
+    for (size_t i = 0; i < table_row_count(table) && found_count < wanted_count; i++) {
+        const struct areg_part row = table_row(table, i);
+        const uint64_t attempt = choice->count > 0 ? wanted[found_count].attempt : 0;
+        found_count += row.number == wanted[found_count].number && (!attempt || attempt == row.attempt);
+    }
+    return found_count == wanted_count && (choice->count == 0 || choice->count == table_row_count(table));
+}
+
+/* NULL: the object is what this complete asks for. */
+static const char *find_difference(struct machine *machine, const struct object_body *body, struct slice label)
+{
+    const struct object_call *object = machine->object;
+    if (PLANTED(PLANT_OBJECT_COMPLETE_BLIND))
+        return NULL;
+    if (object->flags & AREG_OBJECT_HAS_SIZE && object->size_bytes != body->bytes)
+        return "another size";
+    if (!has_wanted_parts(object, body->table))
+        return "other parts";
+    if (object->info.label_bytes > 0 && !slice_equal(label, slice_borrow(object->info.label, object->info.label_bytes)))
+        return "another label";
+    return object->has_metadata && !slice_equal(body->metadata, object->metadata) ? "other metadata" : NULL;
+}
+
+enum areg_error upload_take_completed(struct machine *machine)
+{
+    struct object_call *object = machine->object;
+    const struct manifest *manifest = &object->read.manifest;
+    const struct slice key = object_key_at(machine, OBJECT_NAME);
+    uint8_t label[AREG_LABEL_BYTES_MAX];
+    const uint32_t label_bytes = object_open_label(machine, key, manifest->label, label);
+    struct slice stored = slice_copy(manifest->body); /* It is decrypted in place. */
+    struct slice plain = {0};
+    struct object_body body;
+    enum areg_error error = stored.owner ? object_open_body(machine, key, stored, &plain, &body) : AREG_ENOMEM;
+    const char *difference = error ? NULL : find_difference(machine, &body, slice_borrow(label, label_bytes));
+    if (difference)
+        error = object_fail(machine, AREG_ENOTFOUND,
+                            "the upload was already completed, with %s; the object has %" PRIu64
+                            " bytes. To replace it, begin another upload",
+                            difference, body.bytes);
+    if (!error)
+        error = object_take_options(machine, &(struct areg_object_options){.metadata = body.metadata.at,
+                                                                           .metadata_bytes = body.metadata.bytes,
+                                                                           .label = label,
+                                                                           .label_bytes = label_bytes});
+    object->info.id = object->id;
+    object->info.bytes = manifest->bytes;
+    object->info.time_ms = manifest->time_ms;
+    slice_unref(&stored);
+    slice_unref(&plain);
+    return error;
+}
+
 /* The upload's keys disappear when it ends, perhaps by an earlier try of this complete. */
 static void after_second_look(struct machine *machine, enum areg_error error)
 {
     struct object_call *object = machine->object;
     const struct name_item *item = error ? NULL : name_find(&object->read, object->id);
-    if (!error && name_is_current(&object->read, object->id)) {
-        object->info.id = object->id;
-        object->info.bytes = object->read.manifest.bytes;
-        object->info.time_ms = object->read.manifest.time_ms;
-    } else if (!error) {
+    if (!error && name_is_current(&object->read, object->id))
+        error = upload_take_completed(machine);
+    else if (!error)
         error = item && item->state == ITEM_OPEN ? machine->verdict : upload_refuse(machine);
-    }
     object_end(machine, error);
 }
+
+/* ---------------------------------------------------------------- listing the parts */
 
 static void fail_complete(struct machine *machine, enum areg_error error)
 {

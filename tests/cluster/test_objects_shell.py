@@ -157,6 +157,10 @@ class Commands(Shell):
         self.areg("upload", "complete", *upload, "--base", other[1], code=CONFLICT)
         self.assertIn(b"of 99 bytes", self.areg("upload", "complete", *upload, "--size", 99, code=USAGE))
         self.areg("upload", "complete", *upload, "--if-absent", "--label", "l", "--size", 4 + len(DATA))
+        self.areg("upload", "complete", *upload, "--label", "l", "--size", 4 + len(DATA))
+        for flags, cause in (("--size", 99), b"another size"), (("--label", "other"), b"another label"):
+            refusal = self.areg("upload", "complete", *upload, *flags, code=NOT_FOUND)
+            self.assertIn(b"already completed, with " + cause, refusal)
         self.assert_holds("film", b"head" + DATA)
         info = self.document("stat", "film")
         self.assertEqual((info["id"], info["metadata"], info["label"]), (upload[1], "m", "l"))

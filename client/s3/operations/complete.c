@@ -183,16 +183,10 @@ static enum s3_error complete(struct choice *choice)
     struct request *request = choice->request;
     struct completion completion = {.parts = choice->parts, .part_count = choice->count};
     enum s3_error error = upload_visit(request, &completion.upload, prepare, choice);
-    if (!error) {
-        if ((error = commit_object(request, &choice->label, &completion)))
-            return error;
-        /* The library also reports success if a concurrent request has completed the upload. */
-        error = find_completed(choice, &completion.upload.id);
-        return !error || error == S3_NO_KEY ? S3_OK : error == S3_NO_UPLOAD ? error : S3_UNKNOWN_OUTCOME;
-    }
+    error = error ? error : commit_object(request, &choice->label, &completion);
     if (error != S3_NO_UPLOAD && error != S3_BAD_PART)
         return error;
-    /* This may be a repeated request, whose first try has removed the upload and its parts. */
+    /* This may be a repeated request, whose first try has ended the upload, perhaps with equal attempts. */
     const enum s3_error found = find_completed(choice, &completion.upload.id);
     if (found)
         return found == S3_NO_KEY ? error : found;
