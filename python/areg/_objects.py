@@ -8,6 +8,7 @@ import io
 import operator
 import re
 import sys
+import warnings
 from collections.abc import Callable, Generator, Iterable, Iterator
 from typing import Any, NamedTuple, TypeVar, Union
 
@@ -262,11 +263,29 @@ class BaseReader(BaseFile):
 class BaseWriter(BaseFile):
     """
     An object or a part, open for writing. A `with` block commits at its end, unless it has called commit() or abort().
-    If the block or a write raises, or if the file is dropped, nothing is committed. `info` is None before the commit.
+    If the block or a write raises, nothing is committed. A file that is dropped commits nothing either, and warns.
+    `info` is None before the commit.
     """
 
     info: ObjectInfo | None = None
     _needs_commit = True
+    _warner: Finalizer | None = None
+
+    def _open(self) -> Steps[None]:
+        yield from self._pause()
+        self._warn_if_dropped()
+
+    def _warn_if_dropped(self) -> None:
+        if self._stream and not self._warner:
+            name = self._stream.request.key.decode(errors="backslashreplace")
+            message = (f"the writer of {name!r} was dropped without a commit, so nothing was stored; "
+                       "use it in a with block, or call its close()")  # fmt: skip
+            self._warner = Finalizer(functools.partial(warnings.warn, message, RuntimeWarning))
+
+    def _release(self) -> None:
+        if self._warner:
+            self._warner.free = int
+        super()._release()
 
     def _refusal(self) -> Exception:
         if self._needs_commit:
@@ -277,6 +296,7 @@ class BaseWriter(BaseFile):
         """Append all of these bytes, and return their number."""
         rest = memoryview(data).cast("B")
         size, state = len(rest), (yield from self._pause())
+        self._warn_if_dropped()  # A file of asyncio opens itself at its first write.
         while rest:
             count = min(len(rest), state.room_bytes)
             _memory(state.room, count)[:] = rest[:count]

@@ -20,6 +20,7 @@ import unittest
 import warnings
 import zipfile
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import harness
 
@@ -261,7 +262,8 @@ class Commits(WithClient):
                 self.assert_holds(b"old")
         self.assertIn("aborted the upload", str(self.warnings[0].message))
 
-    def test_a_dropped_file_commits_nothing(self):
+    def test_a_dropped_file_warns_and_commits_nothing(self):
+        unraisable = self.enterContext(mock.patch("sys.unraisablehook"))
         for mode, wrap, data in self.WAYS:
             for is_in_cycle in (False, True):
                 file = wrap(self.client.open(self.name, mode))
@@ -270,7 +272,19 @@ class Commits(WithClient):
                 del file
                 gc.collect()
                 self.assert_holds(b"old")
+                (warning,) = self.warnings
+                self.assertEqual(warning.category, RuntimeWarning)
+                self.assertIn("was dropped without a commit", str(warning.message))
+                self.warnings.clear()
         self.assertEqual(self.client._lasting, set())
+        unraisable.assert_not_called()
+
+    def test_a_file_that_was_aborted_or_has_failed_is_dropped_without_a_warning(self):
+        self.client.open(self.name, "wb").abort()
+        self.assertRaises(areg.InvalidArgument, self.client.open(self.name, "wb", size=5).write, LARGE)
+        self.client.open(self.name).read(1)
+        gc.collect()
+        self.assertEqual(self.warnings, [])
 
     def test_a_block_outlasts_a_dropped_wrapper(self):
         with self.client.open(self.name, "wb") as file:
@@ -419,6 +433,20 @@ class ListingsAndUploads(WithClient):
         self.assertEqual((info.id, info.metadata, info.label), (upload.id, b"metadata", b"done"))
         self.assert_holds(b"head" + LARGE)
 
+    def test_a_repeated_complete_succeeds_only_with_what_the_object_has(self):
+        upload = self.client.create_upload(self.name, metadata="notes")
+        for number, data in (1, b"first"), (1, b"again"), (2, b"tail"):
+            with upload.open_part(number) as file:
+                file.write(data)
+        first, again, tail = upload.stat().parts
+        info = upload.complete([first], label="l")
+        for parts in [first], [1]:
+            self.assertEqual(upload.complete(parts)._replace(parts=()), info._replace(parts=()))
+        for parts in [again], [first, tail], [1, 2], [2]:
+            self.assertRaisesRegex(areg.NotFound, "with other parts; the object has 5 bytes", upload.complete, parts)
+        self.assertRaisesRegex(areg.NotFound, "with other metadata", upload.complete, [1], metadata="new")
+        self.assert_holds(b"first")
+
     def test_an_aborted_upload_is_gone(self):
         upload = self.client.create_upload(self.name)
         file = upload.open_part(1)
@@ -473,7 +501,8 @@ class Async(WithClient, unittest.IsolatedAsyncioTestCase):
             await asyncio.create_task(write(lambda file: file))
         with self.assertWarns(RuntimeWarning), self.assertRaises(asyncio.CancelledError):
             await asyncio.create_task(write(closing))
-        await self.aio.open(self.name, "wb").write(b"new")
+        with self.assertWarnsRegex(RuntimeWarning, "dropped without a commit"):
+            await self.aio.open(self.name, "wb").write(b"new")
         self.assertEqual((await self.aio.stat_object(self.name)).size, 3)
         self.assert_holds(b"old")
 
