@@ -65,11 +65,18 @@ static ssize_t produce(void *arg, uint64_t position, char *to, size_t room_bytes
     return data.bytes > 0 ? (ssize_t)data.bytes : MHD_CONTENT_READER_END_OF_STREAM;
 }
 
+/* libmicrohttpd 1.0 sends no "100 Continue" for an empty body. botocore then takes the status of this reply for that of
+ * its next request on the connection. */
+static bool may_lack_continue(const struct head *head)
+{
+    return head_header(head, "expect") && !payload_is_sent(head);
+}
+
 static bool add_headers(struct MHD_Response *response, struct request *request)
 {
     struct draft *headers = &request->reply.headers;
     reply_header(request, "x-amz-request-id", "%s", request->id);
-    if (request->gateway->is_stopping)
+    if (request->gateway->is_stopping || may_lack_continue(&request->head))
         reply_header(request, "Connection", "close");
     bool is_added = draft_flush(headers);
     for (const char *name = headers->at; is_added && name < headers->at + headers->bytes;) {

@@ -127,6 +127,42 @@ class Reads(GatewayTest):
             for text in f"{size}-", "-0":
                 self.s3.get(self.path, headers={"range": f"bytes={text}"}).expect(416, "InvalidRange")
 
+    def test_a_range_in_another_unit_is_ignored_and_a_huge_one_ends_with_the_object(self):
+        self.s3.put(self.path, b"data").expect()
+        self.assertEqual(self.s3.get(self.path, headers={"range": "items=0-1"}).expect(200).body, b"data")
+        self.assertEqual(self.s3.get(self.path, headers={"range": "bytes=1-" + "9" * 80}).expect(206).body, b"ata")
+
+    def test_blanks_around_the_value_of_a_header_are_no_part_of_it(self):
+        self.s3.put(self.path, b"data", headers={"x-amz-meta-note": " a b \t", "if-none-match": "* "}).expect()
+        reply = self.s3.get(self.path, headers={"range": "bytes=0-1 "}).expect(206)
+        self.assertEqual((reply.body, reply.headers["x-amz-meta-note"]), (b"da", "a b"))
+
+    def test_a_target_may_name_the_host_of_the_request(self):
+        def get(path, host=self.gateway.address):
+            request = self.s3.sign("GET", path)
+            request.target = f"http://{host}{request.target.rstrip('/')}"
+            return self.gateway.send(request)
+
+        self.s3.put(self.path, b"data").expect()
+        self.assertEqual(get(self.path).expect().body, b"data")
+        self.assertIn(self.bucket, get("").expect().texts("Buckets/Bucket/Name"))
+        get(self.path, "other.test").expect(400)
+
+    def test_an_empty_put_that_expects_a_continue_ends_its_connection(self):
+        """Without "100 Continue", botocore would take this status for that of its next put on the connection."""
+        for body, connection in (b"", "close"), (b"data", None):
+            reply = self.s3.put(self.path, body, headers={"expect": "100-continue"}).expect()
+            self.assertEqual(reply.headers["connection"], connection)
+
+    @harness.open_only("these settings load no FIPS provider, so libcrypto has no cipher")
+    def test_objects_are_written_while_libcrypto_is_in_fips_mode(self):
+        settings = self.gateway.dir / "openssl.cnf"
+        settings.write_text("openssl_conf = init\n[init]\nalg_section = algorithms\nproviders = providers\n"
+                            "[algorithms]\ndefault_properties = fips=yes\n"
+                            "[providers]\nbase = base\n[base]\nactivate = 1\n")
+        s3 = self.new_gateway(variables={"OPENSSL_CONF": str(settings)}).client()
+        self.assertEqual(s3.put(self.path, b"data", kind=UNSIGNED).expect().headers["etag"], etag(b"data"))
+
     def test_conditions_of_reads_and_of_the_source_of_a_copy_follow_http(self):
         self.s3.put(self.path, b"data").expect()
         same, other, modified = etag(b"data"), etag(b"other"), self.s3.head(self.path).headers["last-modified"]

@@ -97,7 +97,7 @@ static enum s3_error select_bytes(struct request *request, uint32_t position)
         return text ? request_fail(request, S3_BAD_REQUEST, "give Range or partNumber")
                     : select_part(request, position);
     /* A date is no proof of the same object, which may have been replaced within one second. */
-    if (!text || (validator && !text_is(validator, source->etag))) {
+    if (!text || !range_has_bytes(text) || (validator && !text_is(validator, source->etag))) {
         add_checksum(request, 0);
         return S3_OK;
     }

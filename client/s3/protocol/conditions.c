@@ -1,7 +1,8 @@
 #include "client/s3/protocol/conditions.h"
 
 #include "core/minmax.h"
-#include "core/text/units.h"
+
+#include <ctype.h>
 
 static const char *find(const struct head *head, const char *prefix, const char *name)
 {
@@ -47,22 +48,36 @@ enum verdict conditions_judge(const struct conditions *conditions, const char *e
     return VERDICT_HOLDS;
 }
 
+/* A number that overflows is beyond the end of any object. Returns whether there was one. */
+static bool take_position(const char **text, uint64_t *position)
+{
+    const char *begin = *text;
+    for (*position = 0; isdigit((unsigned char)**text); ++*text)
+        *position = *position >= UINT64_MAX / 10 ? UINT64_MAX : *position * 10 + (uint64_t)(**text - '0');
+    return *text > begin;
+}
+
+bool range_has_bytes(const char *text)
+{
+    return text_begins(text, "bytes=");
+}
+
 enum s3_error range_parse(const char *text, uint64_t object_bytes, struct range *range)
 {
-    char first[64];
-    char *last = first;
-    uint64_t number = 0;
+    if (!range_has_bytes(text))
+        return S3_BAD_ARGUMENT;
     if (strchr(text, ','))
         return S3_NOT_IMPLEMENTED;
-    if (!text_begins(text, "bytes=") || !text_copy(first, sizeof first, slice_of_text(text + strlen("bytes="))))
+    text += strlen("bytes=");
+    uint64_t first;
+    uint64_t last;
+    const bool has_first = take_position(&text, &first);
+    if (*text++ != '-')
         return S3_BAD_ARGUMENT;
-    strsep(&last, "-");
-    if (!last || ((*last || !*first) && units_parse_count(last, &number) != AREG_OK))
+    const bool has_last = take_position(&text, &last);
+    if (*text || (!has_first && !has_last) || (has_last && last < first))
         return S3_BAD_ARGUMENT;
-    *range = (struct range){object_bytes - u64_min(number, object_bytes), object_bytes};
-    if (*first && (units_parse_count(first, &range->first) != AREG_OK || (*last && number < range->first)))
-        return S3_BAD_ARGUMENT;
-    if (*first && *last)
-        range->end = u64_min(number, object_bytes) + 1;
+    range->first = has_first ? first : object_bytes - u64_min(last, object_bytes);
+    range->end = has_first && has_last ? u64_min(last, object_bytes) + 1 : object_bytes;
     return range->first < object_bytes ? S3_OK : S3_BAD_RANGE;
 }

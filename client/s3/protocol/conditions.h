@@ -28,6 +28,8 @@ enum verdict conditions_judge(const struct conditions *conditions, const char *e
 /** Clients send ETags with and without quotes. */
 struct slice etag_unquote(struct slice etag);
 
+/** Whether the header counts in bytes. A server must ignore other units. */
+bool range_has_bytes(const char *text);
 /** One range in an object of this size. Its end may be beyond that of the object. */
 enum s3_error range_parse(const char *text, uint64_t object_bytes, struct range *range);
 

@@ -19,31 +19,68 @@ static enum s3_error parse_query(struct head *head, char *query)
     return S3_OK;
 }
 
+/* A client that takes the gateway for its proxy sends "http://HOST/PATH" (RFC 9112, 3.2.2). Returns the rest. */
+static const char *skip_authority(const char *uri, struct slice *authority)
+{
+    if (!text_begins(uri, "http://") && !text_begins(uri, "https://"))
+        return uri;
+    const char *host = strchr(uri, '/') + strlen("//");
+    *authority = slice_borrow(host, strcspn(host, "/?"));
+    return host + authority->bytes;
+}
+
+/* A copy that lasts until head_fini(); NULL without memory. */
+static char *keep_text(struct head *head, struct slice text)
+{
+    char *copy = strndup((const char *)text.at, text.bytes);
+    if (copy)
+        head->copies[head->copy_count++] = copy;
+    return copy;
+}
+
 enum s3_error head_init(struct head *head, const char *uri)
 {
     head->path = head->key = "";
     if (strlen(uri) > URI_BYTES_MAX)
         return S3_HEAD_TOO_LARGE;
-    const size_t path_bytes = strcspn(uri, "?");
-    head->raw_path = malloc(path_bytes + strlen(uri) + 2);
-    if (!head->raw_path)
+    struct slice authority = {0};
+    uri = skip_authority(uri, &authority);
+    if (authority.bytes > 0 && !(head->authority = keep_text(head, authority)))
         return S3_NO_MEMORY;
-    text_copy(head->raw_path, path_bytes + 1, slice_borrow(uri, path_bytes));
-    char *query = memcpy(head->raw_path + path_bytes + 1, uri, strlen(uri) + 1);
-    char *path = strsep(&query, "?");
+    const size_t path_bytes = strcspn(uri, "?");
+    const struct slice sent = head->authority && path_bytes == 0 ? slice_of_text("/") : slice_borrow(uri, path_bytes);
+    head->raw_path = keep_text(head, sent);
+    char *path = keep_text(head, sent);
+    char *query = keep_text(head, slice_of_text(uri + path_bytes + (uri[path_bytes] == '?')));
+    if (!head->raw_path || !path || !query)
+        return S3_NO_MEMORY;
     if (path[0] != '/' || !uri_decode(path))
         return S3_BAD_URI;
     head->path = path;
-    return query ? parse_query(head, query) : S3_OK;
+    return parse_query(head, query);
 }
 
-enum s3_error head_add(struct head *head, struct field header)
+static enum s3_error append_header(struct head *head, struct field header)
 {
     head->header_bytes += strlen(header.name) + strlen(header.value);
     if (head->header_count == HEADER_COUNT_MAX || head->header_bytes > HEADERS_BYTES_MAX)
         return S3_HEAD_TOO_LARGE;
     head->headers[head->header_count++] = header;
     return S3_OK;
+}
+
+enum s3_error head_add(struct head *head, struct field header)
+{
+    struct slice value = slice_of_text(header.value + strspn(header.value, " \t"));
+    const enum s3_error error = append_header(head, (struct field){header.name, (const char *)value.at});
+    while (value.bytes > 0 && isblank(value.at[value.bytes - 1]))
+        value.bytes--;
+    if (error || !value.at[value.bytes])
+        return error;
+    const char *trimmed = keep_text(head, value);
+    if (trimmed)
+        head->headers[head->header_count - 1].value = trimmed;
+    return trimmed ? S3_OK : S3_NO_MEMORY;
 }
 
 static enum s3_error take_bucket(struct slice name, char bucket[BUCKET_NAME_BYTES_MAX + 1])
@@ -77,13 +114,23 @@ static struct slice subdomain_of(const char *host, const char *domain)
     return slice_borrow(host, host[bytes] == '.' && text_begins(host + bytes + 1, domain) ? bytes : 0);
 }
 
+/* It ignores the ports, since either may leave out a default one. */
+static bool is_same_host(const char *a, const char *b)
+{
+    const size_t bytes = strcspn(a, ":");
+    return bytes == strcspn(b, ":") && strncasecmp(a, b, bytes) == 0;
+}
+
 enum s3_error head_finish(struct head *head, const char *domain)
 {
     head->sent_count = head->header_count;
     for (const struct field *field = head->parameters; field < head->parameters + head->parameter_count; field++)
-        if (text_begins(field->name, "x-amz-") && !head_header(head, field->name) && head_add(head, *field))
+        if (text_begins(field->name, "x-amz-") && !head_header(head, field->name) && append_header(head, *field))
             return S3_HEAD_TOO_LARGE;
+    /* Only the header is signed, so the target must not name another bucket. */
     const char *host = head_header(head, "host");
+    if (head->authority && !(host && is_same_host(host, head->authority)))
+        return S3_BAD_URI;
     const struct slice subdomain = host && domain ? subdomain_of(host, domain) : (struct slice){0};
     head->is_virtual = subdomain.bytes > 0;
     head->key = head->path + 1;
@@ -94,7 +141,8 @@ enum s3_error head_finish(struct head *head, const char *domain)
 
 void head_fini(struct head *head)
 {
-    free(head->raw_path);
+    for (unsigned i = 0; i < head->copy_count; i++)
+        free(head->copies[i]);
 }
 
 const char *head_header(const struct head *head, const char *name)

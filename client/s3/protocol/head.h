@@ -22,7 +22,8 @@ struct field {
 
 struct head {
     const char *method;
-    char *raw_path; /* its allocation also holds the path and the parameters */
+    const char *authority; /* the host in the target; NULL: the target begins with its path */
+    const char *raw_path;
     const char *path;
     char bucket[BUCKET_NAME_BYTES_MAX + 1]; /* may be empty, like the key */
     const char *key;
@@ -34,11 +35,13 @@ struct head {
     unsigned header_count;
     size_t header_bytes;
     struct field headers[HEADER_COUNT_MAX];
+    unsigned copy_count;
+    char *copies[4 + HEADER_COUNT_MAX]; /* owned: the parts of the target, and the values that had padding */
 };
 
 /** Parse a copy of the URI into a zeroed head. Call head_fini() in any case. */
 enum s3_error head_init(struct head *head, const char *uri);
-/** The strings must outlive their use through the head. */
+/** Blanks around the value are no part of it. The strings must outlive their use through the head. */
 enum s3_error head_add(struct head *head, struct field header);
 /** Find bucket and key, after the last header. `domain` may be NULL. */
 enum s3_error head_finish(struct head *head, const char *domain);
