@@ -18,6 +18,13 @@ install(FILES ${PROJECT_SOURCE_DIR}/include/areg.h DESTINATION ${CMAKE_INSTALL_I
 install(FILES ${generated_dir}/libareg.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 install(FILES ${generated_dir}/aregConfig.cmake ${generated_dir}/aregConfigVersion.cmake DESTINATION ${package_dir})
 install(EXPORT aregTargets NAMESPACE areg:: DESTINATION ${package_dir})
-if(TARGET areg-s3)
-    install(FILES ${PROJECT_SOURCE_DIR}/configs/systemd/areg-s3.service DESTINATION lib/systemd/system)
+if(TARGET aregd)
+    execute_process(COMMAND ${CMAKE_COMMAND} -DREADELF=${CMAKE_READELF} -DLIBRARY=${pkgcfg_lib_AREG_ISAL_isal}
+                            -DOUTPUT=${generated_dir} -P ${CMAKE_CURRENT_LIST_DIR}/WriteUnits.cmake
+                    COMMAND_ERROR_IS_FATAL ANY)
+    foreach(unit aregd.service areg-s3.service)
+        set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS configs/systemd/${unit})
+        # Below /usr and /usr/local, systemd finds it there.
+        install(FILES ${generated_dir}/${unit} DESTINATION lib/systemd/system)
+    endforeach()
 endif()

@@ -99,3 +99,15 @@ for unit in "$prefix"/lib/systemd/system/{aregd,areg-s3}.service; do
             fail "$unit is not hardened: $(cat "$work/security.txt")"
     fi
 done
+
+# A unit forbids writable code, unless the loader must write to the code of ISA-L.
+echo '__asm__(".text; .balign 8; .quad puts");' >"$work/relocated.c"
+echo 'int unused;' >"$work/plain.c"
+for case in plain:2 relocated:0; do
+    name=${case%:*}
+    cc -shared -Wl,-z,notext -o "$work/$name.so" "$work/$name.c"
+    cmake -DREADELF=readelf -DLIBRARY="$work/$name.so" -DOUTPUT="$work/$name" \
+        -P "$consumer/../../../scripts/cmake/WriteUnits.cmake"
+    count=$(cat "$work/$name"/*.service | grep -c '^MemoryDenyWriteExecute=yes' || true)
+    [[ $count == "${case#*:}" ]] || fail "$count units forbid writable code beside a $name library"
+done

@@ -1,0 +1,14 @@
+# Write the systemd units into the folder OUTPUT, for programs that are linked with LIBRARY.
+#
+# Debian 12's ISA-L for arm64 has text relocations, so the loader must write to its code. MemoryDenyWriteExecute forbids
+# that, and the programs could not start.
+cmake_minimum_required(VERSION 3.25)
+execute_process(COMMAND ${READELF} --dynamic ${LIBRARY} OUTPUT_VARIABLE dynamic_section ERROR_QUIET)
+foreach(unit aregd.service areg-s3.service)
+    file(READ ${CMAKE_CURRENT_LIST_DIR}/../../configs/systemd/${unit} text)
+    if(dynamic_section MATCHES TEXTREL)
+        string(REPLACE "MemoryDenyWriteExecute=yes" "# No MemoryDenyWriteExecute=, because ISA-L has text relocations."
+               text "${text}")
+    endif()
+    file(WRITE ${OUTPUT}/${unit} "${text}")
+endforeach()
