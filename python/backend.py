@@ -51,6 +51,7 @@ def _metadata() -> bytes:
         f"Name: {_setting('name')}",
         f"Version: {_version()}",
         f"Summary: {_setting('description')}",
+        f"License: {_setting('license')}",
         f"Requires-Python: {_setting('requires-python')}",
     ]
     return "\n".join([*lines, ""]).encode()

@@ -6,6 +6,7 @@ AREG_PACKAGES names a folder that has them already, in 1/ and 2/ by their revisi
 """
 
 import contextlib
+import itertools
 import json
 import os
 import pathlib
@@ -73,6 +74,8 @@ class Packages(unittest.TestCase):
             self.admin.must(f"systemd-analyze security --threshold 25 {unit}")
         self.admin.must("cd /usr/share; ls man/man1/areg-reconfig-init.1.gz doc/areg/docs/operate/recover.md "
                         "areg/prometheus/areg.rules.yml areg/grafana/areg.json man/man8/areg-s3-serve.8.gz")
+        for package, owner in itertools.product(("libareg0", "areg-host"), ("Yann Collet", "Boost Software License")):
+            self.admin.must(f"grep -q '{owner}' /usr/share/doc/{package}/copyright")
         self.admin.must(f"apt-get install -qy --no-install-recommends {S3_TOOLS}")
 
     def run_the_five_minutes(self) -> None:

@@ -91,6 +91,7 @@ class Packed(unittest.TestCase):
 
     def test_the_licences_of_the_libraries_are_inside(self) -> None:
         (licences,) = self.site.glob("*.dist-info/licenses")
+        self.assertIn("\nLicense: Apache-2.0\n", (licences.parent / "METADATA").read_text())
         for name in ("libconfig", "libisal", "libsodium", "libssl", "libxxhash", "libmsgpack"):
             self.assertTrue(list(licences.glob(f"{name}*/copyright")), name)
             self.assertIn(name, (licences / "SOURCES").read_text())
