@@ -149,7 +149,9 @@ else:
 class OneTenant(_Closing, _Env):
     """One tenant, by default the first. The advisor controls the others."""
 
-    def __init__(self, path: str | os.PathLike[str], name: str | None = None) -> None:
+    def __init__(self, path: str | os.PathLike[str], name: str | None = None, render_mode: None = None) -> None:
+        if render_mode is not None:
+            raise ValueError(f"this environment draws nothing, so render_mode must be None, not {render_mode!r}")
         self.tenants = Tenants(path)
         self.name = name or self.tenants.names[0]
         self._infos: Infos = {}

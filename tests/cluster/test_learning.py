@@ -208,12 +208,13 @@ class Learning(unittest.TestCase):
             subprocess.run(["micromamba", "create", "-qy", "-p", prefix, "-c", "conda-forge", "gymnasium"], check=True,
                            timeout=500)
         self.python("""if True:
-            import warnings
+            import gymnasium, warnings
             from gymnasium.utils.env_checker import check_env
             from areg_lab.env import OneTenant
             warnings.simplefilter("error")
-            with OneTenant("tenants.cfg", "cart") as env:
-                check_env(env, skip_render_check=True)""", str(prefix / "bin/python"))
+            gymnasium.register("Tenant-v0", OneTenant)
+            with gymnasium.make("Tenant-v0", path="tenants.cfg", name="cart", render_mode=None) as env:
+                check_env(env.unwrapped)""", str(prefix / "bin/python"))
 
 
 if __name__ == "__main__":
