@@ -198,10 +198,10 @@ def judge_changed():
 
 
 def judge_other_llvm(tidy):
-    """Whether only the findings that do not depend on LLVM's version count with another version."""
+    """Whether the findings of another version of LLVM are only notices."""
     tidy.is_reference = lambda tool: False
     planted = source("core/a.c", "#define TWICE(a) a * 2\nint  f(void)\n{\n    int *a = 0;\n    return *a;\n}\n")
-    return [(found.rule, found.line) for found in judge(tidy, planted, rules={"format", "lint"})] == [("lint", 2)]
+    return not judge(tidy, planted, rules={"format", "lint"})
 
 
 def run(tidy):

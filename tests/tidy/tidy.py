@@ -401,7 +401,7 @@ def rule_cmake(tree):
 
 
 def is_reference(tool):
-    """Versions of LLVM lay out some code differently, and analyze other paths. Only one of them can be obeyed."""
+    """Versions of LLVM lay out some code differently, and have other checks. Only one of them can be obeyed."""
     printed = subprocess.run([tool, "--version"], capture_output=True, text=True, check=True).stdout
     return f"version {LLVM_VERSION}." in printed
 
@@ -486,7 +486,7 @@ def rule_lint(tree):
         for path, result in zip(paths, pool.map(lint, paths)):
             findings = re.findall(r"^(.+?):(\d+):\d+: (?:error|warning): (.*)", result.stdout, re.MULTILINE)
             for file, line, message in findings:
-                if "[clang-analyzer-" in message and not is_reference("clang-tidy"):
+                if not is_reference("clang-tidy"):
                     tree.notices.append(f"{file}:{line}: {message}")
                 elif file.endswith(path):
                     yield path, int(line), message
