@@ -139,9 +139,6 @@ static enum areg_error add_locked(const char *path, char why[VALUE_KEYS_WHY_BYTE
 
 enum areg_error value_keys_add(const char *path, char why[VALUE_KEYS_WHY_BYTES])
 {
-    char target[PATH_MAX];
-    if (realpath(path, target))
-        path = target;
     /* Two rotations at once would lose a key. The lock is on the directory, because the file is replaced. */
     const int directory = secret_file_open_directory(path);
     const enum areg_error error =

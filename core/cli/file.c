@@ -1,9 +1,13 @@
 #include "core/cli/file.h"
 
+#include "core/os/replacement.h"
+
 #include <errno.h>
+#include <fcntl.h>
 #include <ftw.h>
 #include <limits.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 char *file_read(const char *path, size_t bytes_max, size_t *bytes)
@@ -42,28 +46,60 @@ bool file_close(FILE *file)
     return !has_failed;
 }
 
-/* A path that is cut off here is too long to be opened. */
-static const char *draft_of(const char *path, char draft[PATH_MAX + 1])
+enum { DRAFT_BYTES = PATH_MAX + 32 };
+
+/* The name of the draft is empty if the file is written to directly. */
+static bool find_draft(const char *path, struct file_target *target, char draft[DRAFT_BYTES])
 {
-    snprintf(draft, PATH_MAX + 1, "%s.new", path);
-    return draft;
+    draft[0] = 0;
+    if (!replacement_find(path, target))
+        return false;
+    if (target->kind == FILE_ABSENT || target->kind == FILE_REGULAR)
+        snprintf(draft, DRAFT_BYTES, "%s.%ld.draft", target->path, (long)getpid());
+    return true;
 }
 
 FILE *file_replace_begin(const char *path)
 {
-    char draft[PATH_MAX + 1];
-    return fopen(draft_of(path, draft), "we");
+    struct file_target target;
+    char draft[DRAFT_BYTES];
+    if (!find_draft(path, &target, draft))
+        return NULL;
+    if (!draft[0])
+        return fopen(path, "ae");
+    unlink(draft); /* of a process that had our id, and was killed */
+    const mode_t mode = target.kind == FILE_REGULAR ? S_IRUSR | S_IWUSR : DEFFILEMODE;
+    const int fd = open(draft, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+    FILE *file = fd >= 0 ? fdopen(fd, "w") : NULL;
+    if (fd >= 0 && !file) {
+        close(fd);
+        unlink(draft);
+    }
+    return file;
 }
 
 enum areg_error file_replace_end(FILE *file, const char *path, char why[WHY_TEXT_BYTES])
 {
-    char draft[PATH_MAX + 1];
-    if (file && file_close(file) && rename(draft_of(path, draft), path) == 0)
-        return AREG_OK;
+    struct file_target target;
+    char draft[DRAFT_BYTES];
+    if (!file)
+        return why_fail_io(why, "cannot write", path);
+    errno = EIO; /* of an earlier write */
+    if (fflush(file) == 0 && !ferror(file) && find_draft(path, &target, draft) &&
+        (!draft[0] || replacement_commit(&target, fileno(file), draft, OWNER_IF_PERMITTED)))
+        return fclose(file) == 0 ? AREG_OK : why_fail_io(why, "cannot write", path);
     const enum areg_error error = why_fail_io(why, "cannot write", path);
-    if (file)
-        unlink(draft_of(path, draft));
+    file_replace_cancel(file, path);
     return error;
+}
+
+void file_replace_cancel(FILE *file, const char *path)
+{
+    struct file_target target;
+    char draft[DRAFT_BYTES];
+    fclose(file);
+    if (find_draft(path, &target, draft) && draft[0])
+        unlink(draft);
 }
 
 static int remove_entry(const char *path, const struct stat *stat, int kind, struct FTW *where)

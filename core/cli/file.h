@@ -14,10 +14,12 @@ char *file_read(const char *path, size_t bytes_max, size_t *bytes);
 /** Close a file that was written. False with errno if this or any earlier write failed; fclose() alone misses those. */
 bool file_close(FILE *file) MUST_USE;
 
-/** Begin to replace a file. It is written under another name, so that readers never see a part. NULL with errno. */
+/** Begin to replace a file by a draft (core/os/replacement.h); a device or a pipe is written to. NULL with errno. */
 FILE *file_replace_begin(const char *path);
-/** Close and rename the file, or explain why `file` is NULL. After AREG_EIO, the old file is unchanged. */
+/** Commit and close the draft, or explain why `file` is NULL. AREG_EIO. */
 enum areg_error file_replace_end(FILE *file, const char *path, char why[WHY_TEXT_BYTES]) MUST_USE;
+/** Close and remove the draft. */
+void file_replace_cancel(FILE *file, const char *path);
 
 /** Remove a file, or a directory with its content, as far as possible. Symbolic links are not followed. */
 void file_remove_tree(const char *path);

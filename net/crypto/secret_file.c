@@ -1,5 +1,7 @@
 #include "net/crypto/secret_file.h"
 
+#include "core/os/replacement.h"
+
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -86,20 +88,6 @@ static enum areg_error refuse_shared(int fd, const struct stat *status, const ch
     return secret_file_fail(AREG_EACCES, why, path,
                             "other users have access to this %s (mode %03o), so it is not used; %s", kind,
                             (unsigned)status->st_mode & ACCESSPERMS, remedy);
-}
-
-/* Give `fd` the owner and the readers of the file at `path`. */
-static bool copy_access(int fd, const char *path, const struct stat *old)
-{
-    const bool keeps_group = old->st_uid != geteuid() || (old->st_mode & S_IRWXG);
-    if (keeps_group && fchown(fd, old->st_uid, old->st_gid) != 0)
-        return false;
-    struct acl acl;
-    const ssize_t bytes = getxattr(path, ACL_NAME, &acl, sizeof acl);
-    if (bytes > 0)
-        return fsetxattr(fd, ACL_NAME, &acl, (size_t)bytes, 0) == 0;
-    fremovexattr(fd, ACL_NAME); /* The directory may have passed one on, which the group's mode would turn on. */
-    return fchmod(fd, old->st_mode & ACCESSPERMS) == 0;
 }
 
 /* ---------------------------------------------------------------- reading */
@@ -216,20 +204,17 @@ enum areg_error secret_file_read(const char *path, const char *kind, secret_sett
 
 int secret_file_open_directory(const char *path)
 {
-    const char *slash = strrchr(path, '/');
-    char directory[PATH_MAX] = ".";
-    if (slash)
-        snprintf(directory, sizeof directory, "%.*s", (int)(slash - path + 1), path);
-    return open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct file_target target;
+    if (!replacement_find(path, &target))
+        return -1;
+    return open(target.folder[0] ? target.folder : ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 }
 
 void secret_file_flush_name(const char *path)
 {
-    const int fd = secret_file_open_directory(path);
-    if (fd < 0)
-        return;
-    fsync(fd);
-    close(fd);
+    struct file_target target;
+    if (replacement_find(path, &target))
+        replacement_flush_name(&target);
 }
 
 static bool write_text(int fd, const char *text)
@@ -240,7 +225,7 @@ static bool write_text(int fd, const char *text)
             return false;
         text += count > 0 ? count : 0;
     }
-    return fsync(fd) == 0;
+    return true;
 }
 
 static enum areg_error cannot_write(const char *path, char why[SECRET_FILE_WHY_BYTES])
@@ -250,35 +235,40 @@ static enum areg_error cannot_write(const char *path, char why[SECRET_FILE_WHY_B
 
 enum areg_error secret_file_create(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES])
 {
-    const int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    struct file_target target;
+    if (!replacement_find(path, &target))
+        return cannot_write(path, why);
+    const int fd = open(target.path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, S_IRUSR | S_IWUSR);
     if (fd < 0 && errno == EEXIST)
         return secret_file_fail(AREG_EBUSY, why, path, "the file exists, and was not changed; choose another name");
     if (fd < 0)
         return cannot_write(path, why);
-    const enum areg_error error = write_text(fd, text) ? AREG_OK : cannot_write(path, why);
+    const enum areg_error error = write_text(fd, text) && replacement_flush(fd) ? AREG_OK : cannot_write(path, why);
     close(fd);
     if (error)
-        unlink(path);
+        unlink(target.path);
     else
-        secret_file_flush_name(path);
+        replacement_flush_name(&target);
     return error;
 }
 
 enum areg_error secret_file_replace(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES])
 {
-    char temporary[PATH_MAX + 8];
-    snprintf(temporary, sizeof temporary, "%s.%s", path, "XXXXXX");
-    struct stat old;
-    const int fd = stat(path, &old) == 0 ? mkostemp(temporary, O_CLOEXEC) : -1;
+    struct file_target target;
+    if (!replacement_find(path, &target))
+        return cannot_write(path, why);
+    if (target.kind == FILE_SPECIAL || target.kind == FILE_DESCRIPTOR)
+        return secret_file_fail(AREG_EIO, why, path, "only a regular file can be changed; give the file's own name");
+    char draft[PATH_MAX + 8];
+    snprintf(draft, sizeof draft, "%s.%s", target.path, "XXXXXX");
+    const int fd = mkostemp(draft, O_CLOEXEC);
     if (fd < 0)
         return cannot_write(path, why);
-    const bool is_done = copy_access(fd, path, &old) && write_text(fd, text) && rename(temporary, path) == 0;
+    const bool is_done = write_text(fd, text) && replacement_commit(&target, fd, draft, OWNER_OR_FAIL);
     const enum areg_error error = is_done ? AREG_OK : cannot_write(path, why);
     close(fd);
     if (error)
-        unlink(temporary);
-    else
-        secret_file_flush_name(path);
+        unlink(draft);
     return error;
 }
 

@@ -27,9 +27,9 @@ enum areg_error secret_file_read(const char *path, const char *kind, secret_sett
                                  char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
 /** Create the file, and flush it. AREG_EBUSY: it exists, and stays as it is. AREG_EIO. */
 enum areg_error secret_file_create(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
-/** Replace the file's content atomically, and keep its permissions. `path` is no symbolic link. AREG_EIO. */
+/** Replace the file's content atomically, and keep its owner and permissions. AREG_EIO. */
 enum areg_error secret_file_replace(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
-/** Open the directory that holds `path`. A descriptor, or -1 with errno. */
+/** Open the directory that holds the file; like all these functions, it follows links. -1 with errno. */
 int secret_file_open_directory(const char *path);
 /** Flush that directory. Best effort: not every directory can be opened, and not every file system flushes one. */
 void secret_file_flush_name(const char *path);

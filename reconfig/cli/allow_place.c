@@ -1,19 +1,17 @@
 #include "reconfig/cli/allow_place.h"
 
 #include "core/cli/allow_file.h"
+#include "core/cli/file.h"
 #include "core/text/append.h"
 #include "core/text/json.h"
+#include "net/crypto/secret_file.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/print.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <libgen.h>
-#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 /* ---------------------------------------------------------------- a file */
@@ -25,20 +23,11 @@ static enum exit_code fail_file(const struct allow_place *place, const char *wha
     return call_fail(place->admin->call, EXIT_CODE_ERROR, "%s", make_printable(why));
 }
 
-/* Follow a symbolic link, so that its target is replaced. */
-static void resolve(const char *path, char resolved[PATH_MAX])
-{
-    if (!realpath(path, resolved))
-        snprintf(resolved, PATH_MAX, "%s", path);
-}
-
 /* The file itself cannot carry the lock, because it is replaced. Where locks do not work, go on without one. */
 static enum exit_code open_file(struct allow_place *place)
 {
-    char path[PATH_MAX];
     char why[CONF_WHY_BYTES] = "out of memory";
-    resolve(place->path, path);
-    place->directory_fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    place->directory_fd = secret_file_open_directory(place->path);
     if (place->directory_fd >= 0)
         (void)flock(place->directory_fd, LOCK_EX);
     const bool is_new = place->may_create && access(place->path, F_OK) != 0 && errno == ENOENT;
@@ -47,35 +36,18 @@ static enum exit_code open_file(struct allow_place *place)
     return error ? call_fail_error(place->admin->call, error, "%s", make_printable(why)) : EXIT_CODE_OK;
 }
 
-/* Give the draft the old file's mode and, if permitted, its owner: the host must still be able to read it. */
-static bool copy_rights(const char *path, int draft_fd)
-{
-    struct stat old;
-    if (stat(path, &old) != 0)
-        return true;
-    return (fchown(draft_fd, old.st_uid, old.st_gid) == 0 || errno == EPERM) &&
-           fchmod(draft_fd, old.st_mode & 0777) == 0;
-}
-
 static enum exit_code replace_file(const struct allow_place *place, const struct allow_list *list)
 {
-    char path[PATH_MAX];
-    char draft[PATH_MAX + 32];
-    resolve(place->path, path);
-    snprintf(draft, sizeof draft, "%s.%ld.draft", path, (long)getpid());
-    FILE *file = fopen(draft, "wxe");
+    FILE *file = file_replace_begin(place->path);
     if (!file)
         return fail_file(place, "cannot write in its directory", errno);
-    const bool is_replaced = copy_rights(path, fileno(file)) && allow_file_print(file, list) && fflush(file) == 0 &&
-                             !ferror(file) && fsync(fileno(file)) == 0 && rename(draft, path) == 0;
-    const int cause = errno;
-    fclose(file);
-    if (!is_replaced) {
-        unlink(draft);
-        return fail_file(place, "cannot be replaced, and is unchanged", cause);
+    if (!allow_file_print(file, list)) {
+        file_replace_cancel(file, place->path);
+        return fail_file(place, "cannot be replaced, and is unchanged", ENOMEM);
     }
-    if (place->directory_fd >= 0 && fsync(place->directory_fd) != 0 && errno != EINVAL)
-        return fail_file(place, "was replaced, but cannot be flushed", errno);
+    char why[WHY_TEXT_BYTES];
+    if (file_replace_end(file, place->path, why) != AREG_OK)
+        return call_fail(place->admin->call, EXIT_CODE_ERROR, "%s", make_printable(why));
     return EXIT_CODE_OK;
 }
 

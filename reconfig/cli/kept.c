@@ -147,20 +147,11 @@ void kept_plan_fini(struct kept_plan *plan)
 
 static enum areg_error write_file(const char *path, const char *text, char why[KEPT_WHY_BYTES])
 {
-    char draft[PATH_MAX + 16];
-    snprintf(draft, sizeof draft, "%s.%ld", path, (long)getpid());
     make_folders(path);
-    FILE *file = fopen(draft, "we");
-    /* Without the flush, a power cut could leave an empty plan. */
-    bool is_written =
-        file && fputs(text, file) >= 0 && fflush(file) == 0 && (fsync(fileno(file)) == 0 || errno == EINVAL);
+    FILE *file = file_replace_begin(path);
     if (file)
-        is_written = fclose(file) == 0 && is_written;
-    if (is_written && rename(draft, path) == 0)
-        return AREG_OK;
-    snprintf(why, KEPT_WHY_BYTES, "%.400s: %s", path, strerror(errno));
-    (void)unlink(draft);
-    return AREG_EIO;
+        fputs(text, file);
+    return file_replace_end(file, path, why);
 }
 
 enum areg_error kept_plan_write(const struct admin *admin, const char *id, const struct kept_plan *plan,

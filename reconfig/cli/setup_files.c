@@ -3,6 +3,7 @@
 #include "core/cli/allow_file.h"
 #include "core/cli/cluster_file.h"
 #include "core/cli/file.h"
+#include "core/os/replacement.h"
 #include "net/crypto/key_file.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/signals.h"
@@ -192,11 +193,13 @@ static enum areg_error find_place(const char *dir, char path[PATH_MAX], char why
         if (getcwd(text, sizeof text) && strcmp(text, path) == 0)
             return why_fail(why, AREG_EIO, "cannot replace the current directory; name a new one with -o DIR");
     } else {
-        snprintf(text, sizeof text, "%s", dir);
+        struct file_target target;
+        const bool is_found = replacement_find(dir, &target);
+        snprintf(text, sizeof text, "%s", is_found ? target.path : "");
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
-        if (!dir[0] || errno != ENOENT || !realpath(dirname(text), path))
+        if (!is_found || !realpath(dirname(text), path))
             return why_fail_io(why, "cannot create the directory", dir[0] ? dir : "\"\"");
-        snprintf(text, sizeof text, "%s", dir);
+        snprintf(text, sizeof text, "%s", target.path);
         const size_t bytes = strlen(path);
         snprintf(path + bytes, PATH_MAX - bytes, "%s%s", bytes > 1 ? "/" : "", basename(text));
     }
@@ -209,6 +212,10 @@ static enum areg_error publish(const struct draft *draft, const char *path, char
 {
     char folder[PATH_MAX + sizeof "/"];
     snprintf(folder, sizeof folder, "%s/", draft->dir);
+    struct stat old;
+    /* The mode stays private, because of the keys. Only root can give a directory away. */
+    if (stat(path, &old) == 0 && chown(draft->dir, old.st_uid, old.st_gid) != 0 && errno != EPERM && errno != EINVAL)
+        return why_fail_io(why, "cannot keep the owner of", path);
     secret_file_flush_name(folder);
     if (rename(draft->dir, path) != 0)
         return errno == ENOTEMPTY || errno == EEXIST || errno == ENOTDIR || errno == EBUSY

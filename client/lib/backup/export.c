@@ -463,6 +463,22 @@ static bool open_earlier(struct exporter *exporter, const char *since, const cha
     return true;
 }
 
+/* The id of the full export with which the chain of this file begins; 0 if release 0.2.0 has written a link of it. */
+static uint64_t full_id_of(const struct reader *reader)
+{
+    return reader->header.since_id ? reader->header.full_id : reader->id;
+}
+
+/* Whether a restore of the export that follows `earlier` may need the file `former`. */
+static bool may_be_in_chain(const struct reader *former, const struct reader *earlier)
+{
+    if (former->id == earlier->id || former->id == earlier->header.since_id)
+        return true;
+    if (full_id_of(earlier) == 0)
+        return former->header.since_id != earlier->id && former->header.since_id != earlier->header.since_id;
+    return full_id_of(former) == full_id_of(earlier) && former->header.depth + 1 < earlier->header.depth;
+}
+
 static bool write_header(struct exporter *exporter)
 {
     struct areg_backup_report *report = &exporter->backup->report;
@@ -475,6 +491,8 @@ static bool write_header(struct exporter *exporter)
         .header = {.version = EXPORT_VERSION,
                    .since_id = report->since_id,
                    .begin_ms = report->begin_ms,
+                   .full_id = full_id_of(&exporter->earlier),
+                   .depth = exporter->earlier.header.depth + 1,
                    .floor_z = exporter->floor_z},
     };
     memcpy(record.header.pool, exporter->pools[0].name, sizeof record.header.pool);
@@ -499,12 +517,14 @@ static bool finish(struct exporter *exporter)
 {
     struct writer *writer = &exporter->writer;
     __attribute__((cleanup(reader_close))) struct reader former = {0};
-    if (writer->is_partial && !reader_open(&former, exporter->backup, READER_SALVAGE, writer->path, -1))
+    if (writer->is_partial && !reader_open(&former, exporter->backup, READER_SALVAGE, writer->target.path, -1))
         return false;
     if (exporter->backup->report.unreadable_count > 0)
         return writer_finish(writer, "may hold the unreadable registers");
     if (former.id && !former.has_header)
         return writer_finish(writer, "may be of another prefix or pool");
+    if (former.id && exporter->earlier.id && may_be_in_chain(&former, &exporter->earlier))
+        return writer_finish(writer, "is in the chain that a restore of this one needs");
     if (former.id && !slice_equal(key_copy_slice(&former.prefix), exporter->prefix))
         return writer_finish(writer, "is of another prefix");
     return writer_finish(writer, former.id && has_other_pools(exporter, &former) ? "is of other pools" : NULL);

@@ -79,7 +79,7 @@ static bool has_value(const struct export_record *record)
 static unsigned field_count_of(const struct export_record *record)
 {
     if (record->kind == EXPORT_HEADER)
-        return 7;
+        return record->header.full_id ? 9 : 7;
     if (record->ttl_ms > 0)
         return 8;
     return record->kind == EXPORT_END ? 1 : record->kind == EXPORT_POOL ? 5 : has_tail(record) ? 7 : 6;
@@ -100,6 +100,10 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         else
             field_put_nil(writer);
         field_put_number(writer, record->header.floor_z);
+        if (record->header.full_id) {
+            field_put_number(writer, record->header.full_id);
+            field_put_number(writer, record->header.depth);
+        }
     } else if (record->kind == EXPORT_POOL) {
         field_put_text(writer, record->pool.name);
         field_put_text(writer, code_print(record->pool.code, code));
@@ -180,6 +184,10 @@ static void get_header(struct field_reader *reader, struct export_record *record
         get_pool_name(reader, record->header.pool);
     if (field_has_more(reader))
         record->header.floor_z = field_get_number(reader, EXPORT_Z_MAX - 1, malformed);
+    if (field_has_more(reader))
+        record->header.full_id = field_get_number(reader, UINT64_MAX, malformed);
+    if (field_has_more(reader))
+        record->header.depth = field_get_number(reader, UINT64_MAX, malformed);
 }
 
 static void get_register(struct field_reader *reader, struct export_record *record)

@@ -52,7 +52,9 @@ struct export_header {
     uint64_t version;
     uint64_t since_id; /* 0: a full export */
     uint64_t begin_ms;
-    uint64_t floor_z;                   /* the highest floor of the exported shards */
+    uint64_t full_id; /* of the full export that begins the chain; 0: this is that export, or it is unknown */
+    uint64_t depth;   /* the number of exports before this one in its chain, if `full_id` is known */
+    uint64_t floor_z; /* the highest floor of the exported shards */
     char pool[POOL_NAME_BYTES_MAX + 1]; /* empty: all pools */
 };
 

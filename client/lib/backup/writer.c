@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <libgen.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,7 +20,6 @@ enum {
     COPIED_BYTES_MAX = 32 << 10,
     /* The disk begins to write after so many bytes, which keeps the final flush short. */
     WRITE_BEHIND_BYTES = 8 << 20,
-    PERMISSIONS = 0777,
 };
 
 /* ---------------------------------------------------------------- writing */
@@ -113,7 +111,7 @@ bool writer_put(struct writer *writer, const struct export_record *record, const
 
 static bool name_beside(struct writer *writer, const char *suffix, char name[PATH_MAX])
 {
-    if (snprintf(name, PATH_MAX, "%s%s", writer->path, suffix) < PATH_MAX)
+    if (snprintf(name, PATH_MAX, "%s%s", writer->target.path, suffix) < PATH_MAX)
         return true;
     errno = ENAMETOOLONG;
     return backup_fail_io(writer->backup, "create", writer->name);
@@ -153,8 +151,6 @@ static bool open_partial(struct writer *writer)
 {
     struct stat status = {0};
     struct stat salvage;
-    if (!realpath(writer->name, writer->path))
-        snprintf(writer->path, sizeof writer->path, "%s", writer->name);
     if (!name_beside(writer, ".partial", writer->partial_path) ||
         !name_beside(writer, ".partial.old", writer->salvage_path) ||
         (access(writer->partial_path, F_OK) == 0 && !put_former_aside(writer)) ||
@@ -166,18 +162,14 @@ static bool open_partial(struct writer *writer)
     return true;
 }
 
-/* Such a name stands for an open file, which must not be replaced. */
-static bool names_descriptor(const char *path)
-{
-    return strncmp(path, "/dev/std", 8) == 0 || strncmp(path, "/dev/fd/", 8) == 0 || strncmp(path, "/proc/", 6) == 0;
-}
-
 bool writer_open(struct writer *writer, struct backup *backup, const char *path, int fd)
 {
     struct stat status;
     writer->backup = backup;
     writer->name = path ? path : "the output";
-    if (path && path[0] && !names_descriptor(path) && (stat(path, &status) != 0 || S_ISREG(status.st_mode)))
+    if (path && !replacement_find(path, &writer->target))
+        return backup_fail_io(backup, "open", path);
+    if (path && (writer->target.kind == FILE_ABSENT || writer->target.kind == FILE_REGULAR))
         return open_partial(writer);
     writer->fd = path ? open(path, O_WRONLY | O_APPEND | O_CLOEXEC | O_NOCTTY) : fd;
     writer->owns_fd = path && writer->fd >= 0;
@@ -189,24 +181,6 @@ bool writer_open(struct writer *writer, struct backup *backup, const char *path,
 
 /* ---------------------------------------------------------------- finishing */
 
-/* EINVAL: this kind of file has no flush. */
-static bool flush(int fd)
-{
-    return fsync(fd) == 0 || errno == EINVAL;
-}
-
-static bool flush_directory(struct writer *writer)
-{
-    char path[PATH_MAX];
-    memcpy(path, writer->path, sizeof path);
-    const int fd = open(dirname(path), O_RDONLY | O_DIRECTORY | O_CLOEXEC); /* NOLINT(concurrency-mt-unsafe) */
-    if (fd < 0)
-        return true; /* A directory may be writable without being readable. */
-    const bool is_flushed = flush(fd) || fail_to_write(writer);
-    close(fd);
-    return is_flushed;
-}
-
 static bool keep_former(struct writer *writer, const char *why)
 {
     struct backup *backup = writer->backup;
@@ -215,7 +189,7 @@ static bool keep_former(struct writer *writer, const char *why)
     snprintf(suffix, sizeof suffix, ".before-%016" PRIx64, backup->report.id);
     if (!name_beside(writer, suffix, kept))
         return false;
-    if (link(writer->path, kept) != 0 && rename(writer->path, kept) != 0)
+    if (link(writer->target.path, kept) != 0 && rename(writer->target.path, kept) != 0)
         return backup_fail_io(backup, "keep the former", writer->name);
     backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_FILE_KEPT},
                    "the former export %s, and is kept as %s", why, kept);
@@ -226,21 +200,21 @@ bool writer_finish(struct writer *writer, const char *why_kept)
 {
     if (!writer_put(writer, &(struct export_record){.kind = EXPORT_END}, NULL, 0) || !write_buffer(writer))
         return false;
-    struct stat former;
-    const bool has_former = writer->is_partial && stat(writer->path, &former) == 0;
-    if (has_former)
-        fchmod(writer->fd, former.st_mode & PERMISSIONS); /* Some file systems have no permissions. */
-    if (writer->is_regular && !flush(writer->fd))
+    const struct file_target *target = &writer->target;
+    if (writer->is_partial && !replacement_inherit(target, writer->fd, OWNER_IF_PERMITTED))
+        return backup_fail_io(writer->backup, "replace", writer->name);
+    if (writer->is_regular && !replacement_flush(writer->fd))
         return fail_to_write(writer);
     if (!writer->is_partial)
         return true;
-    if (has_former && former.st_size > 0 && why_kept && !keep_former(writer, why_kept))
+    struct stat former;
+    if (why_kept && stat(target->path, &former) == 0 && former.st_size > 0 && !keep_former(writer, why_kept))
         return false;
-    if (rename(writer->partial_path, writer->path) != 0)
+    if (rename(writer->partial_path, target->path) != 0)
         return backup_fail_io(writer->backup, "replace", writer->name);
     writer->is_partial = false;
     unlink(writer->salvage_path);
-    return flush_directory(writer);
+    return replacement_flush_name(target) || fail_to_write(writer);
 }
 
 void writer_close(struct writer *writer)

@@ -7,8 +7,7 @@
 #define CLIENT_LIB_BACKUP_WRITER_H
 
 #include "client/lib/backup/backup.h"
-
-#include <limits.h>
+#include "core/os/replacement.h"
 
 enum { WRITER_BUFFER_BYTES = 256 << 10 };
 
@@ -23,7 +22,7 @@ struct writer {
     bool is_out_of_space;
     uint64_t written_bytes;
     uint64_t flushing_bytes; /* so many are on their way to the disk */
-    char path[PATH_MAX];
+    struct file_target target;
     char partial_path[PATH_MAX];
     char salvage_path[PATH_MAX];
     size_t used_bytes;
