@@ -7,14 +7,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
 /* ---------------------------------------------------------------- reading */
@@ -145,40 +143,6 @@ static mode_t usual_mode(void)
     return 0666 & ~mask;
 }
 
-/* Where a path leads. */
-struct target {
-    char path[PATH_MAX];
-    char folder[PATH_MAX]; /* the beginning of `path`, up to its last slash */
-    bool is_descriptor;    /* `path` is a link like /proc/self/fd/1, which stands for an open file */
-};
-
-/* Follow symbolic links up to a descriptor, or to a name that is no link and may not exist. False with errno. */
-static bool find_target(const char *path, struct target *target)
-{
-    enum { LINK_COUNT_MAX = 40 }; /* as in the kernel */
-    char link[PATH_MAX];
-    *target = (struct target){.folder = "./"};
-    for (unsigned i = 0; i <= LINK_COUNT_MAX; i++) {
-        if (snprintf(target->path, PATH_MAX, "%s%s", path[0] == '/' ? "" : target->folder, path) >= PATH_MAX) {
-            errno = ENAMETOOLONG;
-            return false;
-        }
-        memcpy(target->folder, target->path, PATH_MAX);
-        strrchr(target->folder, '/')[1] = 0;
-        const ssize_t link_bytes = readlink(target->path, link, sizeof link - 1);
-        if (link_bytes < 0)
-            return true;
-        struct statfs file_system;
-        target->is_descriptor = statfs(target->folder, &file_system) == 0 && file_system.f_type == PROC_SUPER_MAGIC;
-        if (target->is_descriptor)
-            return true;
-        link[link_bytes] = 0;
-        path = link;
-    }
-    errno = ELOOP;
-    return false;
-}
-
 static char draft[PATH_MAX + sizeof ".XXXXXX"];
 static volatile sig_atomic_t has_draft;
 
@@ -190,9 +154,8 @@ static void remove_draft_and_end(int number)
 }
 
 /* A new file in the same directory, which later replaces the old one. A limit of its size is an error of the write. */
-static int open_draft(struct content_output *output, const struct target *target)
+static int open_draft(const struct file_target *target)
 {
-    memcpy(output->path, target->path, PATH_MAX);
     const size_t kept_bytes = strlen(target->folder) + NAME_MAX - strlen(".XXXXXX");
     snprintf(draft, sizeof draft, "%.*s.XXXXXX", (int)kept_bytes, target->path);
     sigaction(SIGXFSZ, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
@@ -204,7 +167,7 @@ static int open_draft(struct content_output *output, const struct target *target
 
 /* Our own descriptor is used as it is, so that later output follows the value. That of another process is appended
  * to. */
-static int open_descriptor(struct content_output *output, const struct target *target)
+static int open_descriptor(struct content_output *output, const struct file_target *target)
 {
     char folder[PATH_MAX];
     char own_folder[PATH_MAX];
@@ -219,19 +182,13 @@ static int open_descriptor(struct content_output *output, const struct target *t
 
 static int open_path(struct content_output *output, const char *path)
 {
-    enum { PERMISSIONS = 0777 };
-    struct stat status;
-    struct target target;
-    /* This also fails for a link that the kernel forbids us to follow. */
-    const bool is_there = stat(path, &status) == 0;
-    if ((!is_there && errno != ENOENT) || !find_target(path, &target))
+    if (!replacement_find(path, &output->target))
         return -1;
-    if (target.is_descriptor)
-        return open_descriptor(output, &target);
-    if (is_there && !S_ISREG(status.st_mode))
+    if (output->target.kind == FILE_DESCRIPTOR)
+        return open_descriptor(output, &output->target);
+    if (output->target.kind == FILE_SPECIAL)
         return open(path, O_WRONLY | O_CLOEXEC | O_NOCTTY);
-    output->mode = is_there ? status.st_mode & PERMISSIONS : usual_mode();
-    return open_draft(output, &target);
+    return open_draft(&output->target);
 }
 
 enum areg_error content_output_open(struct content_output *output, const char *path, char why[CONTENT_WHY_BYTES])
@@ -242,14 +199,13 @@ enum areg_error content_output_open(struct content_output *output, const char *p
     return output->fd >= 0 ? AREG_OK : failed(path, why);
 }
 
-/* Without the flush, a power cut could leave an empty file; EINVAL means that the file system has no flush. */
 enum areg_error content_output_close(struct content_output *output, enum areg_error error, char why[CONTENT_WHY_BYTES])
 {
-    if (!error && has_draft && (fchmod(output->fd, output->mode) != 0 || (fsync(output->fd) != 0 && errno != EINVAL)))
+    if (!error && has_draft && output->target.kind == FILE_ABSENT)
+        fchmod(output->fd, usual_mode()); /* Some file systems have no modes. */
+    if (!error && has_draft && !replacement_commit(&output->target, output->fd, draft, OWNER_IF_PERMITTED))
         error = failed(output->name, why);
     if (!output->is_inherited && close(output->fd) != 0 && !error)
-        error = failed(output->name, why);
-    if (!error && has_draft && rename(draft, output->path) != 0)
         error = failed(output->name, why);
     if (error && has_draft)
         unlink(draft);

@@ -2,11 +2,11 @@
 #ifndef CLIENT_CLI_COMMANDS_CONTENT_H
 #define CLIENT_CLI_COMMANDS_CONTENT_H
 
+#include "core/os/replacement.h"
+
 #include <areg.h>
 
-#include <limits.h>
 #include <stddef.h>
-#include <sys/types.h>
 
 enum { CONTENT_WHY_BYTES = 512 };
 
@@ -19,15 +19,14 @@ enum areg_error content_read(const char *word, struct areg_value **value, char w
 
 /**
  * A file that is being written; a process has one at a time. At any time, the file has either its old content or all
- * of the new; its permissions stay. "-" is stdout. Pipes, devices and open descriptors (/dev/stdout) are written to
+ * of the new; its owner and mode stay. "-" is stdout. Pipes, devices and open descriptors (/dev/stdout) are written to
  * directly, and a symbolic link stays. The functions return AREG_EIO; `why` is a sentence.
  */
 struct content_output {
     const char *name;
     int fd;
     bool is_inherited;
-    mode_t mode;
-    char path[PATH_MAX]; /* which a draft replaces at the end */
+    struct file_target target;
 };
 
 enum areg_error content_output_open(struct content_output *output, const char *path,
