@@ -19,7 +19,7 @@ enum {
 
 /*
  * The flags follow the longest row that fits, so that each command reads as in the manual. Without --pool,
- * areg-reconfig works on all pools, and many of its commands refuse the flag; the message's author decides about it.
+ * areg-reconfig works on all pools. Its commands that may refuse the flag get it only from the message's author.
  */
 static const struct row {
     const char *before; /* "areg log" */
@@ -31,8 +31,9 @@ static const struct row {
     {"areg queue", "push ls retry drop del", CLUSTER | POOL},
     {"areg lease", "run", CLUSTER | POOL},
     {"areg upload", "begin part parts complete abort ls", CLUSTER | POOL},
-    {"areg-reconfig", "status top advise progress pause throttle ok-to-stop scrub repair allow secure seeds", CLUSTER},
-    {"areg-reconfig", "plan apply autopilot resume rescue history undo host pool", CLUSTER},
+    {"areg-reconfig", "status top advise pause throttle ok-to-stop allow secure seeds", CLUSTER},
+    {"areg-reconfig", "plan apply autopilot host pool", CLUSTER},
+    {"areg-reconfig", "progress resume rescue history undo scrub repair", CLUSTER | POOL},
     {"areg-reconfig allow", "add del list", CLUSTER},
     {"areg-reconfig host", "add remove set move list", CLUSTER},
     {"areg-reconfig pool", "create set compact delete list", CLUSTER},
