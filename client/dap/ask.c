@@ -544,8 +544,6 @@ static void receive_refusal(struct ask *ask, uint64_t now_ns, unsigned member_in
         member->retry_ns = now_ns + (soon_ns << doublings); /* it may register soon, or stay full or silent for ever */
     else
         member->retry_ns = now_ns + ASK_REFUSED_NS;
-    if (status == REPLY_UNKNOWN_CONFIG)
-        voters_add(&ask->emptied, member_index);
     /* An earlier request may still arrive. That matters only if the failure promises that nothing is stored. */
     if (status == REPLY_FULL && (member->sent_count == 1 || fails_without_room(ask)))
         voters_add(&ask->refused, member_index);
@@ -666,6 +664,8 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     member->is_awaited = false;
     member->retry_ns = UINT64_MAX;
     voters_remove(&ask->emptied, member_index);
+    if (status == REPLY_UNKNOWN_CONFIG && reply->fence != FENCE_WAITING) /* Otherwise it may still register. */
+        voters_add(&ask->emptied, member_index);
     if (status == REPLY_CORRUPT)
         excuse_note_corrupt(ask, member_index);
     else if (status == REPLY_OK && reply->kind != link_kind(ask))

@@ -200,7 +200,7 @@ static bool has_overflowed(const struct ask *ask)
     return false;
 }
 
-/* A member of genesis may be about to register. An emptied one never will, so the wait is short on any network. */
+/* A member before release 0.3.0 does not show whether it may still register. An emptied one never will. */
 static bool awaits_registration(const struct ask *ask)
 {
     if (ask->same_ns >= ASK_PATIENCE_NS)
