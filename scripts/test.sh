@@ -80,7 +80,7 @@ builds=()
 declare -A targets=([tsan]=threads_tests) # build only the tests that run with this preset
 # Slow tests, which need --full. Those listed for asan always run in the dev build.
 declare -A slow=(
-    [dev]='^cluster.(bench|experiments|plan|upgrade_first)$'
+    [dev]='^cluster.(bench|experiments|plan|upgrade_(first|second))$'
     [asan]='^(cluster.(lab|report|outcomes.*|reconfiguration_chain|security_admin)|sim.regress|'
 )
 slow[asan]+='unit.sim.(decisions|history.(value|version)_order|roles|run|study)|unit.lab.scale.scale)$'

@@ -116,7 +116,8 @@ areg_cluster_test(torture LABELS repeats)
 areg_cluster_test(upgrade WAITS LABELS repeats)
 set_property(TEST cluster.upgrade APPEND PROPERTY ENVIRONMENT CMAKE_BUILD_PARALLEL_LEVEL=1) # it has one core
 areg_cluster_test(upgrade_first LABELS repeats)
-set_tests_properties(cluster.upgrade cluster.upgrade_first PROPERTIES SKIP_RETURN_CODE 77)
+areg_cluster_test(upgrade_second LABELS repeats)
+set_tests_properties(cluster.upgrade cluster.upgrade_first cluster.upgrade_second PROPERTIES SKIP_RETURN_CODE 77)
 # An areg-lab that binds each function at its first call, so that it starts with an old library that lacks some.
 add_executable(lazy_lab ${PROJECT_SOURCE_DIR}/lab/main.c)
 target_link_libraries(lazy_lab PRIVATE areg_lab)

@@ -332,12 +332,12 @@ def make_certificate(directory):
 class Gateway(harness.Workspace):
     """An areg-s3 on the pool "objects". Use it in a with statement, whose end checks the exit code."""
 
-    def __init__(self, cluster, users, *flags, tls=False, plant=None, variables=()):
+    def __init__(self, cluster, users, *flags, tls=False, plant=None, variables=(), bin_dir=harness.BIN_DIR):
         super().__init__("s3-gateway")
         self.users = users
         self.certificate = self.trust = None
         self._variables = harness.environment(cluster.seeds) | dict(variables)
-        self._command = [harness.program("areg-s3"), "serve", "--json", "--pool", "objects", "--users", users.file,
+        self._command = [str(bin_dir / "areg-s3"), "serve", "--json", "--pool", "objects", "--users", users.file,
                          "--listen", "127.0.0.1:0", "--metrics", "127.0.0.1:0", *flags]
         if plant:
             self._command[0] = harness.BIN_DIR.parent / "tests/areg-s3-planted"

@@ -1,591 +1,137 @@
-"""A cluster that is upgraded host by host while old and new clients use it, and the directories of old hosts."""
+"""Upgrades from release 0.2.0, the neighbour of this one: with a map, transactions, objects and buckets."""
 
-import concurrent.futures
 import contextlib
-import importlib
-import itertools
-import json
-import os
-import pathlib
-import random
-import shutil
-import signal
-import sys
 import unittest
-from collections.abc import Iterator
-from typing import Any
 
 import harness
-import power
+import s3_harness
+import upgrades
+from harness import must
+from upgrades import areg
 
-RELEASE = "c87ab9eaba0add084500e2960b6b82216d96a94a"  # 0.1.0
-SOURCE_DIR = pathlib.Path(__file__).parents[2]
-LAZY_LAB = harness.BIN_DIR.parent / "tests/cluster/lazy_lab"
-DYING_CLIENT = harness.BIN_DIR.parent / "tests/cluster/dying_client"
-PROGRAMS = ["areg", "areg-reconfig", "aregd"]
-BUILD_SECONDS_MAX = 400
-SKIPPED = 77
-DELETE_COUNT = 3
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
-START_CALL_COUNT = 30  # more than the writes and flushes of a first start
-
-KEYS = ["--keys", 50, "--value", "100..4MiB"]  # large ones travel in pieces, unless one of the two ends is old
-
-SWITCH = ["pool", "set", "default", "--transactional"]
-# Prints what each expression gives, or the name of its error.
-OLD_SCRIPT = """
-import areg, sys
-client = areg.Client(timeout=float(sys.argv[1]))
-for expression in sys.argv[2:]:
-    try:
-        print(eval(expression))
-    except areg.Error as error:
-        print(type(error).__name__)
-"""
+RELEASE = "057a0c5c92a8bfe7fd2d95a8569a9b4c8a084a78"
+LONG_KEYS = [b"long/".ljust(1020, b"x") + b"%04d" % number for number in range(12)]
 
 
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(SOURCE_DIR / "python"))
-areg = importlib.import_module("areg")
+class Application:
+    """Uses every kind of data, with the programs of either release, and remembers what the cluster must hold."""
 
-Values = dict[bytes, bytes]
+    def __init__(self, test, cluster):
+        self.test, self.cluster = test, cluster
+        self.chance = harness.seeded_random()
+        self.users = s3_harness.Users(cluster.dir / "s3-users.conf", {"alice": ["--create-buckets"]})
+        self.objects, self.files, self.records = {}, {}, []
 
+    def gateway(self, bin_dir):
+        return s3_harness.Gateway(self.cluster, self.users, bin_dir=bin_dir)
 
-def write_values(seeds: str, values: Values, chance: random.Random) -> None:
-    """Overwrite and delete registers of all sizes, some with long keys; `values` follows."""
-    sizes = [0, 1, 100, 2048, 2049, 6200, 70_000] * 3 + [1 << 20]
-    with areg.Client(seeds, timeout=30) as client:
-        for number, size in enumerate(chance.sample(sizes, len(sizes))):
-            key = b"%d" % number + b"-" * (1000 if number % 5 == 0 else 0)
-            client[key] = values[key] = chance.randbytes(size)
-        for key in chance.sample(sorted(values), DELETE_COUNT):
-            del client[key], values[key]
+    def create_pools(self, bin_dir):
+        programs = self.cluster.with_programs(bin_dir)
+        must(programs.reconfig("pool", "create", "orders", "--code", "rs:5,3", "--shards", 2))
+        must(programs.reconfig("pool", "create", "objects", "--objects", "--code", "rs:5,3", "--shards", 2))
+        must(programs.areg("put", "--pool", "orders", "--stdin", stdin=b"".join(key + b"\tv\n" for key in LONG_KEYS)))
+        with self.gateway(bin_dir) as gateway:
+            gateway.client().put("bucket").expect()
 
+    def write(self, bin_dir):
+        programs = self.cluster.with_programs(bin_dir)
+        self.records.append(word := b"step%d" % len(self.records))
+        name = word.decode()
+        must(programs.areg("txn", "--pool", "orders", "put", "a", name, "put", "b", name, "ttl", "1h"))
+        must(programs.areg("log", "append", "--pool", "orders", "log", name))
+        must(programs.areg("queue", "push", "--pool", "orders", "jobs", name))
+        self.objects[name] = self.chance.randbytes(self.chance.choice([100, 300_000, 5 << 20]))
+        must(programs.areg("put", "--pool", "objects", name, stdin=self.objects[name]))
+        with self.gateway(bin_dir) as gateway:
+            self.files[name] = self.chance.randbytes(300_000)
+            gateway.client().put_parts(f"bucket/{name}", {1: self.files[name]}).expect()
 
-def read_values(seeds: str) -> Values:
-    with areg.Client(seeds, timeout=30) as client:
-        return {key: client[key] for key in client}
+    def check(self, bin_dir):
+        def output(pool, *words):
+            return must(self.cluster.with_programs(bin_dir).areg(*words, "--pool", pool)).stdout
 
-
-def await_registration(cluster: harness.Clients) -> None:
-    """areg-lab up cannot see whether old hosts have registered with each other. All must stay up until then."""
-    admin = cluster.with_programs(harness.BIN_DIR)
-    harness.wait_until(lambda: admin.reconfig("status").returncode == 0, 20, "every host serves")
-
-
-class LoneHost:
-    """The only host of a cluster, so that no other hides a loss."""
-
-    def __init__(self, workspace: pathlib.Path) -> None:
-        self.data = workspace / "s1"
-        self.address = f"tcp://127.0.0.1:{harness.free_port()}"
-        self._genesis = workspace / "genesis.conf"
-        harness.write_genesis(self._genesis, {"s1": self.address}, "repl:1")
-
-    def command(self, bin_dir: pathlib.Path) -> list[str]:
-        return [f"{bin_dir}/aregd", "--genesis", str(self._genesis), "--id", "s1", "--data", str(self.data)]
-
-    def running(self, bin_dir: pathlib.Path) -> harness.Aregd:
-        """For a with statement, which kills it."""
-        return harness.Aregd(self._genesis, "s1", self.data, self.address, bin_dir=bin_dir)
-
-    def files(self) -> dict[str, int]:
-        """Before release 0.0.1 reads the format, it writes the lock files, and reserves space by zeroes at the end."""
-        files = [file for file in self.data.iterdir() if file.stem != "lock"]
-        return {file.name: hash(file.read_bytes().rstrip(b"\0")) for file in files}
-
-
-def git(*arguments):
-    return harness.run(["git", "-C", str(SOURCE_DIR), *arguments])
+        equal = self.test.assertEqual
+        equal([output("orders", "get", key) for key in "ab"], [self.records[-1]] * 2)
+        equal([line.split()[-1] for line in output("orders", "log", "read", "log").splitlines()], self.records)
+        equal(sorted(output("orders", "ls", "long/").split()), LONG_KEYS)
+        with areg.Client(self.cluster.seeds, pool="orders", timeout=30) as client:
+            equal([job.data for job in client.queue("jobs").jobs()], self.records)
+            self.test.assertTrue(3000 < client.ttl("b") <= 3600)
+        equal([name for name, data in self.objects.items() if output("objects", "get", name) != data], [])
+        with self.gateway(bin_dir) as gateway:
+            s3 = gateway.client()
+            equal(s3.keys("bucket"), sorted(self.files))
+            equal([name for name, data in self.files.items() if s3.get(f"bucket/{name}").expect().body != data], [])
 
 
-def build_release(release):
-    """The release's programs, from git's store; what was built before is kept. Returns where they are."""
-    folder = harness.BIN_DIR.parent / f"release-{release[:7]}"
-    source = folder / "source"
-    source.mkdir(parents=True, exist_ok=True)
-    archive = harness.must(git("archive", release)).stdout
-    harness.must(harness.run(["tar", "-x", "-C", str(source)], stdin=archive))
-    # The release cannot use Debian 13's pkg-config file of msgpack-c, and needs only the headers.
-    (folder / "msgpack-c.pc").write_text("Name: msgpack-c\nDescription: headers\nVersion: 0\n")
-    # A compiler that is younger than the release may warn of more.
-    settings = ["-G", "Ninja", "-DCMAKE_BUILD_TYPE=Release", "-DBUILD_TESTING=OFF", "-DCMAKE_C_FLAGS=-w"]
-    settings += ["-DCMAKE_C_FLAGS_RELEASE=-O1 -DNDEBUG"]  # compiles much faster than -O3
-    configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
-    harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))
-    harness.must(harness.run(["cmake", "--build", str(folder), "--target", *PROGRAMS], seconds_max=BUILD_SECONDS_MAX))
-    # Building the release's own areg-lab would take as long as all of the others together. Ours is an application like
-    # any other: with the release's library it is an old client.
-    lab = folder / "bin/areg-lab"
-    lab.write_text(f"#!/bin/sh\nLD_LIBRARY_PATH='{folder}/lib' exec '{LAZY_LAB}' \"$@\"\n")
-    lab.chmod(0o755)
-    return folder / "bin"
-
-
-class Upgrades:
-    """For a TestCase, whose `release` is the commit of the old programs."""
-
-    @classmethod
-    def setUpClass(cls):
-        cls.old = build_release(cls.release)
-
-    def setUp(self):
-        self.installed = harness.Workspace("installed")
-        self.addCleanup(shutil.rmtree, self.installed.dir)
-        shutil.copy2(harness.program("areg-lab"), self.installed.dir)
-
-    def install(self, bin_dir):
-        """Replace the hosts' program, as a package does; those that run go on with what they are."""
-        copy = self.installed.dir / "aregd.new"
-        shutil.copy2(bin_dir / "aregd", copy)
-        copy.rename(self.installed.dir / "aregd")
-
-    def replace_hosts(self, cluster, load, hosts, bin_dir):
-        self.install(bin_dir)
-        for host in hosts:
-            cluster.stop(host)
-            load.wait_for_progress()
-            if cluster.is_secure:
-                name = f"client{len(list(cluster.dir.glob('*.secret')))}"
-                key = harness.keygen(cluster.dir, name)
-                harness.must(cluster.with_programs(bin_dir).reconfig("allow", "add", name, key, "--role", "read"))
-            cluster.start_hosts(host)
-            if cluster.is_secure:
-                self.await_one_allow_list(cluster)
-            load.wait_for_progress()
-
-    def await_one_allow_list(self, cluster):
-        """A host that missed a change gets it from the others. For the first host, they are of the other release."""
-
-        def is_the_same():
-            lists = [cluster.own_status(host)["security"] for host in cluster.ids]
-            return all(each["is_confirmed"] and each["list"] == lists[0]["list"] for each in lists)
-
-        harness.wait_until(is_the_same, 20, "all hosts have the same, confirmed allow-list")
-
-    def check_clients(self, cluster):
-        """What one writes, others read."""
-        old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-        for writer, reader in ((old, new), (new, old)):
-            harness.must(writer.areg("put", "greeting", "hello"))
-            self.assertEqual(harness.must(reader.areg("get", "greeting")).stdout, b"hello")
-            self.assertEqual(harness.must(reader.areg("ls", "greeting")).stdout, b"greeting\n")
-            harness.must(writer.areg("del", "greeting"))
-            self.assertEqual(reader.areg("get", "greeting").returncode, 3)
-            self.assertEqual(harness.must(reader.reconfig("status")).returncode, 0)
-
-    def upgrade_under_load(self, secure):
-        with self.old_cluster(name="upgrade", secure=secure) as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-            load = harness.Load(cluster, KEYS, bin_dirs=(self.old, harness.BIN_DIR))
-            self.check_clients(cluster)
-            self.replace_hosts(cluster, load, ["s1", "s2", "s3"], harness.BIN_DIR)
-            self.check_clients(cluster)
-            # Registers move between old and new hosts, whoever asks for it.
-            harness.must(old.reconfig("apply", "recode", "rs:5,2"))
-            harness.must(new.reconfig("apply", "recode", "rs:5,3"))
-            self.replace_hosts(cluster, load, ["s4", "s5"], harness.BIN_DIR)
-            self.check_clients(cluster)
-            load.end()
+class Upgrade(upgrades.Upgrades, unittest.TestCase):
+    release = RELEASE
+    programs = [*upgrades.Upgrades.programs, "areg-s3"]
 
     @contextlib.contextmanager
-    def old_cluster(self, *arguments: Any, **options: Any) -> Iterator[harness.Cluster]:
-        self.install(self.old)
-        with harness.Cluster(*arguments, bin_dir=self.installed.dir, **options) as cluster:
-            await_registration(cluster)
-            yield cluster
+    def old_application(self, **options):
+        with self.old_cluster(name="upgrade-map", shards=2, **options) as cluster:
+            application = Application(self, cluster)
+            application.create_pools(self.old)
+            application.write(self.old)
+            yield cluster, application
 
-    def restart(self, cluster: harness.Cluster, bin_dir: pathlib.Path, *hosts: str) -> None:
-        self.install(bin_dir)
-        cluster.stop(*hosts)
-        cluster.start_hosts(*hosts)
-
-    def assert_values(self, seeds: str, values: Values) -> None:
-        found = read_values(seeds)
-        self.assertEqual([key[:8] for key in found | values if found.get(key) != values.get(key)], [])
-
-    def open_old_directories(self, decided: bool) -> None:
-        """Some hosts were stopped, and the others killed, all before they had dropped the superseded values."""
-        chance = harness.seeded_random()
-        values: Values = {}
-        with self.old_cluster(name="upgrade-whole", decided=decided) as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-            write_values(cluster.seeds, values, chance)
-            harness.must(old.reconfig("apply", "delta", 4))
-            write_values(cluster.seeds, values, chance)
-            cluster.kill("s1", "s2", "s3")
-            self.restart(cluster, harness.BIN_DIR)
-            self.assert_values(cluster.seeds, values)
-            harness.must(new.reconfig("scrub"))
-            for host, row in new.status().items():
-                self.assertEqual(row["status"]["fence"]["state"], "none", host)
-                self.assertEqual(row["status"]["scrub"]["damaged"], 0, host)
-            write_values(cluster.seeds, values, chance)
-            cluster.kill()
-            cluster.start_hosts()
-            self.assert_values(cluster.seeds, values)
-
-    def test_old_directories_open_whole(self) -> None:
-        self.open_old_directories(decided=False)
-
-    def is_refused(self, host: LoneHost) -> bool:
-        """By the old release, which must then change nothing."""
-        before = host.files()
-        with power.Supply() as supply:
-            supply.start(host.command(self.old), log := host.data.with_name("old.log"), {})
-            if supply.await_ready():
-                return False
-        self.assertIn("not in the format 1", log.read_text())
-        log.unlink()
-        self.assertEqual(host.files(), before)
-        return True
-
-    def test_the_old_release_refuses_an_upgraded_directory_and_changes_nothing(self) -> None:
-        chance = harness.seeded_random()
-        values: Values = {}
-        with harness.Workspace("upgrade-refused") as workspace:
-            host = LoneHost(workspace.dir)
-            with host.running(self.old):
-                write_values(host.address, values, chance)
-            with host.running(harness.BIN_DIR):
-                ping = harness.must(harness.run([harness.program("areg"), "ping", "--json"], host.address))
-                (row,) = json.loads(ping.stdout)["hosts"]
-                self.assertEqual(row["status"]["store"]["tombstone_count"], DELETE_COUNT)
-            self.assertTrue(self.is_refused(host), "after a kill right after the first start")
-            with host.running(harness.BIN_DIR):
-                write_values(host.address, values, chance)
-            self.assertTrue(self.is_refused(host), "with writes that are only in the log")
-            with host.running(harness.BIN_DIR) as process:
-                self.assert_values(host.address, values)
-                self.assertEqual(process.stop(), 0)
-            self.assertTrue(self.is_refused(host), "after a clean stop")
-
-    def test_a_kill_or_power_cut_at_any_write_of_the_first_start_loses_nothing(self) -> None:
-        chance = harness.seeded_random()
-        moments = list(itertools.product(range(1, START_CALL_COUNT + 1), (False, True)))
-        old_values: Values = {}
-        with harness.Workspace("upgrade-interrupted") as workspace:
-            host = LoneHost(workspace.dir)
-            with host.running(self.old):
-                write_values(host.address, old_values, chance)
-            original = host.data.rename(workspace.dir / "original")
-            for call, loses_power in moments if IS_SLOW else chance.sample(moments, 3):
-                print(f"call {call}, {'power cut' if loses_power else 'kill'}", file=sys.stderr)
-                disk = power.Disk(shutil.copytree(original, host.data))
-                with power.Supply() as supply:
-                    supply.start(host.command(harness.BIN_DIR), workspace.dir / "new.log", disk.environment(call))
-                    is_ready = supply.await_ready()
-                if IS_SLOW and call == START_CALL_COUNT:
-                    self.assertTrue(is_ready, "the start has more calls than were tried")
-                if loses_power:
-                    disk.cut(chance)
-                values = dict(old_values)
-                if not self.is_refused(host):  # Then the upgrade has not begun, and must also find later writes.
-                    with host.running(self.old):
-                        self.assert_values(host.address, values)
-                        write_values(host.address, values, chance)
-                with host.running(harness.BIN_DIR):
-                    self.assert_values(host.address, values)
-                shutil.rmtree(host.data)
-
-
-class Upgrade(Upgrades, unittest.TestCase):
-    release = RELEASE
+    def upgrade_with_a_map(self, secure):
+        releases = self.old, harness.BIN_DIR
+        with self.old_application(secure=secure) as (cluster, application):
+            old, new = (cluster.with_programs(bin_dir) for bin_dir in releases)
+            load = harness.Load(cluster, upgrades.KEYS, clients=2, bin_dirs=releases)
+            for hosts, admin, code in (["s1", "s2"], new, "rs:5,2"), (["s3", "s4"], old, "rs:5,3"), (["s5"], None, ""):
+                for writer, reader in releases, reversed(releases):
+                    application.write(writer)
+                    application.check(reader)
+                self.replace_hosts(cluster, load, hosts, harness.BIN_DIR)
+                if admin:  # Data moves between old and new hosts, and the rebalancer is a new one.
+                    must(admin.reconfig("pool", "set", "orders", "--code", code))
+            must(new.reconfig("host", "add", *cluster.add_hosts("s6")))
+            self.check_clients(cluster)
+            load.end()
+            for reader in releases:
+                application.check(reader)
 
     def test_no_operation_fails_while_hosts_are_upgraded_one_by_one(self):
-        self.upgrade_under_load(secure=False)
+        self.upgrade_with_a_map(secure=False)
 
     def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
-        self.upgrade_under_load(secure=True)
+        self.upgrade_with_a_map(secure=True)
 
-    def test_an_upgraded_cluster_grows_under_old_clients_and_refuses_old_admins_and_hosts(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-grow", shards=8, sync="none") as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-
-            def state() -> Any:
-                status = json.loads(new.reconfig("status", "--json").stdout)
-                configs = [(shard["config"], shard["pending"]) for shard in status["shards"]]
-                return status["map"] and status["map"]["serial"], configs
-
-            def assert_refused(word: str, host: str) -> None:
-                before = state()
-                result = new.reconfig("host", "add", word)
-                self.assertEqual(result.returncode, 9, result)
-                self.assertRegex(result.stderr.decode(), rf"\b{host}\b.*(older|upgrade)")
-                self.assertEqual(state(), before)
-
-            load = harness.Load(cluster, ["--keys", 50, "--value", "4KiB"], clients=2, bin_dirs=(self.old,))
-            (outdated,) = cluster.add_hosts("s9")
-            self.replace_hosts(cluster, load, ["s1", "s2"], harness.BIN_DIR)
-            added = cluster.add_hosts("s4", "s5", "s6", "s7")
-            assert_refused(added[0], "s3")
-            self.replace_hosts(cluster, load, ["s3"], harness.BIN_DIR)
-
-            harness.must(new.reconfig("host", "add", *added))
-            harness.must(new.reconfig("pool", "create", "videos", "--code", "repl:3", "--plain", "--shards", 2))
-            load.wait_for_progress()
-            hosts = json.loads(harness.must(new.reconfig("status", "default", "--json")).stdout)["hosts"]
-            self.assertEqual([host["slots"] > 0 for host in hosts], [True] * 7)
-            assert_refused(outdated, "s9")
-
-            before = state()
-            self.assertEqual(old.reconfig("apply", "delta", 4).returncode, 8)
-            self.assertEqual(state(), before)
-            self.check_clients(cluster)
-
-            # An old client knows only its seed and the first hosts, and each shard lacks one of the four seeds.
-            harness.must(new.reconfig("host", "remove", "s1", "s2", "s3"))
-            new.stop("s1", "s2", "s3")
-            readers = []
-            for seed, key in itertools.product(["s4", "s5", "s6", "s7"], range(4)):
-                readers.append(old.areg_begin("get", f"absent {key}", "--seeds", old.where(seed), "--timeout", 30_000))
-            self.assertEqual([harness.finish(reader, 60).returncode for reader in readers], [3] * 16)
-            load.wait_for_progress()
-            load.end()
-
-    def test_waiting_calls_poll_old_hosts_and_a_watch_needs_a_quorum_of_new_ones(self) -> None:
-        with self.old_cluster(3, "repl:3", decided=True) as cluster, areg.Client(cluster.seeds, timeout=30) as client:
-            follower = harness.start([harness.program("areg"), "log", "follow", "log", "-n", "1"], cluster.seeds)
-            self.assertRaises(areg.OtherVersion, next, client.watch("log", wait=30))
-            self.assertRaises(areg.Busy, client.wait_change, "log", None, wait=0.3)
-            client.log("log").append(b"record")
-            self.assertIn(b"record", harness.must(harness.finish(follower, 30)).stdout)
-            self.restart(cluster, harness.BIN_DIR, "s1", "s2")
-            with client.watch("key", wait=30) as watch:
-                self.assertEqual(next(watch).kind, "current")
-                client["key"] = b"value"
-                self.assertEqual(next(watch).value, b"value")
-
-    def old_python(self, cluster: harness.Cluster, *expressions: str, timeout: float = 30) -> list[str]:
-        folder = self.old.parent
-        command = ["env", f"PYTHONPATH={folder}/source/python", f"AREG_LIBRARY={folder}/lib/libareg.so.0"]
-        command += [sys.executable, "-B", "-c", OLD_SCRIPT, str(timeout), *expressions]
-        return list(harness.must(harness.run(command, cluster.seeds)).stdout.decode().splitlines())
-
-    def test_locks_queues_and_logs_wake_their_waiters_with_any_number_of_old_hosts(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-wait", decided=True) as cluster:
-            client, other, worker = (self.enterContext(areg.Client(cluster.seeds, timeout=30)) for _ in range(3))
-            threads = self.enterContext(concurrent.futures.ThreadPoolExecutor())
-
-            def lock_token() -> int:
-                with other.lock("lock", wait=30) as lock:
-                    return int(lock.token)
-
-            # The waiters begin before the upgrade of a host, and are woken after it.
-            for host in None, "s1", "s2", "s3":
-                name = f"after-{host}"
-                follower = harness.start([harness.program("areg"), "log", "follow", name, "-n", "1"], cluster.seeds)
-                with client.lock("lock", lease=60) as held:
-                    token, job = threads.submit(lock_token), threads.submit(worker.queue("jobs").take, wait=30)
-                    self.assertRaises(areg.Busy, client.wait_change, name, None, wait=0.2)
-                    if host:
-                        self.restart(cluster, harness.BIN_DIR, host)
-                    first = held.token
-                client.queue("jobs", long=True).push(name.encode())
-                client.log(name).append(b"record")
-                self.assertGreater(token.result(10), first)
-                self.assertEqual(job.result(10).data, name.encode())
-                job.result().finish()
-                self.assertIn(b"record", harness.must(harness.finish(follower, 10)).stdout)
-
-    def test_an_old_library_shares_short_queues_and_leaves_long_ones_intact(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-queue", decided=True) as cluster:
-            client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
-            client.queue("jobs").push(b"delayed", delay=600)
-            calls = ["client.queue('jobs').take()", "client.queue('jobs').push(b'old') > 0"]
-            self.assertEqual(self.old_python(cluster, *calls), ["None", "True"])
-            jobs = [b"%900d" % number for number in range(40)]
-            for job in jobs:
-                client.queue("jobs", long=True).push(job)
-            before = {key: client.stat(key).tag for key in client}
-            calls += ["client.queue('jobs').counts()", "client.lock('jobs').__enter__()"]
-            calls += ["client.fenced_put('jobs', b'', token=1)", "client.log('jobs').append(b'')"]
-            self.assertEqual(self.old_python(cluster, *calls), ["InvalidArgument"] * len(calls))
-            for command in ["del", "jobs"], ["trim", "jobs", 2]:
-                self.assertNotEqual(cluster.with_programs(self.old).areg("log", *command).returncode, 0)
-            self.assertEqual({key: client.stat(key).tag for key in client}, before)
-            self.assertEqual([job.data for job in client.queue("jobs").jobs()], [b"delayed", b"old", *jobs])
-
-    def test_a_transactional_pool_takes_no_old_host_admin_or_client(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-switch", decided=True) as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-
-            def assert_refused(host: str, *command: Any) -> None:
-                before = new.shard()
-                result = new.reconfig(*command)
-                self.assertEqual(result.returncode, 9, result)
-                self.assertRegex(result.stderr.decode(), rf"\b{host}\b.*older release.*upgrade")
-                self.assertEqual([new.shard()[part] for part in ("config", "pending")], [before["config"], None])
-
-            harness.must(old.areg("put", "k", "before"))
-            (outdated,) = cluster.add_hosts("s4")
-            self.restart(cluster, harness.BIN_DIR, "s1", "s2")
-            assert_refused("s3", *SWITCH)
-            assert_refused("s3", "apply", "--force", "transactional", "remove", "s3")
-            cluster.stop("s3")
-            self.assertNotEqual(new.reconfig(*SWITCH, "--timeout", 1000).returncode, 0)
-            cluster.start_hosts("s3")
-            harness.must(new.reconfig(*SWITCH))
-            assert_refused("s4", "apply", "--force", "add", outdated)
-            assert_refused("s4", "host", "add", outdated)
-
-            before = new.shard()["config"]
-            commands = (["get", "k"], ["put", "k", "lost"], ["del", "k"], ["ls"], ["log", "append", "log", "lost"])
-            for client in [old.areg_begin(*command, "--timeout", 500) for command in commands]:
-                result = harness.finish(client, 30)
-                self.assertEqual((result.returncode, result.stdout), (4, b""), result)
-            self.assertEqual(self.old_python(cluster, "client.lock('k').__enter__()", timeout=0.5), ["Unavailable"])
-            for command in ["apply", "delta", 4], ["resume"]:
-                result = old.reconfig(*command, "--timeout", 500)
-                self.assertIn(result.returncode, (4, 8), result)
-            self.assertEqual(new.shard()["config"], before)
-            self.assert_values(cluster.seeds, {b"k": b"before"})
-
-    def test_a_transaction_names_the_way_to_its_pool_and_an_old_client_gets_no_intent(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-txn", decided=True) as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-            harness.must(old.areg("put", "a", "old"))
-            for upgraded in ["s1", "s2"], ["s3"]:
-                refused = new.areg("txn", "put", "a", "lost", "put", "b", "lost")
-                self.assertEqual(refused.returncode, 2, refused)
-                self.assertIn("run: areg-reconfig " + " ".join(SWITCH), refused.stderr.decode())
-                self.assertIn(b"upgrade it first", new.reconfig(*SWITCH).stderr)
-                self.restart(cluster, harness.BIN_DIR, *upgraded)
-            self.assertEqual(harness.must(old.areg("get", "a")).stdout, b"old")
-            harness.must(new.reconfig(*SWITCH))
-            dying = harness.run([str(DYING_CLIENT), cluster.seeds, "default", "2", "2000", "a=new", "b=new"])
-            self.assertEqual(dying.returncode, -signal.SIGKILL, dying)
-            commands = (["get", "a"], ["put", "b", "lost"], ["ls"])
-            for client in [old.areg_begin(*command, "--timeout", 500) for command in commands]:
-                result = harness.finish(client, 30)
-                self.assertEqual((result.returncode, result.stdout), (4, b""), result)
-            self.assert_values(cluster.seeds, {b"a": b"old"})
-
-    def test_old_hosts_ignore_deadlines(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-due", decided=True) as cluster:
-            with areg.Client(cluster.seeds) as client, client.due(30):
-                client.put("k", b"second", base=client.put("k", b"first"))
-            self.assert_values(cluster.seeds, {b"k": b"second"})
-
-    def test_old_clients_keep_their_pool_beside_transactional_and_object_pools(self) -> None:
-        with harness.Clients("upgrade-beside") as new, contextlib.ExitStack() as stack:
-            addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(3)}
-            meta = '{ name = "meta"; prefix = "meta/"; code = "repl:3"; on = [ "s1", "s2", "s3" ]; }'
-            harness.start_genesis(stack, new, addresses, "--sync", "none", code="repl:3", more_pools=[meta])
-            load = harness.Load(new, ["--keys", 10], clients=1, bin_dirs=(self.old,))
-            harness.must(new.reconfig("pool", "set", "meta", "--transactional"))
-            load.wait_for_progress()
-            harness.must(new.reconfig("pool", "create", "orders", "--code", "repl:3", "--shards", 2))
-            harness.must(new.reconfig("pool", "compact", "orders"))
-            harness.must(new.reconfig("pool", "create", "media", "--objects", "--code", "repl:3", "--shards", 2))
-            harness.must(new.areg("put", "--pool", "media", "k", stdin=bytes(5 << 20)))
-            harness.must(new.reconfig("apply", "--pool", "default", "delta", 4))
-            load.wait_for_progress()
-            load.end()
-            harness.must(new.with_programs(self.old).areg("put", "k", "value"))
-            self.assertEqual(harness.must(new.with_programs(self.old).areg("ls", "n")).stdout, b"")
-            self.assertEqual(harness.must(new.areg("get", "--pool", "media", "k")).stdout, bytes(5 << 20))
-
-    def test_the_old_release_refuses_the_directory_of_a_transactional_pool(self) -> None:
-        with harness.Workspace("upgrade-transactional") as workspace:
-            host = LoneHost(workspace.dir)
-            with host.running(harness.BIN_DIR):
-                harness.must(harness.run([harness.program("areg-reconfig"), *SWITCH, "--force"], host.address))
-                harness.must(harness.run([harness.program("areg"), "put", "k", "value", "--ttl", "1h"], host.address))
-            self.assertTrue(self.is_refused(host))
-            with host.running(harness.BIN_DIR):
-                self.assert_values(host.address, {b"k": b"value"})
-
-    def test_old_directories_of_a_decided_pool_open_whole(self) -> None:
-        self.open_old_directories(decided=True)
-
-    def test_an_admin_can_return_by_rebuilding_a_host_or_by_an_export(self) -> None:
-        values: Values = {}
-        with self.old_cluster(3, "repl:3", "upgrade-return") as cluster:
-            self.restart(cluster, harness.BIN_DIR, "s1")
-            write_values(cluster.seeds, values, harness.seeded_random())
-            cluster.stop("s1")
-            shutil.rmtree(cluster.dir / "s1")
-            self.install(self.old)
-            cluster.start_hosts("s1")
-            harness.must(cluster.with_programs(self.old).reconfig("apply", "replace", "s1", "s1"))
-            cluster.stop("s2")
-            self.assert_values(cluster.seeds, values)
-
+    def test_old_directories_with_a_map_and_objects_open_whole(self):
+        with self.old_application() as (cluster, application):
+            application.write(self.old)
+            cluster.kill("s1", "s2", "s3")
             self.restart(cluster, harness.BIN_DIR)
-            export = harness.must(cluster.with_programs(harness.BIN_DIR).areg("export")).stdout
-        with self.old_cluster(3, "repl:3", "upgrade-return") as cluster:
-            harness.must(cluster.with_programs(harness.BIN_DIR).areg("import", "-", stdin=export))
-            self.assert_values(cluster.seeds, values)
-
-    def test_hosts_of_each_release_fence_an_outdated_copy_that_runs_the_other(self):
-        releases = itertools.permutations((self.old, harness.BIN_DIR))
-        for (others, own), secure in itertools.product(releases, (False, True)):
-            trio = self.old_cluster(3, "repl:3", "upgrade-fence", secure=secure)
-            with self.subTest(own=own, secure=secure), trio as cluster:
-                client = cluster.with_programs(harness.BIN_DIR)
-                if others != self.old:
-                    self.restart(cluster, others, "s1", "s3")
-                harness.must(client.areg("put", "k", "old"))
-                cluster.stop("s2", "s3")
-                shutil.copytree(cluster.dir / "s2", cluster.dir / "copy")
-                self.install(own)
-                cluster.start_hosts("s2")
-                harness.must(client.areg("put", "k", "new"))
-                # A host that starts asks all others, so s3 is a witness without waiting for a heartbeat.
-                self.install(others)
-                cluster.start_hosts("s3")
-                self.install(own)
-                cluster.stop("s2")
-                shutil.rmtree(cluster.dir / "s2")
-                (cluster.dir / "copy").rename(cluster.dir / "s2")
-                cluster.start_hosts("s2")
-                self.assertEqual(cluster.own_status("s2")["fence"]["state"], "went_back")
-
-    def test_resume_without_a_member_needs_a_quorum_of_new_hosts(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-vote") as cluster:
-            old, new = cluster.with_programs(self.old), cluster.with_programs(harness.BIN_DIR)
-            harness.must(new.areg("put", "k", "value"))
-            self.restart(cluster, harness.BIN_DIR, "s1")
-            harness.must(new.reconfig("resume"))
-            cluster.stop("s3")
-            unknown = new.reconfig("resume")
-            self.assertEqual((unknown.returncode, unknown.stdout), (6, b""), unknown)
-            self.assertIn(b"s3 may store an interrupted proposal", unknown.stderr)
-
-            self.restart(cluster, harness.BIN_DIR, "s2")
-            harness.must(new.reconfig("resume"))
-
-            # An old proposer still gets its votes, and its change ends the empty vote.
-            cluster.start_hosts("s3")
-            harness.must(old.reconfig("apply", "delta", 4))
-            harness.must(new.reconfig("resume"))
-            self.assertEqual(harness.must(old.areg("get", "k")).stdout, b"value")
-
-    def test_in_a_decided_pool_new_hosts_reuse_their_fragments_and_old_ones_are_sent_theirs(self) -> None:
-        with self.old_cluster(3, "repl:3", "upgrade-adopt", decided=True) as cluster:
+            application.check(harness.BIN_DIR)
             new = cluster.with_programs(harness.BIN_DIR)
-            for key in range(20):
-                harness.must(new.areg("put", key, "value"))
-            harness.must(new.reconfig("repair"))
-            self.install(harness.BIN_DIR)
-            cluster.stop("s1", "s2")
-            cluster.start_hosts("s1", "s2")
-            puts = new.status()["s3"]["status"]["replica"]["puts"]
-            harness.must(new.reconfig("apply", "delta", 4))
-            counters = {host: row["status"]["replica"] for host, row in new.status().items()}
-            self.assertGreater(counters["s1"]["adoptions"] + counters["s2"]["adoptions"], 0)  # one may lag
-            self.assertGreaterEqual(counters["s3"]["puts"] - puts, 20)
+            must(new.reconfig("scrub"))
+            self.assertEqual({row["status"]["scrub"]["damaged"] for row in new.status().values()}, {0})
 
+    def test_an_old_export_restores_every_kind_of_data(self):
+        with self.old_application(sync="none") as (cluster, application):
+            files = [self.installed.dir / name for name in ("full.areg", "next.areg")]
+            must(cluster.with_programs(self.old).areg("export", "-o", files[0]))
+            application.write(self.old)
+            must(cluster.with_programs(self.old).areg("export", "--since", files[0], "-o", files[1]))
+            with harness.Cluster(3, "repl:3", "upgrade-import", sync="none", secure=cluster.is_secure) as other:
+                must(other.reconfig("pool", "create", "orders", "--code", "repl:3", "--shards", 1))
+                must(other.reconfig("pool", "create", "objects", "--objects", "--code", "repl:3", "--shards", 1))
+                for file in files:
+                    must(other.areg("import", file))
+                application.cluster = other
+                application.check(harness.BIN_DIR)
 
-def main(release):
-    found = git("cat-file", "-e", f"{release}^{{commit}}")
-    if found.returncode != 0:
-        print(f"skipped: nothing was upgraded, as git does not have the release {release[:7]} here (a shallow clone?)")
-        print(found.stderr.decode())
-        sys.exit(SKIPPED)
-    harness.main()
+    def test_the_old_python_package_works_with_the_new_library_and_hosts(self):
+        with harness.Cluster(3, "repl:3", "upgrade-python", sync="none", transactional=True) as cluster:
+            calls = ["bool(client.put('k', b'v', ttl=60))", "client.get('k')", "client.increment('n')",
+                     "[row[0] for row in client.scan('k')]", "client.log('log').append(b'')"]
+            for count, library in enumerate((self.old, harness.BIN_DIR), 1):
+                printed = self.old_python(cluster, *calls, library=library)
+                self.assertEqual(printed, ["True", "b'v'", str(count), "[b'k']", str(count)])
 
 
 if __name__ == "__main__":
-    main(RELEASE)
+    upgrades.main(RELEASE)

@@ -4,12 +4,12 @@ import contextlib
 import unittest
 
 import harness
-import test_upgrade
+import upgrades
 
 RELEASE = "27963f12b80060fe157a5fe283d042b2953eb19c"
 
 
-class UpgradeFromFirstRelease(test_upgrade.Upgrades, unittest.TestCase):
+class UpgradeFromFirstRelease(upgrades.FirstFormat, unittest.TestCase):
     release = RELEASE
 
     @harness.open_only("the older release has no keys")
@@ -108,4 +108,4 @@ class UpgradeFromFirstRelease(test_upgrade.Upgrades, unittest.TestCase):
 
 
 if __name__ == "__main__":
-    test_upgrade.main(RELEASE)
+    upgrades.main(RELEASE)
