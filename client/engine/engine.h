@@ -24,6 +24,7 @@
  *   listing.c      merges the pages of a key listing
  *   forget.c       forgets configurations and peers that are no longer of use
  *   locate.c       asks hosts for the latest configuration of a shard
+ *   mapless.c      asks a quorum whether the cluster has no map
  *   pool.c         the client's copy of the map, and the pool that it uses by name
  *   sequence.c     the configurations of a shard, as far as this client knows them
  *   peers.c        the hosts and their latency; fetches the cluster map
@@ -36,33 +37,14 @@
 
 #include "client/dap/config.h"
 #include "client/engine/client.h"
+#include "client/engine/mapless.h"
+#include "client/engine/peer_set.h"
 #include "core/hedge.h"
 #include "core/random.h"
 #include "core/shard_table.h"
 #include "core/timer_heap.h"
 
 /* ---------------------------------------------------------------- peers */
-
-enum { CLIENT_PEER_COUNT_MAX = 2 * HOST_COUNT_MAX };
-
-struct peer_set {
-    uint64_t words[CLIENT_PEER_COUNT_MAX / 64];
-};
-
-static inline bool peer_set_has(const struct peer_set *set, unsigned peer_index)
-{
-    return set->words[peer_index / 64] >> peer_index % 64 & 1;
-}
-
-static inline void peer_set_add(struct peer_set *set, unsigned peer_index)
-{
-    set->words[peer_index / 64] |= UINT64_C(1) << peer_index % 64;
-}
-
-static inline void peer_set_remove(struct peer_set *set, unsigned peer_index)
-{
-    set->words[peer_index / 64] &= ~(UINT64_C(1) << peer_index % 64);
-}
 
 struct client_peer {
     char address[ADDRESS_BYTES_MAX + 1];
@@ -402,7 +384,7 @@ struct confirmations {
 
 /* An operation's id: the client's number, a generation, and the slot; the top bit stays clear. A generation is used
  * again after 2^35 operations, when no reply to its first use can be on its way any more. */
-enum { SLOT_BITS = 13, GENERATION_BITS = 35, SLOT_OF_WATCHES = (1 << SLOT_BITS) - 1 };
+enum { SLOT_BITS = 13, GENERATION_BITS = 35, SLOT_OF_POLL = (1 << SLOT_BITS) - 2, SLOT_OF_WATCHES };
 
 struct client_watches {
     struct watch **slots; /* NULL: free */
@@ -454,6 +436,7 @@ struct client {
     struct cluster *cluster; /* NULL: not known yet */
     struct map *map;         /* one reference; NULL like `cluster` */
     struct map_news news;
+    struct map_poll poll;
     struct pool pool; /* without a name: keys go by their prefixes; without shards: the name is not bound yet */
     struct pool_search search;
     struct shard_table shards;        /* of struct known_shard */
