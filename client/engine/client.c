@@ -14,7 +14,7 @@
 
 enum { SPARE_SLOT_COUNT = 2 }; /* for the lookup of a pool, and for a trailing write */
 
-_Static_assert((int)INFLIGHT_MAX + SPARE_SLOT_COUNT <= SLOT_OF_WATCHES, "all slots must fit an operation's id");
+_Static_assert((int)INFLIGHT_MAX + SPARE_SLOT_COUNT <= SLOT_OF_POLL, "all slots must fit an operation's id");
 _Static_assert(SLOT_BITS + GENERATION_BITS == 48, "client_number_of() finds the number above them");
 
 /* The timeout of a lookup. It is repeated as long as operations wait for it. */
@@ -488,10 +488,22 @@ static void receive_hint(struct client *client, uint64_t now_ns, unsigned peer_i
         dispatch_begin_waiting(client, now_ns);
 }
 
+static void receive_poll(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
+{
+    if (reply->kind == MESSAGE_HELLO)
+        receive_hello(client, now_ns, peer_index, reply);
+    else if (reply->next.status == LINK_FINALIZED)
+        client_adopt_config(client, now_ns, reply->next.descriptor);
+    if (mapless_note_reply(client, peer_index, reply, now_ns))
+        dispatch_begin_waiting(client, now_ns);
+}
+
 /* Handle a reply to one of the engine's own requests, which belong to no operation. */
 static void receive_news(struct client *client, uint64_t now_ns, unsigned peer_index, const struct reply *reply)
 {
-    if (reply->kind == MESSAGE_HELLO)
+    if (slot_of(reply->op) == SLOT_OF_POLL)
+        receive_poll(client, now_ns, peer_index, reply);
+    else if (reply->kind == MESSAGE_HELLO)
         receive_hello(client, now_ns, peer_index, reply);
     else if (reply->kind == MESSAGE_HINT)
         receive_hint(client, now_ns, peer_index, reply);
@@ -509,7 +521,7 @@ void client_receive(struct client *client, uint64_t now_ns, unsigned peer_index,
         client->peers[peer_index].fence = reply->fence;
     if (reply->status == REPLY_UNKNOWN_CONFIG)
         client->peers[peer_index].is_doubted = client->has_doubts = true;
-    if (reply->op == 0) {
+    if (reply->op == 0 || slot_of(reply->op) == SLOT_OF_POLL) {
         receive_news(client, now_ns, peer_index, reply);
         return;
     }
@@ -684,7 +696,8 @@ uint64_t client_wake_ns(const struct client *client)
 bool client_next_send(struct client *client, uint64_t now_ns, struct client_send *send)
 {
     if (confirm_next_send(client, send) || peer_next_hello(client, now_ns, send) || peer_next_greeting(client, send) ||
-        locate_next_send(client, now_ns, send) || pool_next_send(client, send)) {
+        locate_next_send(client, now_ns, send) || pool_next_send(client, send) ||
+        mapless_next_send(client, now_ns, send)) {
         client->counters.messages_sent++;
         return true;
     }
@@ -731,33 +744,6 @@ bool client_has_done(const struct client *client)
 uint64_t client_generation(const struct client *client)
 {
     return client->generation;
-}
-
-unsigned client_peer_count(const struct client *client)
-{
-    return client->peer_count;
-}
-
-unsigned client_seed_count(const struct client *client)
-{
-    return client->seed_count;
-}
-
-uint64_t client_peer_births(const struct client *client)
-{
-    return client->peer_births;
-}
-
-const char *client_peer_address(const struct client *client, unsigned peer_index)
-{
-    CHECK(peer_index < client->peer_count);
-    return client->peers[peer_index].address;
-}
-
-struct client_peer_name client_peer_name(const struct client *client, unsigned peer_index)
-{
-    CHECK(peer_index < client->peer_count);
-    return client->peers[peer_index].name;
 }
 
 const struct cluster *client_cluster(const struct client *client)

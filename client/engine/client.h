@@ -214,8 +214,8 @@ void client_flush(struct client *client, uint64_t now_ns);
  * The newest map that the client has seen: NULL until client_cluster() is known, then map 0. Lent until the next event.
  *
  * An operation in a shard without a c0 in the cluster file waits until a host has named a configuration of it. It ends
- * with AREG_EINVAL if the pool was deleted. In MAP_SHARD it ends with AREG_ENOTFOUND if the client has map 0, and no
- * host that answers knows that shard.
+ * with AREG_EINVAL if the pool was deleted. In MAP_SHARD it ends with AREG_ENOTFOUND if the client has map 0, and a
+ * quorum of a shard of the cluster file has shown that no founding is complete.
  */
 struct map *client_map(const struct client *client);
 /** Reference a sealed map, if it is of this cluster and newer than client_map(). */

@@ -271,10 +271,12 @@ static void describe_search(const struct client *client, struct operation *opera
 {
     char *text = operation->outcome.detail;
     const size_t room_bytes = sizeof operation->outcome.detail;
-    if (operation->has_shard)
+    if (operation->has_shard && operation->shard == MAP_SHARD && client->map->serial == 0)
+        snprintf(text, room_bytes, "too few hosts serve to tell whether the cluster has a map");
+    else if (operation->has_shard)
         snprintf(text, room_bytes, "no member of shard %u answers; run: areg-reconfig status", operation->shard);
     else
-        snprintf(text, room_bytes, "the hosts that store the map of pools do not answer, so the pool %s was not found",
+        snprintf(text, room_bytes, "too few hosts serve to look up the pool %s; run: areg-reconfig status",
                  client->pool.name);
 }
 

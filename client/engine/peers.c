@@ -35,6 +35,33 @@ int peer_add(struct client *client, const char *address)
     return (int)place;
 }
 
+unsigned client_peer_count(const struct client *client)
+{
+    return client->peer_count;
+}
+
+unsigned client_seed_count(const struct client *client)
+{
+    return client->seed_count;
+}
+
+uint64_t client_peer_births(const struct client *client)
+{
+    return client->peer_births;
+}
+
+const char *client_peer_address(const struct client *client, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    return client->peers[peer_index].address;
+}
+
+struct client_peer_name client_peer_name(const struct client *client, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    return client->peers[peer_index].name;
+}
+
 bool peer_is_other(const struct client *client, const struct view *view, unsigned member_index)
 {
     const struct client_peer *peer = &client->peers[view->peers[member_index]];
