@@ -52,6 +52,7 @@ struct map_copy {
 /* See running_time.c. Other threads read only `beat_count`. */
 struct running_time {
     uint64_t ns;
+    uint64_t start_ns; /* what it was at the host's start */
     uint64_t clock_ns; /* the monotonic clock at the last advance; 0: there was none */
     uint64_t beat_ns;  /* when the next beat is due */
     bool has_timers;
