@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "server/dap/config.h"
+#include "server/replica/registration.h"
 
 #include <stdlib.h>
 
@@ -83,7 +84,8 @@ static enum areg_error describe(struct config_entry *entry, struct slice descrip
         .is_transactional = config.is_transactional,
         .has_objects = config.has_objects,
         .member_index = (unsigned)own,
-        .must_register = own >= 0 && config.member_count > 1 && config.members[own].incarnation == 0,
+        .member_count = config.member_count,
+        .named_incarnation = own >= 0 ? config.members[own].incarnation : 0,
     };
     return entry->descriptor.owner ? AREG_OK : AREG_ENOMEM;
 }
@@ -92,7 +94,6 @@ static enum areg_error describe(struct config_entry *entry, struct slice descrip
 static enum areg_error load_state(struct config_entry *entry, const struct config_snapshot *made, struct store_txn *txn)
 {
     const struct config_entry *final = config_snapshot_final(made, entry->shard);
-    uint64_t incarnations[MEMBER_COUNT_MAX];
     struct link next;
     uint32_t slot;
     enum areg_error error = store_config_find(txn, entry->id, &slot);
@@ -102,9 +103,8 @@ static enum areg_error load_state(struct config_entry *entry, const struct confi
         return error;
     entry->next = next.status;
     entry->is_final = next.status != LINK_FINALIZED && final && config_id_equal(final->id, entry->id);
-    if (entry->must_register && (error = store_incarnations_get(txn, slot, incarnations)) == AREG_OK)
-        entry->must_register = incarnations[entry->member_index] == 0;
-    return error;
+    const struct unnamed_seat seat = {slot, entry->member_index, entry->member_count};
+    return entry->named_incarnation == 0 ? registration_is_missing(txn, seat, &entry->must_register) : AREG_OK;
 }
 
 static enum areg_error keep_joined(struct config_snapshot *made, const struct config_source *source)
@@ -204,7 +204,9 @@ static enum areg_error load_changes(struct config_snapshot **snapshot, const str
         return AREG_ENOMEM;
     atomic_init(&made->reference_count, 1);
     made->map = map_ref(source->map);
-    enum areg_error error = load_final(made, source);
+    enum areg_error error = registration_is_refused(source->txn, &made->is_refused);
+    if (error == AREG_OK)
+        error = load_final(made, source);
     if (error == AREG_OK)
         error = load_joined(made, source);
     if (error == AREG_OK)

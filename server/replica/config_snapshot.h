@@ -21,6 +21,8 @@ struct config_entry {
     uint32_t index; /* in the shard's sequence */
     bool is_transactional;
     bool has_objects;
+    unsigned member_count;
+    uint64_t named_incarnation; /* of this host; 0: the configuration names none */
 
     /* Only for a configuration that the host has joined. */
     uint32_t slot;
@@ -33,6 +35,7 @@ struct config_entry {
 struct config_snapshot {
     atomic_uint reference_count;
     struct map *map; /* counted: the host's copy, or map 0 */
+    bool is_refused; /* the host had another data directory before (registration.h) */
     uint32_t joined_count;
     uint32_t final_count;
     struct config_entry *joined; /* by ascending slot; also retired ones, until the host deletes their records */

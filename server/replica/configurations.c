@@ -9,6 +9,7 @@
 #include "server/dap/transfer.h"
 #include "server/replica/engine.h"
 #include "server/replica/keep.h"
+#include "server/replica/registration.h"
 
 #include <string.h>
 
@@ -42,6 +43,8 @@ static enum areg_error join_genesis(struct replica *replica, struct store_txn *t
     if (config.is_transactional)
         store_mark_transactional(txn);
     error = store_config_put(txn, config.id, encoded, &slot);
+    if (error == AREG_OK && replica->must_register && config.member_count == 1 && replica->cluster->host_count > 1)
+        error = registration_require_alone(txn);
     return error ? error : config_final_put(txn, shard, encoded);
 }
 
@@ -49,17 +52,16 @@ static enum areg_error join_genesis(struct replica *replica, struct store_txn *t
  * If the configuration does not name the host's incarnation, the host may have lost its disk, and with it data that it
  * acknowledged. So it does not serve until enough other members confirm that they have recorded no other incarnation.
  */
-static enum areg_error must_register(const struct replica *replica, struct store_txn *txn,
-                                     const struct membership *membership, atomic_bool *is_silent)
+static enum areg_error silence_if_unregistered(const struct replica *replica, struct store_txn *txn,
+                                               struct membership *membership)
 {
-    uint64_t incarnations[MEMBER_COUNT_MAX];
-    /* A sole member has no others to register with. */
-    if (!replica->must_register || membership->config.member_count == 1 ||
-        membership->config.members[membership->member_index].incarnation != 0)
+    const struct unnamed_seat seat = {membership->slot, membership->member_index, membership->config.member_count};
+    bool is_missing;
+    if (!replica->must_register || membership->config.members[membership->member_index].incarnation != 0)
         return AREG_OK;
-    const enum areg_error error = store_incarnations_get(txn, membership->slot, incarnations);
-    if (error == AREG_OK)
-        atomic_store_explicit(is_silent, incarnations[membership->member_index] == 0, memory_order_relaxed);
+    const enum areg_error error = registration_is_missing(txn, seat, &is_missing);
+    if (error == AREG_OK && is_missing)
+        atomic_store_explicit(&membership->is_silent, true, memory_order_release);
     return error;
 }
 
@@ -84,7 +86,7 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
         return AREG_ENOMEM;
     if (link.status == LINK_FINALIZED)
         memberships_retire(&replica->memberships, joined);
-    return must_register(replica, txn, joined, &joined->is_silent);
+    return silence_if_unregistered(replica, txn, joined);
 }
 
 enum areg_error configurations_load(struct replica *replica, struct store_txn *txn)
@@ -211,6 +213,24 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
     return error ? error : map_copy_follow_serial(&replica->map, txn);
 }
 
+/* The host falls silent before the commit. If that fails, its worker repeats the note. */
+static enum areg_error note_refused(struct replica *replica, struct store_txn *txn)
+{
+    enum areg_error error = registration_refuse(txn);
+    replica->changes_configs = true;
+    for (uint32_t i = 0; i < replica->memberships.count && error == AREG_OK; i++) {
+        struct membership *membership = replica->memberships.all[i];
+        if (membership->is_retired || membership->config.members[membership->member_index].incarnation != 0)
+            continue;
+        membership->speaks = false;
+        hint_feed_add_change(&replica->hints, membership->shard, membership->slot, HINT_CONFIG);
+        error = silence_if_unregistered(replica, txn, membership);
+        if (error == AREG_OK)
+            error = configurations_touch(replica, membership->shard);
+    }
+    return error;
+}
+
 /* Handle MESSAGE_REGISTERED from the host's own worker. */
 static enum areg_error note_registered(struct replica *replica, const struct seat *seat)
 {
@@ -251,7 +271,7 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
         error = config_answer_register(seat, replica->incarnation, request, reply);
         break;
     case MESSAGE_REGISTERED:
-        error = note_registered(replica, seat);
+        error = registration_is_refusal(request) ? note_refused(replica, seat->txn) : note_registered(replica, seat);
         break;
     case MESSAGE_TRANSFER:
         error = transfer_answer(seat, request, reply, &is_news);
