@@ -134,6 +134,10 @@ const char *findings_state_text(enum member_state state, const struct host_asked
         [MEMBER_FENCED] = "not serving: fenced",
         [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
     };
+    if (state == MEMBER_SILENT && host_says(host, FIGURE_HAS_LOST_DATA, "true"))
+        return "not serving: its data is gone";
+    if (state == MEMBER_SILENT && host_says(host, FIGURE_IS_READY, "false"))
+        return "not serving: starting with a new directory; stop no host until the other members have accepted it";
     if (state != MEMBER_DENIED)
         return texts[state];
     snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));

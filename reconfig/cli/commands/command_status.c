@@ -133,9 +133,11 @@ static const char *state_text_of(enum member_state state, const struct host_aske
 {
     if (state != MEMBER_SILENT || !next_step_rebuilds(next, &host->id))
         return findings_state_text(state, host, text);
-    snprintf(text, STATE_TEXT_BYTES,
-             "not serving: its data is gone (run: areg-reconfig apply replace %s %s), or it is still starting",
-             host->id.text, host->id.text);
+    const bool is_gone = host_says(host, FIGURE_HAS_LOST_DATA, "true");
+    if (!is_gone && host_says(host, FIGURE_IS_READY, "false"))
+        return findings_state_text(state, host, text);
+    snprintf(text, STATE_TEXT_BYTES, "not serving: its data is gone (run: areg-reconfig apply replace %s %s)%s",
+             host->id.text, host->id.text, is_gone ? "" : ", or it is still starting");
     return text;
 }
 
