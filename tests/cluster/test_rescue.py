@@ -9,7 +9,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
-import test_upgrade
+import test_upgrade_second
+import upgrades
 from disasters import LARGE, DisasterTest, slow, value_of
 from harness import must
 
@@ -287,7 +288,7 @@ class FormerRelease(DisasterTest):
     def test_its_workers_cannot_hang_a_command_and_its_hosts_are_rescued_after_an_upgrade(self) -> None:
         installed = self.enterContext(harness.Workspace("installed")).dir
         shutil.copy2(harness.program("areg-lab"), installed)
-        shutil.copy2(test_upgrade.build_release(test_upgrade.RELEASE) / "aregd", installed)
+        shutil.copy2(upgrades.build_release(test_upgrade_second.RELEASE) / "aregd", installed)
         for name in ("areg", "areg-reconfig"):
             (installed / name).symlink_to(harness.program(name))
         self.start(bin_dir=installed)
