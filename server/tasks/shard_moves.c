@@ -433,7 +433,8 @@ static unsigned take_stock(struct shard_moves *moves)
             work->goes_first = work->state != SHARD_UNSWEPT && !is_retried;
         moves->status.left_count += work->state != SHARD_DONE;
         moves->status.moving_count += is_moving(work);
-        if (is_moving(work) && !(work->is_running && work->only_waits))
+        /* A shard without a quorum sends nothing, and must not keep other pools from its receivers. */
+        if (is_moving(work) && !(work->is_running && work->only_waits) && has_sources(moves, work))
             add_load(moves, work);
     }
     return states;
