@@ -2,6 +2,7 @@
 #include "working_host.h"
 
 #include "server/dap/config.h"
+#include "server/replica/registration.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
@@ -200,6 +201,7 @@ static void one_that_others_know_under_another_incarnation_is_refused(void **sta
     assert_int_equal(world_request(0, 0, earlier), REPLY_OK);
     assert_int_equal(world_request(0, 3, earlier), REPLY_OK);
     run_for(10000 * MS);
+    assert_true(next_note(&note) && registration_is_refusal(&note));
     assert_false(next_note(&note));
     assert_true(next_refusal(&refused));
     assert_true(config_id_equal(refused, world.configs[0].id));
