@@ -7,9 +7,15 @@
 
 /* ---------------------------------------------------------------- the log */
 
-static void log_closing(const struct allow_driver *driver)
+/* Until its list is confirmed, a host serves only the listed hosts and admins, whatever that list says. */
+static void log_closing(struct allow_driver *driver)
 {
-    if (driver->sync->list->closing.is_closed)
+    const bool is_closed = driver->sync->list->closing.is_closed;
+    const enum logged_closing closing = is_closed ? LOGGED_CLOSED : LOGGED_OPEN;
+    if (closing == driver->logged_closing || !(is_closed || driver->sync->is_confirmed))
+        return;
+    driver->logged_closing = closing;
+    if (is_closed)
         log_write(driver->host->log, LOG_INFO, "the cluster is closed: only listed keys get in");
     else
         log_write(driver->host->log, LOG_WARN,
@@ -26,8 +32,6 @@ static void log_update(const struct allow_update *update, void *arg)
                     update->source, update->error == AREG_ETOOBIG ? "the list is full" : "out of memory");
     if (amendment_print(update->before, update->after, text))
         log_write(driver->host->log, LOG_INFO, "allow-list, from %s: %s", update->source, text);
-    if (update->after->closing.is_closed != update->before->closing.is_closed)
-        log_closing(driver);
 }
 
 void allow_driver_log_obstacle(struct allow_driver *driver, const struct contact *contact)
@@ -151,6 +155,7 @@ static void publish(struct allow_driver *driver)
 void allow_driver_follow(struct allow_driver *driver, uint64_t now_ns)
 {
     publish(driver);
+    log_closing(driver);
     log_storing(driver);
     log_own_key(driver);
     log_waiting(driver, now_ns);
@@ -176,9 +181,9 @@ void allow_driver_reload(struct allow_driver *driver, const struct credentials *
 
 void allow_driver_status(const struct allow_driver *driver, struct allow_status *status)
 {
-    *status = (struct allow_status){.key = driver->key,
-                                    .is_closed = driver->sync->list->closing.is_closed,
-                                    .is_confirmed = atomic_load(&driver->host->is_confirmed)};
+    *status = (struct allow_status){.key = driver->key, .is_confirmed = atomic_load(&driver->host->is_confirmed)};
+    /* A host that joins has no list of the cluster yet, and admits no strangers. */
+    status->is_closed = driver->sync->list->closing.is_closed || (driver->host->seeds && !status->is_confirmed);
     memcpy(status->digest, driver->sync->list->digest, DIGEST_BYTES);
 }
 
@@ -187,8 +192,7 @@ void allow_driver_init(struct allow_driver *driver, struct host *host, struct ga
     *driver = (struct allow_driver){.host = host, .gate = gate, .sync = host->heartbeat->allow, .key = host->first_key};
     driver->sync->on_update = log_update;
     driver->sync->arg = driver;
-    if (host->store) /* without its store, it learns that from the others */
-        log_closing(driver);
+    driver->sync->has_keyed_seed = host->has_keyed_seed;
     allow_driver_follow(driver, clock_now_ns());
 }
 

@@ -9,6 +9,8 @@
 #include "server/daemon/credentials.h"
 #include "server/daemon/host.h"
 
+enum logged_closing { LOGGED_NOTHING, LOGGED_OPEN, LOGGED_CLOSED };
+
 struct allow_driver {
     struct host *host;
     struct gate *gate;
@@ -18,6 +20,7 @@ struct allow_driver {
     const char *key_problem;      /* as last logged; NULL: none */
     bool is_waiting;              /* the wait for a majority is logged, but not its end */
     bool is_unstored;             /* the same for a list that cannot be stored */
+    enum logged_closing logged_closing;
     struct log_limit limit;
 };
 

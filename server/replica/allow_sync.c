@@ -92,12 +92,22 @@ static uint64_t majority_ns(const struct allow_sync *sync, const struct contact_
     return u64_max(survivors_ns, latest_first[middle]);
 }
 
+/*
+ * One reply is enough for a host that is no member, so that reply must show whether the cluster is closed. A host
+ * without a key may have left the cluster before the closing.
+ */
+static bool can_tell_alone(const struct allow_sync *sync, const struct contact *contact)
+{
+    return contact->allow.is_open ? !sync->has_keyed_seed : !contact->allow.is_blank;
+}
+
 uint64_t allow_sync_compared_ns(const struct allow_sync *sync)
 {
     uint64_t latest_ns = 0;
     if (!allow_sync_is_member(sync))
         FOR_EACH_CONTACT (contact, sync->contacts)
-            latest_ns = u64_max(latest_ns, allow_sync_heard_ns(sync, contact));
+            if (can_tell_alone(sync, contact))
+                latest_ns = u64_max(latest_ns, allow_sync_heard_ns(sync, contact));
     for (uint32_t i = 0; i < sync->contacts->final.count; i++)
         if (final_at(sync, i)->has_self)
             latest_ns = u64_max(latest_ns, majority_ns(sync, final_at(sync, i)));
@@ -179,6 +189,8 @@ static void merge_held(struct allow_sync *sync, struct contact *contact)
         memcpy(state->known, state->held.list->digest, DIGEST_BYTES);
         state->has_known = true;
     }
+    if (state->held.list || !state->has_known) /* Without a payload, it has the list that the request has named. */
+        state->is_blank = (state->held.list ? state->held.list : sync->list)->record_count == 0;
     if (contact->id.text[0] && !host_id_equal(sender, &contact->id)) {
         state->obstacle = "another host replies at this address";
     } else if (!host_id_equal(sender, &sync->contacts->self)) {

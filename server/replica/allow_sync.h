@@ -23,10 +23,11 @@ struct allow_update {
 };
 typedef void allow_update_fn(const struct allow_update *update, void *arg);
 
-/** The driver may read the fields, and set the first two. */
+/** The driver may read the fields, and set the first three. */
 struct allow_sync {
     allow_update_fn *on_update; /* for the log; may be NULL */
     void *arg;
+    bool has_keyed_seed; /* the host has joined through a seed with a key */
     struct contacts *contacts;
     struct allow_list *list;     /* in effect */
     struct allow_list *stored;   /* on the disk */

@@ -31,6 +31,7 @@ struct allow_contact {
     uint64_t awaited_op; /* of that request; 0: it has its reply */
     uint64_t heard_ns;   /* when the last request whose reply was merged was sent; 0: never */
     bool is_open;        /* that reply came without a key */
+    bool is_blank;       /* it has shown an empty list: a host that has joined has not stored its first one yet */
     bool has_known;
     uint8_t known[DIGEST_BYTES]; /* of the last list that was merged from this host */
     const char *obstacle;        /* why it is not heard, for the log; static. NULL: no reason is known */

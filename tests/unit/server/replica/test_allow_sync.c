@@ -205,6 +205,35 @@ static void a_member_of_nothing_needs_any_host_except_itself(void **state)
     assert_int_equal(allow_sync_compared_ns(&sync), 20);
 }
 
+static void a_host_that_has_joined_through_a_key_is_not_confirmed_by_a_host_without_one(void **state)
+{
+    (void)state;
+    call("bcd", NULL);
+    sync.has_keyed_seed = true;
+    assert_true(hear_from('b', 'b', ROLE_OPEN, 10));
+    assert_false(sync.is_confirmed);
+    hear('c', 20);
+    assert_true(sync.is_confirmed);
+}
+
+static void a_host_that_joins_is_not_confirmed_by_one_that_has_stored_no_list_yet(void **state)
+{
+    (void)state;
+    struct allow_list *empty = NULL;
+    struct allow_list *closed = list_of('a', false, (struct allow_closing){.is_closed = true, .version = 1});
+    assert_int_equal(allow_sync_load(&empty, NULL), AREG_OK);
+    allow_sync_fini(&sync);
+    allow_sync_init(&sync, &contacts, empty, empty);
+    call("bcd", NULL);
+    hear('b', 10);
+    assert_false(sync.is_confirmed);
+    exchange('b', 'b', ROLE_HOST, 20, closed);
+    allow_sync_tick(&sync, sync.release_ns);
+    assert_true(sync.is_confirmed && sync.list->closing.is_closed);
+    allow_unref(empty);
+    allow_unref(closed);
+}
+
 static void a_host_that_another_lists_as_removed_is_not_believed(void **state)
 {
     (void)state;
@@ -275,6 +304,8 @@ int main(void)
         CASE(another_host_at_the_address_of_a_member_does_not_count),
         CASE(a_host_without_a_key_counts_until_the_cluster_is_closed),
         CASE(a_member_of_nothing_needs_any_host_except_itself),
+        CASE(a_host_that_has_joined_through_a_key_is_not_confirmed_by_a_host_without_one),
+        CASE(a_host_that_joins_is_not_confirmed_by_one_that_has_stored_no_list_yet),
         CASE(a_host_that_another_lists_as_removed_is_not_believed),
         CASE(a_slow_reply_counts_and_a_lost_one_is_asked_for_again),
         CASE(members_that_do_not_fit_the_contacts_count_as_silent),
