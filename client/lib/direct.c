@@ -159,6 +159,7 @@ static void follow_connection(struct direct *direct, unsigned index)
     }
     const struct line_state line = line_of(direct, host);
     host->denial = line.denial;
+    host->is_absent = line.is_absent;
     if (line.connection == 0 || line.connection == host->connection)
         return;
     host->connection = line.connection;
@@ -178,7 +179,7 @@ static uint64_t give_up_ns(const struct direct *direct, const struct direct_host
         return UINT64_MAX;
     if (host->wait == DIRECT_OPTIONAL)
         return direct->first_ns + OPTIONAL_NS;
-    if (host->wait == DIRECT_QUICK || line_of(direct, host).is_absent)
+    if (host->wait == DIRECT_QUICK || host->is_absent)
         return direct->first_ns + SILENCE_NS;
     if (host->wait == DIRECT_AWAITED)
         return UINT64_MAX;

@@ -29,6 +29,7 @@ struct direct_host {
     enum direct_wait wait;
     enum denial denial; /* why the last attempt to connect was refused, by the host or by us */
     struct proof proof; /* of the last connection */
+    bool is_absent;     /* nothing listens at its address */
     bool is_dismissed;  /* set it to stop retrying and waiting; replies that still come are taken */
 
     /* Private. */

@@ -13,6 +13,7 @@
 #include "net/crypto/cipher.h"
 #include "net/daemon/notify.h"
 #include "server/daemon/exporter.h"
+#include "server/daemon/first_start.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/heap.h"
 #include "server/daemon/listen.h"
@@ -238,6 +239,7 @@ struct host_program {
     struct service *service;
     struct exporter *exporter; /* NULL without metrics.listen */
     struct notifier notifier;
+    struct first_start *first_start; /* NULL: there is none to wait for */
 };
 
 /* Descriptors that a host needs before any client connects. With fewer, ZeroMQ aborts the process. */
@@ -303,11 +305,13 @@ static const char *say_readiness(struct host_program *program, const char *said)
     return line;
 }
 
-static void say_ready(const struct host_program *program)
+static void say_ready(struct host_program *program)
 {
     static const char READY[] = "ready\n";
+    const bool serves = host_may_serve(&program->host) &&
+                        (!readiness_is_unregistered(&program->host) || readiness_has_lost_data(&program->host));
     log_write(&program->log, LOG_INFO, "ready on %s%s", service_address(program->service),
-              host_may_serve(&program->host)   ? ""
+              serves                           ? ""
               : host_is_fenced(&program->host) ? " (fenced)"
                                                : " (waiting for other members)");
     if (program->options.ready_fd == NO_FD)
@@ -363,10 +367,17 @@ static void reload(struct host_program *program)
 #define QUORUM_NS UINT64_C(200000000)
 
 /** A host without a quorum is as ready as it can be: the others may be started only after it. */
-static bool is_ready(const struct host_program *program, uint64_t listening_ns)
+static bool is_ready(struct host_program *program, uint64_t listening_ns)
 {
-    return host_fence_state(&program->host) != FENCE_WAITING ||
-           (clock_now_ns() >= listening_ns + QUORUM_NS && service_lacks_quorum(program->service));
+    if (host_fence_state(&program->host) == FENCE_WAITING)
+        return clock_now_ns() >= listening_ns + QUORUM_NS && service_lacks_quorum(program->service);
+    return !program->first_start || host_is_fenced(&program->host) || first_start_is_over(program->first_start);
+}
+
+static void end_first_start(struct host_program *program)
+{
+    first_start_destroy(program->first_start);
+    program->first_start = NULL;
 }
 
 /** Say when the host is ready, and handle signals until one stops it. */
@@ -384,6 +395,7 @@ static void await_signals(struct host_program *program, const sigset_t *awaited)
             say_ready(program);
             notify_send(&program->notifier, "READY=1");
             has_said = true;
+            end_first_start(program);
         }
         const int number = sigtimedwait(awaited, NULL, has_said ? watch_time : &poll_time);
         if (number < 0)
@@ -454,7 +466,10 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
     say_resources(program);
     program->host.metrics_address = exporter_address(program->exporter);
     say_starting(program, "starting: binding the host's address, or waiting for its name to resolve");
+    program->first_start = first_start_create(&program->host);
     error = listen_and_serve(&program->service, &program->host, why);
+    if (error != AREG_OK)
+        end_first_start(program);
     if (error == AREG_ECANCELED) {
         host_close(&program->host);
         log_write(&program->log, LOG_INFO, "stopped");
@@ -467,6 +482,7 @@ static enum exit_code serve_until_told(struct host_program *program, const sigse
     }
     exporter_attach(program->exporter, &program->host, program->service);
     await_signals(program, awaited);
+    end_first_start(program);
     relaunch_forbid();
     say_stopping(program);
     service_stop(program->service);

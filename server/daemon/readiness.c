@@ -27,6 +27,14 @@ static bool names_other_incarnation(const struct config_snapshot *configs, const
     return false;
 }
 
+bool readiness_is_unregistered(struct host *host)
+{
+    struct config_snapshot *configs = host_configs(host);
+    const bool is_new = is_unregistered(configs);
+    config_snapshot_unref(configs);
+    return is_new;
+}
+
 /* The flag stays set after the host has been rebuilt, so the configurations decide. */
 bool readiness_has_lost_data(struct host *host)
 {
@@ -55,8 +63,5 @@ const char *readiness_problem(struct host *host)
         return "starting: other hosts have not confirmed the allow-list yet";
     if (readiness_has_lost_data(host))
         return "data gone: the other members know this host with another data directory; see areg-reconfig status";
-    struct config_snapshot *configs = host_configs(host);
-    const bool is_new = is_unregistered(configs);
-    config_snapshot_unref(configs);
-    return is_new ? "starting: the other members have not accepted this host yet" : NULL;
+    return readiness_is_unregistered(host) ? "starting: the other members have not accepted this host yet" : NULL;
 }
