@@ -10,6 +10,7 @@
 
 /* A run ends with the shard that reaches this number of requests, each of which takes some KiB. */
 enum { RUN_REQUEST_COUNT = 2048 };
+/* Of the handle's seeds, and as many of its other hosts. */
 enum { SEED_COUNT_MAX = MEMBER_COUNT_MAX };
 
 struct shard_state {
@@ -26,7 +27,8 @@ struct search {
     struct found_hosts *hosts;
     struct shard_state *shards;
     unsigned seed_count;
-    const char *seeds[SEED_COUNT_MAX]; /* lent by the engine */
+    char seeds[2 * SEED_COUNT_MAX][ADDRESS_BYTES_MAX + 1];
+    uint64_t copy_serial; /* of the newest copy of the map that was asked for */
     struct direct direct;
     enum areg_error error;
 };
@@ -73,19 +75,38 @@ static void meet_cluster_map(struct search *search)
             search->hosts->at[cluster->pools[i].member_hosts[j]].is_spare = false;
 }
 
-/* Seeds lead to a shard whose first members have all left: those that have answered, and those outside the map. */
+static bool is_first_member(const struct cluster *cluster, const char *address)
+{
+    for (const struct pool *pool = cluster->pools; pool < cluster->pools + cluster->pool_count; pool++)
+        for (unsigned i = 0; i < pool->code.n; i++)
+            if (strcmp(cluster->hosts[pool->member_hosts[i]].address, address) == 0)
+                return true;
+    return false;
+}
+
+static void add_seeds(struct search *search, unsigned first_peer, unsigned end_peer)
+{
+    const struct client *engine = search->client->engine;
+    for (unsigned i = first_peer, count = 0; i < end_peer && count < SEED_COUNT_MAX; i++) {
+        const char *address = client_peer_address(engine, i);
+        if (!address[0] || (is_first_member(search->cluster, address) && !client_peer_name(engine, i).has_cluster))
+            continue;
+        snprintf(search->seeds[search->seed_count++], sizeof search->seeds[0], "%s", address);
+        count++;
+    }
+}
+
+/*
+ * Seeds lead to a shard whose first members have all left: those that have answered, and those that were no such
+ * members. The seeds may have left, too, so the hosts that the handle has found since then count as seeds.
+ */
 static void choose_seeds(struct search *search)
 {
     const struct client *engine = search->client->engine;
     hub_lock(search->client);
-    for (unsigned i = 0; i < client_seed_count(engine) && search->seed_count < SEED_COUNT_MAX; i++) {
-        const char *address = client_peer_address(engine, i);
-        bool is_in_map = false;
-        for (unsigned j = 0; j < search->cluster->host_count; j++)
-            is_in_map |= strcmp(search->cluster->hosts[j].address, address) == 0;
-        if (!is_in_map || client_peer_name(engine, i).has_cluster)
-            search->seeds[search->seed_count++] = address;
-    }
+    hub_look(search->client); /* Hosts tell an idle handle of their successors. */
+    add_seeds(search, 0, client_seed_count(engine));
+    add_seeds(search, client_seed_count(engine), client_peer_count(engine));
     hub_unlock(search->client);
 }
 
@@ -127,6 +148,8 @@ static void learn(struct search *search, uint32_t shard, struct link next)
 static enum direct_verdict hear(struct direct *direct, struct direct_request *asked)
 {
     learn(direct->arg, asked->request.shard, asked->reply.next);
+    if (asked->reply.next.status == LINK_FINALIZED) /* for the next call, when these hosts may be gone */
+        client_adopt_config(direct->client->engine, clock_now_ns(), asked->reply.next.descriptor);
     if (asked->reply.fence == FENCE_NONE || asked->request.kind == MESSAGE_HINT)
         return DIRECT_ACCEPT;
     asked->request.kind = MESSAGE_HINT; /* which a host also answers while it starts, or is fenced */
@@ -196,35 +219,60 @@ static bool ask_members(struct search *search)
 
 /* ---------------------------------------------------------------- the map */
 
-static enum direct_verdict hear_map(struct direct *direct, struct direct_request *asked)
+/* A greeting that shows a later copy turns into the request for it. */
+static enum direct_verdict hear_copy(struct direct *direct, struct direct_request *asked)
 {
+    struct search *search = direct->arg;
     struct map *map = NULL;
-    if (asked->reply.payload.bytes > 0 && map_decode(asked->reply.payload, &map) == AREG_OK)
+    if (asked->reply.status != REPLY_OK)
+        return DIRECT_ACCEPT;
+    if (asked->request.kind == MESSAGE_HELLO && asked->reply.hello.copy_serial > search->copy_serial) {
+        search->copy_serial = asked->reply.hello.copy_serial;
+        asked->request.kind = MESSAGE_READ_MAP;
+        direct->hosts[asked->host].wait = DIRECT_USUAL;
+        return DIRECT_RETRY_SOON;
+    }
+    if (asked->request.kind == MESSAGE_READ_MAP && map_decode(asked->reply.payload, &map) == AREG_OK)
         client_adopt_map(direct->client->engine, clock_now_ns(), map);
     map_unref(map);
     return DIRECT_ACCEPT;
 }
 
-/* Returns whether a map lists the hosts. The handle's copy may be old, so the seeds are asked for theirs. */
-static bool meet_map(struct search *search)
+/* Hosts that have left get no later maps. So the hosts of each copy are asked, too. Returns the last one, counted. */
+static struct map *find_map(struct search *search)
 {
-    struct map *map = handle_await_map(search->client, search->until_ns);
-    const struct request request = {.kind = MESSAGE_READ_MAP, .map_serial = map->serial};
-    map_unref(map);
-    if (request.map_serial == 0)
-        return false;
-    search->direct.on_reply = hear_map;
-    for (unsigned i = 0; i < search->seed_count; i++)
-        add_request(search, search->seeds[i], &request);
-    run(search);
-    map = handle_map(search->client);
-    for (unsigned i = 0; i < map->host_count; i++) {
+    const struct request hello = {.kind = MESSAGE_HELLO};
+    struct map *map = handle_map(search->client);
+    for (bool is_new = true; is_new && may_go_on(search);) {
+        search->copy_serial = map->serial;
+        search->direct.on_reply = hear_copy;
+        for (unsigned i = 0; i < search->seed_count; i++)
+            add_request(search, search->seeds[i], &hello);
+        for (unsigned i = 0; map->serial > 0 && i < map->host_count; i++)
+            meet(search, &map->hosts[i].id, map->hosts[i].address);
+        for (unsigned i = 0; i < search->hosts->count; i++)
+            if (map->serial > 0 || search->hosts->at[i].is_member)
+                add_request(search, search->hosts->at[i].address, &hello);
+        run(search);
+        struct map *latest = handle_map(search->client);
+        is_new = latest != map;
+        map_unref(map);
+        map = latest;
+    }
+    return map;
+}
+
+/* If there is a map, its hosts take the place of all that were met so far. */
+static void meet_map(struct search *search)
+{
+    struct map *map = find_map(search);
+    search->hosts->count = map->serial > 0 ? 0 : search->hosts->count;
+    for (unsigned i = 0; map->serial > 0 && i < map->host_count; i++) {
         struct found_host *host = meet(search, &map->hosts[i].id, map->hosts[i].address);
         if (host)
             host->is_member = true;
     }
     map_unref(map);
-    return true;
 }
 
 /* ---------------------------------------------------------------- the search */
@@ -240,6 +288,15 @@ static void mark_members(struct search *search, uint32_t shard)
                 host->is_member = true;
         }
     }
+}
+
+static void meet_members(struct search *search)
+{
+    meet_cluster_map(search);
+    while (ask_members(search))
+        continue;
+    for (uint32_t shard = 0; shard < search->cluster->shard_count; shard++)
+        mark_members(search, shard);
 }
 
 static void search_fini(struct search *search)
@@ -266,13 +323,12 @@ enum areg_error members_find(struct areg_client *client, const struct cluster *c
     search.shards = hosts->at ? calloc(cluster->shard_count, sizeof *search.shards) : NULL;
     if (!search.shards)
         return AREG_ENOMEM;
+    struct map *copy = handle_await_map(client, until_ns);
+    const bool has_copy = copy->serial > 0;
+    map_unref(copy);
     choose_seeds(&search);
-    if (meet_map(&search))
-        return search.error;
-    meet_cluster_map(&search);
-    while (ask_members(&search))
-        continue;
-    for (uint32_t shard = 0; shard < cluster->shard_count; shard++)
-        mark_members(&search, shard);
+    if (!has_copy)
+        meet_members(&search);
+    meet_map(&search);
     return search.error;
 }

@@ -15,7 +15,7 @@ struct found_host {
     bool is_spare; /* it is in the cluster map, but in none of its pools */
 };
 
-/** Every host that was met on the way, once for each of its addresses. Those of the cluster map come first. */
+/** The hosts of the map. Without one, every host that was met on the way, once for each of its addresses. */
 struct found_hosts {
     unsigned count;
     struct found_host *at;
