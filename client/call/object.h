@@ -33,7 +33,8 @@ typedef void object_then_fn(struct machine *machine, enum areg_error error);
 
 struct object_call {
     struct object_settings settings;
-    bool has_own_pool; /* the driver has named its shards, so the engine's pool does not matter */
+    bool has_own_pool;  /* the driver has named its shards, so the engine's pool does not matter */
+    bool is_under_hold; /* an admin collects one name although its pool has a hold */
     struct areg_object_info info;
     struct slice name; /* borrowed */
     struct areg_id id;
