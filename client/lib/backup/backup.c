@@ -200,38 +200,14 @@ static uint64_t probe_deadline_ns(const struct backup *backup)
     return now_ns + (handle_deadline_ns(backup->client, backup->timeout_ms) - now_ns) / PROBE_TIME_SHARE;
 }
 
-/* Also true if a host has announced a copy that has not arrived. */
-static bool has_seen_map(struct backup *backup)
-{
-    const struct client *engine = backup->client->engine;
-    hub_lock(backup->client);
-    const bool is_founded = client_map(engine)->serial > 0 || client_map_expected_ns(engine) != 0;
-    hub_unlock(backup->client);
-    return is_founded;
-}
-
-/* If no host has shown a map, the read is only a probe: hosts that are down must not use up the timeout. */
-static bool read_map(struct backup *backup, struct access *access)
-{
-    struct client_op op = {
-        .kind = CLIENT_GET, .key = slice_borrow(MAP_KEY, strlen(MAP_KEY)), .is_in_shard = true, .shard = MAP_SHARD};
-    if (!has_seen_map(backup)) {
-        op.deadline_ns = probe_deadline_ns(backup);
-        if (!access_run(backup, access, op) || access->error != AREG_EUNAVAIL)
-            return !backup->error;
-        access->error = AREG_ENOTFOUND;
-        op.deadline_ns = 0;
-    }
-    return (access->error == AREG_ENOTFOUND && !has_seen_map(backup)) || access_run(backup, access, op);
-}
-
 const struct map *backup_map(struct backup *backup)
 {
     __attribute__((cleanup(access_clear))) struct access access = {0};
     if (backup->map || !backup_cluster(backup))
         return backup->map;
-    map_unref(handle_await_map(backup->client, handle_deadline_ns(backup->client, backup->timeout_ms)));
-    if (!read_map(backup, &access))
+    const struct client_op op = {
+        .kind = CLIENT_GET, .key = slice_borrow(MAP_KEY, strlen(MAP_KEY)), .is_in_shard = true, .shard = MAP_SHARD};
+    if (!access_run(backup, &access, op))
         return NULL;
     if (access.error == AREG_ENOTFOUND)
         return backup->map = handle_map(backup->client);

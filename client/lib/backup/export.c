@@ -352,7 +352,7 @@ static bool fail_left_out(struct exporter *exporter, const char *name)
 {
     struct backup *backup = exporter->backup;
     const struct pool *pool = backup_find_pool(backup, name);
-    const char *advice = "no map of pools was found: check that the hosts are up, or make a full export";
+    const char *advice = "this cluster has no such pool, so make a full export";
     if (pool)
         advice = shard_is_genesis(pool->shard_first) ? "here it is in the cluster file, so make a full export"
                                                      : "use a key that may read the pool, or make a full export";
