@@ -6,6 +6,7 @@ import functools
 import io
 import operator
 import sys
+import types
 import warnings
 from collections.abc import Callable, Coroutine, Generator
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -174,9 +175,28 @@ class _Committing:
 class ObjectWriter(_Committing, io.BufferedWriter):  # type: ignore[misc]
     __doc__ = BaseWriter.__doc__
 
+    closed: Any = property(operator.attrgetter("_shown.closed"))  # In C, since a wrapper asks before each write.
+
     def __init__(self, raw: RawWriter) -> None:
         self._raw = raw
+        self._shown: Any = raw
         io.BufferedWriter.__init__(self, raw, _BUFFER_BYTES)
+
+    def writable(self) -> bool:
+        """Each new wrapper calls this."""
+        self._shown = self._raw
+        return io.BufferedWriter.writable(self)
+
+    def _dealloc_warn(self, wrapper: object) -> None:
+        self._drops_buffer = getattr(wrapper, "buffer", None) is not self
+        super()._dealloc_warn(wrapper)
+
+    def close(self) -> None:
+        """Commit. But abort while an exception is being handled that was raised after open()."""
+        if self._ignores_close and self._drops_buffer:
+            # That buffer is now unusable. Unless the file seems closed, a wrapper around it would close it again.
+            self._shown = types.SimpleNamespace(closed=True)
+        super().close()
 
 
 class TextWriter(_Committing, io.TextIOWrapper):  # type: ignore[misc]
@@ -195,7 +215,11 @@ def open_file(client: Any, stream: Stream, mode: str, text: dict[str, Any]) -> A
         reader = ObjectReader(RawReader(client, stream))
         return reader if "b" in mode else TextReader(reader, **text)
     writer = ObjectWriter(RawWriter(client, stream))
-    return writer if "b" in mode else TextWriter(writer, **text)
+    try:
+        return writer if "b" in mode else TextWriter(writer, **text)
+    except BaseException:
+        writer.abort()
+        raise
 
 
 def _awaitable(make: Callable[Concatenate[Any, P], Steps[T]]) -> Callable[Concatenate[Any, P], Coroutine[Any, Any, T]]:

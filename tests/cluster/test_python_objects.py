@@ -291,6 +291,10 @@ class Commits(WithClient):
             io.TextIOWrapper(file, "ascii").write("new")
             self.assert_holds(b"old")
         self.assert_holds(b"new")
+        with self.client.open(self.name, "wb") as file:
+            for text in "one", "two":
+                io.TextIOWrapper(io.BufferedWriter(file), "ascii").write(text)
+        self.assert_holds(b"onetwo")
 
     def test_a_block_cannot_commit_after_an_exception_that_it_has_caught(self):
         with self.assertRaisesRegex(areg.Canceled, "nothing was changed"), self.client.open(self.name, "wb") as file:
