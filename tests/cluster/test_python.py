@@ -421,8 +421,8 @@ class Ordinary(unittest.TestCase):
 
     def test_help_shows_the_names_and_results_of_methods(self) -> None:
         text = pydoc.plain(pydoc.render_doc(areg.Client))
-        self.assertRegex(text, r"\|  begin_read\([^)]*\) -> 'Pending\[.*Value\]'")
-        self.assertRegex(text, r"\|  put\([^)]*\) -> 'Tag'\n.*Write")
+        self.assertRegex(text, r"\|  begin_read\([^)]*\) -> '?Pending\[.*Value\]")
+        self.assertRegex(text, r"\|  put\([^)]*\) -> '?Tag'?\n.*Write")
 
     def test_methods_that_a_subclass_or_a_mock_replaces_are_used(self) -> None:
         with mock.patch.object(areg.Client, "read", autospec=True, return_value=areg.Value(b"mock", None)):

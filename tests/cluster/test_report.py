@@ -159,7 +159,7 @@ class Plots(WithRuns):
             if name.endswith(".svg"):
                 root = xml.etree.ElementTree.fromstring(self.pictures[name])
                 self.assertIn(root.get("width"), ("241.2pt", "504pt"), name)
-                sizes = [float(size) for size in re.findall(r"font: ([\d.]+)px", self.pictures[name].decode())]
+                sizes = map(float, re.findall(r"font(?:-size)?: ([\d.]+)px", self.pictures[name].decode()))
                 self.assertGreaterEqual(min(sizes), 6, name)
 
     def test_the_legend_is_above_all_data(self):
