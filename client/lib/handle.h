@@ -76,7 +76,8 @@ struct areg_client {
     uint32_t timeout_ms;
     char pool[POOL_NAME_BYTES_MAX + 1]; /* of areg_use_pool(); "": none */
     const char *new_pool;               /* handle_new_pool(), once it is known */
-    bool may_throttle; /* AREG_THROTTLE=on: its small operations may slow down the large values of the process */
+    bool reads_batches; /* its gets outlast their timeout while their hosts deliver other values (`stall_ns`) */
+    bool may_throttle;  /* AREG_THROTTLE=on: its small operations may slow down the large values of the process */
 
     uint32_t ticket_max;
     uint32_t ticket_count; /* in use */
