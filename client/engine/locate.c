@@ -107,20 +107,13 @@ void locate_if_moved(struct client *client, uint32_t shard, uint64_t now_ns)
         locate_nearby(client, shard, now_ns);
 }
 
-/* Whether all hosts were asked since the operation began, and those that answer have no configuration of the shard. */
-static bool is_nowhere(const struct known_shard *known, const struct operation *operation, uint64_t now_ns)
-{
-    return known->asks_all && known->is_disowned && known->hinted_ns >= operation->outcome.begin_ns &&
-           (peer_set_is_empty(&known->awaited) || now_ns >= operation->entered_ns + ASK_PATIENCE_NS);
-}
-
 enum areg_error locate_first(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct known_shard *known = shard_table_take(&client->shards, operation->shard);
     if (!known)
         return AREG_ENOMEM;
-    const bool may_lack_map = client->map->serial == 0 && client->news.serial == 0;
-    if (operation->shard == MAP_SHARD && may_lack_map && is_nowhere(known, operation, now_ns)) {
+    const bool may_lack_map = operation->shard == MAP_SHARD && client->map->serial == 0;
+    if (may_lack_map && client->news.serial == 0 && mapless_is_proved(client, operation->outcome.begin_ns)) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "the cluster has no map");
         return AREG_ENOTFOUND;
     }
@@ -129,6 +122,8 @@ enum areg_error locate_first(struct client *client, struct operation *operation,
     else
         locate_nearby(client, operation->shard, now_ns);
     operation->hint_ns = known->hinted_ns + HINT_NS_AGAIN;
+    if (may_lack_map && !mapless_is_proved(client, operation->outcome.begin_ns))
+        sequence_want_hint(client, mapless_ask(client, now_ns), now_ns); /* Its known members may have left. */
     return AREG_OK;
 }
 

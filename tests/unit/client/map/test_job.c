@@ -238,6 +238,104 @@ static void before_the_founding_the_map_is_that_of_the_cluster_file(void **state
     assert_int_equal(run((struct map_job_options){.goal = MAP_FOUND}), AREG_ENOTFOUND);
 }
 
+static void silence(const char *hosts)
+{
+    for (unsigned i = 0; i < WORLD_HOST_COUNT; i++)
+        world.hosts[i].is_silent = strchr(hosts, (int)('0' + i)) != NULL;
+}
+
+static enum areg_error try_read(void)
+{
+    return run((struct map_job_options){.goal = MAP_READ});
+}
+
+static void no_map_needs_a_quorum_of_members(void **state)
+{
+    (void)state;
+    silence("234567");
+    assert_true(try_read() == AREG_OK && result->map->serial == 0);
+    silence("12");
+    world.now_ns += MS;
+    assert_int_equal(try_read(), AREG_EUNAVAIL); /* The earlier answer is no proof for a later read. */
+}
+
+/* Hosts 0 and 1 have missed the founding, and they answer. */
+static void found_without_first_hosts(void)
+{
+    assert_int_equal(change("345", 0), AREG_OK);
+    world_drop();
+    silence("012");
+    assert_int_equal(found("345"), AREG_OK);
+    silence("234567");
+    next_admin();
+}
+
+static void retired_members_do_not_show_that_there_is_no_map(void **state)
+{
+    (void)state;
+    found_without_first_hosts();
+    assert_int_equal(try_read(), AREG_EUNAVAIL);
+    silence("");
+    assert_true(read_map()->serial == 2);
+}
+
+static void as_pending(unsigned host_index, struct reply *reply)
+{
+    if (host_index < 3 && reply->next.status == LINK_FINALIZED && reply->kind == MESSAGE_READ_CONFIG)
+        *reply = (struct reply){reply->kind, reply->op, reply->phase, .next = {LINK_PENDING, reply->next.descriptor}};
+    else if (host_index < 3 && reply->kind == MESSAGE_HINT)
+        *reply = (struct reply){reply->kind, reply->op, reply->phase, .status = REPLY_UNKNOWN_CONFIG};
+}
+
+static void members_with_a_successor_do_not_show_that_there_is_no_map(void **state)
+{
+    (void)state;
+    found_without_first_hosts();
+    world.on_reply = as_pending;
+    assert_int_equal(try_read(), AREG_EUNAVAIL);
+}
+
+static enum fence_state shown_fence;
+
+/* Hosts 0 and 1 show no map. With a fence, they show it only in their greetings, as if it had just changed. */
+static void as_ignorant(unsigned host_index, struct reply *reply)
+{
+    if (host_index < 2 && reply->kind == MESSAGE_HELLO) {
+        reply->fence = shown_fence;
+        reply->hello.map_serial = reply->hello.copy_serial = 0;
+    } else if (host_index < 2 && (shown_fence == FENCE_NONE || reply->kind == MESSAGE_HINT)) {
+        *reply = (struct reply){reply->kind, reply->op, reply->phase, .status = REPLY_UNKNOWN_CONFIG};
+    }
+}
+
+static void fenced_starting_and_empty_hosts_do_not_show_that_there_is_no_map(void **state)
+{
+    (void)state;
+    assert_int_equal(found("345"), AREG_OK);
+    silence("234567");
+    world.on_reply = as_ignorant;
+    for (shown_fence = FENCE_NONE; shown_fence <= FENCE_DAMAGED; shown_fence++) {
+        next_admin();
+        assert_int_equal(try_read(), AREG_EUNAVAIL);
+    }
+}
+
+static bool loses_copies(unsigned host_index, const struct request *request)
+{
+    (void)host_index;
+    return request->kind != MESSAGE_WRITE_MAP;
+}
+
+static void members_without_a_copy_still_show_that_there_is_a_map(void **state)
+{
+    (void)state;
+    world.on_request = loses_copies;
+    assert_int_equal(found("345"), AREG_OK);
+    silence("34567");
+    next_admin();
+    assert_int_equal(try_read(), AREG_EUNAVAIL);
+}
+
 static void the_founding_takes_the_configurations_and_moves_nothing(void **state)
 {
     (void)state;
@@ -669,6 +767,11 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
     const struct CMUnitTest tests[] = {
         TEST(before_the_founding_the_map_is_that_of_the_cluster_file),
+        TEST(no_map_needs_a_quorum_of_members),
+        TEST(retired_members_do_not_show_that_there_is_no_map),
+        TEST(members_with_a_successor_do_not_show_that_there_is_no_map),
+        TEST(fenced_starting_and_empty_hosts_do_not_show_that_there_is_no_map),
+        TEST(members_without_a_copy_still_show_that_there_is_a_map),
         TEST(the_founding_takes_the_configurations_and_moves_nothing),
         TEST(an_interrupted_founding_is_completed_or_replaced_but_never_doubled),
         TEST(a_decided_founding_stops_proposers_without_a_map),
