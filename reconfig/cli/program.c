@@ -1,5 +1,6 @@
 #include "reconfig/cli/program.h"
 
+#include "client/lib/map_jobs.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "net/socket/keyring.h"
@@ -10,20 +11,49 @@
 #include <string.h>
 #include <unistd.h>
 
+/*
+ * The copy of a seed may be old or missing. Read the register, and go on with the newest map that has appeared.
+ * `why` gets the detail of an error.
+ */
+static enum areg_error confirm_map(struct inquiry *inquiry, char why[CLUSTER_WHY_BYTES])
+{
+    const struct map_job_options options = {.goal = MAP_READ, .patience_ns = inquiry_replies_ns(inquiry)};
+    struct map_job *job;
+    const enum areg_error error = map_run(inquiry->client, &options, &job);
+    const char *detail = job ? map_job_result(job)->detail : "";
+    snprintf(why, CLUSTER_WHY_BYTES, "%s", detail[0] ? detail : areg_strerror(error));
+    map_job_destroy(job, NULL, 0);
+    inquiry_update_map(inquiry);
+    return error;
+}
+
+static bool select_pool(struct admin *admin)
+{
+    const struct map_pool *pool = map_pool_named(admin->inquiry->map, admin->pool_name);
+    admin->inquiry->pool = pool && pool->state == POOL_READY ? &pool->pool : NULL;
+    return admin->inquiry->pool != NULL;
+}
+
 static enum exit_code find_pool(struct admin *admin)
 {
-    struct inquiry *inquiry = admin->inquiry;
-    const char *names[POOL_COUNT_MAX + 2] = {0};
-    for (unsigned i = 0, count = 0; i < inquiry->map->pool_count; i++) {
-        const struct map_pool *pool = &inquiry->map->pools[i];
-        if (pool->state != POOL_READY)
-            continue;
-        names[count++] = pool->pool.name;
-        if (admin->pool_name && strcmp(admin->pool_name, pool->pool.name) == 0)
-            inquiry->pool = &pool->pool;
-    }
-    if (!admin->pool_name || inquiry->pool)
+    char why[CLUSTER_WHY_BYTES];
+    if (!admin->pool_name || select_pool(admin))
         return EXIT_CODE_OK;
+    const enum areg_error error = confirm_map(admin->inquiry, why);
+    if (inquiry_is_interrupted(admin->inquiry))
+        return EXIT_CODE_ERROR;
+    if (select_pool(admin))
+        return EXIT_CODE_OK;
+    if (error)
+        return call_fail_error(admin->call, error,
+                               "cannot look up the pool %s: %s; for the next step, run without --pool: "
+                               "areg-reconfig status",
+                               admin->pool_name, why);
+    const struct map *map = admin->inquiry->map;
+    const char *names[POOL_COUNT_MAX + 2] = {0};
+    for (unsigned i = 0, count = 0; i < map->pool_count; i++)
+        if (map->pools[i].state == POOL_READY)
+            names[count++] = map->pools[i].pool.name;
     const char *near = text_suggest(admin->pool_name, names);
     return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
                      near ? "there is no pool %s (did you mean %s?)" : "there is no pool %s", admin->pool_name, near);
@@ -48,11 +78,35 @@ enum exit_code admin_open(struct admin *admin)
                            areg_detail(inquiry->client));
 }
 
+/* Whether a look has found the quorum that confirm_map() needs. Without it, the caller reports the shards. */
+static bool may_confirm_map(const struct shards *shards)
+{
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (!shard->error && shard->shard == (map_is_founded(shards->map) ? MAP_SHARD : shard->pool->shard_first))
+            return true;
+    return false;
+}
+
 enum exit_code admin_look(struct admin *admin, struct shards *shards)
 {
+    struct inquiry *inquiry = admin->inquiry;
+    char why[CLUSTER_WHY_BYTES];
     *shards = (struct shards){0};
-    const enum exit_code code = admin_open(admin);
-    return code ? code : admin_fail(admin, shards_look(admin->inquiry, inquiry_replies_ns(admin->inquiry), shards));
+    enum exit_code code = admin_open(admin);
+    if (!code)
+        code = admin_fail(admin, shards_look(inquiry, inquiry_replies_ns(inquiry), shards));
+    if (code || !may_confirm_map(shards))
+        return code;
+    const enum areg_error error = confirm_map(inquiry, why);
+    if (error == AREG_ECANCELED)
+        return admin_fail(admin, error);
+    if (error && inquiry->map->serial == 0)
+        return call_fail_error(admin->call, error,
+                               "cannot read the map: %s; for the next step, run: areg-reconfig status", why);
+    if (inquiry->map == shards->map)
+        return EXIT_CODE_OK;
+    shards_fini(shards);
+    return admin_fail(admin, shards_look(inquiry, inquiry_replies_ns(inquiry), shards));
 }
 
 enum exit_code admin_take_view(struct admin *admin, enum view_kind kind, struct cluster_view *view)
