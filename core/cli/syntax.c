@@ -43,7 +43,8 @@ static size_t match(const char *at, const char *const *words)
 
 static const char *skip_spaces(const char *at)
 {
-    static const char *const spaces[] = {" ", "\t", "\r", "\f", "\xef\xbb\xbf", "\xc2\xa0", NULL};
+    static const char *const spaces[] = {" ",        "\t",           "\r",           "\f", "\xef\xbb\xbf",
+                                         "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x89", NULL};
     for (size_t bytes; (bytes = match(at, spaces)) > 0;)
         at += bytes;
     return at;
@@ -57,7 +58,7 @@ static const char *skip_blanks(const char *at)
         if (*at == '\n')
             at++;
         else if (*at == '#' || strncmp(at, "//", 2) == 0)
-            at += strcspn(at, "\n");
+            at += strcspn(at, "\r\n"); /* a file may mix old Mac line ends with others */
         else if (strncmp(at, "/*", 2) == 0 && strstr(at + 2, "*/"))
             at = strstr(at + 2, "*/") + 2;
         else
@@ -140,6 +141,8 @@ static bool put_texts(struct syntax *syntax)
 
 /* ---------------------------------------------------------------- values without quotes */
 
+static const char *const MICROSECONDS[] = {"\xc2\xb5s", "\xce\xbcs", NULL};
+
 /* The end of the word at `begin`. It includes the brackets of tcp://[::1]:7600, and the comma of rs:5,3. */
 static const char *find_word_end(const struct syntax *syntax, const char *begin)
 {
@@ -149,6 +152,10 @@ static const char *find_word_end(const struct syntax *syntax, const char *begin)
         if (strncmp(at, "://", 3) == 0) {
             const char *bracket = at[3] == '[' ? at + 4 + strspn(at + 4, LETTERS DIGITS ":.%") : NULL;
             at = bracket && *bracket == ']' ? bracket : at + 2;
+            continue;
+        }
+        if (match(at, MICROSECONDS)) {
+            at += match(at, MICROSECONDS) - 1;
             continue;
         }
         const bool is_inner_comma = *at == ',' && isdigit((unsigned char)at[1]) && (is_code || !is_in_list(syntax));
@@ -194,7 +201,9 @@ static bool put_word(struct syntax *syntax)
     const bool is_text = !base && !is_switch(begin, (size_t)bytes);
     const char *unit = skip_spaces(end);
     const char *unit_end = unit + strspn(unit, LETTERS DIGITS "/_.-");
-    if (base && unit > end && *unit && strchr(LETTERS, *unit) && !is_sign_next(unit_end)) {
+    const bool is_number = base || (bytes > 0 && begin + strspn(begin, DIGITS ",") == end);
+    const bool has_unit = (*unit && strchr(LETTERS, *unit) && !is_sign_next(unit_end)) || match(unit, MICROSECONDS);
+    if (is_number && unit > end && has_unit) {
         end = find_word_end(syntax, unit);
         fprintf(syntax->to, "\"%.*s %.*s\"", bytes, begin, (int)(end - unit), unit);
     } else if (base && !memchr(begin, '.', (size_t)bytes)) {

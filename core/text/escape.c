@@ -2,6 +2,7 @@
 
 #include "core/text/append.h"
 #include "core/text/json.h"
+#include "core/text/saved.h"
 
 #include <string.h>
 
@@ -34,8 +35,24 @@ void escape_print_bytes(FILE *to, const void *data, size_t bytes)
     print(to, data, bytes, '\\');
 }
 
+bool escape_changes(const void *data, size_t bytes)
+{
+    const uint8_t *at = data;
+    if (!json_is_utf8(at, bytes))
+        return true;
+    for (size_t i = 0; i < bytes; i++)
+        if (at[i] < 0x20 || at[i] == 0x7F || at[i] == '\\' || escape_begins_wide_control(at + i))
+            return true;
+    return false;
+}
+
 void escape_print_message(FILE *to, const char *message)
 {
+    /* A byte-order mark is invisible, and may be the reason for the message. */
+    for (const char *mark; (mark = strstr(message, "\xef\xbb\xbf")); message = mark + 3) {
+        print(to, (const uint8_t *)message, (size_t)(mark - message), 0);
+        fputs("\\xef\\xbb\\xbf", to);
+    }
     print(to, (const uint8_t *)message, strlen(message), 0);
 }
 
@@ -53,7 +70,8 @@ static void quote(const char *word, void (*put)(const char *piece, void *arg), v
     /* Only $'...' can hold the bytes that a terminal must not see; not every shell has it. */
     bool is_text = json_is_utf8(word, bytes);
     for (size_t i = 0; i < bytes && is_text; i++)
-        is_text = at[i] >= 0x20 && at[i] != 0x7F && !escape_begins_wide_control(at + i);
+        is_text = at[i] >= 0x20 && at[i] != 0x7F && !escape_begins_wide_control(at + i) &&
+                  !saved_mark_bytes(word + i, bytes - i);
     put(is_text ? "'" : "$'", arg);
     for (; *at; at++) {
         char piece[8] = {(char)*at};

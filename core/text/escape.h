@@ -12,7 +12,9 @@
 bool escape_begins_wide_control(const uint8_t *utf8);
 /** Print control characters and backslashes as \xNN; also all bytes above 127, unless the whole is UTF-8. */
 void escape_print_bytes(FILE *to, const void *data, size_t bytes);
-/** The same, but backslashes stay: parts of a message may be escaped already. */
+/** Whether escape_print_bytes() escapes any of these bytes. */
+bool escape_changes(const void *data, size_t bytes);
+/** Like escape_print_bytes(), but backslashes stay: parts of a message may be escaped already. */
 void escape_print_message(FILE *to, const char *message);
 /** Print one word of a command that can be pasted into a shell, with quotes if it needs them. */
 void escape_print_shell_word(FILE *to, const char *word);

@@ -21,16 +21,43 @@ static const struct unit byte_units[] = {
     {"MB", 1000000},
     {"GB", 1000000000},
     {"TB", UINT64_C(1000000000000)},
+    {"byte", 1},
+    {"bytes", 1},
+    {"Ki", UINT64_C(1) << 10},
+    {"Mi", UINT64_C(1) << 20},
+    {"Gi", UINT64_C(1) << 30},
+    {"Ti", UINT64_C(1) << 40},
+    {0},
 };
+
+/* In bytes. A small b alone is not here: "Mb/s" is written for bits and for bytes. */
+static const struct unit bit_units[] = {
+    {"kbit", 125}, {"Mbit", 125000}, {"Gbit", 125000000}, {"Tbit", UINT64_C(125000000000)}, {0}};
+
+#define SECOND UINT64_C(1000000000)
 
 static const struct unit duration_units[] = {
     {"ns", 1},
     {"us", 1000},
     {"ms", 1000000},
-    {"s", UINT64_C(1000000000)},
-    {"m", UINT64_C(60000000000)},
-    {"h", UINT64_C(3600000000000)},
-    {"d", UINT64_C(86400000000000)},
+    {"s", SECOND},
+    {"m", 60 * SECOND},
+    {"h", 3600 * SECOND},
+    {"d", 86400 * SECOND},
+    {"\xc2\xb5s", 1000}, /* the micro sign */
+    {"\xce\xbcs", 1000}, /* the Greek mu */
+    {"msec", 1000000},
+    {"sec", SECOND},
+    {"second", SECOND},
+    {"seconds", SECOND},
+    {"min", 60 * SECOND},
+    {"minute", 60 * SECOND},
+    {"minutes", 60 * SECOND},
+    {"hour", 3600 * SECOND},
+    {"hours", 3600 * SECOND},
+    {"day", 86400 * SECOND},
+    {"days", 86400 * SECOND},
+    {0},
 };
 
 /* Parse the leading digits. Returns the rest of the text; NULL if there are no digits, or on overflow. */
@@ -59,67 +86,133 @@ enum areg_error units_parse_count(const char *text, uint64_t *count)
     return AREG_OK;
 }
 
-/* The number `whole`.`decimals` in a unit, rounded down. A number above 0 must not become 0, which often means "no
- * limit". */
-static enum areg_error scale(uint64_t whole, const char *decimals, size_t decimal_count, const struct unit *unit,
-                             uint64_t *number)
+/* Spaces, also the no-break and thin ones of typeset text, and the end of a line from a file with CRLF. */
+static size_t space_bytes(const char *at)
 {
+    static const char *const spaces[] = {" ", "\t", "\r", "\n", "\xc2\xa0", "\xe2\x80\xaf", "\xe2\x80\x89", NULL};
+    for (const char *const *space = spaces; *space; space++)
+        if (strncmp(at, *space, strlen(*space)) == 0)
+            return strlen(*space);
+    return 0;
+}
+
+static const char *skip_spaces(const char *at)
+{
+    while (space_bytes(at) > 0)
+        at += space_bytes(at);
+    return at;
+}
+
+/* A number and its unit, as they are written. */
+struct term {
+    uint64_t whole;
+    const char *decimals;
+    size_t decimal_count;
+    const char *name; /* it ends before a space, a digit or a slash */
+    size_t name_bytes;
+    const char *rest; /* after the spaces that follow */
+};
+
+static bool parse_term(const char *text, struct term *term)
+{
+    const char *at = parse_digits(skip_spaces(text), &term->whole);
+    if (!at)
+        return false;
+    const bool has_comma = at[0] == ',';
+    term->decimals = at + ((has_comma || at[0] == '.') && isdigit((unsigned char)at[1]));
+    term->decimal_count = strspn(term->decimals, "0123456789");
+    term->name = at = skip_spaces(term->decimals + term->decimal_count);
+    while (*at && *at != '/' && !isdigit((unsigned char)*at) && !space_bytes(at))
+        at++;
+    term->name_bytes = (size_t)(at - term->name);
+    term->rest = skip_spaces(at);
+    /* "1,500" is 1.5 in some countries, and 1500 in others. */
+    return !has_comma || term->decimal_count != 3 || term->whole == 0;
+}
+
+static const struct unit *find_unit(const struct term *term, const struct unit *units,
+                                    int (*compare)(const char *, const char *, size_t))
+{
+    for (; units->name; units++)
+        if (strlen(units->name) == term->name_bytes && compare(units->name, term->name, term->name_bytes) == 0)
+            return units;
+    return NULL;
+}
+
+/* Rounded down. A number above 0 must not become 0, which often means "no limit". `unit` may be NULL. */
+static enum areg_error scale(const struct term *term, const struct unit *unit, uint64_t *number)
+{
+    if (!unit)
+        return AREG_EINVAL;
     uint64_t part = 0;
-    for (size_t i = decimal_count; i-- > 0;)
-        part = (part + (uint64_t)(decimals[i] - '0') * unit->factor) / 10;
-    const bool has_fraction = strspn(decimals, "0") < decimal_count;
-    if (has_fraction && (unit->factor == 1 || (whole == 0 && part == 0)))
+    for (size_t i = term->decimal_count; i-- > 0;)
+        part = (part + (uint64_t)(term->decimals[i] - '0') * unit->factor) / 10;
+    const bool has_fraction = strspn(term->decimals, "0") < term->decimal_count;
+    if (has_fraction && (unit->factor == 1 || (term->whole == 0 && part == 0)))
         return AREG_EINVAL;
-    if (whole > (UINT64_MAX - part) / unit->factor)
+    if (term->whole > (UINT64_MAX - part) / unit->factor)
         return AREG_EINVAL;
-    *number = whole * unit->factor + part;
+    *number = term->whole * unit->factor + part;
     return AREG_OK;
 }
 
-static enum areg_error parse_with_unit(const char *text, const struct unit *units, size_t unit_count, uint64_t *number)
+static const struct unit *find_byte_unit(const struct term *term)
 {
-    uint64_t whole;
-    const char *decimals = parse_digits(text, &whole);
-    if (!decimals)
-        return AREG_EINVAL;
-    if (decimals[0] == '.' && isdigit((unsigned char)decimals[1]))
-        decimals++;
-    const size_t decimal_count = strspn(decimals, "0123456789");
-    const char *name = decimals + decimal_count;
-    name += strspn(name, " ");
-    for (size_t i = 0; i < unit_count; i++)
-        if (strcmp(name, units[i].name) == 0)
-            return scale(whole, decimals, decimal_count, &units[i], number);
-    return AREG_EINVAL;
+    if (term->name_bytes == 0)
+        return term->decimal_count == 0 ? &byte_units[0] : NULL;
+    return find_unit(term, byte_units, strncasecmp);
 }
 
 enum areg_error units_parse_bytes(const char *text, uint64_t *bytes)
 {
-    if (units_parse_count(text, bytes) == AREG_OK)
-        return AREG_OK;
-    return parse_with_unit(text, byte_units, sizeof byte_units / sizeof byte_units[0], bytes);
+    struct term term;
+    return parse_term(text, &term) && !*term.rest ? scale(&term, find_byte_unit(&term), bytes) : AREG_EINVAL;
+}
+
+/* Whether the text is empty, or "/s". */
+static bool is_per_second(const char *text)
+{
+    if (*text != '/')
+        return !*text;
+    text = skip_spaces(text + 1);
+    return *text == 's' && !*skip_spaces(text + (strncmp(text, "sec", 3) == 0 ? 3 : 1));
 }
 
 enum areg_error units_parse_rate(const char *text, uint64_t *bytes_per_s)
 {
-    char bytes[UNITS_TEXT_BYTES];
-    const size_t text_bytes = strlen(text);
-    const bool has_unit = text_bytes > 2 && strcmp(text + text_bytes - 2, "/s") == 0;
-    const size_t number_bytes = text_bytes - (has_unit ? 2 : 0);
-    if (number_bytes >= sizeof bytes)
+    struct term term;
+    if (!parse_term(text, &term) || !is_per_second(term.rest))
         return AREG_EINVAL;
-    snprintf(bytes, sizeof bytes, "%.*s", (int)number_bytes, text);
-    return units_parse_bytes(bytes, bytes_per_s);
+    if (!*term.rest && term.name_bytes == strlen("Mbps") && strncmp(term.name + 1, "bps", 3) == 0) {
+        const char name[] = {term.name[0], 'b', 'i', 't'};
+        const struct term bits = {.name = name, .name_bytes = sizeof name};
+        return scale(&term, find_unit(&bits, bit_units, strncasecmp), bytes_per_s);
+    }
+    const struct unit *unit = find_unit(&term, bit_units, strncasecmp);
+    if (!unit && (term.name_bytes == 0 || term.name[term.name_bytes - 1] != 'b'))
+        unit = find_byte_unit(&term);
+    return scale(&term, unit, bytes_per_s);
 }
 
 enum areg_error units_parse_duration(const char *text, uint64_t *duration_ns)
 {
-    uint64_t zero;
-    if (units_parse_count(text, &zero) == AREG_OK && zero == 0) {
-        *duration_ns = 0;
-        return AREG_OK;
-    }
-    return parse_with_unit(text, duration_units, sizeof duration_units / sizeof duration_units[0], duration_ns);
+    struct term term = {.rest = text};
+    uint64_t sum_ns = 0;
+    uint64_t last_factor = UINT64_MAX;
+    do { /* "1h 30m" */
+        if (!parse_term(term.rest, &term))
+            return AREG_EINVAL;
+        if (last_factor == UINT64_MAX && term.whole == 0 && term.decimal_count == 0 && !*term.name)
+            break;
+        const struct unit *unit = find_unit(&term, duration_units, strncmp);
+        uint64_t term_ns;
+        if (!unit || unit->factor >= last_factor || scale(&term, unit, &term_ns) || term_ns > UINT64_MAX - sum_ns)
+            return AREG_EINVAL;
+        sum_ns += term_ns;
+        last_factor = unit->factor;
+    } while (*term.rest);
+    *duration_ns = sum_ns;
+    return AREG_OK;
 }
 
 /* Print the number with three significant digits, in the largest unit in which it is at least 1. */

@@ -1,17 +1,17 @@
 /*
  * Sizes and durations as people write them: "1.5 TiB", "500ms". Numbers are never negative. Decimals need a unit,
- * and are rounded down to whole bytes or nanoseconds.
+ * and are rounded down to whole bytes or nanoseconds. They may follow a comma, but "1,500" is refused as ambiguous.
  */
 #ifndef CORE_TEXT_UNITS_H
 #define CORE_TEXT_UNITS_H
 
 #include "core/error.h"
 
-/** "4096", "64KiB", "10 GiB", "2 MB": B, KiB..TiB are powers of 1024, kB..TB of 1000; AREG_EINVAL for all else. */
+/** "4096", "64KiB", "10 GiB", "2 MB": B, KiB..TiB are powers of 1024, kB..TB of 1000, in any case. AREG_EINVAL. */
 enum areg_error units_parse_bytes(const char *text, uint64_t *bytes) MUST_USE;
-/** A size, with or without "/s" after it. */
+/** A size, with or without "/s" after it, or bits: "1 Gbit/s", "100 Mbps". "Mb/s" is refused as ambiguous. */
 enum areg_error units_parse_rate(const char *text, uint64_t *bytes_per_s) MUST_USE;
-/** "500 ms", "30s": ns, us, ms, s, m, h, d. A unit is required, except after 0; AREG_EINVAL for all else. */
+/** "500 ms", "1h 30m": ns, us, ms, s, m, h, d, and longer names. A unit is required, except after 0. AREG_EINVAL. */
 enum areg_error units_parse_duration(const char *text, uint64_t *duration_ns) MUST_USE;
 /** A whole decimal number and nothing else. */
 enum areg_error units_parse_count(const char *text, uint64_t *count) MUST_USE;

@@ -5,6 +5,8 @@
 #include "core/check.h"
 #include "core/config.h"
 #include "core/moved.h"
+#include "core/text/saved.h"
+#include "core/text/units.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <libconfig.h>
@@ -33,6 +35,16 @@ static void check_moved(const char *text)
     free(list);
 }
 
+/* A size is never a time, and means the same as a rate. */
+static void check_units(const char *text)
+{
+    uint64_t bytes;
+    uint64_t number;
+    const bool is_size = units_parse_bytes(text, &bytes) == AREG_OK;
+    CHECK(units_parse_rate(text, &number) != AREG_OK || !is_size || number == bytes);
+    CHECK(units_parse_duration(text, &number) != AREG_OK || !is_size || (number == 0 && bytes == 0));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
 {
     char *text = calloc(bytes + 1, 1);
@@ -43,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
     memcpy(text, at, bytes);
     CHECK(address_problem(text) || address_is_valid(text));
     check_moved(text);
+    check_units(text);
     const bool is_accepted = syntax_rewrite(&syntax, text, bytes);
     CHECK(fclose(syntax.to) == 0);
     CHECK(syntax.line <= count_lines(text) && (is_accepted || syntax.problem));
@@ -53,6 +66,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
         CHECK(count_lines(rewritten) == syntax.line);
         config_destroy(&conf);
     }
+    const bool is_utf16 = saved_is_utf16(text, bytes);
+    CHECK(!is_utf16 || !is_accepted);
+    saved_normalize(text, &bytes);
+    CHECK(!memchr(text, '\r', bytes) && !text[bytes]);
     free(rewritten);
     free(text);
     return 0;

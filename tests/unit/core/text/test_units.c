@@ -46,16 +46,25 @@ static void whatever_is_no_number_with_a_known_unit_is_refused(void **state)
                                       "1.5",
                                       "1.KiB",
                                       ".5s",
-                                      "1,5 KiB",
+                                      "1,500 KiB",
+                                      "1,500 ms",
+                                      "1,000",
+                                      "1 000 B",
+                                      "1s 1h",
+                                      "1h 30",
+                                      "1M",
+                                      "0 0",
+                                      "4 KB/s",
+                                      "1 Gbit",
                                       "1.2.3s",
                                       "1.5 B",
                                       "1.5ns",
                                       "0.0001 KiB",
                                       "0.0001us",
                                       "18446744.073709551616 TB",
-                                      "64 kib",
+
                                       "64KiB more",
-                                      " 64",
+
                                       "0x10",
                                       "64K",
                                       "18446744073709551616",
@@ -99,6 +108,56 @@ static void a_number_with_a_unit_may_have_decimals(void **state)
     assert_int_equal(number, 0);
 }
 
+static void units_may_be_typed_in_the_usual_ways(void **state)
+{
+    (void)state;
+    static const struct {
+        enum areg_error (*parse)(const char *text, uint64_t *number);
+        const char *text;
+        uint64_t number; /* 0: refused */
+    } cases[] = {
+        {units_parse_bytes, "4 KB", 4000},
+        {units_parse_bytes, "64 kib", 65536},
+        {units_parse_bytes, "2Gi", UINT64_C(2) << 30},
+        {units_parse_bytes, "1,5\u00a0KiB", 1536},
+        {units_parse_bytes, " 4096\r", 4096},
+        {units_parse_rate, "1 Gbit/s", 125000000},
+        {units_parse_rate, "2.5Gbps", 312500000},
+        {units_parse_rate, "100mbit", 12500000},
+        {units_parse_rate, "20\u202fMB / sec", 20000000},
+        {units_parse_rate, "1000/s", 1000},
+        {units_parse_rate, "100 Mb/s", 0},
+        {units_parse_rate, "1 MB/min", 0},
+        {units_parse_rate, "1 MB/", 0},
+        {units_parse_duration, "200\u00b5s", 200000},
+        {units_parse_duration, "200 \u03bcs", 200000},
+        {units_parse_duration, "1,5 s", 1500000000},
+        {units_parse_duration, "0,250 s", 250000000},
+        {units_parse_duration, "1.500 s", 1500000000},
+        {units_parse_duration, "1m30s", UINT64_C(90000000000)},
+        {units_parse_duration, "2 days", UINT64_C(172800000000000)},
+        {units_parse_duration, "213503d 24h", 0},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        uint64_t number = 0;
+        if (cases[i].parse(cases[i].text, &number) != (cases[i].number ? AREG_OK : AREG_EINVAL) ||
+            number != cases[i].number)
+            fail_msg("%s", cases[i].text);
+    }
+}
+
+static void a_printed_age_is_a_valid_time(void **state)
+{
+    (void)state;
+    static const uint64_t ages_s[] = {90, 300, 7200, 604800};
+    for (size_t i = 0; i < sizeof ages_s / sizeof ages_s[0]; i++) {
+        char text[UNITS_TEXT_BYTES];
+        uint64_t age_ns;
+        assert_int_equal(units_parse_duration(units_print_age(ages_s[i], text), &age_ns), AREG_OK);
+        assert_int_equal(age_ns, ages_s[i] * 1000000000);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -107,6 +166,8 @@ int main(void)
         cmocka_unit_test(whatever_is_no_number_with_a_known_unit_is_refused),
         cmocka_unit_test(printing_keeps_three_digits_that_matter),
         cmocka_unit_test(a_number_with_a_unit_may_have_decimals),
+        cmocka_unit_test(units_may_be_typed_in_the_usual_ways),
+        cmocka_unit_test(a_printed_age_is_a_valid_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
