@@ -7,14 +7,13 @@
 
 const char *const HINT_FLAG_NAMES[HINT_FLAG_COUNT] = {
     [HINT_SEEDS] = "seeds", [HINT_CONFIG] = "config", [HINT_SECRET] = "secret",
-    [HINT_POOL] = "pool",   [HINT_USERS] = "users",   [HINT_DIR] = "dir",
+    [HINT_POOL] = "pool",   [HINT_USERS] = "users",
 };
 
 enum {
     CLUSTER = 1 << HINT_SEEDS | 1 << HINT_CONFIG | 1 << HINT_SECRET,
     POOL = 1 << HINT_POOL,
     USERS = 1 << HINT_USERS,
-    DIR = 1 << HINT_DIR,
 };
 
 /*
@@ -38,7 +37,6 @@ static const struct row {
     {"areg-reconfig host", "add remove set move list", CLUSTER},
     {"areg-reconfig pool", "create set compact delete list", CLUSTER},
     {"areg-s3 user", "add del list", USERS},
-    {"areg-lab", "up down host", DIR},
 };
 
 static bool is_in_name(char letter)
@@ -111,7 +109,9 @@ static unsigned find_command(const struct hint_flags *hint, const char *text, co
     if (!flags || is_usage || (at > text && is_in_name(at[-1])) || has_flag(at + *bytes, "help") ||
         is_in_word_of_user(hint, text, at, *bytes))
         return 0;
-    return flags;
+    /* For areg, the empty name overrides AREG_POOL. areg-reconfig has no pool of that name. */
+    const bool is_default_pool = hint->values[HINT_POOL] && !hint->values[HINT_POOL][0];
+    return is_default_pool && at[strlen("areg")] == '-' ? flags & ~(unsigned)POOL : flags;
 }
 
 void hint_complete(const struct hint_flags *hint, const char *text, FILE *to)

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-enum hint_flag { HINT_SEEDS, HINT_CONFIG, HINT_SECRET, HINT_POOL, HINT_USERS, HINT_DIR, HINT_FLAG_COUNT };
+enum hint_flag { HINT_SEEDS, HINT_CONFIG, HINT_SECRET, HINT_POOL, HINT_USERS, HINT_FLAG_COUNT };
 
 /** "seeds" for HINT_SEEDS, and so on. */
 extern const char *const HINT_FLAG_NAMES[HINT_FLAG_COUNT];

@@ -223,6 +223,19 @@ static bool take_words(struct call *call, const struct command_line *line, enum 
     return *code == EXIT_CODE_OK;
 }
 
+/* Word processors and web pages turn "--" into a long dash. */
+static void warn_of_long_dashes(const struct call *call, const struct flag *flags, unsigned word_count)
+{
+    for (unsigned i = 0; i < word_count; i++) {
+        const char *word = call->words[i];
+        if (strncmp(word, "\xe2\x80\x93", 3) != 0 && strncmp(word, "\xe2\x80\x94", 3) != 0)
+            continue;
+        const char *name = word + 3 + (word[3] == '-');
+        if (is_among(flags, name))
+            call_warn(call, "warning: \"%s\" begins with a long dash, so it is no flag; the flag is --%s", word, name);
+    }
+}
+
 static void note_hint(const struct call *call, const struct flag *flags)
 {
     struct hint_flags *hint = call->hint;
@@ -261,6 +274,7 @@ bool call_parse(struct call *call, const struct flag *own, enum exit_code *code)
             call->flags.timeout_ms = call->command->timeout_ms;
         if (!take_words(call, &line, code))
             return false;
+        warn_of_long_dashes(call, flags, line.word_count);
         if (call->hint)
             note_hint(call, flags);
         return true;
@@ -403,6 +417,8 @@ bool call_open(const struct call *call, struct areg_client **client, enum exit_c
     cluster_choice_fini(&choice);
     if (outcome)
         *code = outcome;
+    else if (call->program->check_words)
+        call->program->check_words(call, *client);
     return outcome == EXIT_CODE_OK;
 }
 

@@ -34,16 +34,17 @@ struct command {
 };
 
 struct program {
-    const char *name;                      /* "areg-reconfig" */
-    const char *help_begin;                /* the help text before the list of commands */
-    const char *help_end;                  /* the help text after that list */
-    const char *timeout_help;              /* help for --timeout, without its default */
-    const char *timeout_default;           /* shown for commands whose `timeout_ms` is 0 */
-    const char *verbose_help;              /* help for --verbose */
-    bool has_cluster_flags;                /* all of its commands take --seeds, --config and --secret */
-    bool has_pool_flag;                    /* and --pool, for areg_use_pool() */
-    bool names_errors;                     /* its JSON documents name errors like "AREG_EUNAVAIL", not "unavailable" */
-    const struct command *const *commands; /* ends with a NULL */
+    const char *name;            /* "areg-reconfig" */
+    const char *help_begin;      /* the help text before the list of commands */
+    const char *help_end;        /* the help text after that list */
+    const char *timeout_help;    /* help for --timeout, without its default */
+    const char *timeout_default; /* shown for commands whose `timeout_ms` is 0 */
+    const char *verbose_help;    /* help for --verbose */
+    bool has_cluster_flags;      /* all of its commands take --seeds, --config and --secret */
+    bool has_pool_flag;          /* and --pool, for areg_use_pool() */
+    bool names_errors;           /* its JSON documents name errors like "AREG_EUNAVAIL", not "unavailable" */
+    void (*check_words)(const struct call *call, struct areg_client *client); /* by call_open(); may be NULL */
+    const struct command *const *commands;                                    /* ends with a NULL */
     const char *const *unsupported_commands; /* reserved names, refused as "not supported"; ends with a NULL */
 };
 

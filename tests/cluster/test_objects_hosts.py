@@ -271,7 +271,8 @@ class Limits(ObjectTest):
         harness.start_genesis(stack, self.cluster, addresses, "--sync", "none", "--quota", "24MiB", code="repl:3")
         self.create("media")
         self.write("a", 3 * PIECE)
-        self.assertRegex(self.areg("put", "a", stdin=bytes(6 * PIECE)).stderr, b"(full|space).*areg collect --pool media --now")
+        said = self.areg("put", "a", stdin=bytes(6 * PIECE)).stderr
+        self.assertRegex(said, b"(full|space).*areg collect --pool media --now")
         self.await_stored(3 * PIECE)
         for size in (PIECE // 2, SMALL, 20_000, 1000):
             while not (result := self.areg("put", name := f"f{len(self.objects)}", stdin=bytes(size))).returncode:

@@ -2,6 +2,7 @@
 
 #include "client/cli/commands/batch_input.h"
 #include "client/cli/commands/content.h"
+#include "client/cli/commands/doubts.h"
 #include "client/cli/commands/object.h"
 #include "core/key.h"
 #include "core/minmax.h"
@@ -21,12 +22,17 @@ enum {
     GET_COUNT_FIRST = 2,
     GET_COUNT_MAX = 64,
     DETAIL_BYTES = 256,
+    UNKNOWN_COUNT_MAX = 8,
+    UNKNOWN_BYTES = 64,
 };
 
 struct item {
     char key[AREG_KEY_BYTES_MAX];
     size_t key_bytes;
     struct areg_value *value; /* to put, or from a get */
+    uint64_t ttl_ms;
+    bool has_base;
+    struct areg_tag base;
     enum areg_error error;
     struct areg_tag tag;
     char detail[DETAIL_BYTES];
@@ -44,6 +50,7 @@ struct batch {
     struct item *items; /* the group; room for GROUP_COUNT_MAX */
     unsigned count;
     unsigned count_max;
+    bool has_ttl;
     size_t value_bytes;
     size_t value_bytes_max; /* of the recent gets */
 
@@ -51,6 +58,9 @@ struct batch {
     uint64_t failed_count;
     enum exit_code code;
     bool is_stopped;
+    bool has_warned; /* about a key or a value */
+    unsigned unknown_count;
+    char unknown[UNKNOWN_COUNT_MAX][UNKNOWN_BYTES]; /* members of JSON that have had their warning */
 };
 
 /* ---------------------------------------------------------------- results */
@@ -126,25 +136,30 @@ static void print_result(struct batch *batch, const struct item *item)
     }
 }
 
-bool batch_refuses_pool(const struct call *call, struct areg_client *client, enum areg_error error)
+bool batch_refuses_pool(const struct call *call, struct areg_client *client, enum areg_error error, const char *prefix)
 {
     if (error != AREG_EINVAL || cli_find_object_pool(client) != AREG_OK)
         return false;
-    if (call->command == &command_put)
-        call_fail_usage(call, "an object pool takes one name at a time; run areg put for each");
+    if (prefix)
+        call_fail_usage(call,
+                        "an object pool takes one name at a time; for many, run: areg ls -0 %s%s | xargs -0 -r -n 1 "
+                        "areg del --",
+                        prefix[0] == '-' ? "-- " : "", escape_shell_word(prefix).text);
     else
-        call_fail_usage(
-            call,
-            "an object pool takes one name at a time; for many, run: areg ls -0 PREFIX | xargs -0 -r -n 1 areg %s --",
-            call->command->name);
+        call_fail_usage(call, "an object pool takes one name at a time; run areg %s for each", call->command->name);
     return true;
 }
 
 static void report(struct batch *batch, const struct item *item)
 {
     char why[2 * DETAIL_BYTES];
+    char tag[AREG_TAG_TEXT_BYTES];
     if (item->error == AREG_ENOTFOUND) {
         fail_item(batch, item, item->error, "not found");
+    } else if (item->error == AREG_ESTALE && item->has_base) {
+        snprintf(why, sizeof why, "conflict: the register has changed, its tag is %s; nothing was written",
+                 areg_tag_print(item->tag, tag));
+        fail_item(batch, item, item->error, why);
     } else if (item->error) {
         snprintf(why, sizeof why, "%s%s%s%s", areg_strerror(item->error), item->detail[0] ? ": " : "", item->detail,
                  cli_next_step(item->error));
@@ -190,7 +205,8 @@ static void put_expiring(struct batch *batch)
                                                   .key_bytes = item->key_bytes,
                                                   .data = areg_value_data(item->value),
                                                   .data_bytes = areg_value_bytes(item->value),
-                                                  .ttl_ms = batch->ttl_ms};
+                                                  .base = item->has_base ? &item->base : NULL,
+                                                  .ttl_ms = item->ttl_ms};
         item->error = areg_call_begin(batch->client, &request, &calls[i]);
         snprintf(item->detail, sizeof item->detail, "%s", areg_detail(batch->client));
     }
@@ -214,6 +230,7 @@ static void run_operations(struct batch *batch)
                                              .key = item->key,
                                              .key_bytes = item->key_bytes,
                                              .value = item->value,
+                                             .base = item->has_base ? &item->base : NULL,
                                              .done = take_outcome,
                                              .arg = item};
         item->error = areg_submit(batch->client, &request, 1, NULL);
@@ -228,14 +245,14 @@ static void run_operations(struct batch *batch)
 
 static void run_group(struct batch *batch)
 {
-    if (batch->ttl_ms > 0)
+    if (batch->has_ttl)
         put_expiring(batch);
     else
         run_operations(batch);
     if (batch->op == AREG_GET)
         size_next_gets(batch);
     const bool is_refused = batch->tried_count == 0 && batch->count > 0 &&
-                            batch_refuses_pool(batch->call, batch->client, batch->items[0].error);
+                            batch_refuses_pool(batch->call, batch->client, batch->items[0].error, NULL);
     batch->code = is_refused ? EXIT_CODE_USAGE : batch->code;
     for (unsigned i = 0; i < batch->count; i++) {
         if (!is_refused)
@@ -244,12 +261,13 @@ static void run_group(struct batch *batch)
     }
     batch->tried_count += batch->count;
     batch->count = 0;
+    batch->has_ttl = false;
     batch->value_bytes = 0;
     batch->is_stopped |= is_refused || fflush(stdout) != 0 || ferror(stdout);
 }
 
 /* Add a valid key to the group; takes `value`. False: the batch has stopped before this key. */
-static bool add(struct batch *batch, struct slice key, struct areg_value *value)
+static bool add(struct batch *batch, const struct input_item *given, struct areg_value *value)
 {
     const size_t value_bytes = value ? areg_value_bytes(value) : 0;
     if (batch->count == batch->count_max || batch->value_bytes + value_bytes > GROUP_BYTES)
@@ -261,8 +279,12 @@ static bool add(struct batch *batch, struct slice key, struct areg_value *value)
         return false;
     }
     struct item *item = &batch->items[batch->count++];
-    memcpy(item->key, key.at, key.bytes);
-    item->key_bytes = key.bytes;
+    memcpy(item->key, given->key.at, given->key.bytes);
+    item->key_bytes = given->key.bytes;
+    item->ttl_ms = given->ttl_ms > 0 ? given->ttl_ms : batch->ttl_ms;
+    item->has_base = given->has_base;
+    item->base = given->base;
+    batch->has_ttl |= item->ttl_ms > 0;
     item->value = value;
     batch->value_bytes += value_bytes;
     return true;
@@ -309,18 +331,54 @@ static void add_words(struct batch *batch)
         const enum areg_error error = batch->op == AREG_PUT ? content_read(call->words[i + 1], &value, why) : AREG_OK;
         if (error)
             fail_input(batch, "pair", i / 2 + 1, error, why);
-        if (error || !add(batch, slice_borrow(call->words[i], strlen(call->words[i])), value))
+        const struct input_item item = {.key = slice_borrow(call->words[i], strlen(call->words[i]))};
+        if (error || !add(batch, &item, value))
             return;
     }
 }
 
+static void warn_of_member(struct batch *batch, uint64_t line_number, struct slice unknown)
+{
+    if (batch->unknown_count == UNKNOWN_COUNT_MAX)
+        return;
+    char *name = batch->unknown[batch->unknown_count];
+    snprintf(name, UNKNOWN_BYTES, "%.*s", (int)u64_min(unknown.bytes, UNKNOWN_BYTES), (const char *)unknown.at);
+    for (unsigned i = 0; i < batch->unknown_count; i++)
+        if (strcmp(batch->unknown[i], name) == 0)
+            return;
+    batch->unknown_count++;
+    static const char *const members[] = {[AREG_GET] = "\"key\"",
+                                          [AREG_PUT] = "\"key\", \"value\", \"ttl\" and \"base\"",
+                                          [AREG_DEL] = "\"key\" and \"base\""};
+    call_warn(batch->call, "warning: line %" PRIu64 ": the field \"%s\" is ignored; this command takes %s", line_number,
+              name, members[batch->op]);
+}
+
+static void warn_of_text(struct batch *batch, const struct batch_input *input, const struct input_item *item)
+{
+    if (batch->has_warned || input->format == INPUT_JSON)
+        return;
+    const bool has_lines = input->format == INPUT_LINES;
+    const char *subject = "key";
+    const char *doubt = has_lines && !input->has_values ? doubt_of_key(item->key) : doubt_of_begin(item->key);
+    if (doubt && doubt_is_settled(batch->client, item->key))
+        doubt = NULL;
+    if (!doubt && has_lines && input->has_values) {
+        subject = "value";
+        doubt = doubt_of_end(item->value, item->is_ended);
+    }
+    batch->has_warned = doubt != NULL;
+    if (doubt)
+        call_warn(batch->call, "warning: %s %" PRIu64 ": the %s %s", has_lines ? "line" : "item", input->item_count,
+                  subject, doubt);
+}
+
 /* Take the next item, and copy its value. AREG_ENOTFOUND at the end of the input. */
-static enum areg_error read_item(struct batch *batch, struct batch_input *input, struct slice *key,
+static enum areg_error read_item(struct batch *batch, struct batch_input *input, struct input_item *item,
                                  struct areg_value **value, const char **why)
 {
-    struct input_item item;
     enum areg_error error;
-    while ((error = batch_input_take(input, &item, why)) == AREG_ENOTFOUND && !input->is_at_end) {
+    while ((error = batch_input_take(input, item, why)) == AREG_ENOTFOUND && !input->is_at_end) {
         if (batch->count > 0 && !batch_input_is_ready(input))
             run_group(batch);
         error = batch->is_stopped ? AREG_ECANCELED : batch_input_read(input, why);
@@ -331,17 +389,19 @@ static enum areg_error read_item(struct batch *batch, struct batch_input *input,
     }
     if (error)
         return error;
-    *key = item.key;
+    for (unsigned i = 0; i < item->unknown_count; i++)
+        warn_of_member(batch, input->item_count, item->unknown[i]);
+    warn_of_text(batch, input, item);
     *why = "a key must have 1..1024 bytes";
-    if (!key_is_valid(item.key))
+    if (!key_is_valid(item->key))
         return AREG_EINVAL;
     if (batch->op != AREG_PUT)
         return AREG_OK;
-    error = item.value.bytes > AREG_VALUE_BYTES_MAX ? AREG_ETOOBIG : AREG_ENOMEM;
+    error = item->value.bytes > AREG_VALUE_BYTES_MAX ? AREG_ETOOBIG : AREG_ENOMEM;
     *why = areg_strerror(error);
-    *value = areg_value_create(item.value.bytes);
-    if (*value && item.value.bytes > 0)
-        memcpy(areg_value_data_mutable(*value), item.value.at, item.value.bytes);
+    *value = areg_value_create(item->value.bytes);
+    if (*value && item->value.bytes > 0)
+        memcpy(areg_value_data_mutable(*value), item->value.at, item->value.bytes);
     return *value ? AREG_OK : error;
 }
 
@@ -350,15 +410,16 @@ static void add_stdin(struct batch *batch, const struct batch_flags *flags)
     const enum input_format plain = flags->has_zeros ? INPUT_ZEROS : INPUT_LINES;
     struct batch_input input = {.descriptor = STDIN_FILENO,
                                 .format = flags->reads_json ? INPUT_JSON : plain,
-                                .has_values = batch->op == AREG_PUT};
+                                .has_values = batch->op == AREG_PUT,
+                                .has_bases = batch->op != AREG_GET};
     for (;;) {
-        struct slice key;
+        struct input_item item;
         struct areg_value *value = NULL;
         const char *why = "stopped";
-        const enum areg_error error = read_item(batch, &input, &key, &value, &why);
+        const enum areg_error error = read_item(batch, &input, &item, &value, &why);
         if (error && error != AREG_ENOTFOUND)
             fail_input(batch, input.format == INPUT_ZEROS ? "item" : "line", input.item_count, error, why);
-        if (error || !add(batch, key, value))
+        if (error || !add(batch, &item, value))
             break;
     }
     batch_input_fini(&input);
@@ -418,7 +479,7 @@ enum exit_code batch_run(struct call *call, enum areg_op op, const struct batch_
 static bool add_listed(const void *key, size_t key_bytes, struct areg_tag tag, void *arg)
 {
     (void)tag;
-    return add(arg, slice_borrow(key, key_bytes), NULL);
+    return add(arg, &(struct input_item){.key = slice_borrow(key, key_bytes)}, NULL);
 }
 
 enum exit_code batch_delete_prefix(const struct call *call, struct areg_client *client, struct slice prefix,
@@ -430,7 +491,7 @@ enum exit_code batch_delete_prefix(const struct call *call, struct areg_client *
         return batch.code;
     const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, add_listed, &batch);
     if (error) {
-        if (!batch_refuses_pool(call, client, error))
+        if (!batch_refuses_pool(call, client, error, call->words[0]))
             call_warn(call, "the keys cannot be listed: %s: %s", areg_strerror(error), areg_detail(client));
         note_failure(&batch, error);
         batch.count = 0;

@@ -13,11 +13,12 @@ enum input_format {
     INPUT_JSON,  /* an object on each line, as "get --json" prints it */
 };
 
-/** The caller sets the first three fields, and zeroes the others. */
+/** The caller sets the first four fields, and zeroes the others. */
 struct batch_input {
     int descriptor;
     enum input_format format;
     bool has_values;
+    bool has_bases;
 
     uint64_t item_count; /* lines or items so far, including a bad one */
     bool is_at_end;      /* the descriptor has no more bytes */
@@ -26,12 +27,22 @@ struct batch_input {
     size_t begin_bytes;   /* the offset of the next item */
     size_t scanned_bytes; /* that item does not end before this offset */
     size_t end_bytes;
-    bool has_key_end; /* INPUT_ZEROS: the scanned bytes include the zero after the key */
+    bool has_key_end;     /* INPUT_ZEROS: the scanned bytes include the zero after the key */
+    bool follows_return;  /* INPUT_JSON: the last line has ended with a carriage return */
+    uint64_t empty_count; /* items since the last one that was not empty */
 };
+
+enum { INPUT_UNKNOWN_COUNT_MAX = 8 };
 
 struct input_item {
     struct slice key; /* not validated */
     struct slice value;
+    bool is_ended;   /* by a separator, not by the end of the input */
+    uint64_t ttl_ms; /* this field and the following ones are from JSON; 0: none */
+    bool has_base;
+    struct areg_tag base;
+    unsigned unknown_count;
+    struct slice unknown[INPUT_UNKNOWN_COUNT_MAX]; /* the names of the first members that mean nothing here */
 };
 
 /**

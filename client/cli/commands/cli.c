@@ -50,8 +50,8 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
         return call_fail_error(
             call, error,
             "outcome unknown: the write with tag %s was interrupted, and may take effect now, later, or "
-            "never. \"areg stat %s\" shows the current tag%s%s",
-            tag_text, call->words[0], colon, detail);
+            "never. \"areg stat %s%s\" shows the current tag%s%s",
+            tag_text, call->words[0][0] == '-' ? "-- " : "", escape_shell_word(call->words[0]).text, colon, detail);
     return cli_fail(call, client, error);
 }
 

@@ -7,6 +7,7 @@
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/object.h"
 #include "core/digest.h"
+#include "core/key.h"
 #include "core/text/escape.h"
 
 #include <inttypes.h>
@@ -44,11 +45,13 @@ static enum exit_code write_register(const struct call *call, struct areg_client
 {
     char why[CONTENT_WHY_BYTES];
     struct areg_value *value = NULL;
+    const char *key = call->words[0];
+    if (!key_is_valid(slice_borrow(key, strlen(key))))
+        return call_fail_error(call, AREG_EINVAL, "a key must have 1..1024 bytes");
     enum areg_error error = word ? content_read(word, &value, why) : AREG_OK;
     if (error)
         return call_fail_error(call, error, "%s%s", why,
                                error == AREG_ETOOBIG ? "; choose an object pool with --pool" : "");
-    const char *key = call->words[0];
     const struct areg_op_options options = {.base = base};
     struct areg_tag tag = {0};
     char tag_text[AREG_TAG_TEXT_BYTES];
@@ -174,7 +177,8 @@ const struct command command_put = {
         "--ttl needs a transactional pool. A put without --ttl removes the key's TTL.\n\n"
         "In an object pool, write the object KEY of up to 5 TiB, and print its id, which --base takes instead of a\n"
         "tag. Unless the exit code is 0 or 6, the old object is as it was, also after Ctrl-C.\n\n"
-        "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write." BATCH_HELP,
+        "With many keys, --stdin or -0, print KEY, a tab and the tag on a line for each write. A line of\n"
+        "--stdin-json may have its own \"ttl\" and \"base\"." BATCH_HELP,
     .examples = "  areg put greeting hello\n"
                 "  areg put backup @disk.img\n"
                 "  date | areg put today\n"
@@ -207,7 +211,8 @@ static enum exit_code confirm_prefix(const struct call *call, struct areg_client
     uint64_t count = 0;
     const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, count_key, &count);
     if (error)
-        return batch_refuses_pool(call, client, error) ? EXIT_CODE_USAGE : cli_fail(call, client, error);
+        return batch_refuses_pool(call, client, error, call->words[0]) ? EXIT_CODE_USAGE
+                                                                       : cli_fail(call, client, error);
     if (count == 0)
         return EXIT_CODE_NOT_FOUND;
     fprintf(stderr, "Delete %" PRIu64 " key%s with the prefix \"", count, count == 1 ? "" : "s");
@@ -217,7 +222,7 @@ static enum exit_code confirm_prefix(const struct call *call, struct areg_client
     if (!has_answer || !isatty(STDIN_FILENO))
         fputc('\n', stderr);
     if (has_answer)
-        answer[strcspn(answer, "\n")] = 0;
+        answer[strcspn(answer, "\r\n")] = 0;
     if (has_answer && (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0))
         return EXIT_CODE_OK;
     return call_fail(call, EXIT_CODE_REFUSED, "nothing was deleted; answer y, or use --yes");
@@ -289,7 +294,7 @@ const struct command command_del = {
     .examples = "  areg del greeting\n"
                 "  areg del greeting --base 2.9f3a7c52e1000000\n"
                 "  areg del --prefix tmp/ --yes\n"
-                "  areg ls -0 | grep -z '[.]bak$' | areg del --stdin -0\n",
+                "  areg ls -0 | grep -az '[.]bak$' | areg del --stdin -0\n",
     .is_write = true,
     .word_count_max = UINT_MAX,
     .run = run_del,

@@ -78,7 +78,8 @@ static enum exit_code run_push(struct call *call)
         return call_fail_usage(call, "give either --long or --delay: delayed jobs are not part of the backlog");
     char why[CONTENT_WHY_BYTES];
     struct areg_value *value = NULL;
-    const enum areg_error error = content_read(call->word_count > 1 ? call->words[1] : "-", &value, why);
+    const enum areg_error error =
+        content_read_within(call->word_count > 1 ? call->words[1] : "-", AREG_JOB_BYTES_MAX, &value, why);
     code = error ? call_fail_error(call, error, "%s", why) : push(call, value, (uint32_t)delay_ms, is_long);
     areg_value_free(value);
     return code;

@@ -37,6 +37,21 @@ struct plan {
 
 /* ---------------------------------------------------------------- words */
 
+/* Refuse too many bytes before further files are read. Of several writes to one key, the last counts. */
+static enum exit_code check_bytes(const struct call *call, const struct plan *plan)
+{
+    size_t bytes = 0;
+    for (const struct step *step = plan->steps; step < plan->steps + plan->count; step++) {
+        bool is_last = step->verb == VERB_PUT;
+        for (const struct step *later = step + 1; is_last && later < plan->steps + plan->count; later++)
+            is_last = later->verb < VERB_PUT || strcmp(later->key, step->key) != 0;
+        bytes += is_last ? areg_value_bytes(step->value) : 0;
+    }
+    if (bytes <= AREG_TXN_BYTES_MAX)
+        return EXIT_CODE_OK;
+    return call_fail_error(call, AREG_ETOOBIG, "a transaction may write at most 4 MiB; nothing was written. Split it");
+}
+
 static enum exit_code parse_put(const struct call *call, struct plan *plan, struct step *step, unsigned *at)
 {
     char why[CONTENT_WHY_BYTES];
@@ -51,8 +66,10 @@ static enum exit_code parse_put(const struct call *call, struct plan *plan, stru
         step->ttl_ms = (ttl_ns - 1) / NS_PER_MS + 1;
         *at += 2;
     }
-    const enum areg_error error = content_read(word, &step->value, why);
-    return error ? call_fail_error(call, error, "%s", why) : EXIT_CODE_OK;
+    const enum areg_error error = content_read_within(word, AREG_TXN_BYTES_MAX, &step->value, why);
+    if (error)
+        return call_fail_error(call, error, "%s%s", why, error == AREG_ETOOBIG ? ", the limit of a transaction" : "");
+    return word[0] == '@' ? check_bytes(call, plan) : EXIT_CODE_OK;
 }
 
 static enum exit_code parse_step(const struct call *call, struct plan *plan, unsigned *at)

@@ -162,7 +162,7 @@ const struct command command_watch = {
         "these two: \"unavailable\" and \"current\".",
     .examples = "  areg watch greeting\n"
                 "  areg watch services/ --prefix --json\n"
-                "  areg watch greeting --after $(areg stat greeting --json | jq -r .tag) -n 1\n",
+                "  areg watch greeting --after \"$(areg stat greeting --json | jq -r .tag)\" -n 1\n",
     .word_count_min = 1,
     .word_count_max = 1,
     .run = run_watch,

@@ -19,9 +19,10 @@
 
 enum { FIRST_ROOM_BYTES = 64 << 10 };
 
-static enum areg_error too_big(const char *name, char why[CONTENT_WHY_BYTES])
+static enum areg_error too_big(const char *name, size_t bytes_max, char why[CONTENT_WHY_BYTES])
 {
-    snprintf(why, CONTENT_WHY_BYTES, "%s: larger than %u MiB", name, AREG_VALUE_BYTES_MAX >> 20);
+    char text[UNITS_TEXT_BYTES];
+    snprintf(why, CONTENT_WHY_BYTES, "%s: larger than %s", name, units_print_bytes(bytes_max, text));
     return AREG_ETOOBIG;
 }
 
@@ -41,10 +42,18 @@ static void free_content(void *data, void *arg)
  * Read up to the end of the file, into memory that grows. Reading stops one byte above the limit. Files are not mapped,
  * because a file may change while its value is being written.
  */
-static enum areg_error read_all(int fd, const char *name, size_t room_bytes, struct areg_value **value,
+static enum areg_error read_all(int fd, const char *name, size_t bytes_max, struct areg_value **value,
                                 char why[CONTENT_WHY_BYTES])
 {
-    const size_t room_bytes_max = AREG_VALUE_BYTES_MAX + 1;
+    struct stat status;
+    if (fstat(fd, &status) != 0)
+        return failed(name, why);
+    const off_t left_bytes = S_ISREG(status.st_mode) ? status.st_size - lseek(fd, 0, SEEK_CUR) : 0;
+    if (left_bytes > (off_t)bytes_max)
+        return too_big(name, bytes_max, why);
+    /* One spare byte, so that the end of the file is found without realloc(). */
+    const size_t room_bytes_max = bytes_max + 1;
+    size_t room_bytes = left_bytes > 0 ? (size_t)left_bytes + 1 : u64_min(FIRST_ROOM_BYTES, room_bytes_max);
     char *content = malloc(room_bytes);
     size_t used_bytes = 0;
     ssize_t got_bytes = 1;
@@ -65,7 +74,7 @@ static enum areg_error read_all(int fd, const char *name, size_t room_bytes, str
     }
     enum areg_error error = AREG_OK;
     if (used_bytes == room_bytes_max)
-        error = too_big(name, why);
+        error = too_big(name, bytes_max, why);
     else if (!content || got_bytes != 0)
         error = failed(name, why);
     if (!error) {
@@ -77,34 +86,31 @@ static enum areg_error read_all(int fd, const char *name, size_t room_bytes, str
     return error;
 }
 
-static enum areg_error read_file(const char *path, struct areg_value **value, char why[CONTENT_WHY_BYTES])
+static enum areg_error read_file(const char *path, size_t bytes_max, struct areg_value **value,
+                                 char why[CONTENT_WHY_BYTES])
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
-    struct stat status;
-    if (fd < 0 || fstat(fd, &status) != 0) {
-        const enum areg_error error = failed(path, why);
-        if (fd >= 0)
-            close(fd);
-        return error;
-    }
-    const bool has_size = S_ISREG(status.st_mode) && status.st_size > 0;
-    enum areg_error error;
-    if (has_size && (uint64_t)status.st_size > AREG_VALUE_BYTES_MAX)
-        error = too_big(path, why);
-    else /* one spare byte, so that the end of the file is found without realloc() */
-        error = read_all(fd, path, has_size ? (size_t)status.st_size + 1 : FIRST_ROOM_BYTES, value, why);
+    if (fd < 0)
+        return failed(path, why);
+    const enum areg_error error = read_all(fd, path, bytes_max, value, why);
     close(fd);
     return error;
 }
 
-enum areg_error content_read(const char *word, struct areg_value **value, char why[CONTENT_WHY_BYTES])
+enum areg_error content_read_within(const char *word, size_t bytes_max, struct areg_value **value,
+                                    char why[CONTENT_WHY_BYTES])
 {
     if (word[0] == '@')
-        return read_file(word + 1, value, why);
+        return read_file(word + 1, bytes_max, value, why);
     if (strcmp(word, "-") == 0)
-        return read_all(STDIN_FILENO, "stdin", FIRST_ROOM_BYTES, value, why);
+        return read_all(STDIN_FILENO, "stdin", bytes_max, value, why);
     *value = areg_value_wrap(word, strlen(word), NULL, NULL);
     return *value ? AREG_OK : failed("value", why);
+}
+
+enum areg_error content_read(const char *word, struct areg_value **value, char why[CONTENT_WHY_BYTES])
+{
+    return content_read_within(word, AREG_VALUE_BYTES_MAX, value, why);
 }
 
 /* ---------------------------------------------------------------- writing */

@@ -16,6 +16,9 @@ enum { CONTENT_WHY_BYTES = 512 };
  * message in `why`.
  */
 enum areg_error content_read(const char *word, struct areg_value **value, char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
+/** The same where a file or stdin has a lower limit than a value. */
+enum areg_error content_read_within(const char *word, size_t bytes_max, struct areg_value **value,
+                                    char why[CONTENT_WHY_BYTES]) AREG_MUST_USE;
 
 /**
  * A file that is being written; a process has one at a time. At any time, the file has either its old content or all

@@ -4,6 +4,8 @@
 #include "client/cli/commands/log.h"
 
 #include "client/cli/commands/content.h"
+#include "client/cli/commands/doubts.h"
+#include "core/text/saved.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -25,6 +27,7 @@ struct appender {
     uint64_t appended_count;
     struct areg_record batch[AREG_LOG_BATCH_MAX];
     size_t batch_count;
+    bool has_warned;
 };
 
 static bool parse_tags(struct appender *appender, const char *text)
@@ -65,6 +68,18 @@ static void add(struct appender *appender, const void *data, size_t data_bytes)
 {
     appender->batch[appender->batch_count++] = (struct areg_record){
         .tags = appender->tags, .tag_count = appender->tag_count, .data = data, .data_bytes = data_bytes};
+}
+
+static void add_line(struct appender *appender, const char *line, size_t bytes, bool is_ended)
+{
+    const struct slice text = slice_borrow(line, bytes);
+    const char *doubt = doubt_of_begin(text);
+    doubt = doubt ? doubt : doubt_of_end(text, is_ended);
+    add(appender, line, bytes);
+    if (doubt && !appender->has_warned)
+        call_warn(appender->call, "warning: line %" PRIu64 " %s", appender->appended_count + appender->batch_count,
+                  doubt);
+    appender->has_warned |= doubt != NULL;
 }
 
 static enum exit_code append_batch(struct appender *appender)
@@ -117,7 +132,7 @@ static enum exit_code append_whole_lines(struct appender *appender, char *text, 
     for (const char *at = text + *kept_bytes; at < end && !code; at++) {
         if (*at != '\n')
             continue;
-        add(appender, line, (size_t)(at - line));
+        add_line(appender, line, (size_t)(at - line), true);
         line = at + 1;
         if (appender->batch_count == AREG_LOG_BATCH_MAX)
             code = append_batch(appender);
@@ -143,8 +158,10 @@ static enum exit_code append_stdin(struct appender *appender, char *text)
             continue;
         if (new_bytes < 0)
             return fail(appender, AREG_EIO, "stdin cannot be read");
+        if (appender->appended_count == 0 && saved_is_utf16(text, kept_bytes + (size_t)new_bytes))
+            return fail(appender, AREG_EINVAL, "the input is in UTF-16, and nothing was appended; " UTF16_REMEDY);
         if (new_bytes == 0 && kept_bytes > 0)
-            add(appender, text, kept_bytes);
+            add_line(appender, text, kept_bytes, false);
         if (new_bytes == 0)
             return append_batch(appender);
         const enum exit_code code = append_whole_lines(appender, text, &kept_bytes, (size_t)new_bytes);

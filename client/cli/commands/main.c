@@ -3,6 +3,8 @@
  */
 #include "client/cli/commands/cli.h"
 
+#include "client/cli/commands/doubts.h"
+
 static const struct command *const commands[] = {&command_get,     &command_put,    &command_del,    &command_stat,
                                                  &command_ls,      &command_watch,  &command_ping,   &command_log,
                                                  &command_queue,   &command_lease,  &command_txn,    &command_upload,
@@ -35,6 +37,7 @@ static const struct program program = {
     .has_cluster_flags = true,
     .has_pool_flag = true,
     .names_errors = true,
+    .check_words = doubt_words,
     .commands = commands,
     .unsupported_commands = unsupported_commands,
 };

@@ -186,7 +186,9 @@ static bool print_entry(const struct areg_object_info *info, void *arg)
         printf("%13s  %-20s  ", "-", "-");
     else if (printer->is_long)
         printf("%13" PRIu64 "  %s  ", info->bytes, cli_print_time(info->time_ms, time_text));
-    if (printer->is_terminal || (printer->is_long && !printer->has_zeros))
+    /* A script would take a name with a newline for two other names, and perhaps delete those. */
+    if (printer->is_terminal ||
+        (!printer->has_zeros && (printer->is_long || memchr(info->name, '\n', info->name_bytes))))
         escape_print_bytes(stdout, info->name, info->name_bytes);
     else
         fwrite(info->name, 1, info->name_bytes, stdout);

@@ -30,6 +30,7 @@ static void each_command_gets_the_flags_that_it_takes(void **state)
                      "areg ls --config c --pool p -0 a | xargs areg del --config c --pool p --");
     assert_completed(&FLAGS, "see \"areg-reconfig pool list\".", "see \"areg-reconfig pool list --config c\".");
     assert_completed(&FLAGS, "with areg-s3 user add", "with areg-s3 user add --users u");
+    assert_completed(&(struct hint_flags){.values[HINT_POOL] = ""}, "run: areg-reconfig resume", NULL);
     assert_completed(&(struct hint_flags){0}, "run: areg log del LOG", NULL);
 }
 
