@@ -1,5 +1,6 @@
 /* areg-lab host: lists the hosts of a local cluster, and adds, kills, stops, starts, pauses or resumes them. */
 #include "core/cli/table.h"
+#include "core/text/escape.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
@@ -215,7 +216,8 @@ static int run_action(const char *dir, const char *ids, const char *action, uint
         return program_fail(error, "%s", why);
     int exit_code;
     if (!choose_hosts(&cluster, ids, chosen, unknown)) {
-        exit_code = program_fail(AREG_ENOTFOUND, "there is no host \"%s\"; areg-lab host lists all", unknown);
+        exit_code = program_fail(AREG_ENOTFOUND, "there is no host \"%s\"; to list all, run: areg-lab host --dir %s",
+                                 unknown, escape_shell_word(dir).text);
     } else if (strcmp(action, "start") == 0) {
         unsigned failed_index;
         error = local_hosts_start(&cluster, chosen, wait_ms, -1, &failed_index, why);

@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/cli/cluster_file.h"
 #include "core/switch_command.h"
+#include "core/text/escape.h"
 #include "core/text/json.h"
 #include "lab/cluster/local_gateway.h"
 #include "lab/cluster/local_keys.h"
@@ -116,6 +117,15 @@ static enum areg_error create_and_start(struct local_cluster *cluster, const str
     return error;
 }
 
+/* AREG_SEEDS may name another cluster, which `command` must not change. */
+static enum areg_error refuse_flag(const char *dir, const char *flag, const char *command, char why[LOCAL_WHY_BYTES])
+{
+    return why_fail(
+        why, AREG_EINVAL,
+        "the cluster was created without --%s; to start and change it, run: %s --seeds \"$(areg-lab up --dir %s)\"",
+        flag, command, escape_shell_word(dir).text);
+}
+
 static enum areg_error open_and_start(struct local_cluster *cluster, const struct up_flags *up, const char *dir,
                                       int signal_fd, char why[LOCAL_WHY_BYTES])
 {
@@ -130,26 +140,20 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
             local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
     char command[SWITCH_COMMAND_BYTES];
     if (!error && up->is_transactional && !cluster->is_transactional)
-        error = why_fail(why, AREG_EINVAL,
-                         "the cluster in %.300s was created without --transactional: start it without that flag, then "
-                         "run: %s",
-                         dir, switch_command_print(PLAIN_POOL_NAME, cluster->code, command));
+        error = refuse_flag(dir, "transactional", switch_command_print(PLAIN_POOL_NAME, cluster->code, command), why);
+    snprintf(command, sizeof command, "areg-reconfig apply %sdecided",
+             cluster->has_pools ? "--pool " PLAIN_POOL_NAME " " : "");
     if (!error && up->is_decided && !cluster->is_decided)
-        error = why_fail(why, AREG_EINVAL,
-                         "the cluster in %.300s was created without --decided: start it without that flag, then run: "
-                         "areg-reconfig apply %sdecided",
-                         dir, cluster->has_pools ? "--pool " PLAIN_POOL_NAME " " : "");
+        error = refuse_flag(dir, "decided", command, why);
     if (!error && up->has_pools && !cluster->has_pools)
         error = why_fail(
             why, AREG_EINVAL,
             "the cluster in %.300s was created without --pools: start it without that flag, or give another --dir",
             dir);
+    snprintf(command, sizeof command, "areg-reconfig pool create " OBJECT_POOL_NAME " --objects --code %s",
+             code_print(code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1), code));
     if (!error && up->has_objects && !cluster->has_objects)
-        error = why_fail(
-            why, AREG_EINVAL,
-            "the cluster in %.300s was created without --objects: start it without that flag, then run: "
-            "areg-reconfig pool create " OBJECT_POOL_NAME " --objects --code %s",
-            dir, code_print(code_can_decide(cluster->code) ? cluster->code : code_plain(cluster->code.n, 1), code));
+        error = refuse_flag(dir, "objects", command, why);
     if (!error && up->has_gateway && !cluster->has_objects)
         error = why_fail(why, AREG_EINVAL,
                          "the cluster in %.300s was created without --s3 or --objects: give another --dir", dir);

@@ -4,6 +4,7 @@
 #include "core/cli/cluster_file.h"
 #include "core/cli/conf.h"
 #include "core/cli/file.h"
+#include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
 #include "lab/cluster/local_keys.h"
@@ -133,8 +134,8 @@ enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char wh
         return AREG_EINVAL;
     for (struct local_host *host = cluster->hosts; host < cluster->hosts + cluster->host_count; host++) {
         if (process_is_there(host->process) || process_is_there(cluster->gateway.process))
-            return why_fail(why, AREG_EINVAL, "the cluster in %.300s runs without --metrics: run areg-lab down first",
-                            cluster->dir);
+            return why_fail(why, AREG_EINVAL, "the cluster runs without --metrics; first run: areg-lab down --dir %s",
+                            escape_shell_word(cluster->dir).text);
         host->metrics_port = pick_port(cluster);
         if (!host->metrics_port)
             return why_fail(why, AREG_EIO, "no free port on 127.0.0.1");

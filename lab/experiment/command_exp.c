@@ -1,5 +1,6 @@
 /* areg-lab exp: lists experiments, and runs one of them or all of the paper's. */
 #include "core/cli/table.h"
+#include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
@@ -226,8 +227,8 @@ static int run_all(const struct exp_flags *exp, struct experiment *experiments, 
     if (exit_code)
         return exit_code;
     if (!sum.has_report)
-        fprintf(stderr, "areg-lab: to draw all later: areg-lab plot %s/*/ && areg-lab report %s/*/ -o %s\n", dir, dir,
-                html);
+        fprintf(stderr, "areg-lab: to draw all later: areg-lab plot %s/*/ && areg-lab report %s/*/ -o %s\n",
+                escape_shell_word(dir).text, escape_shell_word(dir).text, escape_shell_word(html).text);
     if (!realpath(dir, sum.dir))
         return program_fail(AREG_EIO, "%s: %s", dir, strerror(errno));
     print_outcome(&sum, exp->common.json);

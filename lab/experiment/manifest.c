@@ -4,6 +4,7 @@
 #include "core/cli/file.h"
 #include "core/text/json.h"
 #include "core/text/json_reader.h"
+#include "core/text/saved.h"
 
 #include <areg.h>
 
@@ -173,6 +174,7 @@ enum areg_error manifest_read(const char *dir_path, struct manifest *manifest, c
     char *text = file_read(path, MANIFEST_BYTES_MAX, &text_bytes);
     if (!text)
         return why_fail(why, errno == ENOENT ? AREG_ENOTFOUND : AREG_EIO, "%.400s: %s", path, strerror(errno));
+    saved_normalize(text, &text_bytes);
     struct json_reader reader = json_reader_on(text, text_bytes);
     struct json_field field;
     bool is_good = true;

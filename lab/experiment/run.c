@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/cli/file.h"
 #include "core/os/clock.h"
+#include "core/text/escape.h"
 #include "core/text/units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/experiment/manifest.h"
@@ -263,7 +264,8 @@ static enum areg_error write_report(const struct running *running, bool *has_rep
     fprintf(stderr,
             "areg-lab: all results are written, but not drawn; to draw later: areg-lab plot %s && areg-lab report "
             "%s -o %s\n",
-            running->dir.path, running->dir.path, html);
+            escape_shell_word(running->dir.path).text, escape_shell_word(running->dir.path).text,
+            escape_shell_word(html).text);
     return AREG_OK;
 }
 

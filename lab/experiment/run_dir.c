@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/cli/file.h"
 #include "core/os/clock.h"
+#include "core/text/saved.h"
 #include "lab/cluster/local_cluster.h"
 #include "lab/experiment/checks.h"
 #include "lab/experiment/manifest.h"
@@ -308,7 +309,8 @@ static enum areg_error recover_file(const struct run_dir *dir, enum run_file whi
     }
     enum areg_error error = fclose(kept) == 0 ? AREG_OK : AREG_ENOMEM;
     if (!error && !is_ours)
-        error = why_fail(why, AREG_EINVAL, "%.400s has other columns: another version of areg wrote it", path);
+        error = why_fail(why, AREG_EINVAL,
+                         "%.400s has other columns: another version of areg wrote it, or a spreadsheet did", path);
     if (!error)
         error = write_whole(path, text, text_bytes, why);
     free(text);
@@ -320,11 +322,17 @@ static enum areg_error recover(struct run_dir *dir, char why[WHY_TEXT_BYTES])
     char path[RUN_PATH_BYTES];
     char *found[RUN_FILE_COUNT];
     size_t found_bytes;
+    enum areg_error error = AREG_OK;
     for (enum run_file which = 0; which < RUN_FILE_COUNT; which++) {
         path_in(dir, file_names[which], path);
         found[which] = file_read(path, SIZE_MAX, &found_bytes);
+        /* A table without a line that can be read counts as empty, and is replaced. */
+        if (found[which] && saved_has_utf16_mark(found[which], found_bytes))
+            error = why_fail(why, AREG_EINVAL, "%.400s is in UTF-16: save it as UTF-8", path);
+        else if (found[which])
+            saved_normalize(found[which], &found_bytes);
     }
-    enum areg_error error = find_done(dir, found[RUN_POINTS]);
+    error = error ? error : find_done(dir, found[RUN_POINTS]);
     for (enum run_file which = 0; which < RUN_FILE_COUNT; which++) {
         if (!error)
             error = recover_file(dir, which, found[which], why);
@@ -360,6 +368,10 @@ static enum areg_error settle_config(const struct run_dir *dir, char why[WHY_TEX
         return why_fail_io(why, "cannot read", from);
     char *theirs = file_read(path, SIZE_MAX, &theirs_bytes);
     enum areg_error error = AREG_OK;
+    if (theirs) {
+        saved_normalize(ours, &ours_bytes);
+        saved_normalize(theirs, &theirs_bytes);
+    }
     if (!theirs) {
         error = write_whole(path, ours, ours_bytes, why);
     } else if (ours_bytes != theirs_bytes || memcmp(ours, theirs, ours_bytes) != 0)

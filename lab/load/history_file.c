@@ -1,5 +1,7 @@
 #include "lab/load/history_file.h"
 
+#include "core/text/saved.h"
+
 #include <string.h>
 
 void history_file_open(struct history_file *file, const char *path)
@@ -12,12 +14,10 @@ void history_file_open(struct history_file *file, const char *path)
 
 bool history_file_next(struct history_file *file)
 {
-    static const char byte_order_mark[] = "\xef\xbb\xbf";
     char buffer[HISTORY_LINE_BYTES_MAX + 1];
     while (!file->why[0] && fgets(buffer, sizeof buffer, file->stream)) {
         file->line_number++;
-        const bool has_mark = strncmp(buffer, byte_order_mark, strlen(byte_order_mark)) == 0;
-        const char *line = has_mark ? buffer + strlen(byte_order_mark) : buffer;
+        const char *line = buffer + saved_mark_bytes(buffer, strlen(buffer));
         const bool has_newline = strchr(line, '\n');
         /* A line that begins with a NUL only looks empty. */
         if (!line[strspn(line, " \t\r\n")] && (has_newline || (buffer[0] && feof(file->stream))))
@@ -25,7 +25,7 @@ bool history_file_next(struct history_file *file)
         if (history_parse(line, strlen(line), &file->op, file->key, &file->key_bytes, file->why) == AREG_OK)
             return history_parse_readings(line, &file->op, &file->readings, file->why) == AREG_OK;
         const char *problem = NULL;
-        if (strncmp(line, "\xff\xfe", 2) == 0 || strncmp(line, "\xfe\xff", 2) == 0)
+        if (saved_has_utf16_mark(line, strlen(line)))
             problem = "the file is in UTF-16: save it as UTF-8";
         else if (strstr(line, "}\r{"))
             problem = "the lines end with CR alone: save the file with LF or CRLF";

@@ -243,7 +243,7 @@ class Lab(unittest.TestCase):
     def test_the_targets_follow_a_cluster_that_gets_metrics_and_hosts_later(self) -> None:
         with Cluster(1, "repl:1", name="targets", sync="none") as cluster:
             up = [harness.program("areg-lab"), "up", "--metrics", "--json", "--dir", str(cluster.dir)]
-            self.assertIn(b"run areg-lab down first", harness.run(up).stderr)
+            self.assertIn(b"first run: areg-lab down --dir ", harness.run(up).stderr)
             cluster.stop()
             path = pathlib.Path(json.loads(must(harness.run(up)).stdout)["targets"])
             cluster.add_hosts("s2")
