@@ -5,6 +5,7 @@ All input is validated. Only points.csv is required; other files that cannot be 
 
 from __future__ import annotations
 
+import codecs
 import csv
 import dataclasses
 import functools
@@ -49,7 +50,8 @@ def read_text(path: pathlib.Path) -> str:
         data = file.read(FILE_BYTES_MAX + 1)
     if len(data) > FILE_BYTES_MAX:
         raise DataError(f"{path}: larger than {FILE_BYTES_MAX >> 20} MiB")
-    return clean(data.decode("utf-8-sig", "replace"))
+    is_utf16 = data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE))
+    return clean(data.decode("utf-16" if is_utf16 else "utf-8-sig", "replace"))
 
 
 def clean(text: str) -> str:
@@ -57,9 +59,12 @@ def clean(text: str) -> str:
 
 
 class Table:
-    """Rows by column names, without empty ones. A last line without a newline is incomplete, and is left out."""
+    """
+    Rows by column names, without empty ones. A last line without a newline may be cut off, and is left out, unless the
+    run `is_complete`: then an editor has dropped the newline.
+    """
 
-    def __init__(self, path: pathlib.Path | None = None) -> None:
+    def __init__(self, path: pathlib.Path | None = None, is_complete: bool = False) -> None:
         self.columns: list[str] = []
         self.rows: list[Row] = []
         if not path:
@@ -70,11 +75,14 @@ class Table:
             lines = [(reader.line_num, cells) for cells in reader if any(cell.strip() for cell in cells)]
         except csv.Error as error:
             raise DataError(f"{path}:{reader.line_num}: {error}") from None
-        if lines and (not text.rstrip(" \t").endswith(("\n", "\r")) or text.count('"') % 2):
+        is_whole = is_complete and lines and len(lines[-1][1]) == len(lines[0][1])
+        if lines and (not (is_whole or text.rstrip(" \t").endswith(("\n", "\r"))) or text.count('"') % 2):
             lines.pop()
         if not lines:
             raise DataError(f"{path}:1: there is no line of column names")
-        self.columns = lines[0][1]
+        self.columns = [name.strip() for name in lines[0][1]]
+        if len(self.columns) == 1 and re.search("[;\t]", self.columns[0]):
+            raise DataError(f"{path}:1: save the table with commas between its columns, and points in its numbers")
         if "" in self.columns or len(set(self.columns)) < len(self.columns):
             raise DataError(f"{path}:1: every column needs a name of its own")
         for number, cells in lines[1:]:
@@ -119,6 +127,13 @@ class Run:
         return [name for name in self.parameters if name not in silent and self.points.varies(name)]
 
 
+def _is_complete(directory: pathlib.Path) -> bool:
+    try:
+        return bool(re.search(r'"complete"\s*:\s*true', read_text(directory / "manifest.json")))
+    except (OSError, DataError):
+        return False  # read_run() reports it
+
+
 def read_run(directory: str, plots: list[dict[str, Any]] | None = None, problem: str | None = None) -> Run:
     """
     Read a run directory. `plots` are the figures to draw; without any, a default is chosen. `problem` is an error that
@@ -127,13 +142,14 @@ def read_run(directory: str, plots: list[dict[str, Any]] | None = None, problem:
     Raises FileNotFoundError (there is no points.csv), OSError, DataError.
     """
     path = pathlib.Path(directory)
-    run = Run(path, Table(path / "points.csv"), plots or [])
+    is_complete = _is_complete(path)
+    run = Run(path, Table(path / "points.csv", is_complete), plots or [])
     if problem:
         run.problems.append(clean(problem))
     for name in SIDE_TABLES:
         run.tables[name] = Table()
         try:
-            run.tables[name] = Table(path / f"{name}.csv")
+            run.tables[name] = Table(path / f"{name}.csv", is_complete)
         except FileNotFoundError:
             pass
         except (OSError, DataError) as error:

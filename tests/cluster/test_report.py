@@ -420,7 +420,10 @@ class Texts(WithRuns):
         ):  # fmt: skip
             path.write_text(text, newline="")
             self.assertEqual([tuple(row.values()) for row in runs.Table(path).rows], rows, text)
-        for text in ("", "a,b", "a,a\n", "a,\n", "a\n1,2\n"):
+        for saved in (b"a,b\n1,2", "a, b\r1,2\r".encode("utf-16")):
+            path.write_bytes(saved)
+            self.assertEqual(runs.Table(path, is_complete=True).rows, [{"a": "1", "b": "2"}])
+        for text in ("", "a,b", "a,a\n", "a,\n", "a\n1,2\n", "a;b\n1;2\n"):
             path.write_text(text)
             self.assertRaises(runs.DataError, runs.Table, path)
 
