@@ -21,6 +21,7 @@ struct printer {
     bool is_terminal;
     bool is_first;
     bool has_zeros;
+    bool has_escaped;       /* in a pipe */
     uint64_t omitted_count; /* keys with a zero byte, other than those of logs */
 };
 
@@ -31,9 +32,15 @@ static bool belongs_to_log(const char *zero, const char *end)
            key_has_prefix(rest, slice_borrow("record.", strlen("record.")));
 }
 
-static void print_bytes(const struct printer *printer, const void *at, size_t bytes, char end)
+/* A script would take a key with a newline for two other keys, and perhaps delete those. */
+static void print_bytes(struct printer *printer, const void *at, size_t bytes, char end)
 {
-    if (printer->is_terminal || (printer->wants_values && !printer->has_zeros))
+    const bool is_escaped = !printer->has_zeros && (printer->wants_values || (bytes > 0 && memchr(at, '\n', bytes)));
+    if (is_escaped && !printer->is_terminal && !printer->has_escaped && escape_changes(at, bytes)) {
+        call_say(printer->call, "some bytes are shown as \\xNN; to pass them to a program, use -0 or --json");
+        printer->has_escaped = true;
+    }
+    if (printer->is_terminal || is_escaped)
         escape_print_bytes(stdout, at, bytes);
     else
         fwrite(at, 1, bytes, stdout);
@@ -178,8 +185,8 @@ const struct command command_ls = {
         "List the keys that begin with PREFIX (all keys without it), one a line, in the order of their bytes.\n"
         "The list is not a snapshot: keys being written or deleted right now may or may not be listed.\n\n"
         "On a terminal, backslashes and bytes that are not printable text appear as \\xNN. A pipe gets the exact\n"
-        "bytes; the keys of a log's parts contain a zero byte. -0 leaves these keys out. It also leaves out\n"
-        "other keys with a zero byte, and then ends with exit code 1.\n\n"
+        "bytes, except of keys with a newline; those need -0. The keys of a log's parts contain a zero byte, and\n"
+        "-0 leaves them out. It also leaves out other keys with a zero byte, and then ends with exit code 1.\n\n"
         "With --values, each line has the key, a tab and the value, both with \\xNN also in a pipe. -0 prints\n"
         "their exact bytes, each with a zero byte at its end. An unreadable value is reported on stderr, and the\n"
         "list goes on.\n\n"
@@ -189,7 +196,7 @@ const struct command command_ls = {
                 "  areg ls users/ -q | wc -l\n"
                 "  areg ls users/ --values --start users/m -n 100\n"
                 "  areg ls --pool media -l --delimiter / photos/\n"
-                "  areg ls users/ -0 | xargs -0 -n 1 areg stat --\n",
+                "  areg ls users/ -0 | xargs -0 -r -n 1 areg stat --\n",
     .word_count_max = 1,
     .run = run_ls,
 };
