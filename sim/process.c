@@ -238,6 +238,8 @@ void process_receive(struct sim *sim, uint32_t client_index, uint32_t host_index
     struct packet_reader reader;
     struct reply reply;
     uint32_t version;
+    if (packet->payload_count > 0)
+        client_peer_delivers(client->engine, process_now(sim, client_index), peer_of_host(client, host_index));
     const bool has_messages = connection_hear_reply(sim, client_index, host_index, packet) &&
                               packet_open(&reader, packet, &version) == AREG_OK;
     while (has_messages && packet_next_reply(&reader, &reply) == AREG_OK) {

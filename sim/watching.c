@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { TIMEOUT_MS = 10000, ROUND_COUNT_MAX = 18, SLOW_ROUND = 14 };
+enum { TIMEOUT_MS = 10000, ROUND_COUNT_MAX = 18 };
 
 /* The 7 s of W3, or the longest pause of a slow watcher, with a clock at half speed. */
 #define OUTAGE_NS (18 * SECOND)
@@ -328,9 +328,7 @@ static void await_key(struct sim *sim, uint32_t reader_index, uint32_t key_index
         sim->report->watches.compared += behind == PROCESS_NONE;
         if (behind == PROCESS_NONE)
             return;
-        struct sim_watcher *watcher = sim->clients[behind].watcher;
-        if (round == SLOW_ROUND) /* On the slowest links, the reads that share one may all outlast the usual timeout. */
-            watcher->machine.request.timeout_ms = 10 * TIMEOUT_MS;
+        const struct sim_watcher *watcher = sim->clients[behind].watcher;
         if (round == ROUND_COUNT_MAX && agrees(watcher, &read))
             broken(sim, "W3", "the watch of c%u does not become current", behind + 1);
         else if (round == ROUND_COUNT_MAX)

@@ -34,6 +34,13 @@ static void set_step(struct machine *machine, enum machine_step_kind kind, uint6
                                                     : AREG_CALL_RUNNING;
 }
 
+/* Such a call runs many reads at once, and its timeout is for each of them. */
+static bool shares_link(enum areg_call_kind kind)
+{
+    return call_is_listing(kind) || kind == AREG_CALL_WATCH || kind == AREG_CALL_OBJECT_READ ||
+           kind == AREG_CALL_OBJECT_LIST || kind == AREG_CALL_UPLOAD_LIST;
+}
+
 void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
@@ -41,6 +48,7 @@ void machine_submit(struct machine *machine, struct client_op op, machine_then_f
     op.needs_decided = kind > AREG_CALL_LIST && !machine->scan && !machine->object && kind != AREG_CALL_WATCH &&
                        kind != AREG_CALL_WAIT_CHANGE;
     op.needs_transactional |= machine->request.ttl_ms > 0 || expiry_has_lease(machine);
+    op.stall_ns = shares_link(kind) ? (uint64_t)machine->request.timeout_ms * NS_PER_MS : 0;
     machine->step.op = op;
     machine->submitted = NULL;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);

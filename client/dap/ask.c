@@ -236,6 +236,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->hedge_ns = options->hedge_ns;
     ask->hedge_kib_ns = options->hedge_kib_ns;
     ask->hedge_ns_max = options->hedge_ns_max;
+    ask->delivering = (struct voters){0};
     ask->slow = options->slow;
     ask->absent = options->absent;
     ask->near = options->near;

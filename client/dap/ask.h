@@ -150,6 +150,7 @@ struct ask {
     uint64_t hedge_ns;            /* a reply is late after this time, */
     uint64_t hedge_kib_ns;        /* plus this for each KiB of payload, */
     uint64_t hedge_ns_max;        /* but at most this, to leave time for asking another member */
+    struct voters delivering;     /* awaited members whose link is busy with payloads; set by the engine */
     struct voters slow;           /* members that were slow recently: not preferred */
     struct voters absent;         /* members that have been silent for too long to be waited for */
     struct voters near;           /* members whose bytes cross no network: preferred */

@@ -262,16 +262,20 @@ bool list_awaits_payload(struct ask *ask, unsigned member_index, uint64_t payloa
 bool list_awaits_late(struct ask *ask, unsigned missing_count, uint64_t payload_bytes, uint64_t now_ns)
 {
     unsigned count = 0;
+    unsigned delivering_count = 0;
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         const struct ask_member *member = &ask->members[i];
         const bool may_answer = voters_has(ask->due, i) || (member->is_awaited && member->sent_ns != 0);
         count += may_answer && member->wanted.want != WANT_TAGS;
+        delivering_count += may_answer && member->wanted.want != WANT_TAGS && voters_has(ask->delivering, i);
     }
     if (count < missing_count)
         return false;
     ask->late_ns = ask->late_ns ? ask->late_ns : ask->quorum_ns;
     const uint64_t first_ns = ask_limit_patience_ns(ask, payload_bytes * ASK_SLOW_BYTE_NS);
-    const uint64_t until_ns = ask->quorum_ns + u64_max(first_ns, ask->quorum_ns - ask->late_ns);
+    uint64_t until_ns = ask->quorum_ns + u64_max(first_ns, ask->quorum_ns - ask->late_ns);
+    if (now_ns >= until_ns && delivering_count >= missing_count)
+        until_ns = now_ns + u64_max(first_ns, ask->hedge_ns);
     if (now_ns >= until_ns)
         return false;
     ask->again_ns = UINT64_MAX;

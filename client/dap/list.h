@@ -31,7 +31,8 @@ uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint
 bool list_awaits_payload(struct ask *ask, unsigned member_index, uint64_t payload_bytes, uint64_t now_ns);
 /**
  * No member is left to ask: whether enough late payloads may still come over a slow link. A new round would queue more
- * copies behind them, and so make the next read even later. So each round waits as long as all earlier ones.
+ * copies behind them, and so make the next read even later. So each round waits as long as all earlier ones, and
+ * while enough members are `delivering`.
  */
 bool list_awaits_late(struct ask *ask, unsigned missing_count, uint64_t payload_bytes, uint64_t now_ns);
 /** Whether `hedge_ns` has passed since `since_ns`. */

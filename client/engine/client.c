@@ -295,6 +295,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->has_shard = op->is_in_shard || op->source.bytes > 0 || op->kind == CLIENT_LIST ||
                            op->kind == CLIENT_RECONFIGURE || op_is_errand(op->kind);
     operation->deadline_ns = op->deadline_ns;
+    operation->stall_ns = op->stall_ns;
     operation->due_ns = op->due_ns;
     operation->entered_ns = now_ns;
     operation->phase = 0;

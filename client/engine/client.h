@@ -129,6 +129,11 @@ struct client_op {
     uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
     bool lists_deleted;           /* LIST: include tombstones */
     void *context;                /* the driver's own; comes back with the outcome */
+    /*
+     * GET, STAT, LIST: for one of many reads, whose replies wait behind each other on a slow link. It outlasts its
+     * deadline until the hosts that it waits for have delivered nothing for this long. 0: it ends at its deadline.
+     */
+    uint64_t stall_ns;
     /* An operation that is routed by its key, and FIND_POOL, give AREG_EINVAL in the other kind of pool. */
     bool is_of_object;      /* LIST: with summaries, and with marks on the keys that need a read (core/key_page.h) */
     bool takes_any_pool;    /* FIND_POOL */
@@ -267,6 +272,8 @@ enum denial client_seeds_verdict(const struct client *client);
 /** The connection to a peer came up or went down. Unanswered requests are resent at once, or go to other peers. */
 void client_peer_up(struct client *client, uint64_t now_ns, unsigned peer_index);
 void client_peer_down(struct client *client, uint64_t now_ns, unsigned peer_index);
+/** A payload or a piece of one has come from the peer, for any client. Calls may be some milliseconds apart. */
+void client_peer_delivers(struct client *client, uint64_t now_ns, unsigned peer_index);
 /**
  * Resend the unanswered requests to this peer that client_next_send() returned before `before_ns`: they are lost. The
  * driver must detect the loss, because the engine has no retransmission timer.

@@ -194,8 +194,35 @@ static bool gives_up_on_absent(const struct ask *ask)
     return ask->kind == ASK_GET_DATA ? ask->is_impatient : ask->kind == ASK_PUT_DATA && !ask->is_move;
 }
 
+/*
+ * A read with `stall_ns` goes on while members that owe it a reply deliver payloads. Their link is busy, so a timeout
+ * or another request would only queue more bytes. A read that waits for an intent has had its replies.
+ */
+static void follow_link(const struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    enum { STALL_COUNT_MAX = 1024 }; /* limits the whole wait */
+    struct ask *ask = &operation->ask;
+    if (operation->stall_ns == 0 || !operation_is_asking(operation) || !ask->config)
+        return;
+    ask->delivering = (struct voters){0};
+    if ((operation->state == OP_DECIDING && operation->decision.wait_count > 0) ||
+        (now_ns - operation->outcome.begin_ns) / STALL_COUNT_MAX >= operation->stall_ns)
+        return;
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        const struct client_peer *peer = &client->peers[operation->view->peers[i]];
+        if (!ask->members[i].is_awaited || !peer->is_up || peer->payload_ns <= ask->members[i].sent_ns)
+            continue;
+        if (now_ns >=
+            ask->members[i].sent_ns + operation->stall_ns / 4) /* Fast rounds without a result do not count. */
+            operation->deadline_ns = u64_max(operation->deadline_ns, peer->payload_ns + operation->stall_ns);
+        if (now_ns < peer->payload_ns + operation->stall_ns / 2)
+            voters_add(&ask->delivering, i);
+    }
+}
+
 void dispatch_tick(struct client *client, struct operation *operation, uint64_t now_ns)
 {
+    follow_link(client, operation, now_ns);
     if (now_ns >= operation->deadline_ns) {
         dispatch_give_up(client, operation, error_at_deadline(client, operation), now_ns);
         return;

@@ -55,6 +55,7 @@ struct client_peer {
     uint64_t silent_since_ns;  /* time of the first request after the last reply; 0: none */
     uint64_t awaited_since_ns; /* the same, greetings included, and without requests that are known to be lost */
     uint64_t absent_since_ns;  /* when an operation first needed it while it was down; 0: not yet */
+    uint64_t payload_ns;       /* of the last client_peer_delivers(); 0: none */
     uint32_t ride;             /* the last one for confirmations that has gone to it */
     uint64_t hello_ns;         /* seeds: when to send the next HELLO */
     bool is_greeted;           /* on this connection */
@@ -250,7 +251,8 @@ struct operation {
     struct slice key; /* counted */
     uint32_t shard;
     uint64_t deadline_ns;
-    uint64_t due_ns; /* as in struct client_op */
+    uint64_t stall_ns; /* as in struct client_op, like the next one */
+    uint64_t due_ns;
     bool needs_decided;
     bool needs_transactional;
     bool is_of_transaction;

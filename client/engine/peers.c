@@ -146,6 +146,12 @@ void peer_note_heard(struct client *client, unsigned peer_index)
     client->peers[peer_index].silent_since_ns = client->peers[peer_index].awaited_since_ns = 0;
 }
 
+void client_peer_delivers(struct client *client, uint64_t now_ns, unsigned peer_index)
+{
+    CHECK(peer_index < client->peer_count);
+    client->peers[peer_index].payload_ns = now_ns;
+}
+
 void peer_note_reply(struct client *client, unsigned peer_index, const struct ask *ask, unsigned member_index,
                      size_t payload_bytes, uint64_t now_ns)
 {

@@ -23,6 +23,8 @@ struct line {
     struct areg_client *opener; /* the handle whose request comes first in the next packet */
     bool is_due;                /* there are requests to send */
     uint64_t left_bytes;        /* dealers_left_bytes() at the last tick */
+    uint64_t gathered_bytes;    /* dealers_gathered_bytes(), likewise */
+    uint64_t delivered_ns;      /* when the engines were last told of a payload */
     uint32_t connection_count;
     enum denial denial; /* of the last refused attempt since the last connection */
     char address[ADDRESS_BYTES_MAX + 1];

@@ -283,10 +283,26 @@ static void read_packet(struct hub *hub, unsigned line_index, const struct packe
     }
 }
 
+static void tell_delivery(struct hub *hub, unsigned line_index, uint64_t now_ns)
+{
+    enum { INTERVAL_NS = 10000000 };
+    if (now_ns < hub->lines[line_index].delivered_ns + INTERVAL_NS)
+        return;
+    hub->lines[line_index].delivered_ns = now_ns;
+    for (unsigned i = 0; i < hub->number_end; i++) {
+        struct areg_client *client = find_client(hub, i);
+        if (client && client->seat.peers[line_index] != LINE_NONE)
+            client_peer_delivers(client->engine, now_ns, client->seat.peers[line_index]);
+    }
+}
+
 static void take_packet(struct hub *hub, uint16_t line_index, struct packet *packet)
 {
     struct peer_link *link = hub->lines[line_index].link;
-    const enum areg_error error = link_receive(link, clock_now_ns(), packet);
+    const uint64_t now_ns = clock_now_ns();
+    if (packet->payload_count > 0)
+        tell_delivery(hub, line_index, now_ns);
+    const enum areg_error error = link_receive(link, now_ns, packet);
     dealers_offer(hub->dealers, line_index, link_next_place(link));
     if (error == AREG_OK) {
         read_packet(hub, line_index, packet);
@@ -388,9 +404,14 @@ static void tick_line(struct hub *hub, uint16_t line_index, uint64_t now_ns)
 {
     struct line *line = &hub->lines[line_index];
     const uint64_t left_bytes = dealers_left_bytes(hub->dealers, line_index);
-    if (left_bytes != line->left_bytes)
+    const uint64_t gathered_bytes = dealers_gathered_bytes(hub->dealers, line_index);
+    /* On a slow link, one packet can take longer than the answer to a ping may. */
+    if (gathered_bytes > line->gathered_bytes)
+        tell_delivery(hub, line_index, now_ns);
+    if (left_bytes != line->left_bytes || gathered_bytes > line->gathered_bytes)
         link_note_left(line->link, now_ns);
     line->left_bytes = left_bytes;
+    line->gathered_bytes = gathered_bytes;
     if (link_is_crowded(line->link))
         drop_unneeded(hub, line_index, now_ns);
     uint64_t lost_before_ns = 0;

@@ -350,6 +350,8 @@ static enum areg_error submit_one(struct areg_client *client, const struct areg_
         .deadline_ns = handle_deadline_ns(client, request->timeout_ms),
         .due_ns = client->due_ns,
     };
+    if (client->reads_batches && request->op == AREG_GET)
+        op.stall_ns = (uint64_t)(request->timeout_ms ? request->timeout_ms : client->timeout_ms) * 1000000;
     if (request->base && (request->op == AREG_PUT || request->op == AREG_DEL)) {
         op.is_conditional = true;
         op.expected_tag = (struct tag){request->base->z, request->base->writer};

@@ -473,6 +473,13 @@ uint64_t dealers_queued_bytes(const struct dealers *dealers, unsigned peer_index
     return stream ? stream_queued_bytes(stream) : 0;
 }
 
+uint64_t dealers_gathered_bytes(const struct dealers *dealers, unsigned peer_index)
+{
+    CHECK(peer_index < dealers->count);
+    const struct stream *stream = dealers->peers[peer_index].stream;
+    return stream ? stream_gathered_bytes(stream) : 0;
+}
+
 uint64_t dealers_left_bytes(const struct dealers *dealers, unsigned peer_index)
 {
     CHECK(peer_index < dealers->count);

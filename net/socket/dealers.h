@@ -96,6 +96,8 @@ void dealers_wait(struct dealers *dealers, int wait_ms);
 bool dealers_are_starved(const struct dealers *dealers);
 /** Bytes queued for a peer that the kernel has not accepted yet. */
 uint64_t dealers_queued_bytes(const struct dealers *dealers, unsigned peer_index);
+/** stream_gathered_bytes() of the present connection. While this grows, a large packet is arriving. */
+uint64_t dealers_gathered_bytes(const struct dealers *dealers, unsigned peer_index);
 /** Total bytes that the kernel accepted after its buffer had been full. While this grows, the peer is alive. */
 uint64_t dealers_left_bytes(const struct dealers *dealers, unsigned peer_index);
 

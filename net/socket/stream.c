@@ -52,6 +52,7 @@ struct stream {
     uint64_t queued_bytes;
     bool is_full; /* the kernel did not accept all of the last write */
     uint64_t released_bytes;
+    uint64_t gathered_bytes;
 };
 
 /* ---------------------------------------------------------------- open, close */
@@ -453,6 +454,7 @@ static enum stream_news fill(struct stream *stream, struct inbox *inbox)
     if (come <= 0)
         return come < 0 && errno == EAGAIN ? STREAM_QUIET : STREAM_LOST;
     const size_t direct_bytes = u64_min((size_t)come, body_bytes);
+    stream->gathered_bytes += direct_bytes;
     if (is_sealed)
         sealed_reader_fill(&stream->sealed, direct_bytes);
     else if (direct_bytes)
@@ -468,6 +470,11 @@ void stream_offer(struct stream *stream, struct slice place)
         sealed_reader_offer(&stream->sealed, place);
     else
         zmtp_reader_offer(&stream->reader, place);
+}
+
+uint64_t stream_gathered_bytes(const struct stream *stream)
+{
+    return stream->gathered_bytes;
 }
 
 bool stream_is_drained(const struct stream *stream)

@@ -85,6 +85,8 @@ enum stream_news {
     STREAM_FORGED, /* the same, because a sealed packet had a wrong tag */
 };
 enum stream_news stream_receive(struct stream *stream, struct inbox *inbox, struct packet *packet);
+/** Total bytes that have continued a frame from an earlier read. They show progress before a large packet ends. */
+uint64_t stream_gathered_bytes(const struct stream *stream);
 /** Whether the last read emptied the socket. */
 bool stream_is_drained(const struct stream *stream);
 
