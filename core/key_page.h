@@ -13,14 +13,14 @@ struct listed_key {
     struct slice key; /* borrowed from the page */
     struct tag tag;
     bool is_tombstone;
-    bool is_intent;        /* a transaction has locked the key, so only a read shows whether it has a value */
+    bool is_intent;        /* only a read can tell: the key is locked, or on a merged page perhaps half written */
     bool is_confirmed;     /* exactly this entry; with `has_summary`, or a tombstone for a compaction */
     struct tag stored_tag; /* decided registers: the entry's tag, while `tag` is its version; else zero */
     bool has_size;         /* only if the request asks for sizes, and never from hosts before release 0.2.0 */
     uint32_t value_bytes;
-    /* Only in an object pool. On a merged page, `is_intent` marks a key whose newest entry may be abandoned. */
+    /* Only if the request asks for summaries. */
     bool has_summary;
-    struct slice summary; /* borrowed from the page; empty for a piece or a tombstone */
+    struct slice summary; /* borrowed from the page; empty except for the names and uploads of objects */
     /* Only if the request asks for small values, which implies sizes. */
     bool has_content;
     uint64_t value_digest;

@@ -2,6 +2,7 @@
 
 #include "client/engine/engine.h"
 #include "client/engine/follow_up.h"
+#include "client/engine/listing.h"
 #include "client/engine/moved.h"
 #include "codec/checksum.h"
 #include "core/check.h"
@@ -241,25 +242,6 @@ static void submit_write(struct client *client, struct operation *operation, con
     chain_join(client, operation);
 }
 
-static enum areg_error submit_list(struct operation *operation, const struct client_op *op)
-{
-    operation->list.pages = NULL;
-    operation->list.page_count = 0;
-    operation->list.shows_deleted = op->lists_deleted || op->source.bytes > 0;
-    operation->list.keys =
-        (struct list_keys){.prefix = operation->key,
-                           .after = slice_copy(op->after),
-                           .key_count_max = op->key_count_max,
-                           .wants_sizes = op->lists_deleted || op->is_of_object,
-                           .parts = op->parts,
-                           .wants_summaries = op->is_of_object,
-                           .delimiter = slice_borrow(operation->list.delimiter, op->delimiter.bytes)};
-    operation->list.hears_all = op->hears_all;
-    if (op->delimiter.bytes > 0)
-        memcpy(operation->list.delimiter, op->delimiter.at, op->delimiter.bytes);
-    return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
-}
-
 /* Fill in the fields that only operations of this kind have. */
 static enum areg_error submit_kind(struct client *client, struct operation *operation, const struct client_op *op,
                                    uint64_t now_ns)
@@ -268,7 +250,7 @@ static enum areg_error submit_kind(struct client *client, struct operation *oper
     if (operation_is_write(operation))
         submit_write(client, operation, op);
     else if (op->kind == CLIENT_LIST)
-        error = submit_list(operation, op);
+        error = listing_submit(operation, op);
     else if (op->kind == CLIENT_RECONFIGURE)
         error = reconfigure_submit(operation, op, now_ns);
     else if (op_is_errand(op->kind))

@@ -238,6 +238,7 @@ struct seen_tag {
 struct listing_page {
     struct slice page; /* counted */
     bool has_more;
+    struct code code;
     uint32_t config_index;
     unsigned member_index;
 };
@@ -319,6 +320,7 @@ struct operation {
             uint8_t delimiter[AREG_DELIMITER_BYTES_MAX];
             bool shows_deleted;
             bool hears_all;
+            bool has_missed;     /* some member has sent no page */
             unsigned page_count; /* pages collected from earlier configurations */
             struct listing_page *pages;
             struct voters near; /* the worker's own host */
@@ -585,17 +587,6 @@ void carried_take_pieces(struct operation *operation);
 enum areg_error carried_cut(struct operation *operation, const struct view *view, struct coded_value *value) MUST_USE;
 /** The carried value encoded for `view`; moved out if the code is the same. AREG_ENOMEM changes nothing. */
 enum areg_error carried_give(struct carried *carried, const struct view *view, struct coded_value *value) MUST_USE;
-
-/* listing.c */
-/** Add the pages of the operation's ask to those that it has collected. AREG_ENOMEM only. */
-enum areg_error listing_keep(struct operation *operation) MUST_USE;
-/** Merge the pages of a listing of objects into its outcome. AREG_ENOMEM only. */
-enum areg_error listing_merge_objects(struct operation *operation) MUST_USE;
-/** Merge pages of several members into `outcome`, deleted registers too if `shows_deleted`. AREG_ENOMEM only. */
-enum areg_error listing_merge(const struct listing_page *pages, unsigned page_count, bool shows_deleted,
-                              uint32_t key_count_max, struct client_done *outcome) MUST_USE;
-/** The same for a worker, into the operation's outcome: the keys of its parts, and the values that it wants. */
-enum areg_error listing_merge_parts(struct operation *operation, unsigned page_count) MUST_USE;
 
 /* denials.c */
 /** Whether denied requests, and connections that were refused since its submission, end the operation now. */

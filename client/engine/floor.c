@@ -4,6 +4,7 @@
  */
 #include "client/engine/floor.h"
 
+#include "client/engine/listing.h"
 #include "client/engine/reconfiguration.h"
 #include "core/floor.h"
 #include "core/journal_key.h"

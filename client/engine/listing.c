@@ -2,10 +2,13 @@
  * Merges the pages of keys from a quorum of members. Each page is sorted and complete up to its last key. So the merged
  * list is complete up to the smallest last key among the members that have more keys.
  *
+ * For an application, a key whose newest entry may be incomplete is marked, and the caller reads it
+ * (docs/internals/protocol.md, "Listings").
+ *
  * A worker's pages also bring the fragments of small values, and so take the place of a get-data for each register
  * (docs/internals/protocol.md, "The transfer").
  */
-#include "client/engine/engine.h"
+#include "client/engine/listing.h"
 
 #include "codec/checksum.h"
 #include "core/check.h"
@@ -15,6 +18,10 @@
 #include "core/plant.h"
 
 #include <stdlib.h>
+#include <string.h>
+
+/* With more keys in doubt, the pages of the other members cost less than a read of each key. */
+enum { DOUBT_COUNT_MAX = 8 };
 
 struct page_cursor {
     struct bytes_reader reader;
@@ -28,6 +35,7 @@ struct page_cursor {
 struct merging {
     struct page_cursor *cursors;
     unsigned cursor_count;
+    const struct page_cursor *newest; /* of the smallest key */
     bool shows_deleted;
     uint32_t key_count_max;
     uint32_t parts;
@@ -35,6 +43,8 @@ struct merging {
     const struct view *coded;        /* the configuration whose fragments are decoded; NULL: no values are wanted */
     struct voters near;              /* members whose fragments have crossed no network */
     const struct list_keys *objects; /* the request, in an object pool; else NULL */
+    bool marks_doubts;
+    uint32_t doubt_count;
     uint8_t value[LISTED_VALUE_BYTES_MAX];
 };
 
@@ -88,6 +98,7 @@ static struct listed_key newest_of(struct merging *merging, const struct page_cu
             newest = cursor;
         has_corrupt |= tag_is_zero(cursor->current.tag);
     }
+    merging->newest = newest;
     /* The corrupt record may have had the newest tag. */
     return has_corrupt && merging->shows_deleted ? (struct listed_key){.key = newest->current.key} : newest->current;
 }
@@ -169,28 +180,53 @@ static bool some_page_is_used_up(const struct page_cursor *cursors, unsigned cur
     return false;
 }
 
-/* Whether the newest entry is complete: it is confirmed, or all pages of one configuration have it. */
-static bool is_sure(const struct merging *merging, const struct listed_key *newest)
+/* Whether a write quorum of its configuration lists this cursor's entry. */
+static bool is_complete(const struct merging *merging, const struct page_cursor *of)
 {
-    bool is_confirmed = false;
-    bool is_on_all = true;
+    const struct code code = of->page->code;
+    /* The replicas of LDR list nothing. They have each value that a directory lists. */
+    struct voters holders = voters_minus(voters_all(code.n), code_deciders(code));
     for (unsigned i = 0; i < merging->cursor_count; i++) {
         const struct page_cursor *cursor = &merging->cursors[i];
-        if (cursor->is_smallest && tag_is_zero(cursor->current.stored_tag)) /* a corrupt record */
-            return false;
-        const bool has_it = cursor->is_smallest && tag_equal(cursor->current.stored_tag, newest->stored_tag);
-        is_confirmed |= has_it && cursor->current.is_confirmed;
-        is_on_all &= has_it && cursor->page->config_index == merging->cursors[0].page->config_index;
+        if (cursor->is_smallest && cursor->page->config_index == of->page->config_index &&
+            tag_equal(listed_stored_tag(&cursor->current), listed_stored_tag(&of->current)))
+            voters_add(&holders, cursor->page->member_index);
     }
-    return is_confirmed || is_on_all || PLANTED(PLANT_LIST_TRUSTS_NEWEST);
+    return code_is_quorum(code, QUORUM_WRITE, holders);
+}
+
+/* Whether the cursor has the newest entry, or the same value in another configuration. */
+static bool agrees(const struct page_cursor *cursor, const struct page_cursor *newest)
+{
+    const struct listed_key *a = &cursor->current;
+    const struct listed_key *b = &newest->current;
+    if (cursor->page->config_index == newest->page->config_index)
+        return tag_equal(listed_stored_tag(a), listed_stored_tag(b));
+    return tag_equal(a->tag, b->tag) && a->is_tombstone == b->is_tombstone && a->is_intent == b->is_intent &&
+           slice_equal(a->summary, b->summary);
+}
+
+/* Whether the newest entry is complete, so that no later read finds an older one. */
+static bool is_sure(const struct merging *merging)
+{
+    bool has_proof = false;
+    for (unsigned i = 0; i < merging->cursor_count; i++) {
+        const struct page_cursor *cursor = &merging->cursors[i];
+        if (cursor->is_smallest && tag_is_zero(cursor->current.tag)) /* a corrupt record */
+            return false;
+        has_proof = has_proof || (cursor->is_smallest && agrees(cursor, merging->newest) &&
+                                  (cursor->current.is_confirmed || is_complete(merging, cursor)));
+    }
+    return has_proof || (merging->objects ? PLANTED(PLANT_LIST_TRUSTS_NEWEST) : PLANTED(PLANT_LIST_WITHOUT_READS));
 }
 
 /* Only a read can tell what such a key holds. */
-static void mark_doubt(const struct merging *merging, struct listed_key *newest)
+static void mark_doubt(struct merging *merging, struct listed_key *newest)
 {
-    if (!merging->objects || is_sure(merging, newest))
+    if (!merging->marks_doubts || is_sure(merging))
         return;
-    *newest = (struct listed_key){.key = newest->key, .tag = {0, 1}, .stored_tag = {0, 1}, .is_intent = true};
+    merging->doubt_count++;
+    *newest = (struct listed_key){.key = newest->key, .tag = newest->tag, .stored_tag = {0, 1}, .is_intent = true};
 }
 
 /* Whether some page has left out the rest of the smallest key's directory. */
@@ -258,6 +294,26 @@ static enum areg_error merge(struct merging *merging, struct client_done *outcom
     return AREG_OK;
 }
 
+enum areg_error listing_submit(struct operation *operation, const struct client_op *op)
+{
+    operation->list.pages = NULL;
+    operation->list.page_count = 0;
+    operation->list.shows_deleted = op->lists_deleted || op->source.bytes > 0;
+    operation->list.keys =
+        (struct list_keys){.prefix = operation->key,
+                           .after = slice_copy(op->after),
+                           .key_count_max = op->key_count_max,
+                           .wants_sizes = op->lists_deleted || op->is_of_object,
+                           .parts = op->parts,
+                           .wants_summaries = op->source.bytes == 0, /* They come with the confirmations. */
+                           .delimiter = slice_borrow(operation->list.delimiter, op->delimiter.bytes)};
+    operation->list.hears_all = op->hears_all;
+    operation->list.has_missed = false;
+    if (op->delimiter.bytes > 0)
+        memcpy(operation->list.delimiter, op->delimiter.at, op->delimiter.bytes);
+    return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
+}
+
 enum areg_error listing_keep(struct operation *operation)
 {
     struct ask *ask = &operation->ask;
@@ -269,11 +325,13 @@ enum areg_error listing_keep(struct operation *operation)
     if (!grown)
         return AREG_ENOMEM;
     operation->list.pages = grown;
+    operation->list.has_missed |= voters_minus(code_deciders(ask->config->code), ask->replied).bits != 0;
     for (unsigned i = 0; i < ask->config->member_count; i++)
         if (voters_has(ask->replied, i))
             operation->list.pages[operation->list.page_count++] =
                 (struct listing_page){.page = slice_ref(ask->pages[i]),
                                       .has_more = voters_has(ask->more, i),
+                                      .code = ask->config->code,
                                       .config_index = ask->config->index,
                                       .member_index = i};
     return AREG_OK;
@@ -304,10 +362,32 @@ enum areg_error listing_merge(const struct listing_page *pages, unsigned page_co
     return merge_pages(&merging, pages, page_count, outcome);
 }
 
-enum areg_error listing_merge_objects(struct operation *operation)
+void listing_drop_pages(struct operation *operation)
 {
-    struct merging merging = {.key_count_max = operation->list.keys.key_count_max, .objects = &operation->list.keys};
-    return merge_pages(&merging, operation->list.pages, operation->list.page_count, &operation->outcome);
+    for (unsigned i = 0; i < operation->list.page_count; i++)
+        slice_unref(&operation->list.pages[i].page);
+    free(operation->list.pages);
+    operation->list.pages = NULL;
+    operation->list.page_count = 0;
+}
+
+enum areg_error listing_merge_for_application(struct operation *operation, bool *must_ask_all)
+{
+    struct client_done *outcome = &operation->outcome;
+    struct merging merging = {.shows_deleted = operation->list.shows_deleted,
+                              .key_count_max = operation->list.keys.key_count_max,
+                              .objects = outcome->is_of_object ? &operation->list.keys : NULL,
+                              .marks_doubts = true};
+    const enum areg_error error = merge_pages(&merging, operation->list.pages, operation->list.page_count, outcome);
+    *must_ask_all =
+        !error && merging.doubt_count > DOUBT_COUNT_MAX && operation->list.has_missed && !operation->list.hears_all;
+    if (*must_ask_all) {
+        slice_unref(&outcome->page);
+        slice_unref(&outcome->more_after);
+        listing_drop_pages(operation);
+        operation->list.hears_all = true;
+    }
+    return error;
 }
 
 enum areg_error listing_merge_parts(struct operation *operation, unsigned page_count)

@@ -11,6 +11,7 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/excuse.h"
+#include "client/engine/listing.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/minmax.h"

@@ -3,6 +3,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "client/engine/listing.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/minmax.h"
@@ -383,11 +384,7 @@ static void release_means(struct operation *operation)
         client_cut_fini(&operation->write.cut);
     }
     if (operation->kind == CLIENT_LIST) {
-        for (unsigned i = 0; i < operation->list.page_count; i++)
-            slice_unref(&operation->list.pages[i].page);
-        free(operation->list.pages);
-        operation->list.pages = NULL;
-        operation->list.page_count = 0;
+        listing_drop_pages(operation);
         slice_unref(&operation->list.keys.after);
     }
     slice_unref(&operation->next);

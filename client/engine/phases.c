@@ -6,6 +6,7 @@
 
 #include "client/dap/excuse.h"
 #include "client/dap/room.h"
+#include "client/engine/listing.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/plant.h"
@@ -283,14 +284,14 @@ static void after_get_tag(struct client *client, struct operation *operation, ui
     begin_in(client, operation, OP_GETTING_DATA, view_ref(sequence_current(client, operation->shard)), now_ns);
 }
 
-static void after_listing(struct client *client, struct operation *operation)
+static void after_listing(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    const enum areg_error error =
-        operation->outcome.is_of_object
-            ? listing_merge_objects(operation)
-            : listing_merge(operation->list.pages, operation->list.page_count, operation->list.shows_deleted,
-                            operation->list.keys.key_count_max, &operation->outcome);
-    operation_end(client, operation, error);
+    bool must_ask_all;
+    const enum areg_error error = listing_merge_for_application(operation, &must_ask_all);
+    if (must_ask_all)
+        begin_in(client, operation, OP_LISTING, view_ref(sequence_current(client, operation->shard)), now_ns);
+    else
+        operation_end(client, operation, error);
 }
 
 /* ---------------------------------------------------------------- results of a phase */
@@ -473,7 +474,7 @@ static void finish_phase(struct client *client, struct operation *operation, uin
         complete(client, operation, all, now_ns);
         break;
     case OP_LISTING:
-        after_listing(client, operation);
+        after_listing(client, operation, now_ns);
         break;
     case OP_LINKING:
         begin_in_next(client, operation, operation->resumed, now_ns);
