@@ -144,7 +144,7 @@ void key_merge_open(struct machine *machine, const struct object_listing *listin
 /** The next key, lent until key_merge_resume(). NULL: none is at hand. */
 const struct listed_key *key_merge_head(const struct machine *machine);
 void key_merge_pop(struct machine *machine);
-/** Drop all keys up to this one. */
+/** Drop all keys up to the end of a directory (core/summary.h). */
 void key_merge_skip(struct machine *machine, struct slice last);
 bool key_merge_has_ended(const struct machine *machine);
 void key_merge_resume(struct machine *machine);
@@ -162,8 +162,8 @@ void backlog_fini(struct machine *machine);
 /* ---------------------------------------------------------------- scan.c */
 
 void scan_begin(struct machine *machine);
-/** The key after which a listing begins, so that it includes `start`. It points into `start` or `room`. */
-struct slice scan_key_before(struct slice start, uint8_t room[KEY_SORT_RAW_BYTES_MAX]);
+/** The largest possible key below `start`, by their bytes; empty: there is none. It points into `start` or `room`. */
+struct slice scan_key_before(struct slice start, uint8_t room[AREG_KEY_BYTES_MAX]);
 /** Offer the next key, which is borrowed until the listing goes on. False: the batch is full without it. */
 bool scan_add(struct machine *machine, const struct listed_key *listed);
 /** Read and show the batch. `then` goes on with the listing; NULL: the listing has ended. */

@@ -1,14 +1,16 @@
 /*
- * A listing of keys: fetches pages from every shard that may hold the prefix, and merges them in the order of
- * core/key.h.
+ * A listing of keys: fetches pages from every shard that may hold the prefix, and merges them in the order of their
+ * bytes. Backups and the collection of garbage get the order of the hosts (core/key.h).
  *
  * The keys of a shard form a sorted stream that arrives page by page. The smallest head of all streams goes first, so
  * no key can be delivered while any stream waits for its next page. The keys of a batch point into the pages.
  *
- * A head that is an intent waits for a stat, because its transaction may have been committed.
+ * A head waits for a stat if it is an intent, whose transaction may have been committed, or if the engine has found its
+ * newest entry on too few members.
  */
 #include "client/call/inside.h"
 
+#include "client/call/byte_order.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/minmax.h"
@@ -29,9 +31,8 @@ struct key_stream {
     uint32_t shard;
     bool is_asked; /* a page or a stat is on its way */
     bool has_head;
-    bool has_more;      /* there may be keys after this page */
-    struct slice after; /* the key that the next page begins after */
-    struct slice page;
+    struct listed_page page;
+    struct byte_order order;
     struct bytes_reader reader;         /* of the page */
     struct listed_key head;             /* borrowed from the page */
     uint8_t summary[SUMMARY_BYTES_MAX]; /* of the head, from its stat */
@@ -39,6 +40,7 @@ struct key_stream {
 
 struct key_merge {
     uint32_t page_key_count;
+    bool has_host_order;
     unsigned stream_count;
     struct key_stream *streams;
     unsigned next_stream; /* the streams before it are ready, or have asked */
@@ -68,10 +70,15 @@ static bool is_ready(const struct key_merge *merge, const struct key_stream *str
 {
     return stream->has_head
                ? !stream->head.is_intent || merge->objects.is_for_garbage || PLANTED(PLANT_TXN_LIST_TRUSTS_PAGE)
-               : !stream->has_more;
+               : !stream->page.has_more;
 }
 
 /* ---------------------------------------------------------------- merge */
+
+static int compare(const struct key_merge *merge, struct slice a, struct slice b)
+{
+    return merge->has_host_order ? key_compare(a, b) : slice_compare(a, b);
+}
 
 static void heap_sink(struct key_merge *merge, unsigned at)
 {
@@ -79,7 +86,7 @@ static void heap_sink(struct key_merge *merge, unsigned at)
     for (;;) {
         unsigned smallest = at;
         for (unsigned child = 2 * at + 1; child <= 2 * at + 2 && child < merge->heap_count; child++)
-            if (key_compare(heap[child]->head.key, heap[smallest]->head.key) < 0)
+            if (compare(merge, heap[child]->head.key, heap[smallest]->head.key) < 0)
                 smallest = child;
         if (smallest == at)
             return;
@@ -179,25 +186,31 @@ const struct listed_key *machine_listed_keys(const struct machine *machine)
 
 /* ---------------------------------------------------------------- pages */
 
-static void keep_page(const struct key_merge *merge, struct key_stream *stream, struct client_done *done)
+/* False: out of memory. */
+static bool keep_page(const struct key_merge *merge, struct key_stream *stream, struct client_done *done)
 {
-    slice_unref(&stream->page);
-    slice_unref(&stream->after);
-    stream->page = done->page;
-    stream->after = done->more_after;
-    stream->has_more = done->has_more && !(PLANTED(PLANT_EMPTY_PAGE_ENDS) && done->page.bytes == 0);
+    struct listed_page *page = &stream->page;
+    slice_unref(&page->keys);
+    slice_unref(&page->after);
+    *page =
+        (struct listed_page){.keys = done->page,
+                             .after = done->more_after,
+                             .has_more = done->has_more && !(PLANTED(PLANT_EMPTY_PAGE_ENDS) && done->page.bytes == 0)};
     done->page = done->more_after = (struct slice){0};
     /* A page occupies KEY_PAGE_BYTES_MAX, however short it is. */
-    const struct slice copy = merge->stream_count > MACHINE_SLOT_COUNT ? slice_copy(stream->page) : (struct slice){0};
+    const struct slice copy = merge->stream_count > MACHINE_SLOT_COUNT ? slice_copy(page->keys) : (struct slice){0};
     if (copy.owner) {
-        slice_unref(&stream->page);
-        stream->page = copy;
+        slice_unref(&page->keys);
+        page->keys = copy;
     }
-    stream->reader = bytes_reader_on(stream->page.at, stream->page.bytes);
+    if (!merge->has_host_order && byte_order_sort(&stream->order, page) != AREG_OK)
+        return false;
+    stream->reader = bytes_reader_on(page->keys.at, page->keys.bytes);
     stream_advance(stream);
+    return true;
 }
 
-/* After a failed stat, the key stays listed with the version of its lock, so an export sees it as changed. */
+/* After a failed stat, the key stays listed with its newest tag on the pages, so an export sees it as changed. */
 static void keep_stat(const struct machine *machine, struct key_stream *stream, const struct machine_outcome *outcome)
 {
     struct listed_key *head = &stream->head;
@@ -215,13 +228,21 @@ static void keep_stat(const struct machine *machine, struct key_stream *stream, 
     }
 }
 
-/* A lost intent is listed like any other lost register. Only a backup goes on after a key that stays locked. */
+static bool is_backup(const struct machine *machine)
+{
+    return machine->list_options.lists_deleted && !machine->scan;
+}
+
+/*
+ * A lost register is listed, so that it can be deleted; so is one that full hosts cannot complete. Only a backup goes
+ * on after a key that stays locked.
+ */
 static bool is_result_of_stat(const struct machine *machine, const struct machine_outcome *outcome)
 {
-    const bool is_backup = machine->list_options.lists_deleted && !machine->scan;
+    const enum areg_error error = outcome->error;
     return outcome->done && outcome->done->kind == CLIENT_STAT &&
-           (!outcome->error || outcome->error == AREG_ENOTFOUND || outcome->error == AREG_ECORRUPT ||
-            (outcome->error == AREG_EUNAVAIL && is_backup));
+           (!error || error == AREG_ENOTFOUND || error == AREG_ECORRUPT || error == AREG_EFULL ||
+            (error == AREG_EUNAVAIL && is_backup(machine)));
 }
 
 static void fail(struct machine *machine, const struct machine_outcome *outcome)
@@ -252,8 +273,10 @@ static void after_page(struct machine *machine, const struct machine_outcome *ou
     const bool must_repeat = is_stat && machine->object && !outcome->error && outcome->done->summary_bytes == 0;
     if (is_stat && !must_repeat)
         keep_stat(machine, stream, outcome);
-    else if (!is_stat)
-        keep_page(merge, stream, outcome->done);
+    if (!is_stat && !keep_page(merge, stream, outcome->done)) {
+        machine_end(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+        return;
+    }
     if (!is_ready(merge, stream)) /* A page of deleted keys is empty. */
         merge->next_stream = (unsigned)u64_min(merge->next_stream, (uint64_t)(stream - merge->streams));
     if (!must_repeat)
@@ -281,14 +304,15 @@ static struct client_op op_for(const struct machine *machine, const struct key_s
         return (struct client_op){
             .kind = CLIENT_STAT, .key = stream->head.key, .is_in_shard = true, .shard = stream->shard};
     const struct object_listing *objects = &machine->merge->objects;
+    const bool is_in_group = stream->order.held.bytes > 0; /* All of it has to be read. */
     return (struct client_op){.kind = CLIENT_LIST,
                               .key = objects->deliver ? objects->prefix : machine->key,
                               .is_of_object = objects->deliver != NULL,
-                              .delimiter = delimiter_for(objects, stream->after),
+                              .delimiter = delimiter_for(objects, stream->page.after),
                               .hears_all = objects->is_for_garbage,
                               .shard = stream->shard,
-                              .after = stream->after,
-                              .key_count_max = machine->merge->page_key_count,
+                              .after = stream->page.after,
+                              .key_count_max = is_in_group ? KEY_PAGE_COUNT_MAX : machine->merge->page_key_count,
                               .lists_deleted = machine->list_options.lists_deleted};
 }
 
@@ -327,12 +351,36 @@ void key_merge_submitted(struct machine *machine)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-static void add_shards(struct machine *machine, uint32_t shard_first, uint32_t shard_count, struct slice after)
+static void add_shards(struct key_merge *merge, uint32_t shard_first, uint32_t shard_count)
 {
-    struct key_merge *merge = machine->merge;
     for (uint32_t shard = shard_first; shard < shard_first + shard_count; shard++)
-        merge->streams[merge->stream_count++] =
-            (struct key_stream){.shard = shard, .has_more = true, .after = slice_ref(after)};
+        merge->streams[merge->stream_count++] = (struct key_stream){.shard = shard, .page.has_more = true};
+}
+
+/* Let all streams begin after this key. False: out of memory. */
+static bool begin_streams(struct key_merge *merge, struct slice before)
+{
+    struct slice passed = slice_copy(before);
+    const size_t after_bytes = merge->has_host_order ? passed.bytes : byte_order_host_start(passed).bytes;
+    for (struct key_stream *stream = merge->streams; stream < merge->streams + merge->stream_count; stream++) {
+        stream->page.after = slice_ref(passed);
+        stream->page.after.bytes = after_bytes;
+        stream->order = (struct byte_order){
+            .kept_count_max = (uint32_t)u64_max(LIST_KEY_COUNT_MAX / merge->stream_count, LIST_PAGE_KEY_COUNT_MIN),
+            .passed = slice_ref(passed)};
+    }
+    const bool is_copied = passed.bytes == before.bytes;
+    slice_unref(&passed);
+    return is_copied;
+}
+
+/* The key after which the listing begins. It points into the call or into `room`. */
+static struct slice key_before(const struct machine *machine, uint8_t room[AREG_KEY_BYTES_MAX])
+{
+    if (machine->merge->objects.deliver)
+        return machine->merge->objects.after;
+    return machine->scan ? scan_key_before(machine->data, room)
+                         : slice_borrow(machine->data.at, u64_min(machine->data.bytes, AREG_KEY_BYTES_MAX));
 }
 
 /* List the pools of `cluster` that may hold the prefix. If it is NULL, list the shards of the options. */
@@ -341,29 +389,23 @@ static bool add_streams(struct machine *machine, const struct cluster *cluster)
     const struct list_options *options = &machine->list_options;
     const uint32_t shard_count = cluster ? cluster->shard_count : options->shard_count;
     struct key_merge *merge = machine->merge;
-    uint8_t room[KEY_SORT_RAW_BYTES_MAX];
-    const struct slice before = merge->objects.deliver ? merge->objects.after
-                                : machine->scan        ? scan_key_before(machine->data, room)
-                                                       : machine->data;
-    struct slice after = slice_copy(before);
+    merge->has_host_order = is_backup(machine) || merge->objects.is_for_garbage || PLANTED(PLANT_LIST_BY_DIGEST);
     merge->streams = calloc(shard_count, sizeof *merge->streams);
     merge->heap = calloc(shard_count, sizeof(struct key_stream *));
-    if (!merge->streams || !merge->heap || after.bytes != before.bytes) {
-        slice_unref(&after);
+    if (!merge->streams || !merge->heap)
         return false;
-    }
     if (!cluster)
-        add_shards(machine, options->shard_first, shard_count, after);
+        add_shards(merge, options->shard_first, shard_count);
     for (unsigned i = 0; cluster && i < cluster->pool_count; i++) {
         const struct pool *pool = &cluster->pools[i];
         if (cluster_pool_may_hold(cluster, pool, machine->key))
-            add_shards(machine, pool->shard_first, pool->shard_count, after);
+            add_shards(merge, pool->shard_first, pool->shard_count);
     }
-    slice_unref(&after);
     const unsigned key_count_max = options->key_count_max ? options->key_count_max : LIST_KEY_COUNT_MAX;
     const unsigned share = key_count_max / (merge->stream_count ? merge->stream_count : 1);
     merge->page_key_count = (uint32_t)u64_min(u64_max(share, LIST_PAGE_KEY_COUNT_MIN), KEY_PAGE_COUNT_MAX);
-    return true;
+    uint8_t room[AREG_KEY_BYTES_MAX];
+    return begin_streams(merge, key_before(machine, room));
 }
 
 static void after_cluster(struct machine *machine, const struct machine_outcome *outcome)
@@ -402,8 +444,9 @@ void key_merge_fini(struct machine *machine)
     if (!merge)
         return;
     for (unsigned i = 0; i < merge->stream_count; i++) {
-        slice_unref(&merge->streams[i].page);
-        slice_unref(&merge->streams[i].after);
+        slice_unref(&merge->streams[i].page.keys);
+        slice_unref(&merge->streams[i].page.after);
+        byte_order_fini(&merge->streams[i].order);
     }
     free(merge->streams);
     free((void *)merge->heap);
@@ -449,14 +492,15 @@ void key_merge_skip(struct machine *machine, struct slice last)
     struct key_merge *merge = machine->merge;
     for (unsigned i = merge->stream_count; i-- > 0;) {
         struct key_stream *stream = &merge->streams[i];
-        while (stream->has_head && key_compare(stream->head.key, last) <= 0)
+        while (stream->has_head && compare(merge, stream->head.key, last) <= 0)
             stream_advance(stream);
         /* Without memory, the next page only brings keys that are skipped again. */
-        const bool is_behind = stream->has_more && key_compare(stream->after, last) < 0;
+        const bool is_behind = stream->page.has_more && key_compare(stream->page.after, last) < 0;
         const struct slice after = is_behind ? slice_copy(last) : (struct slice){0};
         if (after.owner) {
-            slice_unref(&stream->after);
-            stream->after = after;
+            slice_unref(&stream->page.after);
+            stream->page.after = after;
+            byte_order_drop_held(&stream->order);
         }
         if (!is_ready(merge, stream)) {
             merge->has_head = false;

@@ -303,6 +303,13 @@ static const char *fault_of_watch(const struct areg_call_request *request, bool 
     return has_key || request->key_bytes == 0 ? NULL : "a prefix must have 0..1024 bytes";
 }
 
+/* The next page starts at the last key and a zero byte, also after a key of the greatest length. */
+static bool is_start(struct slice start)
+{
+    return start.bytes <= AREG_KEY_BYTES_MAX ||
+           (start.at && start.bytes == AREG_KEY_BYTES_MAX + 1 && start.at[AREG_KEY_BYTES_MAX] == 0);
+}
+
 /* NULL: the request has no fault. Logs check their names and records themselves. */
 static const char *fault_of(const struct areg_call_request *request)
 {
@@ -322,8 +329,8 @@ static const char *fault_of(const struct areg_call_request *request)
         return "this kind of call needs a later release of the library";
     if (call_is_listing(kind) && !has_key && request->key_bytes > 0)
         return "a prefix must have 0..1024 bytes";
-    if (call_is_listing(kind) && request->data_bytes > AREG_KEY_BYTES_MAX)
-        return "the key at which a listing starts must have 0..1024 bytes";
+    if (call_is_listing(kind) && !is_start(slice_borrow(request->data, request->data_bytes)))
+        return "the key at which a listing starts must have 0..1024 bytes; a zero byte may follow";
     if (kind != AREG_CALL_LIST && (kind < AREG_CALL_LOG_APPEND || is_lease || kind == AREG_CALL_QUEUE_DELETE) &&
         !has_key)
         return "a key must have 1..1024 bytes";

@@ -3,8 +3,6 @@
  */
 #include "client/call/object.h"
 
-#include "core/key.h"
-
 #include <stdlib.h>
 
 enum {
@@ -68,12 +66,12 @@ static void take_head(struct machine *machine, const struct listed_key *head)
     }
     const struct slice directory = directory_at(lister, head->key);
     const struct slice shown = directory.bytes > 0 ? directory : slice_borrow(head->key.at, 1 + place.name.bytes);
-    const int order = key_compare(shown, slice_of_key(&lister->start));
+    const int order = slice_compare(shown, slice_of_key(&lister->start));
     if ((order > 0 || (order == 0 && !lister->is_after)) && !slice_equal(shown, slice_of_key(&lister->directory)))
         add_entry(machine, head, shown, directory.bytes > 0);
     uint8_t room[KEY_SORT_RAW_BYTES_MAX];
     const struct slice end = directory_end(directory, room);
-    if (end.bytes > 0 && key_compare(head->key, end) <= 0)
+    if (end.bytes > 0 && slice_compare(head->key, end) <= 0)
         key_merge_skip(machine, end);
     else
         key_merge_pop(machine);
@@ -105,7 +103,7 @@ static void make_batch(struct machine *machine)
 void object_list_begin(struct machine *machine)
 {
     const struct lister *lister = machine->object->own;
-    uint8_t room[KEY_SORT_RAW_BYTES_MAX];
+    uint8_t room[AREG_KEY_BYTES_MAX];
     const struct slice start = slice_of_key(&lister->start);
     key_merge_open(machine,
                    &(struct object_listing){.prefix = slice_of_key(&lister->prefix),
@@ -129,8 +127,12 @@ static bool is_text(const void *at, size_t bytes, size_t bytes_max)
 
 enum areg_error object_list_init(struct machine *machine, const struct areg_object_query *query)
 {
+    /* As in a scan, the last name and a zero byte start the next page. */
+    const bool has_zero =
+        query->start && query->start_bytes > 1 && !((const char *)query->start)[query->start_bytes - 1];
+    const size_t start_bytes = query->start_bytes - has_zero;
     if (!is_text(query->prefix, query->prefix_bytes, AREG_NAME_BYTES_MAX) ||
-        !is_text(query->start, query->start_bytes, AREG_NAME_BYTES_MAX))
+        !is_text(query->start, start_bytes, AREG_NAME_BYTES_MAX))
         return object_fail(machine, AREG_EINVAL, "prefix and start can have up to 960 bytes, none of them zero");
     if (!is_text(query->delimiter, query->delimiter_bytes, AREG_DELIMITER_BYTES_MAX))
         return object_fail(machine, AREG_EINVAL, "a delimiter can have up to 32 bytes, none of them zero");
@@ -141,11 +143,11 @@ enum areg_error object_list_init(struct machine *machine, const struct areg_obje
         return machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
     const uint8_t first = machine->request.kind == AREG_CALL_OBJECT_LIST ? OBJECT_KEY_NAME : OBJECT_KEY_UPLOAD;
     set_key(&lister->prefix, first, query->prefix, query->prefix_bytes);
-    set_key(&lister->start, first, query->start, query->start_bytes);
+    set_key(&lister->start, first, query->start, start_bytes);
     if (query->delimiter_bytes > 0)
         memcpy(lister->delimiter, query->delimiter, query->delimiter_bytes);
     lister->delimiter_bytes = query->delimiter_bytes;
-    lister->is_after = query->flags & AREG_OBJECT_AFTER;
+    lister->is_after = has_zero || (query->flags & AREG_OBJECT_AFTER);
     lister->left_count = query->limit ? query->limit : UINT64_MAX;
     machine->list_options.key_count_max = query->limit <= SHORT_COUNT_MAX ? 2 * (uint32_t)query->limit : 0;
     machine->result.object = lister->batch;

@@ -4,7 +4,6 @@
  */
 #include "client/call/inside.h"
 
-#include "core/key.h"
 #include "core/minmax.h"
 
 #include <stdio.h>
@@ -33,23 +32,22 @@ struct scan {
 
 /* ---------------------------------------------------------------- collecting keys */
 
-struct slice scan_key_before(struct slice start, uint8_t room[KEY_SORT_RAW_BYTES_MAX])
+struct slice scan_key_before(struct slice start, uint8_t room[AREG_KEY_BYTES_MAX])
 {
-    if (start.bytes > KEY_SORT_RAW_BYTES_MAX)
-        return slice_borrow(start.at, KEY_SORT_PREFIX_BYTES);
+    if (start.bytes > AREG_KEY_BYTES_MAX)
+        return slice_borrow(start.at, AREG_KEY_BYTES_MAX);
     if (start.bytes == 0 || start.at[start.bytes - 1] == 0)
         return slice_borrow(start.at, start.bytes - (start.bytes > 0));
-    /* Keys that sort by their digest may lie between the result and `start`. scan_add() leaves them out. */
-    memset(room, 0xff, KEY_SORT_RAW_BYTES_MAX);
+    memset(room, 0xff, AREG_KEY_BYTES_MAX);
     memcpy(room, start.at, start.bytes);
     room[start.bytes - 1]--;
-    return slice_borrow(room, KEY_SORT_RAW_BYTES_MAX);
+    return slice_borrow(room, AREG_KEY_BYTES_MAX);
 }
 
 bool scan_add(struct machine *machine, const struct listed_key *listed)
 {
     struct scan *scan = machine->scan;
-    if (listed->is_tombstone || key_compare(listed->key, machine->data) < 0)
+    if (listed->is_tombstone)
         return true;
     const size_t value_bytes = !scan->wants_values ? 0 : listed->has_size ? listed->value_bytes : UNKNOWN_VALUE_BYTES;
     if (scan->count == u64_min(scan->left_count, SCAN_BATCH_COUNT) ||
