@@ -715,7 +715,8 @@ struct sim {
     struct transit **held;
     size_t held_count;
     size_t held_room;
-    done_fn *on_done; /* may be NULL */
+    struct sim_lister *lister; /* NULL: listings.c runs no listing */
+    done_fn *on_done;          /* may be NULL */
     void *on_done_arg;
     const struct listener *listener;
 };

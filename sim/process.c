@@ -4,6 +4,7 @@
 #include "client/engine/moved.h"
 #include "client/engine/watch.h"
 #include "sim/inside.h"
+#include "sim/listings.h"
 
 #include <string.h>
 
@@ -122,7 +123,8 @@ static void send_requests(struct sim *sim, uint32_t client_index)
         maps_sent(sim, &send.request);
         decisions_sent(sim, client_index, &send.request);
         ledger_sent(sim, client_index, &send.request);
-        access_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
+        if (!listings_loses(sim, client_index, client->peer_hosts[send.peer_index], &send.request))
+            access_ask(sim, client_index, client->peer_hosts[send.peer_index], &send.request);
         if (process_counts_costs(sim, client_index))
             sim->report->payload_bytes_sent += send.request.payload.bytes;
         if (sim->listener)
@@ -182,6 +184,8 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
             calls_done(sim, client_index, &done);
         else if (sim->expiry && done.context == sim->expiry)
             expiry_done(sim, client_index, &done);
+        else if (sim->lister && done.context == sim->lister)
+            listings_done(sim, &done);
         else if (done.context == &client->watcher)
             watching_done(sim, client_index, &done);
         else if (editor_is(sim, client_index) &&

@@ -75,7 +75,7 @@ enum { NAME_COUNT = 40 };
 
 /** A name's *era* grows with each delete that begins. It is *calm* if no delete can still take effect. */
 struct name {
-    char key[16];
+    char key[AREG_KEY_BYTES_MAX + 1];
     uint32_t era;
     unsigned deleting_count; /* running, or with an unknown outcome */
     uint32_t created_era;    /* of the last create that was calm from its beginning to its success; 0: none */
@@ -83,21 +83,39 @@ struct name {
 };
 
 struct names_in_use {
+    bool are_long; /* Then a listing is a series of short scans. */
     unsigned count;
     struct name names[NAME_COUNT];
     struct {
         struct name *name;
-        uint32_t calm_era; /* 0: it was not calm when the call began */
-        unsigned next;     /* of a listing: the first name that it has not passed */
+        uint32_t calm_era;  /* 0: it was not calm when the call began */
+        unsigned next;      /* of a listing: the first name that it has not passed */
+        size_t start_bytes; /* of its next scan; 0: that is its first one */
+        char start[AREG_KEY_BYTES_MAX + 1];
+        uint32_t shown_count; /* by the present scan */
     } calls[SIM_CLIENT_MAX];
 };
 
+/* Hosts sort these by their digests (core/key.h). Each half of the names shares its first bytes. */
+static void print_long_name(char *key, unsigned number)
+{
+    static const int lengths[] = {KEY_SORT_PREFIX_BYTES + 2, KEY_SORT_RAW_BYTES_MAX, KEY_SORT_BYTES_MAX, 600,
+                                  AREG_KEY_BYTES_MAX};
+    memset(key, 'x', (size_t)lengths[number % 5]);
+    memcpy(key, NAME_PREFIX, sizeof NAME_PREFIX - 1);
+    key[KEY_SORT_PREFIX_BYTES - 1] = number < NAME_COUNT / 2 ? 'a' : 'b';
+    key[KEY_SORT_PREFIX_BYTES] = (char)('0' + number);
+}
+
 static void *create_names(struct sim *sim)
 {
-    (void)sim;
     struct names_in_use *names = calls_allocate(sizeof *names);
+    names->are_long = sim->options.seed % 3 == 0;
     for (unsigned i = 0; i < NAME_COUNT; i++) {
-        snprintf(names->names[i].key, sizeof names->names[i].key, NAME_PREFIX "%02u", i);
+        if (names->are_long)
+            print_long_name(names->names[i].key, i);
+        else
+            snprintf(names->names[i].key, sizeof names->names[i].key, NAME_PREFIX "%02u", i);
         names->names[i].era = 1;
     }
     names->count = 1;
@@ -119,7 +137,14 @@ static bool draw_name(struct sim *sim, const struct sim_call *call, bool reads_o
     name->deleting_count += request->kind == AREG_CALL_DEL;
     names->calls[call->client_index].name = name;
     names->calls[call->client_index].calm_era = name->deleting_count ? 0 : name->era;
-    names->calls[call->client_index].next = 0;
+    names->calls[call->client_index].shown_count = 0;
+    if (names->calls[call->client_index].start_bytes == 0)
+        names->calls[call->client_index].next = 0;
+    if (request->kind == AREG_CALL_LIST && names->are_long) {
+        request->kind = dice % 2 ? AREG_CALL_SCAN : AREG_CALL_SCAN_KEYS;
+        request->data = names->calls[call->client_index].start;
+        request->data_bytes = names->calls[call->client_index].start_bytes;
+    }
     return true;
 }
 
@@ -132,10 +157,31 @@ static void pass_names(struct sim *sim, const struct sim_call *call, const struc
         if (key && slice_equal(slice_borrow(key->key, key->key_bytes), slice_borrow(name->key, strlen(name->key))))
             return;
         if (name->created_era == name->era && name->created_ns < call->begin_ns)
-            broken(sim, "listing", "%s is missing from a listing, although it was at rest", name->key);
+            broken(sim, "listing", "name %u is missing from a listing, although it was at rest", *next - 1);
     }
     if (key)
         broken(sim, "listing", "a listing has a key twice, out of order, or without its prefix");
+}
+
+/* The client's next scan starts at the last key and a zero byte, until one has fewer keys than its limit. */
+static void check_scan(struct sim *sim, const struct sim_call *call)
+{
+    struct names_in_use *names = call->state;
+    const struct areg_call *result = &call->machine.result;
+    const uint32_t index = call->client_index;
+    for (size_t i = 0; i < result->count; i++) {
+        const struct areg_entry *entry = &result->entries[i];
+        pass_names(sim, call, &(struct areg_key){.key = entry->key, .key_bytes = entry->key_bytes});
+        memcpy(names->calls[index].start, entry->key, entry->key_bytes);
+        names->calls[index].start[entry->key_bytes] = 0;
+        names->calls[index].start_bytes = entry->key_bytes + 1;
+        names->calls[index].shown_count++;
+    }
+    if (result->state == AREG_CALL_ENDED && !result->error &&
+        names->calls[index].shown_count < call->machine.request.count_max) {
+        pass_names(sim, call, NULL);
+        names->calls[index].start_bytes = 0;
+    }
 }
 
 static void check_name(struct sim *sim, struct sim_call *call)
@@ -149,11 +195,13 @@ static void check_name(struct sim *sim, struct sim_call *call)
             pass_names(sim, call, &result->keys[i]);
         if (result->state == AREG_CALL_ENDED && !result->error)
             pass_names(sim, call, NULL);
+    } else if (call_is_listing(kind)) {
+        check_scan(sim, call);
     } else if (kind == AREG_CALL_DEL) {
         name->deleting_count -= result->error != AREG_EMAYBE;
     } else if (!result->error && names->calls[call->client_index].calm_era == name->era) {
         if (name->created_era == name->era)
-            broken(sim, "create", "%s was created twice without a delete", name->key);
+            broken(sim, "create", "name %td was created twice without a delete", name - names->names);
         name->created_era = name->era;
         name->created_ns = sim->now_ns;
     }

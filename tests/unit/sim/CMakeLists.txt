@@ -1,13 +1,13 @@
 # Tests of the simulator, and tests of the protocol that use it.
 areg_unit_tests(LIBRARIES areg_sim)
 foreach(name world sequence invariants nemesis costs latency latency_reconfig ldr operations outages quorums
-        deadlines decisions expiry repair maps growth watching transactions)
+        deadlines decisions expiry repair maps growth watching transactions listings)
     target_sources(test_sim_${name} PRIVATE calm.c)
 endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_step)
 foreach(name plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions
-        objects)
+        objects listings)
     target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)
 endforeach()
 # Sanitizers make these much slower and add nothing, because the other tests cover the same code.

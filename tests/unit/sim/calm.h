@@ -47,6 +47,7 @@ struct calm_options {
     unsigned spare_count;  /* with a map: hosts outside the cluster file */
     unsigned shard_count;  /* default: 1 */
     bool has_roles;
+    bool has_links;        /* with flow control and pings; then no message can be held */
     uint64_t delay_min_ns; /* message delay; default: 100 us */
     uint64_t delay_max_ns; /* 0: constant */
     uint64_t quota_bytes;  /* of each host's disk; 0: none */

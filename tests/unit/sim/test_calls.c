@@ -12,6 +12,7 @@
 static const unsigned seeds_needed[PLANT_COUNT] = {
     [PLANT_LEASE_FROM_REPLY] = 12,
     [PLANT_CANCEL_KEEPS_LEASE] = 3,
+    [PLANT_LIST_BY_DIGEST] = 25,
     [PLANT_EMPTY_PAGE_ENDS] = 3,
 };
 
