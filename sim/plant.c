@@ -285,7 +285,7 @@ static const struct plant_info plants[] = {
     [PLANT_LIST_WITHOUT_READS] = {"list-without-reads", "a listing trusts the newest entry of an abandoned write",
                                   .has_own_test = true},
     [PLANT_LIST_BY_DIGEST] = {"list-by-digest", "a listing leaves long keys in the order of the hosts",
-                              .needs_decided = true, .has_own_test = true},
+                              .needs_decided = true, .needs_calls = true},
     [PLANT_AUTOPILOT_FLAPS] = {"autopilot-flaps", "the autopilot acts on a single measurement", .scenario = "test",
                                .has_own_test = true},
     [PLANT_AUTOPILOT_WHILE_DEGRADED] = {"autopilot-while-degraded", "the autopilot changes a pool that has a host down",
