@@ -8,6 +8,7 @@
 #include "sim/admin.h"
 #include "sim/history/atomicity.h"
 #include "sim/history/timeline.h"
+#include "sim/listings.h"
 #include "sim/sessions.h"
 
 /* After the faults end, operations must end within this time. It covers several of a client's longest waits, with its
@@ -311,6 +312,8 @@ static void run_without_faults(struct sim *sim)
         pools_use_all(sim);
     if (!sim->is_broken)
         read_all(sim);
+    if (!sim->is_broken)
+        listings_compare(sim);
     if (!sim->is_broken)
         write_all(sim);
     numbers_await(sim);

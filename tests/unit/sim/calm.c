@@ -53,7 +53,7 @@ void calm_init(struct calm *calm, const struct calm_options *options)
         .has_faults = true,
         .faults = (options->reconfigurer_count ? UINT32_C(1) << FAULT_RECONFIG : 0) |
                   (options->has_fences ? UINT32_C(1) << FAULT_RESTORE : 0),
-        .has_no_links = true,
+        .has_no_links = !options->has_links,
     };
     assert_int_equal(code_parse(options->code, &sim_options.code), AREG_OK);
     *calm = (struct calm){.last_end.op_index = UINT32_MAX};
