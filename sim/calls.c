@@ -129,7 +129,6 @@ static void check_outcome(struct sim *sim, const struct sim_call *call)
     const bool is_early = error == AREG_EUNAVAIL && !calls_is_late(sim, call) && request->lease_ms == 0;
     const bool is_usual = !error || error == AREG_ESTALE || error == AREG_EMAYBE || (has_given_up && !is_early);
     if (!is_usual && !(error == AREG_ECANCELED && call->is_canceled) &&
-        !(error == AREG_ECORRUPT && call->subject == &subject_transactions && transactions_may_be_lost(sim)) &&
         !(error == AREG_EFULL && sim->report->fault_counts[FAULT_FULL] > 0))
         broken(sim, "outcome", "a call (%s) ended with the unexpected error %s: %s", trace_call_name(request->kind),
                error_name(error), call->machine.result.detail);
