@@ -1,6 +1,7 @@
 #include "net/crypto/secret_file.h"
 
 #include "core/os/replacement.h"
+#include "core/text/saved.h"
 
 #include <endian.h>
 #include <errno.h>
@@ -121,6 +122,8 @@ static enum areg_error read_text(int fd, const char *path, const char *kind, cha
             return cannot_read(path, kind, why);
         *bytes += count > 0 ? (size_t)count : 0;
     }
+    if (saved_has_utf16_mark(text, *bytes))
+        return secret_file_fail(AREG_EINVAL, why, path, "the %s is in UTF-16: save it as UTF-8", kind);
     if (*bytes > SECRET_FILE_BYTES_MAX || memchr(text, 0, *bytes))
         return secret_file_fail(AREG_EINVAL, why, path, "this is not a %s", kind);
     text[*bytes] = 0;
@@ -130,49 +133,56 @@ static enum areg_error read_text(int fd, const char *path, const char *kind, cha
 struct cursor {
     char *at;
     unsigned line;
+    const char *setting_end; /* of the last one */
 };
 
-/* Skip white space and comments. Returns the next character. */
+/* Skip white space, byte-order marks and comments. Returns the next character. */
 static char skip_blanks(struct cursor *cursor)
 {
     for (;; cursor->at++) {
         if (*cursor->at == '#' || strncmp(cursor->at, "//", 2) == 0)
             cursor->at += strcspn(cursor->at, "\n");
-        if (!*cursor->at || !strchr(" \t\r\n", *cursor->at))
+        if (strncmp(cursor->at, "\xc2\xa0", 2) == 0)
+            cursor->at++;
+        else if (strncmp(cursor->at, "\xef\xbb\xbf", 3) == 0)
+            cursor->at += 2;
+        else if (!*cursor->at || !strchr(" \t\n", *cursor->at))
             return *cursor->at;
         cursor->line += *cursor->at == '\n';
     }
 }
 
 /* Cut the setting at the cursor out of the text, and pass it on. */
-static const char *parse_setting(struct cursor *cursor, secret_setting_fn *take, void *arg)
+static const char *parse_setting(struct cursor *cursor, secret_place_fn *take, void *arg)
 {
     static const char expected[] = "expected a setting of the form name = \"value\";";
-    const char *name = cursor->at;
-    char *name_end = cursor->at += strspn(name, "abcdefghijklmnopqrstuvwxyz_");
-    if (name_end == name || skip_blanks(cursor) != '=')
+    struct secret_setting setting = {.name = cursor->at,
+                                     .line = cursor->line,
+                                     .before = cursor->setting_end,
+                                     .before_bytes = (size_t)(cursor->at - cursor->setting_end)};
+    char *name_end = cursor->at += strspn(setting.name, "abcdefghijklmnopqrstuvwxyz_");
+    if (name_end == setting.name || skip_blanks(cursor) != '=')
         return expected;
     cursor->at++;
     if (skip_blanks(cursor) != '"')
         return expected;
-    const char *value = ++cursor->at;
-    cursor->at += strcspn(value, "\"\n");
+    setting.value = ++cursor->at;
+    cursor->at += strcspn(setting.value, "\"\n");
     if (*cursor->at != '"')
         return expected;
     *name_end = *cursor->at++ = 0;
-    const char *problem = take(name, value, arg);
+    cursor->setting_end = cursor->at;
+    const char *problem = take(&setting, arg);
     if (!problem && skip_blanks(cursor) == ';')
         cursor->at++;
     return problem;
 }
 
-static enum areg_error parse_text(char *text, const char *path, const char *kind, secret_setting_fn *take, void *arg,
-                                  char why[SECRET_FILE_WHY_BYTES])
+static enum areg_error parse_text(char *text, size_t bytes, const char *path, const char *kind, secret_place_fn *take,
+                                  void *arg, char why[SECRET_FILE_WHY_BYTES])
 {
-    static const char byte_order_mark[] = "\xef\xbb\xbf";
-    struct cursor cursor = {text, 1};
-    if (strncmp(text, byte_order_mark, strlen(byte_order_mark)) == 0)
-        cursor.at += strlen(byte_order_mark);
+    saved_normalize(text, &bytes);
+    struct cursor cursor = {text, 1, text};
     while (skip_blanks(&cursor)) {
         const char *problem = parse_setting(&cursor, take, arg);
         if (problem)
@@ -181,8 +191,8 @@ static enum areg_error parse_text(char *text, const char *path, const char *kind
     return AREG_OK;
 }
 
-enum areg_error secret_file_read(const char *path, const char *kind, secret_setting_fn *take, void *arg,
-                                 char why[SECRET_FILE_WHY_BYTES])
+enum areg_error secret_file_read_places(const char *path, const char *kind, secret_place_fn *take, void *arg,
+                                        char why[SECRET_FILE_WHY_BYTES])
 {
     const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK); /* opening a FIFO would block */
     if (fd < 0)
@@ -193,11 +203,28 @@ enum areg_error secret_file_read(const char *path, const char *kind, secret_sett
         text ? read_text(fd, path, kind, text, &bytes, why) : secret_file_fail(AREG_ENOMEM, why, path, "out of memory");
     close(fd);
     if (!error)
-        error = parse_text(text, path, kind, take, arg, why);
+        error = parse_text(text, bytes, path, kind, take, arg, why);
     if (text)
         sodium_memzero(text, bytes);
     free(text);
     return error;
+}
+
+struct taker {
+    secret_setting_fn *take;
+    void *arg;
+};
+
+static const char *take_without_place(const struct secret_setting *setting, void *arg)
+{
+    const struct taker *taker = arg;
+    return taker->take(setting->name, setting->value, taker->arg);
+}
+
+enum areg_error secret_file_read(const char *path, const char *kind, secret_setting_fn *take, void *arg,
+                                 char why[SECRET_FILE_WHY_BYTES])
+{
+    return secret_file_read_places(path, kind, take_without_place, &(struct taker){take, arg}, why);
 }
 
 /* ---------------------------------------------------------------- writing */

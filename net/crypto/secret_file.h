@@ -25,6 +25,19 @@ typedef const char *secret_setting_fn(const char *name, const char *value, void 
  */
 enum areg_error secret_file_read(const char *path, const char *kind, secret_setting_fn *take, void *arg,
                                  char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
+
+/** A setting with its place, for files in which a setting belongs to an earlier one. */
+struct secret_setting {
+    const char *name;
+    const char *value;
+    unsigned line;
+    const char *before; /* the comments and spaces since the last setting; no NUL ends them */
+    size_t before_bytes;
+};
+typedef const char *secret_place_fn(const struct secret_setting *setting, void *arg);
+enum areg_error secret_file_read_places(const char *path, const char *kind, secret_place_fn *take, void *arg,
+                                        char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
+
 /** Create the file, and flush it. AREG_EBUSY: it exists, and stays as it is. AREG_EIO. */
 enum areg_error secret_file_create(const char *path, const char *text, char why[SECRET_FILE_WHY_BYTES]) MUST_USE;
 /** Replace the file's content atomically, and keep its owner and permissions. AREG_EIO. */
