@@ -158,7 +158,7 @@ const struct command command_stat = {
             "register has no value. For a key with a TTL, also print the time that is left (--json: ttl_ms).\n\n"
             "In an object pool, print the object's id, size, time, label and metadata.",
     .examples = "  areg stat greeting\n"
-                "  areg put greeting bye --base $(areg stat greeting --json | jq -r .tag)\n",
+                "  areg put greeting bye --base \"$(areg stat greeting --json | jq -r .tag)\"\n",
     .word_count_min = 1,
     .word_count_max = 1,
     .run = run_stat,
