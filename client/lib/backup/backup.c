@@ -383,6 +383,8 @@ bool access_begin(struct backup *backup, struct access *access, struct client_op
         op.shard = (uint32_t)shard;
     }
     access->is_in_shard = op.is_in_shard;
+    if (op.kind == CLIENT_GET || op.kind == CLIENT_STAT)
+        op.stall_ns = (uint64_t)(backup->timeout_ms ? backup->timeout_ms : backup->client->timeout_ms) * 1000000;
     while (may_go_on(backup)) {
         op.deadline_ns = deadline_ns ? deadline_ns : handle_deadline_ns(backup->client, backup->timeout_ms);
         const enum areg_error error = ticket_begin_register(backup->client, op, how, &access->id);
