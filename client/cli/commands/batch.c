@@ -4,6 +4,7 @@
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/doubts.h"
 #include "client/cli/commands/object.h"
+#include "client/lib/handle.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/text/escape.h"
@@ -292,6 +293,7 @@ static bool add(struct batch *batch, const struct input_item *given, struct areg
 
 static bool batch_init(struct batch *batch, const struct call *call, struct areg_client *client, enum areg_op op)
 {
+    client->reads_batches = true;
     *batch = (struct batch){
         .call = call,
         .client = client,
