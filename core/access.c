@@ -71,9 +71,10 @@ const char *denial_sentence(enum denial denial)
 {
     switch (denial) {
     case DENIAL_ROLE:
-        return "the role of this client's key does not allow the request; see areg-reconfig allow list";
+        return "the role of this client's key does not allow the request; an admin sees it in areg-reconfig allow list";
     case DENIAL_PREFIX:
-        return "this client's key is limited to other prefixes or pools; see areg-reconfig allow list";
+        return "this client's key is limited to other prefixes or pools; an admin sees them in areg-reconfig allow "
+               "list";
     case DENIAL_UNLISTED:
         return "this client's key is not on the allow-list; an admin adds it with areg-reconfig allow add";
     case DENIAL_REMOVED:
@@ -81,7 +82,7 @@ const char *denial_sentence(enum denial denial)
     case DENIAL_NO_KEY:
         return "the cluster is closed to clients without a key; set security.secret or AREG_SECURITY_SECRET";
     case DENIAL_HOST_UNTRUSTED:
-        return "the host's key is unknown or was removed; compare the keys in the seeds with areg-reconfig allow list";
+        return "the host's key is unknown or was removed; an admin can compare the seeds with areg-reconfig allow list";
     case DENIAL_HOST_OPEN:
         return "the host has no key, so the connection would not be encrypted; set security.secret on the host";
     case DENIAL_NONE:
