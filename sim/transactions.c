@@ -107,14 +107,6 @@ bool transactions_are_possible(struct sim *sim, uint32_t client_index)
            access_allows(sim, client_index, CLIENT_GET, sim->txns->log.key_first);
 }
 
-bool transactions_may_be_lost(const struct sim *sim)
-{
-    for (unsigned key = 0; key < SIM_TXN_KEY_COUNT; key++)
-        if (losses_have_rot_beside_fence(sim, sim->txns->log.key_first + key))
-            return true;
-    return sim->losses.has_struck;
-}
-
 static struct open_txn *open_of(const struct sim *sim, const struct sim_call *call)
 {
     const bool is_passed = call->machine.request.txn && !call->is_inner;

@@ -35,8 +35,6 @@ void transactions_name_keys(struct sim *sim);
 bool transactions_are_possible(struct sim *sim, uint32_t client_index);
 /** Begin a call without random limits, cancellations or crashes. The client must have no other one. */
 void transactions_begin(struct sim *sim, uint32_t client_index, const struct txn_plan *plan);
-/** Whether the faults of this run explain a lost value of one of these keys. */
-bool transactions_may_be_lost(const struct sim *sim);
 /** The outcome of the client's last call that has ended. */
 enum areg_error transactions_outcome(const struct sim *sim, uint32_t client_index);
 /** Perhaps aim a fault at the operation of the call's step. Returns a time by which to delay it, or 0. */
