@@ -155,6 +155,16 @@ void lineage_init_child(struct lineage *lineage, struct slice parent, struct tag
     append(lineage, version);
 }
 
+bool lineage_follows(struct slice lineage, struct slice former)
+{
+    const struct tag version = lineage_version(lineage, TAG_ZERO);
+    if (former.bytes == 0 || tag_compare(lineage_version(former, TAG_ZERO), version) >= 0)
+        return false;
+    struct lineage child;
+    lineage_init_child(&child, former, version);
+    return slice_equal(lineage_slice(&child), slice_borrow(lineage.at, tag_count(lineage) * LINEAGE_TAG_BYTES));
+}
+
 void lineage_add_attributes(struct lineage *lineage, const struct attributes *attributes)
 {
     const size_t count = tag_count(lineage_slice(lineage));
