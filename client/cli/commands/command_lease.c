@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
-#include <sys/signalfd.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 enum {
@@ -34,39 +34,75 @@ struct holder {
     struct areg_tag tag;
     struct guard guard;
     int signals_fd;
-    int last_signal; /* that this process has got; or 0 */
+    sigset_t received;
+    int ending_signal; /* that has ended the wait for the key; or 0 */
     bool has_guard_ended;
 };
 
-/* Block the signals that the command shall get instead. An ignored one, as under nohup, stays ignored. */
+/* Block all signals, since the command shall get them instead. One that is blocked arrives even if it is ignored. */
 static int take_signals(sigset_t *former)
 {
-    static const int numbers[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     sigset_t signals;
-    sigemptyset(&signals);
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
-        struct sigaction action;
-        if (sigaction(numbers[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN)
-            sigaddset(&signals, numbers[i]);
-    }
+    sigfillset(&signals);
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
     sigprocmask(SIG_BLOCK, &signals, former);
     return signalfd(-1, &signals, SFD_NONBLOCK | SFD_CLOEXEC);
 }
 
-/* Run the handle until something happens. Returns the signal that has arrived; its number is 0 if there is none. */
-static struct signalfd_siginfo await_event(struct holder *holder)
+/* Let a signal have its usual effect on this process. */
+static void obey(int number)
 {
-    struct signalfd_siginfo info = {0};
-    struct pollfd events[] = {{.fd = holder->guard.fd, .events = POLLIN},
-                              {.fd = holder->signals_fd, .events = POLLIN},
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, number);
+    raise(number);
+    /* NOLINTBEGIN(concurrency-mt-unsafe): there is one thread */
+    sigprocmask(SIG_UNBLOCK, &signals, NULL);
+    sigprocmask(SIG_BLOCK, &signals, NULL);
+    /* NOLINTEND(concurrency-mt-unsafe) */
+}
+
+/* An ignored signal, as under nohup, stays ignored. */
+static bool ends_process(int number)
+{
+    struct sigaction action;
+    return number != SIGCHLD && number != SIGCONT && number != SIGURG && number != SIGWINCH &&
+           !signal_stops_job(number) && sigaction(number, NULL, &action) == 0 && action.sa_handler != SIG_IGN;
+}
+
+/* The number is 0 if no signal waits. Those that this process and its guard cause are not meant for the command. */
+static struct signalfd_siginfo read_signal(struct holder *holder)
+{
+    struct signalfd_siginfo info;
+    while (read(holder->signals_fd, &info, sizeof info) > 0) {
+        const pid_t sender = (pid_t)info.ssi_pid;
+        if (sender == getpid() || sender == holder->guard.pid || (info.ssi_signo == SIGCHLD && info.ssi_code > 0))
+            continue;
+        sigaddset(&holder->received, (int)info.ssi_signo);
+        return info;
+    }
+    return (struct signalfd_siginfo){0};
+}
+
+/* Run the handle until something happens. While the guard takes no orders, signals have to wait. */
+static void await_event(struct holder *holder, bool is_guard_busy)
+{
+    struct pollfd events[] = {{.fd = holder->guard.fd, .events = is_guard_busy ? POLLIN | POLLOUT : POLLIN},
+                              {.fd = is_guard_busy ? -1 : holder->signals_fd, .events = POLLIN},
                               {.fd = areg_fd(holder->client), .events = POLLIN}};
     poll(events, sizeof events / sizeof events[0], LOOK_MS);
-    holder->has_guard_ended = events[0].revents != 0;
+    holder->has_guard_ended = events[0].revents != 0 && !guard_listen(&holder->guard);
     areg_run(holder->client, AREG_NO_WAIT);
-    if (read(holder->signals_fd, &info, sizeof info) > 0)
-        holder->last_signal = (int)info.ssi_signo;
-    return info;
+}
+
+static void obey_while_waiting(struct holder *holder)
+{
+    for (int number; !holder->ending_signal && (number = (int)read_signal(holder).ssi_signo);) {
+        if (signal_stops_job(number))
+            obey(number);
+        else if (ends_process(number))
+            holder->ending_signal = number;
+    }
 }
 
 /* On EXIT_CODE_OK, `*left_ms` is what is left of the lease. */
@@ -84,19 +120,21 @@ static int acquire(struct holder *holder, struct areg_value *value, uint32_t wai
     if (error)
         return (int)cli_fail_why(call, error, areg_detail(holder->client));
     uint64_t report_ns = clock_now_ns() + (uint64_t)SILENT_MS * NS_PER_MS;
-    while (acquiring->state == AREG_CALL_RUNNING && !holder->last_signal && !holder->has_guard_ended) {
+    while (acquiring->state == AREG_CALL_RUNNING && !holder->ending_signal && !holder->has_guard_ended) {
         if (clock_now_ns() >= report_ns) {
             report_ns = UINT64_MAX;
-            call_say(call, "waiting for %s: it has another holder, or the hosts do not answer", call->words[0]);
+            call_say(call, "waiting for %s: it has another holder, or the hosts do not answer or are full",
+                     call->words[0]);
         }
-        await_event(holder);
+        await_event(holder, false);
+        obey_while_waiting(holder);
     }
     int code = EXIT_CODE_OK;
-    if (holder->last_signal || holder->has_guard_ended) {
+    if (holder->ending_signal || holder->has_guard_ended) {
         areg_call_cancel(holder->client, acquiring); /* Closing the handle completes that. */
-        code = holder->last_signal ? CODE_SIGNALS + holder->last_signal
-                                   : (int)call_fail(call, EXIT_CODE_ERROR,
-                                                    "the process lease-guard has ended; the command has not run");
+        code = holder->ending_signal ? CODE_SIGNALS + holder->ending_signal
+                                     : (int)call_fail(call, EXIT_CODE_ERROR,
+                                                      "the process lease-guard has ended; the command has not run");
     } else if (acquiring->error == AREG_EBUSY) {
         code = (int)call_fail(call, EXIT_CODE_CONFLICT, "%s: %s", call->words[0], acquiring->detail);
     } else if (acquiring->error) {
@@ -112,17 +150,20 @@ static int acquire(struct holder *holder, struct areg_value *value, uint32_t wai
 static void hold(struct holder *holder, const struct areg_call *keeping)
 {
     const uint32_t ttl_ms = holder->request.lease_ms;
-    for (struct signalfd_siginfo info = {0}; !holder->has_guard_ended; info = await_event(holder)) {
+    struct guard_order order = {.tag = holder->tag};
+    for (bool is_first = true; !holder->has_guard_ended; is_first = false) {
         const uint64_t now_ns = clock_now_ns();
         const uint64_t left_ms = areg_call_lease_left_ms(keeping);
-        /* The terminal sends these to the command, too. */
-        const bool is_typed = info.ssi_code == SI_KERNEL && (info.ssi_signo == SIGINT || info.ssi_signo == SIGQUIT);
-        const struct guard_order order = {
-            .tag = holder->tag,
-            .stop_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / STOP_SHARE)) * NS_PER_MS,
-            .kill_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / KILL_SHARE)) * NS_PER_MS,
-            .signal = is_typed ? 0 : info.ssi_signo};
-        guard_send(&holder->guard, &order);
+        order.stop_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / STOP_SHARE)) * NS_PER_MS;
+        order.kill_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / KILL_SHARE)) * NS_PER_MS;
+        if (!is_first && order.signal.ssi_signo == 0) {
+            order.signal = read_signal(holder);
+            order.handed_ns = order.signal.ssi_signo ? order.handed_ns : now_ns;
+        }
+        const bool is_sent = guard_send(&holder->guard, &order);
+        if (is_sent)
+            order.signal.ssi_signo = 0;
+        await_event(holder, !is_sent);
     }
 }
 
@@ -153,12 +194,12 @@ static int lead(struct holder *holder, uint32_t left_ms)
     request.base = &holder->tag;
     request.left_ms = left_ms;
     struct areg_call *keeping;
-    bool was_stopped;
     char why[CLI_WHY_BYTES];
     const enum areg_error error = areg_call_begin(holder->client, &request, &keeping);
     if (!error)
         hold(holder, keeping);
-    int code = guard_close(&holder->guard, &was_stopped);
+    int code = guard_close(&holder->guard);
+    const bool was_stopped = holder->guard.was_stopped;
     if (error)
         code = (int)cli_fail_why(holder->call, error, areg_detail(holder->client));
     left_ms = error ? left_ms : areg_call_lease_left_ms(keeping);
@@ -178,12 +219,12 @@ static int lead(struct holder *holder, uint32_t left_ms)
 }
 
 /* A shell leaves its loop after Ctrl-C only if the signal itself ends this process. For systemd, 143 is a failure. */
-static void end_by_signal(int number, const sigset_t *mask)
+static void end_by_signal(int number)
 {
     fflush(stdout);
-    raise(number);
-    /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
-    sigprocmask(SIG_SETMASK, mask, NULL);
+    /* A core dump would replace that of the command. */
+    if (ends_process(number) && number != SIGQUIT && prctl(PR_SET_DUMPABLE, 0) == 0)
+        obey(number);
 }
 
 static int run_holder(const struct call *call, struct areg_value *value, uint32_t ttl_ms, uint32_t wait_ms)
@@ -197,18 +238,19 @@ static int run_holder(const struct call *call, struct areg_value *value, uint32_
         return (int)call_fail(call, EXIT_CODE_ERROR, "cannot start a process: %s", strerror(errno));
     enum exit_code open_code;
     uint32_t left_ms = 0;
-    bool was_stopped;
     int code =
         call_open(call, &holder.client, &open_code) ? acquire(&holder, value, wait_ms, &left_ms) : (int)open_code;
     if (code == EXIT_CODE_OK)
         code = lead(&holder, left_ms);
     else
-        guard_close(&holder.guard, &was_stopped);
+        guard_close(&holder.guard);
     if (holder.client)
         cli_close(call, holder.client);
+    while (read_signal(&holder).ssi_signo) /* The command may have ended before this process saw its signal. */
+        continue;
     close(holder.signals_fd);
-    if (code == CODE_SIGNALS + holder.last_signal && holder.last_signal && holder.last_signal != SIGQUIT)
-        end_by_signal(holder.last_signal, &mask);
+    if (code > CODE_SIGNALS && sigismember(&holder.received, code - CODE_SIGNALS) == 1)
+        end_by_signal(code - CODE_SIGNALS);
     return code;
 }
 
@@ -243,11 +285,12 @@ static const struct command command_lease_run = {
     .summary = "wait for a key, and hold it while a command runs",
     .text = "Wait until KEY has no value, also through an outage, and create it with VALUE and a TTL. Then run\n"
             "COMMAND, renew the key after each third of the TTL, and delete it when COMMAND ends. COMMAND gets the\n"
-            "signals of this process, the key's tag in AREG_LEASE_TAG, and a fencing token in AREG_LEASE_TOKEN.\n\n"
+            "key's tag in AREG_LEASE_TAG, and a fencing token in AREG_LEASE_TOKEN. It gets each signal once, whether\n"
+            "that is typed, or sent to the process group or to this process; the last kind takes 0.1 s.\n\n"
             "If renewals fail, COMMAND gets SIGTERM when a fifth of the TTL is left, and SIGKILL before the key can\n"
             "expire. It gets SIGKILL at once if a renewal finds the key gone or changed, or if this process is\n"
             "killed. All processes that COMMAND has started are killed when it ends. Processes of other users, as\n"
-            "under sudo, cannot be killed. After Ctrl-Z, nothing renews the lease.\n\n"
+            "under sudo, cannot be killed. While Ctrl-Z has stopped COMMAND, nothing renews the lease.\n\n"
             "The exit code is that of COMMAND, or 128 plus its signal; 126 if it cannot be run, and 127 if it is not\n"
             "found. It is 5 if the lease was lost, or if the key still has another holder after --wait.",
     .examples = "  areg lease run svc/web1 10.0.0.7:80 -- ./server\n"

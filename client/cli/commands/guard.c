@@ -5,6 +5,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -18,6 +19,24 @@
 /* NOLINTBEGIN(concurrency-mt-unsafe): the guard's process has one thread */
 
 enum { NS_PER_MS = 1000000, WAIT_MS_MAX = 1000, CODE_NOT_RUNNABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNALS = 128 };
+
+/** What the guard tells the owner. */
+struct notice {
+    pid_t command;
+    int stop_signal; /* with which the command has stopped, on behalf of its job; 0: the guard has ended it */
+};
+
+struct supervisor {
+    int fd;
+    int children_fd;
+    pid_t owner;
+    struct guard_order order;
+    bool is_stopping;      /* the command has got SIGTERM */
+    int stop_signal;       /* with which it is stopped now; or 0 */
+    bool is_owner_stopped; /* by a notice */
+    bool is_witness_stopped;
+    struct relay relay;
+};
 
 static int code_of(int status)
 {
@@ -67,85 +86,152 @@ static void kill_descendants(const struct call *call)
 /* ---------------------------------------------------------------- the guard's process */
 
 /* "killall -9 areg" and "pkill -9 -f 'areg lease'" must miss the guard, or the command's children would survive. */
-static void rename_process(const struct call *call)
+static void rename_process(const struct call *call, const char *name)
 {
-    static const char name[] = "lease-guard";
     const uintptr_t begin = (uintptr_t)program_invocation_name;
     const uintptr_t end = (uintptr_t)call->rest[0];
     prctl(PR_SET_NAME, name);
-    if (begin + sizeof name > end)
+    if (begin + strlen(name) >= end)
         return;
     memset(program_invocation_name, 0, end - begin);
-    memcpy(program_invocation_name, name, sizeof name);
+    memcpy(program_invocation_name, name, strlen(name) + 1);
 }
 
-static pid_t start_command(const struct call *call, const sigset_t *mask, struct areg_tag tag)
+/* The program begins when the other end of `gate` is closed. Signals wait until then, and it has no handler for them.
+ */
+static pid_t start_command(const struct call *call, const sigset_t *mask, struct areg_tag tag, const int gate[2])
 {
     const pid_t guard = getpid();
     const pid_t pid = fork();
-    if (pid > 0) {
-        /* The command stays in the owner's job. A signal to that job must not kill or stop the guard. */
-        setsid();
+    if (pid > 0)
         return pid;
-    }
     char text[AREG_TAG_TEXT_BYTES];
     char token[AREG_TAG_TEXT_BYTES];
     snprintf(token, sizeof token, "%" PRIu64, tag.z);
-    if (pid == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard &&
-        setenv("AREG_LEASE_TAG", areg_tag_print(tag, text), 1) == 0 && setenv("AREG_LEASE_TOKEN", token, 1) == 0 &&
-        sigprocmask(SIG_SETMASK, mask, NULL) == 0)
+    if (pid == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == guard && close(gate[1]) == 0 &&
+        read(gate[0], text, 1) == 0 && setenv("AREG_LEASE_TAG", areg_tag_print(tag, text), 1) == 0 &&
+        setenv("AREG_LEASE_TOKEN", token, 1) == 0 && sigprocmask(SIG_SETMASK, mask, NULL) == 0)
         execvp(call->rest[0], call->rest);
     const int error = errno;
     call_warn(call, "cannot run %s: %s", call->rest[0], strerror(error));
     _exit(error == ENOENT ? CODE_NOT_FOUND : CODE_NOT_RUNNABLE);
 }
 
-/* Pass signals on, and keep the newest order. Returns false if the owner is gone. */
-static bool take_orders(int fd, pid_t command, struct guard_order *order, bool is_stopping)
+/* False with errno. */
+static bool start(struct supervisor *self, const struct call *call, const sigset_t *mask)
 {
-    struct guard_order next;
-    ssize_t got;
-    while ((got = recv(fd, &next, sizeof next, MSG_DONTWAIT)) == (ssize_t)sizeof next) {
-        if (next.signal)
-            kill(command, (int)next.signal);
-        if (!is_stopping || next.kill_ns < order->kill_ns)
-            *order = next;
+    struct relay *relay = &self->relay;
+    int gate[2];
+    int ends[2];
+    if (pipe2(gate, O_CLOEXEC) != 0)
+        return false;
+    relay->group = getpgrp();
+    relay->command = start_command(call, mask, self->order.tag, gate);
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET, 0, ends) != 0 || (relay->witness = fork()) < 0)
+        return false;
+    if (relay->witness == 0) {
+        rename_process(call, "signal-witness");
+        close(self->fd);
+        close(ends[0]);
+        close(gate[1]);
+        relay_witness(ends[1]);
+        _exit(0);
     }
-    return got < 0 && errno == EAGAIN;
+    relay->fd = ends[0];
+    /* Both stay in the owner's job. A signal to that job must not kill or stop the guard. */
+    setsid();
+    close(ends[1]);
+    close(gate[0]);
+    close(gate[1]);
+    return true;
 }
 
-static bool has_ended(pid_t command, int children_fd, int *status)
+static bool has_room_for_order(const struct supervisor *self)
+{
+    return self->relay.held.count < RELAY_COUNT_MAX;
+}
+
+/* Keep the newest order. Returns false if the owner is gone. */
+static bool take_orders(struct supervisor *self)
+{
+    while (has_room_for_order(self)) {
+        struct guard_order next;
+        const ssize_t got = recv(self->fd, &next, sizeof next, MSG_DONTWAIT);
+        if (got != (ssize_t)sizeof next)
+            return got < 0 && errno == EAGAIN;
+        if (next.signal.ssi_signo)
+            relay_hold(&self->relay, &next.signal);
+        relay_forget(&self->relay, next.handed_ns);
+        if (!self->is_stopping || next.kill_ns < self->order.kill_ns)
+            self->order = next;
+    }
+    return true;
+}
+
+static bool has_ended(struct supervisor *self, int *status)
 {
     struct signalfd_siginfo info;
-    while (read(children_fd, &info, sizeof info) > 0)
+    while (read(self->children_fd, &info, sizeof info) > 0)
         continue;
-    for (pid_t pid; (pid = waitpid(-1, status, WNOHANG)) > 0;)
-        if (pid == command)
+    for (pid_t pid; (pid = waitpid(-1, status, WNOHANG | WUNTRACED | WCONTINUED)) > 0;) {
+        if (pid == self->relay.witness)
+            self->is_witness_stopped = WIFSTOPPED(*status);
+        if (pid != self->relay.command)
+            continue;
+        if (!WIFSTOPPED(*status) && !WIFCONTINUED(*status))
             return true;
+        self->stop_signal = WIFSTOPPED(*status) ? WSTOPSIG(*status) : 0;
+    }
     return false;
 }
 
-/* Returns the command's exit code; -1 if it had to be stopped. */
-static int supervise(int fd, int children_fd, pid_t command, struct guard_order order)
+static void continue_owner(struct supervisor *self)
 {
-    bool is_stopping = false;
+    if (self->is_owner_stopped && getppid() == self->owner)
+        kill(self->owner, SIGCONT);
+    self->is_owner_stopped = false;
+}
+
+/* A shell sees only the owner. So that stops with the command, and goes on renewing beside one that does not stop. */
+static void follow_job(struct supervisor *self)
+{
+    if (self->is_witness_stopped && self->relay.asked_ns > 0)
+        kill(self->relay.witness, SIGCONT);
+    if (!self->stop_signal) {
+        continue_owner(self);
+    } else if (self->relay.is_job_stopping && !self->is_owner_stopped) {
+        const struct notice notice = {self->relay.command, self->stop_signal};
+        self->is_owner_stopped = send(self->fd, &notice, sizeof notice, MSG_NOSIGNAL | MSG_DONTWAIT) > 0;
+    }
+    self->is_owner_stopped &= self->relay.is_job_stopping;
+}
+
+/* Returns the command's exit code; -1 if it had to be stopped. */
+static int supervise(struct supervisor *self)
+{
+    const struct guard_order *order = &self->order;
     int status;
-    while (!has_ended(command, children_fd, &status)) {
-        const bool has_owner = take_orders(fd, command, &order, is_stopping);
+    while (!has_ended(self, &status)) {
+        const bool has_owner = take_orders(self);
+        const uint64_t relay_ns = relay_run(&self->relay);
         const uint64_t now_ns = clock_now_ns();
-        if (!has_owner || now_ns >= order.kill_ns) {
-            kill(command, SIGKILL);
+        if (!has_owner || now_ns >= order->kill_ns) {
+            kill(self->relay.command, SIGKILL);
             return -1;
         }
-        if (!is_stopping && now_ns >= order.stop_ns) {
-            is_stopping = true;
-            kill(command, SIGTERM);
+        if (!self->is_stopping && now_ns >= order->stop_ns) {
+            self->is_stopping = true;
+            kill(self->relay.command, SIGTERM);
         }
-        const uint64_t wait_ms = ((is_stopping ? order.kill_ns : order.stop_ns) - now_ns) / NS_PER_MS + 1;
-        struct pollfd events[] = {{.fd = fd, .events = POLLIN}, {.fd = children_fd, .events = POLLIN}};
-        poll(events, 2, (int)u64_min(wait_ms, WAIT_MS_MAX));
+        follow_job(self);
+        const uint64_t wake_ns = u64_min(self->is_stopping ? order->kill_ns : order->stop_ns, relay_ns);
+        struct pollfd events[] = {{.fd = has_room_for_order(self) ? self->fd : -1, .events = POLLIN},
+                                  {.fd = self->children_fd, .events = POLLIN},
+                                  {.fd = self->relay.fd, .events = POLLIN}};
+        poll(events, 3, (int)u64_min((u64_max(wake_ns, now_ns) - now_ns) / NS_PER_MS + 1, WAIT_MS_MAX));
     }
-    return is_stopping ? -1 : code_of(status);
+    continue_owner(self);
+    return self->is_stopping ? -1 : code_of(status);
 }
 
 /* Returns the guard's exit code. It blocks all signals, since only its owner may end it. */
@@ -161,15 +247,20 @@ static int run_guard(const struct call *call, const sigset_t *mask, int fd)
         call_warn(call, "cannot supervise %s: %s", call->rest[0], strerror(errno));
         return CODE_NOT_RUNNABLE;
     }
-    rename_process(call);
-    struct guard_order order;
-    if (recv(fd, &order, sizeof order, 0) != (ssize_t)sizeof order)
+    rename_process(call, "lease-guard");
+    struct supervisor self = {.fd = fd, .children_fd = children_fd, .owner = getppid()};
+    if (recv(fd, &self.order, sizeof self.order, 0) != (ssize_t)sizeof self.order)
         return 0;
-    const bool is_late = clock_now_ns() >= order.stop_ns;
-    const int code = is_late ? -1 : supervise(fd, children_fd, start_command(call, mask, order.tag), order);
+    int code = -1;
+    if (clock_now_ns() < self.order.stop_ns) {
+        const bool has_started = start(&self, call, mask);
+        if (!has_started)
+            call_warn(call, "cannot supervise %s: %s", call->rest[0], strerror(errno));
+        code = has_started ? supervise(&self) : CODE_NOT_RUNNABLE;
+    }
     kill_descendants(call);
-    if (code < 0) /* One byte tells the owner that the command was stopped. */
-        send(fd, "", 1, MSG_NOSIGNAL);
+    if (code < 0)
+        send(fd, &(struct notice){0}, sizeof(struct notice), MSG_NOSIGNAL);
     return code < 0 ? CODE_SIGNALS + SIGKILL : code;
 }
 
@@ -195,24 +286,62 @@ bool guard_open(struct guard *guard, const struct call *call, const sigset_t *ma
     return guard->pid > 0;
 }
 
-/* An order is dropped only if the guard is paused. That is safe: the guard then has an earlier deadline. */
-void guard_send(const struct guard *guard, const struct guard_order *order)
+bool guard_send(const struct guard *guard, const struct guard_order *order)
 {
-    send(guard->fd, order, sizeof *order, MSG_NOSIGNAL | MSG_DONTWAIT);
+    return send(guard->fd, order, sizeof *order, MSG_NOSIGNAL | MSG_DONTWAIT) > 0;
 }
 
-int guard_close(struct guard *guard, bool *was_stopped)
+static bool is_stopped(pid_t pid)
+{
+    char text[128];
+    snprintf(text, sizeof text, "/proc/%d/stat", pid);
+    FILE *file = fopen(text, "re");
+    if (!file)
+        return false;
+    text[fread(text, 1, sizeof text - 1, file)] = '\0';
+    fclose(file);
+    const char *name_end = strrchr(text, ')');
+    return name_end && strncmp(name_end, ") T", 3) == 0;
+}
+
+/* The job may continue at any moment. Before the look at the command, that shows; after it, it discards the signal. */
+static void stop_with(struct notice notice)
+{
+    const int number = signal_stops_job(notice.stop_signal) ? notice.stop_signal : SIGTSTP;
+    sigset_t signals;
+    sigemptyset(&signals);
+    sigaddset(&signals, number);
+    raise(number);
+    if (is_stopped(notice.command)) {
+        sigprocmask(SIG_UNBLOCK, &signals, NULL);
+        sigprocmask(SIG_BLOCK, &signals, NULL);
+    }
+}
+
+bool guard_listen(struct guard *guard)
+{
+    for (;;) {
+        struct notice notice;
+        const ssize_t got = recv(guard->fd, &notice, sizeof notice, MSG_DONTWAIT);
+        if (got < 0 && errno == ECONNRESET) /* Orders were left unread. */
+            continue;
+        if (got != (ssize_t)sizeof notice)
+            return got < 0 && errno == EAGAIN;
+        if (notice.stop_signal)
+            stop_with(notice);
+        else
+            guard->was_stopped = true;
+    }
+}
+
+int guard_close(struct guard *guard)
 {
     int status = 0;
-    char mark;
     shutdown(guard->fd, SHUT_WR);
     waitpid(guard->pid, &status, 0);
     if (guard->is_reaper && WIFSIGNALED(status))
         kill_descendants(guard->call);
-    ssize_t got = recv(guard->fd, &mark, 1, MSG_DONTWAIT);
-    if (got < 0 && errno == ECONNRESET) /* Orders were left unread. */
-        got = recv(guard->fd, &mark, 1, MSG_DONTWAIT);
-    *was_stopped = got == 1;
+    guard_listen(guard);
     close(guard->fd);
     return code_of(status);
 }
