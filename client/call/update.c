@@ -6,6 +6,9 @@
 
 #include "core/minmax.h"
 
+/* A larger lease needs room, unless its candidate has waited for the key. */
+enum { SPARE_LEASE_BYTES_MAX = 64 << 10 };
+
 /* ---------------------------------------------------------------- for edits */
 
 enum areg_error edit_write(struct edit *edit, size_t value_bytes, struct bytes_writer *writer)
@@ -72,8 +75,24 @@ static void after_sleep(struct machine *machine, const struct machine_outcome *o
         update_begin(machine);
 }
 
+/*
+ * Whether full hosts accept the write of a lease. A new holder needs the room that the last one has left, which other
+ * writes may have taken meanwhile. The key expires, so it takes that room only for a while.
+ */
+static bool may_exceed_quota(const struct machine *machine)
+{
+    const enum lease_action action = lease_action_of(machine);
+    const bool has_waited = machine->poll_count > 0;
+    return expiry_has_lease(machine) &&
+           (action == LEASE_RENEW ||
+            (action == LEASE_OBTAIN && (has_waited || machine->data.bytes <= SPARE_LEASE_BYTES_MAX)));
+}
+
 static bool is_worth_waiting(const struct machine *machine, enum areg_error error)
 {
+    /* Even the reserve of the disks is used up. A candidate that gave up would leave no leader when there is room. */
+    if (error == AREG_EFULL)
+        return lease_action_of(machine) == LEASE_OBTAIN && may_exceed_quota(machine);
     /* Its own lease may now keep the call waiting, so that lease must have an end. */
     if (error == AREG_EMAYBE)
         return machine->request.lease_ms != AREG_FOREVER;
@@ -117,6 +136,7 @@ static void write_next(struct machine *machine, enum client_op_kind kind)
                                  .value = machine->next,
                                  .ttl_ms = kind == CLIENT_PUT ? ttl_ms : 0,
                                  .is_renewal = machine->next_ttl_ms > 0 && lease_action_of(machine) == LEASE_RENEW,
+                                 .is_unlocking = kind == CLIENT_PUT && may_exceed_quota(machine),
                                  .is_conditional = true,
                                  .expected_tag = machine->read_tag,
                                  .is_zero_exact = true, /* or a token could be given out twice */

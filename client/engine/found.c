@@ -139,7 +139,8 @@ void found_report(struct operation *operation)
         return;
     const uint64_t left_ms = operation->carried.value.entry.ttl_left_ms;
     const struct attributes attributes = lineage_attributes(found_lineage(operation));
-    outcome->ttl_left_ms = left_ms ? u64_min(left_ms, attributes.ttl_ms) : attributes.ttl_ms;
+    const uint64_t whole_ms = attributes.intent.timer_ms ? attributes.intent.timer_ms : attributes.ttl_ms;
+    outcome->ttl_left_ms = left_ms ? u64_min(left_ms, whole_ms) : whole_ms;
     outcome->summary_bytes = (uint8_t)attributes.summary.bytes;
     if (attributes.summary.bytes > 0)
         memcpy(outcome->summary, attributes.summary.at, attributes.summary.bytes);

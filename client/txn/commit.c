@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+enum { SPARE_REPLY_BYTES_MAX = 4096 };
+
 static void end(struct txn_op *op)
 {
     (void)op;
@@ -267,6 +269,23 @@ static uint32_t choose_timer_ms(struct txn_op *op)
     return (uint32_t)u64_min(op->txn->timer_ms + more_ms, TXN_TIMER_MS_MAX);
 }
 
+/* The reply in a request key expires, so a small one does not stand in the way of deletes. */
+static bool needs_no_room(struct txn_op *op)
+{
+    bool has_delete = false;
+    bool has_reply = false;
+    for (const struct txn_item *item = op->items; item < txn_items_end(op); item++) {
+        const struct txn_value *old = &item->intent.old;
+        const struct txn_value *next = &item->intent.next;
+        if (item->key == op->txn->request && next->bytes.bytes <= SPARE_REPLY_BYTES_MAX)
+            has_reply = true;
+        else if (next->exists && (!old->exists || next->bytes.bytes > old->bytes.bytes))
+            return false;
+        has_delete |= old->exists && !next->exists;
+    }
+    return has_delete || !has_reply;
+}
+
 static void lock(struct txn_op *op)
 {
     int64_t fetched_bytes = 0;
@@ -294,6 +313,7 @@ static void lock(struct txn_op *op)
         item->planned = wants_first ? TXN_LOCK : TXN_NOTHING;
         wants_first = false;
     }
+    op->needs_no_room = needs_no_room(op);
     const uint32_t timer_ms = choose_timer_ms(op);
     for (struct txn_item *item = op->items; item < txn_items_end(op); item++)
         item->timer_ms = timer_ms;

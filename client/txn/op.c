@@ -2,10 +2,14 @@
 #include "client/txn/op.h"
 
 #include "core/check.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+/* The time that hosts show as left when a TTL is over. */
+enum { TTL_MS_OVER = 1 };
 
 struct txn_op *txn_op_create(struct txn *txn, unsigned item_count)
 {
@@ -109,9 +113,13 @@ static struct client_op write_of(const struct txn_value *value)
         .kind = value->exists ? CLIENT_PUT : CLIENT_DEL, .value = value->bytes, .ttl_ms = value->ttl_ms};
 }
 
-static struct client_op write_on_version(const struct txn_item *item)
+static struct client_op write_on_version(const struct txn_op *op, const struct txn_item *item)
 {
     const struct stored_intent *intent = &item->intent;
+    /* Locks that follow each other would keep the hosts from deleting the key, so the rollback does that. */
+    if (item->action == TXN_RESTORE && intent->old.ttl_ms == TTL_MS_OVER)
+        return (struct client_op){
+            .kind = CLIENT_DEL, .is_conditional = true, .is_on_version = true, .expected_tag = item->version};
     struct client_op write = {.kind = CLIENT_PUT,
                               .value = item->sent,
                               .intent = {.timer_ms = item->timer_ms, .was_absent = !intent->old.exists}};
@@ -120,18 +128,18 @@ static struct client_op write_on_version(const struct txn_item *item)
     write.is_conditional = write.is_on_version = write.is_zero_exact = write.has_visible_tag = true;
     write.expected_tag = item->version;
     write.visible_tag = item->action == TXN_APPLY ? lock_version(item) : item->old_tag;
-    write.is_unlocking = write.kind == CLIENT_PUT && item->action != TXN_LOCK;
+    write.is_unlocking = write.kind == CLIENT_PUT && (item->action != TXN_LOCK || op->needs_no_room);
     return write;
 }
 
-static struct client_op operation_of(const struct txn_item *item)
+static struct client_op operation_of(const struct txn_op *op, const struct txn_item *item)
 {
     if (item->action == TXN_GET || item->action == TXN_INSPECT)
         return (struct client_op){.kind = CLIENT_GET, .sees_intents = item->action == TXN_INSPECT};
     if (item->action == TXN_STAT || item->action == TXN_CHECK)
         return (struct client_op){.kind = CLIENT_STAT, .sees_intents = item->action == TXN_CHECK};
     if (item->action != TXN_WRITE)
-        return write_on_version(item);
+        return write_on_version(op, item);
     struct client_op write = write_of(&item->key->next);
     write.is_conditional = write.is_zero_exact = item->is_known;
     write.expected_tag = item->known.tag;
@@ -147,7 +155,7 @@ bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot)
         ++*slot;
     op->slots[*slot] = item;
     op->running_count++;
-    *next = operation_of(item);
+    *next = operation_of(op, item);
     next->key = item->name;
     next->needs_transactional = next->is_stored = true;
     next->may_trail = op->txn && op->is_settled && item == op->primary && item->action == TXN_APPLY;
@@ -156,6 +164,12 @@ bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot)
 }
 
 /* ---------------------------------------------------------------- outcomes */
+
+static void shorten_ttl(struct txn_value *value, uint64_t age_ms)
+{
+    if (value->ttl_ms > 0)
+        value->ttl_ms -= u64_min(age_ms, value->ttl_ms - TTL_MS_OVER);
+}
 
 /* Keep the intent only if it is of this try. Any writer may have forged it, so the memory is limited. */
 static enum areg_error note_intent(struct txn_op *op, struct txn_item *item, const struct client_done *done)
@@ -177,6 +191,9 @@ static enum areg_error note_intent(struct txn_op *op, struct txn_item *item, con
     item->version = done->version;
     item->old_tag = done->tag;
     item->timer_ms = done->intent.timer_ms;
+    const uint64_t age_ms = done->ttl_left_ms ? item->timer_ms - u64_min(done->ttl_left_ms, item->timer_ms) : 0;
+    shorten_ttl(&intent->old, age_ms);
+    shorten_ttl(&intent->next, age_ms);
     return AREG_OK;
 }
 

@@ -65,6 +65,7 @@ struct txn_op {
     bool is_stopped;
     bool is_deciding; /* this round is the one write on which the outcome depends */
     bool is_settled;
+    bool needs_no_room; /* the commit makes no key larger, so full hosts accept its locks */
 
     bool has_id; /* false until a clean-up has read its key */
     uint64_t id;

@@ -200,7 +200,7 @@ static void each_failure_of_each_step_has_a_true_outcome(void **state)
         struct client_op step;
         unsigned slot = 0;
         assert_true(txn_op_next(op, &step, &slot));
-        assert_int_equal(step.is_unlocking, i / 4 >= CHECKED_STEP_COUNT);
+        assert_int_equal(step.is_unlocking, step.kind == CLIENT_PUT); /* No value grows. */
         txn_op_take(op, slot, &(struct client_done){.error = errors[i % 4], .detail = "why"});
         const struct txn_result result = registers_run(&registers, op);
         if (i / 4 < COMMITTED_STEP_COUNT) {
@@ -288,6 +288,30 @@ static void a_rollback_keeps_a_renewal_since_the_read(void **state)
         txn_op_destroy(commit_both_for(LOCKED_STEP_COUNT));
         assert_true(clean("x").has_rolled_back && tag_equal(lease->tag, tag));
         assert_int_equal(lease->ttl_ms, is_planted ? 100 : 9000);
+    }
+}
+
+static void a_clean_up_takes_the_age_of_the_intent_from_the_ttl(void **state)
+{
+    (void)state;
+    struct cell *session = &registers.cells['x'];
+    session->ttl_ms = 9000;
+    txn_op_destroy(commit_both_for(LOCKED_STEP_COUNT));
+    session->ttl_ms = 1; /* of the intent's timer */
+    assert_true(clean("x").has_rolled_back);
+    assert_int_equal(session->ttl_ms, 9000 - (TXN_TIMER_MS_MIN - 1));
+}
+
+static void a_rollback_deletes_a_key_whose_ttl_is_over(void **state)
+{
+    (void)state;
+    struct cell *session = &registers.cells['x'];
+    for (uint64_t left_ms = 2; left_ms > 0; left_ms--, begin_anew()) {
+        const struct tag tag = session->tag;
+        session->ttl_ms = left_ms;
+        txn_op_destroy(commit_both_for(LOCKED_STEP_COUNT));
+        assert_true(clean("x").has_rolled_back);
+        assert_true(session->exists == (left_ms == 2) && tag_equal(session->tag, tag) == session->exists);
     }
 }
 
@@ -400,6 +424,8 @@ int main(void)
         TEST(the_timer_of_each_key_grows_with_all_values),
         TEST(after_a_conflict_the_smallest_key_is_locked_alone),
         TEST(a_rollback_keeps_a_renewal_since_the_read),
+        TEST(a_clean_up_takes_the_age_of_the_intent_from_the_ttl),
+        TEST(a_rollback_deletes_a_key_whose_ttl_is_over),
         TEST(a_worker_frees_the_keys_that_it_can_reach),
         TEST(an_old_timer_leaves_a_new_intent_alone),
         TEST(a_forged_intent_affects_only_its_own_key),
