@@ -432,6 +432,20 @@ groups:
             No scrub has ended for {{ $value | humanizeDuration }}, so damage may go unnoticed. Raise scrub.rate.
           runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#scrub-overdue
 
+      - alert: AregHostExpiryLate
+        expr: |
+          (areg_expiry_late_seconds > 10)
+          * on (job, instance) group_left (cluster, host) instance:areg_host_info:last
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: Expiry is late on host {{ $labels.host }} of cluster {{ $labels.cluster }}
+          description: >-
+            A key has outlived its TTL, or its transaction, by {{ $value | humanizeDuration }}. "areg-reconfig status"
+            shows whether a shard lacks its quorum, or a key stays locked.
+          runbook_url: file:///usr/share/doc/areg/docs/operate/recover.md#expiry-late
+
       - alert: AregHostSlowCommits
         expr: |
           (histogram_quantile(0.99, rate(areg_writer_commit_seconds_bucket[5m])) > 0.5)

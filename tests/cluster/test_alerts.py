@@ -187,6 +187,11 @@ class Logic(unittest.TestCase):
             story.add(30 * MINUTE, view(), s1=view() | {"areg_store_free_bytes{}": (50 - step) * GIB})
         story.raises("AregHostSpaceLow warning s1")
 
+    def test_late_expiry_raises_a_warning_unless_it_soon_catches_up(self) -> None:
+        late, timely = (view() | {"areg_expiry_late_seconds{}": seconds} for seconds in (11, 9))
+        Story(15).add(3 * MINUTE, timely, s2=late).raises("AregHostExpiryLate warning s2")
+        Story(15).add(45, timely, s2=late).add(3 * MINUTE, timely).raises()
+
     def test_a_host_that_keeps_crashing_raises_a_warning(self) -> None:
         story = Story(MINUTE)
         for minute in range(6):
