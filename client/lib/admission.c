@@ -7,7 +7,7 @@
  * are free, so a shard that is down holds at most half of them. Since many shards may be down together, a share of
  * their pool's tickets counts against each of them, too: a pool always leaves a fifth to the other pools.
  *
- * Operations that wait for an intent keep their tickets. So commits with locks have their own lane, and while there is
+ * Operations that wait for an intent keep their tickets. So commits with locks have their own lanes, and while there is
  * such a commit, the other lanes leave the last ticket free.
  */
 #include "client/lib/calls.h"
@@ -91,6 +91,7 @@ void admission_init(struct calls *calls)
 {
     lane_init(&calls->first_lane);
     lane_init(&calls->lock_lane);
+    calls->lock_lane.is_for_locks = true;
     ring_init(&calls->blocked, NULL);
 }
 
@@ -102,22 +103,22 @@ static uint32_t lane_count_of(const struct calls *calls)
 static struct lane *lane_of(struct calls *calls, const struct machine_step *step)
 {
     const struct client_op *op = &step->op;
-    if (step->has_locks)
-        return &calls->lock_lane;
+    struct lane *shared = step->has_locks ? &calls->lock_lane : &calls->first_lane;
     if (!calls->lanes)
-        return &calls->first_lane;
+        return shared;
+    struct lane *lanes = calls->lanes + (step->has_locks ? lane_count_of(calls) : 0);
     const struct pool *pool = calls->pool.shard_count > 0 ? &calls->pool : NULL;
     if (lane_count_of(calls) == 1 || op->kind == CLIENT_FIND_POOL)
-        return calls->lanes;
+        return lanes;
     const int64_t shard = op->kind == CLIENT_LIST ? op->shard : client_shard_of_key(calls->cluster, pool, op->key);
     const int64_t index = shard - calls->pool.shard_first; /* An export lists other pools than the handle's. */
-    return index >= 0 && index < lane_count_of(calls) ? &calls->lanes[index] : &calls->first_lane;
+    return index >= 0 && index < lane_count_of(calls) ? &lanes[index] : shared;
 }
 
 static bool has_room(const struct areg_client *client, const struct lane *lane)
 {
     const uint32_t pool_count = lane->pool_ticket_count ? *lane->pool_ticket_count : 0;
-    const uint32_t kept_count = client->calls->locking_count > 0 && lane != &client->calls->lock_lane;
+    const uint32_t kept_count = client->calls->locking_count > 0 && !lane->is_for_locks;
     return lane->ticket_count + kept_count + (pool_count + POOL_SHARE - 1) / POOL_SHARE <
            client->ticket_max - client->ticket_count;
 }
@@ -166,14 +167,17 @@ void admission_leave(struct handle_call *call)
 void admission_take_cluster(struct calls *calls)
 {
     const struct cluster *cluster = calls->cluster;
-    calls->lanes = calloc(lane_count_of(calls), sizeof *calls->lanes);
+    calls->lanes = calloc(2 * (size_t)lane_count_of(calls), sizeof *calls->lanes);
     if (!calls->lanes)
         return;
-    for (unsigned i = 0; i < lane_count_of(calls); i++) {
-        lane_init(&calls->lanes[i]);
-        if (calls->pool.shard_count == 0 && cluster->pool_count > 1)
-            calls->lanes[i].pool_ticket_count =
-                &calls->pool_ticket_counts[cluster_pool_of_shard(cluster, i) - cluster->pools];
+    for (unsigned i = 0; i < 2 * lane_count_of(calls); i++) {
+        struct lane *lane = &calls->lanes[i];
+        lane_init(lane);
+        lane->is_for_locks = i >= lane_count_of(calls);
+        if (calls->pool.shard_count > 0 || cluster->pool_count == 1)
+            continue;
+        const struct pool *pool = cluster_pool_of_shard(cluster, i % lane_count_of(calls));
+        lane->pool_ticket_count = &calls->pool_ticket_counts[lane->is_for_locks][pool - cluster->pools];
     }
     struct ring waiting;
     ring_init(&waiting, NULL);

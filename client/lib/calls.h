@@ -53,8 +53,9 @@ static inline void *ring_first(const struct ring *head)
     return head->next->owner; /* NOLINT(clang-analyzer-unix.Malloc): a member is removed before it is freed */
 }
 
-/** The operations of the calls on one shard. */
+/** The operations of the calls on one shard. Commits that have locks have a second lane. */
 struct lane {
+    bool is_for_locks;
     uint32_t ticket_count;
     uint32_t *pool_ticket_count; /* NULL: the cluster has no other pool */
     uint64_t progress_ns;        /* when one has last succeeded */
@@ -112,10 +113,10 @@ struct calls {
     struct random_source random;
     const struct cluster *cluster; /* lent by the engine; NULL: not known yet */
     struct pool pool;              /* the handle's, set with `cluster`; zeroed for pools of the cluster file */
-    struct lane *lanes;            /* by shard, from the first one of `pool` on */
+    struct lane *lanes;            /* by shard, from the first one of `pool` on; then the same for locks */
     struct lane first_lane;        /* for all shards while `lanes` is NULL */
-    struct lane lock_lane;         /* for the commits that have locks */
-    uint32_t pool_ticket_counts[POOL_COUNT_MAX];
+    struct lane lock_lane;         /* likewise */
+    uint32_t pool_ticket_counts[2][POOL_COUNT_MAX]; /* by `is_for_locks` */
     struct ring blocked;
     struct handle_call *turns[TURN_BUCKET_COUNT];
 };

@@ -7,6 +7,7 @@
 #include "core/compaction.h"
 #include "core/error.h"
 #include "server/store/record.h"
+#include "server/tasks/places.h"
 #include "server/tasks/task.h"
 
 #include <inttypes.h>
@@ -26,7 +27,7 @@
 
 enum {
     RETRY_DOUBLINGS_MAX = 2, /* A member that is down costs an attempt only its greetings. */
-    RUN_COUNT_MAX = 16,
+    SHARED_RUN_COUNT = 24,
     SHORT_COUNT_MIN = 16,    /* tombstones of a shard that are worth a change on a host that is short of space, */
     SHORT_VALUES_FACTOR = 4, /* unless it has so many values for each */
     STEP_REGISTER_COUNT = 2048,
@@ -57,7 +58,7 @@ struct compactor {
     bool has_pending;
     bool is_short;
     bool is_eager;
-    unsigned run_count;
+    struct place_list runs;
     uint64_t tombstone_count; /* of the host, at the last look */
     uint64_t wall_s;
 
@@ -221,9 +222,10 @@ static bool goes_before(const struct watched *a, const struct watched *b)
 static void choose(struct compactor *self, struct store_txn *txn, const struct store_stats *stats, uint64_t now_ns)
 {
     struct watched *worst = NULL;
-    bool is_busy = self->run_count > 0;
+    bool is_busy = false; /* A compaction that keeps failing may lack its quorum, so the others do not wait for it. */
     for (uint32_t i = 0; i < self->shards.count; i++) {
         struct watched *shard = watched_at(self, i);
+        is_busy |= shard->run_id != 0 && shard->failure_count < RETRY_DOUBLINGS_MAX;
         if (!shard->entry || shard->run_id != 0 ||
             store_tombstones_get(txn, shard->entry->slot, &shard->tombstone_count) != AREG_OK)
             continue;
@@ -234,14 +236,15 @@ static void choose(struct compactor *self, struct store_txn *txn, const struct s
         const bool is_abandoned = !is_installed && !is_piled && has_begun(shard);
         const bool must_finish = is_installed || is_abandoned;
         const unsigned rank = shard->entry->member_index + is_abandoned;
-        is_busy |= is_installed;
+        is_busy |= is_installed && shard->failure_count < RETRY_DOUBLINGS_MAX;
         if (!must_finish && !is_piled) {
             shard->due_ns = 0;
             continue;
         }
         shard->due_ns = shard->due_ns ? shard->due_ns : now_ns;
         const uint64_t turn_ns = must_finish ? TAKEOVER_NS : stats->is_full ? TURN_FULL_NS : TURN_NS;
-        if (now_ns < u64_max(shard->again_ns, shard->due_ns + rank * turn_ns))
+        if (now_ns < u64_max(shard->again_ns, shard->due_ns + rank * turn_ns) ||
+            !place_list_allows(&self->runs, places_for(self->configs->map, shard->entry->shard), SHARED_RUN_COUNT))
             continue;
         if (must_finish)
             self->chosen = shard;
@@ -272,8 +275,7 @@ static void look(struct task *task, const struct task_turn *turn, struct store_t
     self->tombstone_count = stats.tombstone_count;
     self->wall_s = turn->wall_s;
     self->is_short = self->is_eager || tombstones_press(stats.tombstone_count, stats.used_bytes, stats.free_bytes);
-    if (!self->counting && self->run_count < RUN_COUNT_MAX &&
-        (self->is_short || self->has_pending || stats.tombstone_count >= TOMBSTONE_COUNT_MANY))
+    if (!self->counting && (self->is_short || self->has_pending || stats.tombstone_count >= TOMBSTONE_COUNT_MANY))
         choose(self, txn, &stats, turn->now_ns);
     if (self->counting || self->chosen)
         task_wake_at(task, turn->now_ns + SECOND_NS / 100);
@@ -329,7 +331,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
                                  .context = task};
     client_adopt_config(client, now_ns, shard->entry->descriptor);
     if (client_submit(client, now_ns, &op, &shard->run_id) == AREG_OK) {
-        self->run_count++;
+        place_list_take(&self->runs, op.shard);
     } else {
         shard->run_id = 0;
         put_off(shard, now_ns);
@@ -352,7 +354,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         if (done->error != AREG_ESTALE && shard->failure_count == 0)
             task_emit(task, &line);
         shard->run_id = 0;
-        self->run_count--;
+        place_list_give(&self->runs, self->shards.entries[i].shard);
         if (done->error)
             put_off(shard, now_ns);
         else /* The host may not have stored the end of the change yet. */

@@ -4,16 +4,22 @@
  *
  * Four *walks* follow the index of due times. The first three see each timer once, at growing delays, and each takes
  * the timers for which this host has that turn among the members. So usually one member deletes a key. The last walk
- * begins anew after a pause, and takes whatever is left. No walk waits for a delete, so one that fails holds up no
- * other. A clean-up takes the place of a delete, and runs one operation at a time.
+ * begins anew after a pause, and takes whatever is left. A clean-up takes the place of a delete, and runs one operation
+ * at a time.
+ *
+ * These walks never wait. A timer that finds no place is left to the *backlog* of its pool, which has three walks of
+ * its own that do wait. A shard whose last operation has timed out is *silent*, and gets one *probe* at a time.
  */
 #include "client/txn/txn.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/plant.h"
+#include "core/shard_table.h"
 #include "server/tasks/collection.h"
+#include "server/tasks/places.h"
 #include "server/tasks/sweeper.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
 #define MS UINT64_C(1000000)
@@ -21,8 +27,10 @@
 
 enum { TURN_COUNT = 3, RETRY_WALK = TURN_COUNT, WALK_COUNT };
 enum {
-    DELETE_COUNT_MAX = 64,
-    RETRY_COUNT_MAX = 16,  /* of these, for the last walk */
+    SHARED_COUNT = 160, /* places: see has_place() */
+    SPARED_COUNT = 32,  /* of these, a backlog leaves so many to the timers that are due just now */
+    DELETE_COUNT_MAX = SHARED_COUNT + PLACES_OWN_COUNT,
+    TRAIT_COUNT = 4,
     VISIT_COUNT_MAX = 512, /* timers in one step */
     TURN_DELAY_MS = 300,
     RETRY_DELAY_MS = 1200, /* By then, a confirmation has ended the timer of a replaced entry. */
@@ -30,7 +38,6 @@ enum {
     PAUSE_MS_MAX = 10000,
     PAUSE_MS_PER_FAILURE = 10,
     VISITS_PER_PAUSE_MS = 10,
-    REST_COUNT = 256,
     CLEANUP_TIMEOUT_MS_MAX = 16000, /* of each operation */
 };
 
@@ -54,6 +61,8 @@ struct deletion {
     struct slice key; /* counted */
     struct tag tag;
     struct tag version;
+    uint64_t ttl_ms;
+    uint64_t stem_hash;
     struct store_timer timer;
     struct cleanup cleanup;        /* of an intent */
     struct collection *collection; /* of an object; NULL: it has not begun */
@@ -62,11 +71,20 @@ struct deletion {
 /** One pass of the last walk. */
 struct pass {
     uint64_t begin_ms;
-    bool has_ended; /* its deletes may still run */
     uint64_t visit_count;
-    uint64_t failed_count;
-    uint64_t late_s; /* of the first timer that it has met */
+    uint64_t failed_count; /* since the pass before */
+    uint64_t late_s;       /* of the first timer that it has met */
     bool has_met_intent;
+};
+
+struct backlog {
+    struct store_timer walks[TURN_COUNT];
+};
+
+/** Probes take the timers in turn, because a single register may be what does not answer. */
+struct silence {
+    struct store_timer probed; /* the last probe of the last walk */
+    bool has_more;             /* this pass has met a timer after it */
 };
 
 struct expiry {
@@ -77,11 +95,12 @@ struct expiry {
     uint64_t time_ms;                     /* the running time at the last step */
     struct store_timer walks[WALK_COUNT]; /* each goes on after this timer */
     struct pass pass;
-    unsigned used_count;
-    unsigned retry_count;
+    struct shard_table backlogs; /* by the first shards of their pools */
+    unsigned backlog_turn;       /* the one that is served first */
+    struct shard_table silences;
+    unsigned end_index; /* the deletions from here on are free */
     struct deletion deletions[DELETE_COUNT_MAX];
-    uint64_t rests_ms[REST_COUNT]; /* by shard: after a timeout, its timers are skipped until then */
-    uint64_t wall_offset_s;        /* for a planted bug */
+    uint64_t wall_offset_s; /* for a planted bug */
     struct expiry_status status;
 };
 
@@ -89,6 +108,8 @@ static void fini(struct task *task)
 {
     struct expiry *expiry = (struct expiry *)task;
     config_snapshot_unref(expiry->configs);
+    shard_table_fini(&expiry->backlogs);
+    shard_table_fini(&expiry->silences);
     for (unsigned i = 0; i < DELETE_COUNT_MAX; i++) {
         slice_unref(&expiry->deletions[i].key);
         txn_op_destroy(expiry->deletions[i].cleanup.op);
@@ -107,6 +128,8 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     struct expiry *expiry = (struct expiry *)task;
     config_snapshot_unref(expiry->configs);
     expiry->configs = config_snapshot_ref(input->configs);
+    expiry->backlogs.slot_bytes = sizeof(struct backlog);
+    expiry->silences.slot_bytes = sizeof(struct silence);
     expiry->is_idle = is_collector(expiry);
     for (uint32_t i = 0; i < input->configs->joined_count && expiry->is_idle; i++)
         expiry->is_idle = !input->configs->joined[i].has_objects;
@@ -126,13 +149,50 @@ static void end_timer(struct expiry *expiry, const struct store_timer *timer)
         task_note(&expiry->task, &(struct request){.kind = MESSAGE_TIMER_ENDED, .key = store_timer_id(timer)});
 }
 
-/* ---------------------------------------------------------------- walking */
-
-static unsigned turn_of(const struct config_entry *joined, struct slice key)
+static uint64_t ago_ms(const struct expiry *expiry, uint64_t delay_ms)
 {
-    struct config config;
-    config_entry_decode(joined, &config);
-    return (unsigned)u64_min(((key_hash(key) >> 32) + joined->member_index) % config.member_count, TURN_COUNT - 1);
+    return u64_max(expiry->time_ms, delay_ms) - delay_ms;
+}
+
+/* ---------------------------------------------------------------- places */
+
+/* Keys of one kind usually differ only from their first digit on, or after their last slash. */
+static uint64_t hash_stem(struct slice key)
+{
+    size_t bytes = 0;
+    size_t directory_bytes = 0;
+    for (; bytes < key.bytes && !isdigit(key.at[bytes]); bytes++)
+        directory_bytes = key.at[bytes] == '/' ? bytes + 1 : directory_bytes;
+    return key_hash(slice_borrow(key.at, directory_bytes ? directory_bytes : bytes));
+}
+
+/*
+ * A deletion gets a place while more are free than deletions like it have. Its traits are pool, shard, TTL and the stem
+ * of its key. So however many keys of one kind are due, or stuck, a key that differs in one trait finds a place.
+ */
+static bool has_place(const struct expiry *expiry, const struct deletion *wanted, unsigned shared_count)
+{
+    struct places places = places_for(expiry->configs->map, wanted->shard);
+    unsigned trait_count = 0;
+    for (const struct deletion *other = expiry->deletions; other < expiry->deletions + expiry->end_index; other++) {
+        if (other->state == DELETION_FREE)
+            continue;
+        places_count(&places, other->shard);
+        trait_count += (unsigned)(other->ttl_ms == wanted->ttl_ms) + (other->stem_hash == wanted->stem_hash);
+    }
+    if (places.pool_count == 0)
+        return places.used_count < DELETE_COUNT_MAX;
+    return places.used_count + (trait_count + places.pool_count + places.shard_count) / TRAIT_COUNT < shared_count;
+}
+
+/* A long collection outlasts its claim, whose timer is then due. */
+static bool is_planned(const struct expiry *expiry, const struct deletion *wanted)
+{
+    for (const struct deletion *other = expiry->deletions; other < expiry->deletions + expiry->end_index; other++)
+        if (other->state != DELETION_FREE && other->shard == wanted->shard && slice_equal(other->key, wanted->key) &&
+            (other->collection || other->timer.due_ms == wanted->timer.due_ms))
+            return true;
+    return false;
 }
 
 static void plan(struct expiry *expiry, const struct deletion *planned)
@@ -145,62 +205,148 @@ static void plan(struct expiry *expiry, const struct deletion *planned)
     if (!deletion->key.owner)
         return;
     deletion->state = DELETION_WAITING;
-    expiry->used_count++;
-    expiry->retry_count += deletion->is_retry;
+    expiry->end_index = (unsigned)u64_max(expiry->end_index, (uint64_t)(deletion - expiry->deletions) + 1);
 }
 
-/* A long collection outlasts its claim, whose timer is then due. */
-static bool may_collect(const struct expiry *expiry, uint32_t shard, struct slice key)
+/* ---------------------------------------------------------------- silent shards */
+
+/* The shard for which it waits. */
+static uint32_t asked_shard(const struct deletion *deletion)
 {
-    for (const struct deletion *other = expiry->deletions; other < expiry->deletions + DELETE_COUNT_MAX; other++)
-        if (other->collection && other->shard == shard && slice_equal(other->key, key))
-            return false;
-    return !sweeper_holds(expiry->task.siblings[TASK_SWEEPER], shard);
+    return deletion->cleanup.op ? deletion->cleanup.shard : deletion->shard;
 }
 
-static void visit(struct expiry *expiry, struct store_txn *txn, unsigned walk)
+static bool has_probe(const struct expiry *expiry, uint32_t shard, const struct deletion *except)
 {
-    const struct store_timer *timer = &expiry->walks[walk];
-    const struct config_entry *joined = config_snapshot_find(expiry->configs, timer->slot);
-    if (is_collector(expiry) != (joined && joined->has_objects))
-        return;
-    const bool is_retry = walk == RETRY_WALK;
+    for (const struct deletion *other = expiry->deletions; other < expiry->deletions + expiry->end_index; other++)
+        if (other != except && other->state != DELETION_FREE && asked_shard(other) == shard)
+            return true;
+    return false;
+}
+
+static bool is_timeout(enum areg_error error)
+{
+    return error == AREG_EUNAVAIL || error == AREG_EMAYBE;
+}
+
+/* Without memory, the shard goes on as if it answered. */
+static void note_answer(struct expiry *expiry, uint32_t shard, enum areg_error error)
+{
+    if (is_timeout(error)) {
+        shard_table_take(&expiry->silences, shard);
+    } else if (shard_table_find(&expiry->silences, shard)) {
+        shard_table_remove(&expiry->silences, shard);
+        expiry->pass.begin_ms = u64_min(expiry->pass.begin_ms, expiry->time_ms); /* for the timers that were skipped */
+    }
+}
+
+static bool may_probe(const struct expiry *expiry, struct silence *silence, const struct deletion *wanted,
+                      unsigned walk)
+{
+    if (walk == RETRY_WALK && slice_compare(store_timer_id(&wanted->timer), store_timer_id(&silence->probed)) <= 0)
+        return false;
+    const bool is_free = !has_probe(expiry, wanted->shard, NULL);
+    silence->has_more |= walk == RETRY_WALK && !is_free;
+    return is_free;
+}
+
+/* At the end of a pass. */
+static void turn_probes(struct expiry *expiry)
+{
+    for (uint32_t i = expiry->silences.count; i-- > 0;) {
+        const struct shard_entry entry = expiry->silences.entries[i];
+        struct silence *silence = entry.slot;
+        if (!silence->has_more)
+            silence->probed = store_timer_before(0);
+        silence->has_more = false;
+        if (map_has_dropped(expiry->configs->map, entry.shard))
+            shard_table_remove(&expiry->silences, entry.shard);
+    }
+}
+
+/* ---------------------------------------------------------------- walking */
+
+static unsigned turn_of(const struct config_entry *joined, struct slice key)
+{
+    struct config config;
+    config_entry_decode(joined, &config);
+    return (unsigned)u64_min(((key_hash(key) >> 32) + joined->member_index) % config.member_count, TURN_COUNT - 1);
+}
+
+/* Whether this walk has to act on the timer. `wanted->key` is lent by the transaction or by `wanted->timer`. */
+static bool inspect(struct expiry *expiry, struct store_txn *txn, unsigned walk, const struct config_entry *joined,
+                    struct deletion *wanted)
+{
+    const struct store_timer *timer = &wanted->timer;
     struct stored_register held;
-    struct slice key;
-    const enum areg_error error = store_timer_register(txn, timer, &key, &held);
+    const enum areg_error error = store_timer_register(txn, timer, &wanted->key, &held);
     const struct stored_entry *due = error ? NULL : store_timer_entry(&held, timer->due_ms);
     /* The version of a corrupt record is unknown. The other members have timers of their own. */
-    if (!due && is_retry && (error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT))
+    if (!due && walk == RETRY_WALK && (error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT))
         end_timer(expiry, timer);
     if (!due || !joined || joined->next == LINK_FINALIZED ||
-        (is_collector(expiry) && !may_collect(expiry, joined->shard, key)))
-        return;
-    if (is_retry && expiry->pass.late_s == 0)
-        expiry->status.late_s = expiry->pass.late_s = (expiry->time_ms - timer->due_ms) / 1000;
-    const bool is_intent = lineage_attributes(due->entry.lineage).intent.timer_ms > 0;
-    expiry->pass.has_met_intent |= is_retry && is_intent;
+        (is_collector(expiry) && sweeper_holds(expiry->task.siblings[TASK_SWEEPER], joined->shard)))
+        return false;
+    const struct attributes attributes = lineage_attributes(due->entry.lineage);
+    wanted->is_retry = timer->due_ms < ago_ms(expiry, RETRY_DELAY_MS);
+    wanted->is_intent = attributes.intent.timer_ms > 0;
+    wanted->shard = joined->shard;
+    wanted->tag = due->entry.tag;
+    wanted->version = PLANTED(PLANT_EXPIRY_ON_TAG) ? lineage_visible_tag(due->entry.lineage, due->entry.tag)
+                                                   : lineage_version(due->entry.lineage, due->entry.tag);
+    wanted->ttl_ms = attributes.ttl_ms;
+    wanted->stem_hash = hash_stem(wanted->key);
+    if (walk == RETRY_WALK) {
+        if (expiry->pass.late_s == 0)
+            expiry->status.late_s = expiry->pass.late_s = (expiry->time_ms - timer->due_ms) / 1000;
+        expiry->pass.has_met_intent |= wanted->is_intent;
+        return true;
+    }
     const bool is_replaced = due != &held.entries[held.entry_count - 1]; /* unless that write was abandoned */
-    if (expiry->time_ms < expiry->rests_ms[joined->shard % REST_COUNT] ||
-        (!is_retry && (is_replaced || turn_of(joined, key) != walk)))
+    return (wanted->is_retry || !is_replaced) && turn_of(joined, wanted->key) == walk;
+}
+
+/* Without memory, the timer waits for the next pass. */
+static void leave_to_backlog(struct expiry *expiry, uint32_t pool_first, const struct store_timer *timer)
+{
+    if (shard_table_find(&expiry->backlogs, pool_first))
         return;
-    plan(expiry, &(struct deletion){.is_retry = is_retry,
-                                    .is_intent = is_intent,
-                                    .shard = joined->shard,
-                                    .key = key,
-                                    .tag = due->entry.tag,
-                                    .version = PLANTED(PLANT_EXPIRY_ON_TAG)
-                                                   ? lineage_visible_tag(due->entry.lineage, due->entry.tag)
-                                                   : lineage_version(due->entry.lineage, due->entry.tag),
-                                    .timer = *timer});
+    struct backlog *backlog = shard_table_take(&expiry->backlogs, pool_first);
+    for (unsigned walk = 0; backlog && walk < TURN_COUNT; walk++)
+        backlog->walks[walk] = store_timer_before(u64_min(timer->due_ms, expiry->walks[walk].due_ms));
+}
+
+/* `backlog` is an entry of `backlogs`, or NULL for the walks that never wait. False: it has to wait for a place. */
+static bool visit(struct expiry *expiry, struct store_txn *txn, unsigned walk, const struct shard_entry *backlog,
+                  const struct store_timer *timer)
+{
+    const struct config_entry *joined = config_snapshot_find(expiry->configs, timer->slot);
+    const uint32_t pool_first = joined ? places_for(expiry->configs->map, joined->shard).pool_first : UINT32_MAX;
+    if (is_collector(expiry) != (joined && joined->has_objects) || (backlog && backlog->shard != pool_first))
+        return true;
+    struct deletion wanted = {.timer = *timer};
+    if (!inspect(expiry, txn, walk, joined, &wanted) || is_planned(expiry, &wanted))
+        return true;
+    struct silence *silence = shard_table_find(&expiry->silences, wanted.shard);
+    if (silence && !may_probe(expiry, silence, &wanted, walk))
+        return true;
+    const bool is_on_time = !backlog && !wanted.is_retry && !silence;
+    if (!has_place(expiry, &wanted, is_on_time ? SHARED_COUNT : SHARED_COUNT - SPARED_COUNT)) {
+        leave_to_backlog(expiry, pool_first, timer);
+        return !backlog;
+    }
+    plan(expiry, &wanted);
+    if (silence && walk == RETRY_WALK)
+        silence->probed = *timer;
+    return true;
 }
 
 /* Visit the timers that are due before `end_ms`. False: some are left. */
-static bool walk_until(struct expiry *expiry, struct store_txn *txn, unsigned walk, uint64_t end_ms)
+static bool walk_until(struct expiry *expiry, struct store_txn *txn, unsigned walk, const struct shard_entry *backlog,
+                       uint64_t end_ms)
 {
-    struct store_timer *position = &expiry->walks[walk];
+    struct store_timer *position = backlog ? &((struct backlog *)backlog->slot)->walks[walk] : &expiry->walks[walk];
     for (unsigned count = 0; count < VISIT_COUNT_MAX; count++) {
-        if (expiry->used_count == DELETE_COUNT_MAX || (walk == RETRY_WALK && expiry->retry_count == RETRY_COUNT_MAX))
-            return false;
         struct store_timer next = *position;
         const enum areg_error error = store_timer_next(txn, &next);
         if (error || next.due_ms >= end_ms) {
@@ -209,17 +355,34 @@ static bool walk_until(struct expiry *expiry, struct store_txn *txn, unsigned wa
                 *position = store_timer_before(end_ms);
             return true;
         }
+        if (!visit(expiry, txn, walk, backlog, &next))
+            return false;
         *position = next;
         expiry->pass.visit_count += walk == RETRY_WALK;
-        visit(expiry, txn, walk);
     }
     task_wake_at(&expiry->task, 0);
     return false;
 }
 
-static uint64_t ago_ms(const struct expiry *expiry, uint64_t delay_ms)
+/* A later turn waits for the earlier ones, so each member deletes its own share first. Returns whether it has ended. */
+static bool work_off(struct expiry *expiry, struct store_txn *txn, const struct shard_entry *backlog)
 {
-    return u64_max(expiry->time_ms, delay_ms) - delay_ms;
+    for (unsigned walk = 0; walk < TURN_COUNT; walk++)
+        if (!walk_until(expiry, txn, walk, backlog, expiry->walks[walk].due_ms))
+            return false;
+    return true;
+}
+
+/* While another walk is under way, it may still leave timers to a backlog that has reached it. */
+static void work_off_backlogs(struct expiry *expiry, struct store_txn *txn, bool may_end)
+{
+    struct shard_table *backlogs = &expiry->backlogs;
+    expiry->backlog_turn++;
+    for (uint32_t i = 0; i < backlogs->count; i++) {
+        const struct shard_entry backlog = backlogs->entries[(expiry->backlog_turn + i) % backlogs->count];
+        if (work_off(expiry, txn, &backlog) && may_end)
+            shard_table_remove(backlogs, backlog.shard);
+    }
 }
 
 /* The pause grows with the work of a pass, so that timers that never end cost a bounded share of the time. */
@@ -227,9 +390,7 @@ static void retry(struct expiry *expiry, struct store_txn *txn)
 {
     struct pass *pass = &expiry->pass;
     const uint64_t end_ms = u64_min(ago_ms(expiry, RETRY_DELAY_MS), expiry->walks[TURN_COUNT - 1].due_ms);
-    if (expiry->time_ms >= pass->begin_ms && !pass->has_ended)
-        pass->has_ended = walk_until(expiry, txn, RETRY_WALK, end_ms);
-    if (!pass->has_ended || expiry->retry_count > 0)
+    if (expiry->time_ms < pass->begin_ms || !walk_until(expiry, txn, RETRY_WALK, NULL, end_ms))
         return;
     const uint64_t more_ms = pass->visit_count / VISITS_PER_PAUSE_MS + pass->failed_count * PAUSE_MS_PER_FAILURE;
     expiry->status.late_s = pass->late_s;
@@ -237,6 +398,7 @@ static void retry(struct expiry *expiry, struct store_txn *txn)
         expiry->status.stuck[0] = '\0';
     *pass = (struct pass){.begin_ms = expiry->time_ms + u64_min(PAUSE_MS_MIN + more_ms, PAUSE_MS_MAX)};
     expiry->walks[RETRY_WALK] = store_timer_before(0);
+    turn_probes(expiry);
 }
 
 static uint64_t follow_wall_clock(struct expiry *expiry, const struct task_turn *turn)
@@ -255,20 +417,19 @@ static void read_timers(struct task *task, const struct task_turn *turn, struct 
     if (expiry->is_idle || (store_stats_get(txn, &stats) == AREG_OK && stats.timer_count == 0)) {
         expiry->status.late_s = expiry->pass.late_s = 0;
         expiry->status.stuck[0] = '\0';
+        shard_table_fini(&expiry->backlogs);
+        shard_table_fini(&expiry->silences);
         return;
     }
+    bool is_current = true;
     for (unsigned walk = 0; walk < TURN_COUNT; walk++)
-        walk_until(expiry, txn, walk, ago_ms(expiry, (uint64_t)walk * TURN_DELAY_MS));
+        is_current &= walk_until(expiry, txn, walk, NULL, ago_ms(expiry, (uint64_t)walk * TURN_DELAY_MS));
+    work_off_backlogs(expiry, txn, is_current);
     retry(expiry, txn);
     expiry->status.late_s = u64_max(expiry->status.late_s, ago_ms(expiry, expiry->walks[0].due_ms) / 1000);
 }
 
 /* ---------------------------------------------------------------- deleting */
-
-static bool is_timeout(enum areg_error error)
-{
-    return error == AREG_EUNAVAIL || error == AREG_EMAYBE;
-}
 
 static void end_deletion(struct expiry *expiry, struct deletion *deletion, enum areg_error error)
 {
@@ -276,11 +437,12 @@ static void end_deletion(struct expiry *expiry, struct deletion *deletion, enum 
     if (!has_failed)
         end_timer(expiry, &deletion->timer);
     expiry->status.failed_count += has_failed;
-    expiry->pass.failed_count += has_failed && deletion->is_retry;
-    expiry->used_count--;
-    expiry->retry_count -= deletion->is_retry;
+    expiry->pass.failed_count +=
+        has_failed && deletion->is_retry && !shard_table_find(&expiry->silences, deletion->shard);
     deletion->state = DELETION_FREE;
     slice_unref(&deletion->key);
+    while (expiry->end_index > 0 && expiry->deletions[expiry->end_index - 1].state == DELETION_FREE)
+        expiry->end_index--;
 }
 
 static void submit_delete(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
@@ -337,7 +499,10 @@ static void submit_for_cleanup(struct expiry *expiry, struct deletion *deletion,
     op.deadline_ns = now_ns + u64_max(DELETE_TIMEOUT_NS, late_ms * MS);
     op.context = &expiry->task;
     const bool is_placed = pool || slice_equal(op.key, deletion->key);
-    const enum areg_error error = is_placed ? client_submit(client, now_ns, &op, &deletion->id) : AREG_EUNAVAIL;
+    const bool must_wait = cleanup->shard != deletion->shard && shard_table_find(&expiry->silences, cleanup->shard) &&
+                           has_probe(expiry, cleanup->shard, deletion);
+    const enum areg_error error =
+        is_placed && !must_wait ? client_submit(client, now_ns, &op, &deletion->id) : AREG_EUNAVAIL;
     if (error)
         txn_op_take(cleanup->op, cleanup->slot, &(struct client_done){.error = error});
     else
@@ -408,6 +573,8 @@ static void collect(struct expiry *expiry, struct deletion *deletion, struct cli
         deletion->collection = collection_create(pool, deletion->key, deletion->tag, deletion->version, now_ns);
     if (deletion->collection && !collection_step(deletion->collection, &expiry->task, client, now_ns, &error))
         return;
+    if (deletion->collection)
+        note_answer(expiry, deletion->shard, error);
     collection_destroy(deletion->collection);
     deletion->collection = NULL;
     end_deletion(expiry, deletion, error);
@@ -418,7 +585,7 @@ static void collect(struct expiry *expiry, struct deletion *deletion, struct cli
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct expiry *expiry = (struct expiry *)task;
-    for (unsigned i = 0; i < DELETE_COUNT_MAX && expiry->used_count > 0; i++) {
+    for (unsigned i = 0; i < expiry->end_index; i++) {
         struct deletion *deletion = &expiry->deletions[i];
         if (deletion->is_intent)
             clean_up(expiry, deletion, client, now_ns);
@@ -432,15 +599,13 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
     struct expiry *expiry = (struct expiry *)task;
-    for (unsigned i = 0; i < DELETE_COUNT_MAX; i++)
+    for (unsigned i = 0; i < expiry->end_index; i++)
         if (collection_take(expiry->deletions[i].collection, now_ns, done))
             return;
     struct deletion *deletion = expiry->deletions;
     while (deletion->state != DELETION_RUNNING || deletion->id != done->id)
         deletion++;
-    const uint32_t shard = deletion->is_intent ? deletion->cleanup.shard : deletion->shard;
-    if (is_timeout(done->error))
-        expiry->rests_ms[shard % REST_COUNT] = expiry->time_ms + PAUSE_MS_MIN;
+    note_answer(expiry, asked_shard(deletion), done->error);
     if (!deletion->is_intent) {
         expiry->status.deleted_count += done->error == AREG_OK;
         end_deletion(expiry, deletion, done->error);

@@ -4,6 +4,7 @@
  * counts what remains. If it is asked, it surveys all configurations at once.
  */
 #include "server/replica/suspects.h"
+#include "server/tasks/places.h"
 #include "server/tasks/survey.h"
 
 #include "core/check.h"
@@ -31,6 +32,12 @@ enum { LISTING_DOUBLINGS_MAX = 2 };
 #define BUSY_NS UINT64_C(50000000)
 /* Look-ups in one inspect(), since the driver has other work, too. */
 enum { LOOKUP_COUNT_MAX = 256 };
+/* The limits are what one pool gets (places.h). */
+enum {
+    SHARED_SURVEY_COUNT = SURVEY_COUNT_MAX * 3 / 2,
+    SHARED_JOB_COUNT = REPAIR_COUNT_MAX * 3 / 2,
+    JOB_COUNT_MAX = SHARED_JOB_COUNT + PLACES_OWN_COUNT,
+};
 
 /** A configuration in the mender's care. */
 struct ward {
@@ -75,9 +82,11 @@ struct mender {
     struct ward **active; /* those with something to do or to report; the others cost no time */
     uint64_t plan_ns;     /* no survey is due before */
     unsigned turn;        /* the ward that is served first */
-    unsigned survey_count;
-    unsigned job_count;
-    struct job jobs[REPAIR_COUNT_MAX];
+    struct map *map;      /* counted */
+    struct place_list surveys;
+    bool lacks_place; /* a survey that is due */
+    struct place_list repairs;
+    struct job jobs[JOB_COUNT_MAX];
     bool has_work; /* for step() */
     struct returns returns;
     struct returns surveyed_returns; /* the surveys for these are planned */
@@ -120,10 +129,11 @@ static void ward_destroy(struct ward *ward)
 static void fini(struct task *task)
 {
     struct mender *mender = (struct mender *)task;
-    for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++)
+    for (unsigned i = 0; i < JOB_COUNT_MAX; i++)
         repair_fini(&mender->jobs[i].repair);
     for (unsigned i = 0; i < mender->ward_count; i++)
         ward_destroy(mender->wards[i]);
+    map_unref(mender->map);
     free(mender->wards);
     free(mender->active);
 }
@@ -199,6 +209,8 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     unsigned at = 0;
     task->wake_ns = 0;
     mender->returns = input->returns;
+    map_unref(mender->map);
+    mender->map = map_ref(input->configs->map);
     for (uint32_t i = 0; i < input->configs->joined_count; i++) {
         const struct config_entry *entry = &input->configs->joined[i];
         if (entry->next == LINK_FINALIZED || entry->must_register)
@@ -264,7 +276,7 @@ static void begin_survey(struct mender *mender, struct ward *ward)
     activate(mender, ward);
     survey_begin(&ward->survey);
     ward->survey.is_filling = !ward->is_final;
-    mender->survey_count++;
+    place_list_take(&mender->surveys, ward->post.shard);
     ward->failed = ward->stray = (struct lacks){0};
     ward->due_ns = UINT64_MAX;
     ward->rest_ns = 0;
@@ -310,7 +322,8 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     ward->is_asked |= ward->is_serving_ask && !is_whole;
     ward->is_serving_ask = false;
     survey_fini(&ward->survey);
-    mender->survey_count--;
+    place_list_give(&mender->surveys, ward->post.shard);
+    mender->plan_ns = mender->lacks_place ? 0 : mender->plan_ns;
 }
 
 /* ---------------------------------------------------------------- repairs */
@@ -356,11 +369,16 @@ static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, s
     add_lack(&ward->left, lack, key, tag_sum);
 }
 
-/* There must be a free job. */
+static bool may_repair(const struct mender *mender, const struct ward *ward)
+{
+    return place_list_allows(&mender->repairs, places_for(mender->map, ward->post.shard), SHARED_JOB_COUNT);
+}
+
+/* may_repair() must hold. */
 static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack lack, bool is_of_survey)
 {
     activate(mender, ward);
-    for (struct job *job = mender->jobs; job < mender->jobs + REPAIR_COUNT_MAX; job++) {
+    for (struct job *job = mender->jobs; job < mender->jobs + JOB_COUNT_MAX; job++) {
         if (job->repair.state == REPAIR_FREE || job->ward != ward || !slice_equal(job->repair.key, key))
             continue;
         job->is_of_survey |= is_of_survey; /* It is being repaired already. */
@@ -379,7 +397,7 @@ static void begin_repair(struct mender *mender, struct ward *ward, struct slice 
     job->is_of_survey = is_of_survey;
     job->first_lack = lack;
     ward->repair_counts[lack]++;
-    mender->job_count++;
+    place_list_take(&mender->repairs, ward->post.shard);
 }
 
 static void end_repair(struct mender *mender, struct job *job, struct store_txn *txn, uint64_t now_ns)
@@ -400,7 +418,7 @@ static void end_repair(struct mender *mender, struct job *job, struct store_txn 
         survey_soon(mender, ward, now_ns + AGAIN_NS);
     }
     ward->repair_counts[job->first_lack]--;
-    mender->job_count--;
+    place_list_give(&mender->repairs, ward->post.shard);
     repair_fini(&job->repair);
 }
 
@@ -408,8 +426,7 @@ static void end_repair(struct mender *mender, struct job *job, struct store_txn 
 
 static bool has_input(const struct task *task)
 {
-    return ((const struct mender *)task)->job_count < REPAIR_COUNT_MAX &&
-           suspects_are_waiting(replica_suspects(task->host->replica));
+    return suspects_are_waiting(replica_suspects(task->host->replica));
 }
 
 /*
@@ -459,13 +476,14 @@ static void take_suspect(struct mender *mender, struct ward *ward, struct slice 
 static void take_suspects(struct mender *mender, struct store_txn *txn, uint64_t now_ns)
 {
     struct suspect suspect;
-    while (mender->job_count < REPAIR_COUNT_MAX &&
-           suspects_take(replica_suspects(mender->task.host->replica), &suspect)) {
+    while (suspects_take(replica_suspects(mender->task.host->replica), &suspect)) {
         struct ward *ward = find_ward(mender, suspect.slot);
         if (suspect.slot == 0)
             survey_all_soon(mender, now_ns);
         else if (ward && suspect.key.bytes == 0)
             survey_soon(mender, ward, now_ns + MISSED_NS);
+        else if (ward && !may_repair(mender, ward)) /* The survey finds its mark. */
+            survey_soon(mender, ward, now_ns);
         else if (ward && ward->is_stored)
             take_suspect(mender, ward, suspect.key, txn);
         slice_unref(&suspect.key);
@@ -501,9 +519,9 @@ static void note_missing(struct ward *ward, uint64_t now_ns)
     ward->has_fetched_missing = false;
 }
 
-static bool may_read(const struct mender *mender, const struct survey *survey)
+static bool may_read(const struct mender *mender, const struct ward *ward)
 {
-    return survey->state == SURVEY_READING && (survey->is_counting || mender->job_count < REPAIR_COUNT_MAX);
+    return ward->survey.state == SURVEY_READING && (ward->survey.is_counting || may_repair(mender, ward));
 }
 
 static void inspect_ward(struct mender *mender, struct ward *ward, struct store_txn *txn, uint64_t now_ns,
@@ -513,7 +531,7 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
     const bool is_outdated = survey->is_filling ? !ward->is_stored : !ward->is_final;
     if (is_outdated && survey->state != SURVEY_OFF && survey->state != SURVEY_LISTING)
         survey->state = SURVEY_FAILED;
-    for (; may_read(mender, survey) && *lookup_count < LOOKUP_COUNT_MAX; ++*lookup_count) {
+    for (; may_read(mender, ward) && *lookup_count < LOOKUP_COUNT_MAX; ++*lookup_count) {
         struct slice key;
         const uint64_t key_count = survey->key_count;
         const enum lack lack = survey_read(survey, &ward->post, txn, &key);
@@ -525,7 +543,7 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
         end_survey(mender, ward, now_ns);
     watch_examples(mender, ward, txn, now_ns);
     note_missing(ward, now_ns);
-    if (may_read(mender, survey))
+    if (may_read(mender, ward))
         mender->task.wake_ns = 0;
     else if (ward->news_ns > now_ns)
         task_wake_at(&mender->task, ward->news_ns);
@@ -533,17 +551,24 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
 
 static void plan_surveys(struct mender *mender, uint64_t now_ns)
 {
+    struct places refused = {0};
     uint64_t next_ns = mender->plan_ns > now_ns ? mender->plan_ns : UINT64_MAX;
+    mender->lacks_place &= mender->plan_ns > now_ns;
     for (unsigned i = 0; i < mender->ward_count && mender->plan_ns <= now_ns; i++) {
         struct ward *ward = mender->wards[(mender->turn + i) % mender->ward_count];
-        if (mender->survey_count == SURVEY_COUNT_MAX)
-            return;
         if (ward->survey.state != SURVEY_OFF || !needs_surveys(ward))
             continue;
-        if (ward->due_ns <= now_ns)
-            begin_survey(mender, ward);
-        else
+        if (ward->due_ns > now_ns) {
             next_ns = u64_min(next_ns, ward->due_ns);
+        } else if (!places_are_for_pool_of(&refused, ward->post.shard)) {
+            const struct places wanted = places_for(mender->map, ward->post.shard);
+            if (place_list_allows(&mender->surveys, wanted, SHARED_SURVEY_COUNT)) {
+                begin_survey(mender, ward);
+            } else {
+                refused = wanted;
+                mender->lacks_place = true;
+            }
+        }
     }
     mender->plan_ns = next_ns;
     task_wake_at(&mender->task, next_ns);
@@ -595,7 +620,7 @@ static void inspect(struct task *task, const struct task_turn *turn, struct stor
         take_ask(mender);
     if (!returns_equal(&mender->returns, &mender->surveyed_returns))
         survey_after_returns(mender, now_ns);
-    for (struct job *job = mender->jobs; job < mender->jobs + REPAIR_COUNT_MAX; job++) {
+    for (struct job *job = mender->jobs; job < mender->jobs + JOB_COUNT_MAX; job++) {
         struct repair *repair = &job->repair;
         repair_inspect(repair, txn, now_ns);
         if (repair->state == REPAIR_ENDED)
@@ -613,16 +638,26 @@ static void inspect(struct task *task, const struct task_turn *turn, struct stor
     drop_quiet(mender);
 }
 
+/* The fetches of one pool must not keep out those of another. */
+static bool is_pool_fetching(const struct mender *mender, uint32_t shard)
+{
+    const struct places places = places_for(mender->map, shard);
+    for (const struct job *job = mender->jobs; job < mender->jobs + JOB_COUNT_MAX; job++)
+        if (repair_busy_bytes(&job->repair) > 0 && places_are_for_pool_of(&places, job->ward->post.shard))
+            return true;
+    return false;
+}
+
 /* Returns false if the engine has had no room. */
 static bool submit_repairs(struct mender *mender, struct client *client, uint64_t now_ns)
 {
     uint64_t busy_bytes = 0;
-    for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++)
+    for (unsigned i = 0; i < JOB_COUNT_MAX; i++)
         busy_bytes += repair_busy_bytes(&mender->jobs[i].repair);
-    for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++) {
-        struct repair *repair = &mender->jobs[(mender->turn + i) % REPAIR_COUNT_MAX].repair;
-        const bool has_to_wait = repair->step == REPAIR_FETCH && busy_bytes >= REPAIR_BYTES_MAX;
-        if (repair->state != REPAIR_DUE || has_to_wait)
+    for (unsigned i = 0; i < JOB_COUNT_MAX; i++) {
+        struct repair *repair = &mender->jobs[(mender->turn + i) % JOB_COUNT_MAX].repair;
+        if (repair->state != REPAIR_DUE || (repair->step == REPAIR_FETCH && busy_bytes >= REPAIR_BYTES_MAX &&
+                                            is_pool_fetching(mender, repair->post->shard)))
             continue;
         if (!repair_submit(repair, client, now_ns))
             return false;
@@ -653,7 +688,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
     struct mender *mender = (struct mender *)task;
-    for (unsigned i = 0; i < REPAIR_COUNT_MAX; i++) {
+    for (unsigned i = 0; i < JOB_COUNT_MAX; i++) {
         struct repair *repair = &mender->jobs[i].repair;
         if (repair->state == REPAIR_RUNNING && repair->id == done->id)
             repair_done(repair, done);

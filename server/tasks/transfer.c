@@ -12,6 +12,7 @@
 #include "core/key.h"
 #include "core/rescue.h"
 #include "server/tasks/config_poll.h"
+#include "server/tasks/places.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,7 +22,7 @@
 /* Keys per page. Progress is recorded after each page. */
 enum { PAGE_KEY_COUNT = 256 };
 /* Transfers that one host works on at a time, one for each shard. Further ones begin when others have ended. */
-enum { JOB_COUNT_MAX = 64 };
+enum { SHARED_JOB_COUNT = 96, JOB_COUNT_MAX = SHARED_JOB_COUNT + PLACES_OWN_COUNT };
 /* Each job lists one page at a time, and may have one move outside the limit: see watch_still(). */
 enum { RUNNING_COUNT_MAX = 2 * JOB_COUNT_MAX + TRANSFER_BATCH_MAX };
 #define STILL_NS UINT64_C(5000000000)
@@ -265,6 +266,14 @@ static void drop_ended_jobs(struct transfers *all)
     }
 }
 
+static bool has_place(const struct transfers *all, uint32_t shard)
+{
+    struct places places = places_for(all->map, shard);
+    for (unsigned i = 0; i < all->job_count; i++)
+        places_count(&places, all->jobs[i]->target.shard);
+    return places_allow_one(&places, SHARED_JOB_COUNT);
+}
+
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
 {
     struct transfers *all = (struct transfers *)task;
@@ -288,7 +297,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         if (!config_entry_is_pending(target) || has_job(all, target->slot))
             continue;
         error = store_transfer_get(txn, target->slot, &stored);
-        if (error == AREG_OK && !is_done(&stored))
+        if (error == AREG_OK && !is_done(&stored) && has_place(all, target->shard))
             error = add_job(all, target, &stored);
     }
     for (unsigned i = 0; i < all->job_count; i++) {

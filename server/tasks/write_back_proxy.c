@@ -4,7 +4,11 @@
  * request.
  */
 #include "core/plant.h"
+#include "server/tasks/places.h"
 #include "server/tasks/task.h"
+
+/* One shard gets SETTLE_COUNT_MAX of them. */
+enum { SHARED_COUNT = 2 * SETTLE_COUNT_MAX, ITEM_COUNT = SHARED_COUNT + PLACES_OWN_COUNT };
 
 /*
  *   FREE --> WAITING --> RUNNING --> ANSWERED --> FREE
@@ -31,24 +35,39 @@ struct settle_item {
 
 struct proxy {
     struct task task;
+    struct map *map; /* counted */
     unsigned used_count;
     uint64_t running_bytes;
-    struct settle_item items[SETTLE_COUNT_MAX];
+    struct settle_item items[ITEM_COUNT];
 };
 
 static void fini(struct task *task)
 {
     struct proxy *proxy = (struct proxy *)task;
-    for (unsigned i = 0; i < SETTLE_COUNT_MAX; i++) {
+    map_unref(proxy->map);
+    for (unsigned i = 0; i < ITEM_COUNT; i++) {
         slice_unref(&proxy->items[i].key);
         slice_unref(&proxy->items[i].value);
     }
 }
 
+static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
+{
+    (void)txn;
+    struct proxy *proxy = (struct proxy *)task;
+    map_unref(proxy->map);
+    proxy->map = map_ref(input->configs->map);
+    return AREG_OK;
+}
+
 static enum areg_error take_request(struct task *task, uint64_t now_ns, uint64_t token, const struct request *request)
 {
     struct proxy *proxy = (struct proxy *)task;
-    if (proxy->used_count == SETTLE_COUNT_MAX)
+    struct places places = places_for(proxy->map, request->shard);
+    for (const struct settle_item *item = proxy->items; places.used_count < proxy->used_count; item++)
+        if (item->state != SETTLE_FREE)
+            places_count(&places, item->shard);
+    if (!places_allow_one(&places, SHARED_COUNT))
         return AREG_EBUSY;
     const struct slice key = slice_copy(request->key);
     if (request->key.bytes > 0 && !key.owner)
@@ -83,7 +102,7 @@ static bool has_same_subject(const struct settle_item *a, const struct settle_it
  */
 static void begin(struct proxy *proxy, struct settle_item *first, struct client *client, uint64_t now_ns)
 {
-    struct settle_item *batch[SETTLE_COUNT_MAX];
+    struct settle_item *batch[ITEM_COUNT];
     unsigned batch_count = 0;
     uint32_t value_bytes = 0;
     struct client_op op = {.kind = first->key.bytes > 0 ? CLIENT_STAT : CLIENT_RECONFIGURE,
@@ -94,7 +113,7 @@ static void begin(struct proxy *proxy, struct settle_item *first, struct client 
                            .config_index = first->asked.config_index,
                            .deadline_ns = UINT64_MAX,
                            .context = &proxy->task};
-    for (struct settle_item *item = proxy->items; item < proxy->items + SETTLE_COUNT_MAX; item++) {
+    for (struct settle_item *item = proxy->items; item < proxy->items + ITEM_COUNT; item++) {
         if (item->state == SETTLE_FREE || item->state == SETTLE_ANSWERED || !has_same_subject(item, first))
             continue;
         if (item->state == SETTLE_RUNNING)
@@ -112,6 +131,18 @@ static void begin(struct proxy *proxy, struct settle_item *first, struct client 
     }
     first->charged_bytes = is_running ? value_bytes : 0;
     proxy->running_bytes += first->charged_bytes;
+}
+
+/* The values of one pool must not keep out those of another. */
+static bool has_bytes_for(const struct proxy *proxy, uint32_t shard)
+{
+    if (proxy->running_bytes < SETTLE_BYTES_MAX)
+        return true;
+    const struct places places = places_for(proxy->map, shard);
+    for (const struct settle_item *item = proxy->items; item < proxy->items + ITEM_COUNT; item++)
+        if (item->charged_bytes > 0 && places_are_for_pool_of(&places, item->shard))
+            return false;
+    return true;
 }
 
 static void send_answer(struct proxy *proxy, struct settle_item *item, uint64_t now_ns)
@@ -133,11 +164,11 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     struct proxy *proxy = (struct proxy *)task;
     if (proxy->used_count == 0)
         return;
-    for (struct settle_item *item = proxy->items; item < proxy->items + SETTLE_COUNT_MAX; item++)
+    for (struct settle_item *item = proxy->items; item < proxy->items + ITEM_COUNT; item++)
         if (item->state == SETTLE_WAITING && now_ns >= item->deadline_ns)
             item->state = SETTLE_ANSWERED;
-    for (struct settle_item *item = proxy->items; item < proxy->items + SETTLE_COUNT_MAX; item++) {
-        if (item->state == SETTLE_WAITING && proxy->running_bytes < SETTLE_BYTES_MAX)
+    for (struct settle_item *item = proxy->items; item < proxy->items + ITEM_COUNT; item++) {
+        if (item->state == SETTLE_WAITING && has_bytes_for(proxy, item->shard))
             begin(proxy, item, client, now_ns);
         if (item->state == SETTLE_WAITING)
             task_wake_at(task, item->deadline_ns);
@@ -184,7 +215,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     (void)now_ns;
     struct proxy *proxy = (struct proxy *)task;
     struct slice value = {0};
-    for (unsigned i = 0; i < SETTLE_COUNT_MAX; i++) {
+    for (unsigned i = 0; i < ITEM_COUNT; i++) {
         struct settle_item *item = &proxy->items[i];
         if (item->state != SETTLE_RUNNING || item->id != done->id)
             continue;
@@ -200,6 +231,7 @@ const struct task_type write_back_task = {
     .state_bytes = sizeof(struct proxy),
     .request_kind = MESSAGE_SETTLE,
     .fini = fini,
+    .load = load,
     .request = take_request,
     .step = step,
     .done = take_outcome,

@@ -108,6 +108,22 @@ static void requests_are_limited_in_number_bytes_and_time(void **state)
     close_worker();
 }
 
+static void a_pool_that_does_not_answer_leaves_places_and_bytes_to_another(void **state)
+{
+    (void)state;
+    open_worker("repl:3", "repl:3");
+    struct request stuck = {.kind = MESSAGE_SETTLE, .settle = {.goal = SETTLE_VALUE, .value_bytes = SETTLE_BYTES_MAX}};
+    char key[16];
+    for (unsigned i = 0; i < 8 * SETTLE_COUNT_MAX; i++) {
+        stuck.shard = POOL_SHARD_SPAN + i % 16;
+        stuck.key = slice_borrow(key_of(i, key), strlen("k00000"));
+        (void)!tasks_request(tasks, world.now_ns, 100 + i, &stuck);
+    }
+    step_tasks();
+    assert_int_equal(result_of("k", (struct settle){.goal = SETTLE_VALUE, .tag = {1, 1}}), SETTLED_ABSENT);
+    close_worker();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -115,6 +131,7 @@ int main(void)
         cmocka_unit_test(a_successor_that_one_member_stores_is_written_to_all),
         cmocka_unit_test(requests_share_a_stat_that_begins_after_they_have_arrived),
         cmocka_unit_test(requests_are_limited_in_number_bytes_and_time),
+        cmocka_unit_test(a_pool_that_does_not_answer_leaves_places_and_bytes_to_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
