@@ -233,7 +233,7 @@ struct shard_table restore_find_shards(struct store_txn *txn, const struct confi
         const bool is_served = entry->next != LINK_FINALIZED && entry->slot <= last_slot;
         const bool may_be_kept =
             entry->next == LINK_FINALIZED && (is_restored || map_has_dropped(configs->map, entry->shard));
-        bool is_kept = false;
+        bool is_kept = entry->awaits_release;
         if (may_be_kept && keep_has(txn, entry->slot, &is_kept) != AREG_OK)
             continue;
         struct restored_shard *shard = is_served || is_kept ? shard_table_take(&shards, entry->shard) : NULL;

@@ -23,7 +23,7 @@ static enum areg_error abd_put_data(const struct seat *seat, struct slice key, c
         return AREG_OK;
     }
     effect->trim_count = held.entry_count;
-    held.confirmed = tag_max(held.confirmed, seat->confirmed);
+    held.confirmed = tag_max(held.confirmed, list_believe(seat, &held, seat->confirmed));
     held.entry_count = 1;
     held.entries[0] = added;
     return store_register_put(seat->txn, seat->slot, key, &held);
@@ -53,7 +53,7 @@ static enum areg_error abd_sweep(const struct seat *seat, struct slice key, stru
     *effect = (struct answer_effect){0};
     const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &held);
     effect->is_missed = tag_compare(seat->confirmed, list_newest(&held)) > 0;
-    if (error != AREG_OK || tag_compare(seat->confirmed, held.confirmed) <= 0)
+    if (error != AREG_OK || tag_compare(list_believe(seat, &held, seat->confirmed), held.confirmed) <= 0)
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     held.confirmed = seat->confirmed;
     return store_register_put(seat->txn, seat->slot, key, &held);

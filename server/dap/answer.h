@@ -17,6 +17,8 @@ struct seat {
     struct tag confirmed;  /* the register's confirmed tag that is not yet stored; zero: none */
     struct tag dead_min;   /* put_data: as in struct put_data */
     bool may_exceed_quota; /* as in struct request */
+    bool may_be_old;       /* the directory may be an old copy, and clients may know writes that it lacks */
+    bool is_restored;      /* the configuration is from before --accept-data */
     uint64_t shared_place; /* put_data: as in struct stored_entry; 0: look for the fragment in the predecessor */
 };
 

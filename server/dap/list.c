@@ -18,6 +18,14 @@ struct tag list_newest(const struct stored_register *held)
     return tag_max(held->trimmed, held->entry_count > 0 ? held->entries[held->entry_count - 1].entry.tag : TAG_ZERO);
 }
 
+struct tag list_believe(const struct seat *seat, const struct stored_register *held, struct tag confirmed)
+{
+    bool is_believed = !seat->may_be_old;
+    for (unsigned i = 0; i < held->entry_count && !is_believed; i++)
+        is_believed = tag_equal(held->entries[i].entry.tag, confirmed);
+    return is_believed ? confirmed : TAG_ZERO;
+}
+
 enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct tag *newest)
 {
     struct stored_register found;

@@ -6,6 +6,11 @@
 
 /** The largest tag that the register has or had. */
 struct tag list_newest(const struct stored_register *held);
+/**
+ * `confirmed`, or zero if the host must ignore it. A restore may have undone the confirmed write on all members, and
+ * the entries below it are then the only ones. So a host that may be old believes only tags that it stores.
+ */
+struct tag list_believe(const struct seat *seat, const struct stored_register *held, struct tag confirmed);
 enum areg_error list_get_tag(const struct seat *seat, struct slice key, struct tag *newest);
 enum areg_error list_get_data(const struct seat *seat, struct slice key, const struct get_data *asked,
                               struct data_reply *reply, struct slice *payload);

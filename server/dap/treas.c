@@ -14,6 +14,12 @@
 
 #include <string.h>
 
+/*
+ * A restored configuration keeps this many entries of a register. A write that was under way at the restore counts
+ * acknowledgements that the copies lack, so it may be confirmed although fewer than k members have it.
+ */
+enum { RESTORED_ENTRY_COUNT = 4 };
+
 /* I7: ascending tags, and nothing listed twice. */
 static void check_register(const struct stored_register *list)
 {
@@ -44,6 +50,14 @@ static bool smallest_is_superseded(const struct stored_register *list)
                                      PLANTED(PLANT_DELTA_IS_HARD) || SWITCHED_OFF(ABLATION_CONFIRM));
 }
 
+/* A tombstone needs no fragments, so a delete frees its space in a restored configuration, too. */
+static bool may_drop_smallest(const struct seat *seat, const struct stored_register *list)
+{
+    const bool is_spare = seat->is_restored && list->entry_count > 0 && list->entry_count <= RESTORED_ENTRY_COUNT &&
+                          !(list->entries[list->entry_count - 1].entry.flags & ENTRY_TOMBSTONE);
+    return smallest_is_superseded(list) && !is_spare;
+}
+
 static uint64_t fragment_bytes_of(const struct stored_register *list)
 {
     uint64_t bytes = 0;
@@ -54,7 +68,7 @@ static uint64_t fragment_bytes_of(const struct stored_register *list)
 
 static void trim(const struct seat *seat, struct stored_register *list, struct answer_effect *effect)
 {
-    while (list->entry_count > seat->config->delta + 1u && smallest_is_superseded(list))
+    while (list->entry_count > seat->config->delta + 1u && may_drop_smallest(seat, list))
         drop_smallest(list, effect);
     while (list->entry_count > 1 && fragment_bytes_of(list) > ENTRY_FRAGMENT_BYTES_MAX)
         drop_smallest(list, effect);
@@ -109,7 +123,6 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
     const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &list);
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
-    list.confirmed = tag_max(list.confirmed, seat->confirmed);
     bool is_listed;
     unsigned position = position_of(&list, entry->tag, &is_listed);
     const bool was_dropped = tag_compare(entry->tag, list.trimmed) <= 0 && !PLANTED(PLANT_TRIMMED_SERVED);
@@ -117,6 +130,7 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         effect->is_stale = true;
         return AREG_OK;
     }
+    list.confirmed = tag_max(list.confirmed, list_believe(seat, &list, seat->confirmed));
     const struct stored_entry added = list_entry_for(seat, key, entry, fragment);
     const enum store_room room = list_room_for(seat, key, &list, &added);
     if (room == STORE_ROOM_NONE) {
@@ -152,10 +166,13 @@ enum areg_error list_sweep(const struct seat *seat, struct slice key, struct tag
         return AREG_OK; /* A confirmation alone needs no record. */
     if (error != AREG_OK)
         return error;
-    const bool is_news = tag_compare(seat->confirmed, list.confirmed) > 0;
-    list.confirmed = tag_max(list.confirmed, seat->confirmed);
+    struct tag confirmed = list_believe(seat, &list, seat->confirmed);
+    if (!tag_equal(confirmed, seat->confirmed))
+        confirmed = list_believe(seat, &list, tag); /* It was confirmed earlier. */
+    const bool is_news = tag_compare(confirmed, list.confirmed) > 0;
+    list.confirmed = tag_max(list.confirmed, confirmed);
     /* The register's `confirmed` may have been lost in a crash since the sweep was planned: use that of the seat. */
-    while (smallest_is_superseded(&list) && tag_compare(list.entries[0].entry.tag, tag) < 0)
+    while (may_drop_smallest(seat, &list) && tag_compare(list.entries[0].entry.tag, tag) < 0)
         drop_smallest(&list, effect);
     trim(seat, &list, effect);
     return is_news || effect->trim_count > 0 ? store_register_put(seat->txn, seat->slot, key, &list) : AREG_OK;

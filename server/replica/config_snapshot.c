@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "server/dap/config.h"
+#include "server/replica/keep.h"
 #include "server/replica/registration.h"
 
 #include <stdlib.h>
@@ -103,6 +104,8 @@ static enum areg_error load_state(struct config_entry *entry, const struct confi
         return error;
     entry->next = next.status;
     entry->is_final = next.status != LINK_FINALIZED && final && config_id_equal(final->id, entry->id);
+    if (next.status == LINK_FINALIZED && (error = keep_awaits_release(txn, slot, &entry->awaits_release)) != AREG_OK)
+        return error;
     const struct unnamed_seat seat = {slot, entry->member_index, entry->member_count};
     return entry->named_incarnation == 0 ? registration_is_missing(txn, seat, &entry->must_register) : AREG_OK;
 }

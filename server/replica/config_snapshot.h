@@ -29,6 +29,7 @@ struct config_entry {
     unsigned member_index;
     enum link_status next; /* LINK_FINALIZED: it is retired. A pending successor alone makes no new snapshot. */
     bool is_final;         /* it is the latest finalized configuration of its shard, and not retired */
+    bool awaits_release;   /* it is retired, and its data stays until a quorum serves a later one (keep.h) */
     bool must_register;    /* the host does not serve it yet (docs/internals/protocol.md, "Who may answer") */
 };
 

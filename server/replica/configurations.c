@@ -89,10 +89,25 @@ static enum areg_error load_membership(struct replica *replica, struct store_txn
     return silence_if_unregistered(replica, txn, joined);
 }
 
+/* The last slots that the directory has now, and had at --accept-data. */
+static enum areg_error find_slots(struct store_txn *txn, uint32_t *found_slot, uint32_t *restored_slot)
+{
+    struct slice descriptor;
+    enum areg_error error;
+    for (uint32_t slot = 1; (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK; slot++)
+        *found_slot = slot;
+    if (error == AREG_ENOTFOUND)
+        error = keep_last_slot(txn, restored_slot);
+    return error == AREG_ENOTFOUND ? AREG_OK : error;
+}
+
 enum areg_error configurations_load(struct replica *replica, struct store_txn *txn)
 {
     const uint32_t shard_count = replica->cluster->shard_count;
+    uint32_t restored_slot = 0;
     enum areg_error error = memberships_init(&replica->memberships) ? AREG_OK : AREG_ENOMEM;
+    if (error == AREG_OK)
+        error = find_slots(txn, &replica->found_slot, &restored_slot);
     for (uint32_t shard = 0; shard < shard_count && error == AREG_OK; shard++)
         error = join_genesis(replica, txn, shard);
     for (uint32_t slot = 0; error == AREG_OK; slot++) {
@@ -101,6 +116,8 @@ enum areg_error configurations_load(struct replica *replica, struct store_txn *t
         if (error == AREG_OK)
             error = load_membership(replica, txn, slot, descriptor);
     }
+    for (uint32_t i = 0; i < replica->memberships.joining_count; i++)
+        replica->memberships.all[i]->is_restored = replica->memberships.all[i]->slot <= restored_slot;
     memberships_settle(&replica->memberships, error == AREG_ENOTFOUND);
     return error == AREG_ENOTFOUND ? AREG_OK : error;
 }
@@ -185,7 +202,7 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     hint_feed_add_change(&replica->hints, final.shard, own ? own->slot : 0, HINT_CONFIG);
     error = configurations_touch(replica, final.shard);
     if (error == AREG_OK)
-        error = keep_on_finalize(memberships, txn, &final, earlier);
+        error = keep_on_finalize(memberships, txn, &final, earlier, replica->found_slot);
     struct membership *known = memberships_of_shard(memberships, final.shard);
     for (; known && error == AREG_OK; known = memberships_older(known))
         error = supersede(replica, known, txn, &final, request->descriptor);
@@ -195,6 +212,24 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
             error = supersede(replica, joining, txn, &final, request->descriptor);
     }
     return error ? error : history_keep_final(txn, final.shard);
+}
+
+enum areg_error configurations_release(struct replica *replica, struct store_txn *txn, uint32_t shard)
+{
+    replica->changes_configs = true;
+    const enum areg_error error = configurations_touch(replica, shard);
+    return error ? error : keep_release(&replica->memberships, txn, shard);
+}
+
+/* Handle MESSAGE_RELEASE. If a later configuration has been finalized meanwhile, that one must be seen to serve. */
+static enum areg_error note_served(struct replica *replica, struct store_txn *txn, const struct request *note)
+{
+    uint8_t room[CONFIG_ENCODED_BYTES_MAX];
+    struct config final;
+    if (config_decode(copy_final(txn, note->shard, room), &final) != AREG_OK ||
+        !config_id_equal(final.id, note->config))
+        return AREG_OK;
+    return configurations_release(replica, txn, note->shard);
 }
 
 enum areg_error configurations_answer_host(struct replica *replica, struct store_txn *txn,
@@ -207,6 +242,8 @@ enum areg_error configurations_answer_host(struct replica *replica, struct store
         error = join(replica, txn, request, reply);
     else if (request->kind == MESSAGE_WRITE_HISTORY)
         error = history_answer_write(txn, replica->cluster->digest, request, reply);
+    else if (request->kind == MESSAGE_RELEASE)
+        error = note_served(replica, txn, request);
     else
         error = finalize(replica, txn, request, reply);
     replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;
@@ -260,6 +297,7 @@ enum areg_error configurations_answer_member(struct replica *replica, const stru
         if (reply->next.status == LINK_NONE)
             hint_feed_add_change(&replica->hints, request->shard, seat->slot, HINT_SUCCESSOR);
         error = config_answer_write(seat, request, reply, &effect);
+        memberships_find(&replica->memberships, request->shard, request->config)->has_heard_successor = true;
         break;
     case MESSAGE_PREPARE:
         error = config_answer_prepare(seat, request, reply);

@@ -85,6 +85,8 @@ struct replica {
     struct running_time time;
 
     /* Used only by the writer thread. */
+    uint32_t found_slot;   /* the last one that the directory had at the start; 0: none */
+    uint64_t doubt_end_ns; /* see upkeep_seat(); 0: not chosen yet */
     struct sweep_queue sweep;
     uint64_t tick_ns; /* of the last tick */
     struct recovery_scan recovery;
@@ -107,7 +109,9 @@ struct seat seat_of(const struct membership *membership, struct store_txn *txn);
 enum areg_error configurations_load(struct replica *replica, struct store_txn *txn) MUST_USE;
 /** Let the next snapshot read this shard again. AREG_ENOMEM. */
 enum areg_error configurations_touch(struct replica *replica, uint32_t shard) MUST_USE;
-/** JOIN, FINALIZE and WRITE_HISTORY: the host need not be a member of the configuration. */
+/** keep_release(), and a new snapshot. */
+enum areg_error configurations_release(struct replica *replica, struct store_txn *txn, uint32_t shard) MUST_USE;
+/** JOIN, FINALIZE, WRITE_HISTORY and RELEASE: the host need not be a member of the configuration. */
 enum areg_error configurations_answer_host(struct replica *replica, struct store_txn *txn,
                                            const struct request *request, struct reply *reply) MUST_USE;
 /** The other mutating messages about a configuration. The seat's configuration must not be retired. */
@@ -153,6 +157,9 @@ void running_time_settle(struct running_time *time, bool is_committed);
 
 /* upkeep.c */
 
+/** seat_of() for a request or a sweep that uses confirmations. `confirmed` is the one that is queued for `key`. */
+struct seat upkeep_seat(struct replica *replica, const struct membership *membership, struct store_txn *txn,
+                        struct slice key, uint64_t now_ns);
 /** Whether a claim that finds no room should be asked again, because a compaction is about to make some. */
 bool upkeep_holds_claim(struct replica *replica, const struct seat *seat, uint64_t now_ns);
 /** Queue a confirmed tag of this register, so that older entries are dropped after the grace time. */

@@ -47,21 +47,35 @@ enum areg_error keep_has(struct store_txn *txn, uint32_t slot, bool *is_kept)
 
 /* ---------------------------------------------------------------- keeping */
 
+/** What a finalization finds. */
+struct retirement {
+    const struct config *final;
+    bool is_restored;
+    uint32_t last_slot; /* the configurations up to this one may have come with a copy */
+    bool has_part;
+    bool has_kept;
+};
+
 /* A pending link shows a part in the change, unless it may have come with the copy. */
-static enum areg_error keep_one(struct store_txn *txn, uint32_t slot, const struct config *final, uint32_t last_slot,
-                                bool *has_part)
+static enum areg_error keep_one(struct store_txn *txn, const struct membership *membership,
+                                struct retirement *retirement)
 {
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];
     struct link link;
     struct config next;
-    const enum areg_error error = store_link_get(txn, slot, &link);
+    const enum areg_error error = store_link_get(txn, membership->slot, &link);
     if (error != AREG_OK || link.status == LINK_FINALIZED)
         return error;
-    if (slot > last_slot && config_decode(link.descriptor, &next) == AREG_OK && config_id_equal(next.id, final->id)) {
-        *has_part = true;
+    const bool is_new = membership->slot > retirement->last_slot;
+    if ((is_new || (!retirement->is_restored && membership->has_heard_successor)) &&
+        config_decode(link.descriptor, &next) == AREG_OK && config_id_equal(next.id, retirement->final->id)) {
+        retirement->has_part = true;
         return AREG_OK;
     }
-    return store_kept_put(txn, slot, copy_descriptor(link.descriptor, room));
+    if (!retirement->is_restored && (is_new || atomic_load(&membership->is_silent)))
+        return AREG_OK;
+    retirement->has_kept = true;
+    return store_kept_put(txn, membership->slot, copy_descriptor(link.descriptor, room));
 }
 
 static enum areg_error release_one(struct memberships *memberships, struct membership *membership,
@@ -76,33 +90,70 @@ static enum areg_error release_one(struct memberships *memberships, struct membe
 }
 
 enum areg_error keep_on_finalize(struct memberships *memberships, struct store_txn *txn, const struct config *final,
-                                 struct slice earlier)
+                                 struct slice earlier, uint32_t found_slot)
 {
     char name[NAME_BYTES];
     struct slice stored;
-    uint32_t last_slot;
+    struct retirement retirement = {.final = final};
     uint32_t final_slot = 0;
-    enum areg_error error = keep_last_slot(txn, &last_slot);
-    if (error != AREG_OK)
-        return error == AREG_ENOTFOUND ? AREG_OK : error;
+    enum areg_error error = keep_last_slot(txn, &retirement.last_slot);
+    if (error != AREG_OK && error != AREG_ENOTFOUND)
+        return error;
+    retirement.is_restored = error == AREG_OK;
+    if (!retirement.is_restored)
+        retirement.last_slot = found_slot;
     error = store_config_find(txn, final->id, &final_slot);
     if (error == AREG_ENOTFOUND)
         error = AREG_OK;
-    bool has_part = final_slot > last_slot;
+    retirement.has_part = final_slot > retirement.last_slot;
     struct membership *const first = memberships_of_shard(memberships, final->shard);
-    for (const struct membership *known = first; known && !has_part && error == AREG_OK;
+    for (const struct membership *known = first; known && !retirement.has_part && error == AREG_OK;
          known = memberships_older(known))
         if (known->config.index < final->index ||
-            (known->config.index == final->index && known->slot <= last_slot && known->slot != final_slot))
-            error = keep_one(txn, known->slot, final, last_slot, &has_part);
-    for (struct membership *known = first; known && has_part && error == AREG_OK; known = memberships_older(known))
+            (known->config.index == final->index && known->slot <= retirement.last_slot && known->slot != final_slot))
+            error = keep_one(txn, known, &retirement);
+    for (struct membership *known = first; known && retirement.has_part && error == AREG_OK;
+         known = memberships_older(known))
         error = release_one(memberships, known, txn);
     if (error != AREG_OK)
         return error;
-    if (has_part)
-        return store_meta_delete(txn, earlier_name(final->shard, name));
+    if (retirement.has_part)
+        return keep_forget(txn, final->shard);
+    if (!retirement.is_restored && !retirement.has_kept)
+        return AREG_OK;
     error = store_meta_get(txn, earlier_name(final->shard, name), &stored);
     return error == AREG_ENOTFOUND ? store_meta_put(txn, name, earlier) : error;
+}
+
+enum areg_error keep_awaits_release(struct store_txn *txn, uint32_t slot, bool *awaits)
+{
+    uint32_t last_slot;
+    struct link link;
+    enum areg_error error = keep_has(txn, slot, awaits);
+    if (error != AREG_OK || !*awaits)
+        return error;
+    *awaits = false;
+    error = keep_last_slot(txn, &last_slot);
+    if (error != AREG_ENOTFOUND)
+        return error;
+    error = store_link_get(txn, slot, &link);
+    *awaits = error == AREG_OK && link.descriptor.bytes > 0; /* The link of a dropped pool names no successor. */
+    return error;
+}
+
+enum areg_error keep_release(struct memberships *memberships, struct store_txn *txn, uint32_t shard)
+{
+    bool has_released = false;
+    for (struct membership *known = memberships_of_shard(memberships, shard); known; known = memberships_older(known)) {
+        bool awaits;
+        enum areg_error error = keep_awaits_release(txn, known->slot, &awaits);
+        if (error == AREG_OK && awaits)
+            error = release_one(memberships, known, txn);
+        if (error != AREG_OK)
+            return error;
+        has_released |= awaits;
+    }
+    return has_released ? keep_forget(txn, shard) : AREG_OK;
 }
 
 static bool note_register(struct slice key, const struct stored_register *found, void *arg)
@@ -133,7 +184,9 @@ enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot, bool is_delet
 enum areg_error keep_forget(struct store_txn *txn, uint32_t shard)
 {
     char name[NAME_BYTES];
-    return store_meta_delete(txn, earlier_name(shard, name));
+    struct slice stored;
+    const enum areg_error error = store_meta_get(txn, earlier_name(shard, name), &stored);
+    return error == AREG_ENOTFOUND ? AREG_OK : store_meta_delete(txn, name);
 }
 
 /* ---------------------------------------------------------------- undoing */

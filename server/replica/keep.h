@@ -2,6 +2,10 @@
  * A restored directory may hold the only copy of its data, even if another host shows a later configuration: the
  * members of that one may be gone. So if a change in which the host had no part retires a configuration, the host keeps
  * the registers, and stores how to undo the retirement. It deletes them after a change in which it has a part.
+ *
+ * A copy that was started without --accept-data looks like a host that was down. So any host does the same for the
+ * configurations that it has found at its start. But it also deletes them when it has seen a quorum serve the later
+ * configuration (server/tasks/release.c).
  */
 #ifndef SERVER_REPLICA_KEEP_H
 #define SERVER_REPLICA_KEEP_H
@@ -20,10 +24,13 @@ enum areg_error keep_last_slot(struct store_txn *txn, uint32_t *last_slot) MUST_
 
 /**
  * Call it when `final` has replaced `earlier` (empty: none; not lent by `txn`) as the shard's latest finalized
- * configuration, before any membership retires.
+ * configuration, before any membership retires. `found_slot` is the last one that the directory had at the host's
+ * start.
  */
 enum areg_error keep_on_finalize(struct memberships *memberships, struct store_txn *txn, const struct config *final,
-                                 struct slice earlier) MUST_USE;
+                                 struct slice earlier, uint32_t found_slot) MUST_USE;
+/** Let go of the data that a change has retired in this shard, unless the directory was ever restored. */
+enum areg_error keep_release(struct memberships *memberships, struct store_txn *txn, uint32_t shard) MUST_USE;
 /**
  * Call it when a map drops a membership's pool, before the membership retires. The map may come from a host that was
  * not restored, and so belong to another history. So the registers are kept if they came with a restored directory, or
@@ -32,6 +39,8 @@ enum areg_error keep_on_finalize(struct memberships *memberships, struct store_t
 enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot, bool is_deleted) MUST_USE;
 /** Delete what is stored of a dropped shard that has no kept configuration. */
 enum areg_error keep_forget(struct store_txn *txn, uint32_t shard) MUST_USE;
+/** Whether keep_release() would let go of this configuration. */
+enum areg_error keep_awaits_release(struct store_txn *txn, uint32_t slot, bool *awaits) MUST_USE;
 /** Whether the registers of a retired configuration must stay. */
 enum areg_error keep_has(struct store_txn *txn, uint32_t slot, bool *is_kept) MUST_USE;
 

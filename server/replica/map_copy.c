@@ -83,13 +83,13 @@ static enum areg_error drop(struct replica *replica, struct membership *membersh
 {
     const struct seat seat = seat_of(membership, txn);
     bool is_news;
+    const bool is_pool_deleted = is_deleted(replica->map.written, atomic_load(&replica->map.stored), membership->shard);
     if (membership->is_retired || membership->retires)
-        return AREG_OK;
+        return is_pool_deleted ? configurations_release(replica, txn, membership->shard) : AREG_OK;
     memberships_retire(&replica->memberships, membership);
     enum areg_error error = configurations_touch(replica, membership->shard);
     if (error == AREG_OK)
-        error = keep_on_drop(txn, seat.slot,
-                             is_deleted(replica->map.written, atomic_load(&replica->map.stored), membership->shard));
+        error = keep_on_drop(txn, seat.slot, is_pool_deleted);
     if (error == AREG_OK)
         error = transfer_end(&seat, &is_news);
     return error ? error : config_retire(&seat, (struct slice){0});

@@ -28,6 +28,7 @@ struct membership {
     unsigned member_index;
     const struct dap_answer *answer;
     atomic_bool is_silent; /* not registered yet, so not serving: the host may have lost its data */
+    bool is_restored;      /* it is from before --accept-data */
 
     /* Used only by the writer thread. The `is_` flags are committed; the others wait for memberships_settle(). */
     bool is_retired;
@@ -36,10 +37,11 @@ struct membership {
     bool empties;
     bool speaks; /* the host has registered: clear `is_silent` */
     bool leaves;
-    bool has_news;           /* private: it is in the list `changed` */
-    struct membership *also; /* private: the next membership in `changed` or in `removed` */
-    uint64_t missed_ns;      /* when it last reported a missed write; 0: never */
-    uint64_t remove_ns;      /* if it is emptied: when to delete its records; UINT64_MAX: never */
+    bool has_heard_successor; /* a WRITE_CONFIG has come since the host's start */
+    bool has_news;            /* private: it is in the list `changed` */
+    struct membership *also;  /* private: the next membership in `changed` or in `removed` */
+    uint64_t missed_ns;       /* when it last reported a missed write; 0: never */
+    uint64_t remove_ns;       /* if it is emptied: when to delete its records; UINT64_MAX: never */
 
     struct config config;
 };

@@ -93,7 +93,7 @@ static enum areg_error add(struct replica *replica, const struct membership *mem
 enum areg_error mend_take_note(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                                uint64_t now_ns, const struct request *note)
 {
-    struct seat seat = seat_of(membership, txn);
+    const struct seat seat = upkeep_seat(replica, membership, txn, note->key, now_ns);
     struct stored_register held;
     const enum areg_error error = store_register_get(txn, seat.slot, note->key, &held);
     if (error == AREG_ECORRUPT) {
@@ -108,7 +108,6 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
         !membership->answer->fragment_fits(&seat, &note->mend.entry, note->payload))
         return AREG_OK;
     struct stored_entry *stored = find_entry(&held, note->mend.entry.tag);
-    seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, note->key);
     if (!stored)
         return add(replica, membership, &seat, now_ns, note);
     if (stored->entry.flags & ENTRY_DAMAGED) /* A watcher may have found the value lost. */

@@ -8,6 +8,7 @@
 #include "server/dap/transfer.h"
 #include "server/replica/engine.h"
 #include "server/replica/keep.h"
+#include "server/replica/registration.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -105,6 +106,7 @@ struct seat seat_of(const struct membership *membership, struct store_txn *txn)
         .config = &membership->config,
         .member_index = membership->member_index,
         .may_exceed_quota = membership->shard == MAP_SHARD, /* or a full cluster could not grow */
+        .is_restored = membership->is_restored,
     };
 }
 
@@ -139,6 +141,17 @@ static bool may_answer(const struct membership *membership, enum message_kind ki
 {
     const bool is_silent = atomic_load_explicit(&membership->is_silent, memory_order_acquire);
     return !is_silent || kind == MESSAGE_REGISTER || kind == MESSAGE_REGISTERED || PLANTED(PLANT_SPEAKS_UNREGISTERED);
+}
+
+/* A member that may still register counts like one that is down, so that a read does not call its value lost. */
+static enum areg_error answer_unknown(const struct membership *membership, struct store_txn *txn,
+                                      const struct request *request, struct reply *reply)
+{
+    bool is_refused = true;
+    const bool is_read = request->kind == MESSAGE_GET_DATA || request->kind == MESSAGE_CLAIM;
+    const enum areg_error error = membership && is_read ? registration_is_refused(txn, &is_refused) : AREG_OK;
+    reply->fence = is_refused ? FENCE_NONE : FENCE_WAITING;
+    return error ? error : config_answer_unknown(txn, request->shard, reply);
 }
 
 static enum areg_error answer_hello(const struct replica *replica, const struct request *request, struct reply *reply)
@@ -178,12 +191,6 @@ static bool refuse_if_dropped(const struct map *map, const struct request *reque
     return reply->status == REPLY_DELETED;
 }
 
-static bool is_restored(const struct seat *seat)
-{
-    uint32_t last_slot;
-    return keep_last_slot(seat->txn, &last_slot) == AREG_OK && seat->slot <= last_slot;
-}
-
 static enum areg_error answer_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
                                    struct reply *reply)
 {
@@ -199,7 +206,7 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
         return history_answer_read(txn, request, reply);
     const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
     if (!membership || !may_answer(membership, request->kind))
-        return config_answer_unknown(txn, request->shard, reply);
+        return answer_unknown(membership, txn, request, reply);
     struct seat seat = seat_of(membership, txn);
     enum areg_error error = answer_next(membership, &seat, reply);
     if (error != AREG_OK || reply->status != REPLY_OK)
@@ -219,7 +226,7 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
     case MESSAGE_LIST_KEYS:
         return pages_answer(&seat, &request->list_keys, reply);
     case MESSAGE_READ_CONFIG:
-        reply->is_restored = is_restored(&seat);
+        reply->is_restored = seat.is_restored;
         return AREG_OK;
     case MESSAGE_RESCUE:
         return AREG_OK;
@@ -277,7 +284,7 @@ static bool refuse_if_unknown(struct slice lineage, struct reply *reply)
 static enum areg_error put_data(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                                 uint64_t now_ns, const struct request *request, struct reply *reply)
 {
-    struct seat seat = seat_of(membership, txn);
+    struct seat seat = upkeep_seat(replica, membership, txn, request->key, now_ns);
     const struct entry *entry = &request->put_data.entry;
     const bool is_decided = membership->config.is_decided;
     if (refuse_if_unknown(entry->lineage, reply))
@@ -296,7 +303,6 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     struct answer_effect effect;
     seat.may_exceed_quota |= request->may_exceed_quota;
     seat.dead_min = is_decided ? request->put_data.dead_min : TAG_ZERO;
-    seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, request->key);
     error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
     if (error != AREG_OK)
         return error;
@@ -353,14 +359,13 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
-    struct seat seat = seat_of(membership, txn);
+    struct seat seat = upkeep_seat(replica, membership, txn, request->key, now_ns);
     const struct membership *parent =
         memberships_find(&replica->memberships, membership->config.shard, membership->config.parent);
     const struct seat parent_seat = parent ? seat_of(parent, txn) : (struct seat){0};
     struct adopt_effect effect;
     /* Otherwise a full cluster could not grow. The rebalancer changes few shards at a time, and each frees as much. */
     seat.may_exceed_quota |= map_copy_latest(&replica->map)->serial > 0;
-    seat.confirmed = sweep_confirmed(&replica->sweep, membership->slot, request->key);
     const enum areg_error error = transfer_adopt(&seat, parent ? &parent_seat : NULL, request, reply, &effect);
     if (error != AREG_OK)
         return error;
@@ -392,11 +397,12 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
     if (refuse_if_dropped(map_copy_latest(&replica->map), request, reply))
         return AREG_OK;
     replica->worker_gets_news |= request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_REGISTERED;
-    if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_WRITE_HISTORY)
+    if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_WRITE_HISTORY ||
+        request->kind == MESSAGE_RELEASE)
         return configurations_answer_host(replica, txn, request, reply);
     const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
     if (!membership || !may_answer(membership, request->kind))
-        return config_answer_unknown(txn, request->shard, reply);
+        return answer_unknown(membership, txn, request, reply);
     const struct seat seat = seat_of(membership, txn);
     enum areg_error error = answer_next(membership, &seat, reply);
     if (PLANTED(PLANT_FINAL_TO_PENDING) && request->kind == MESSAGE_WRITE_CONFIG)

@@ -25,8 +25,22 @@ enum { DELETE_PER_S = 25000, DELETE_PER_TICK_MIN = 64, DELETE_PER_TICK_MAX = 512
 #define MISSED_REPEAT_NS UINT64_C(1000000000)
 /* A compaction gets so long to free space. Afterwards puts fail at once, until one has done so. */
 #define HOLD_NS UINT64_C(8000000000)
+/* Clients that work reconnect within seconds, and send what they have queued. */
+#define DOUBT_NS UINT64_C(60000000000)
 
 /* ---------------------------------------------------------------- planning */
+
+/* If all hosts were set back together, nothing shows it. So for a while after any start, the directory may be old. */
+struct seat upkeep_seat(struct replica *replica, const struct membership *membership, struct store_txn *txn,
+                        struct slice key, uint64_t now_ns)
+{
+    struct seat seat = seat_of(membership, txn);
+    if (replica->doubt_end_ns == 0)
+        replica->doubt_end_ns = now_ns + DOUBT_NS;
+    seat.may_be_old = seat.is_restored || (seat.slot <= replica->found_slot && now_ns < replica->doubt_end_ns);
+    seat.confirmed = sweep_confirmed(&replica->sweep, seat.slot, key);
+    return seat;
+}
 
 /* Look at every register, some in each tick. */
 static void begin_recovery(struct recovery_scan *scan)
@@ -99,8 +113,7 @@ static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn,
         struct membership *membership = memberships_from(&replica->memberships, item->slot);
         if (!membership || membership->slot != item->slot || membership->is_retired)
             continue;
-        struct seat seat = seat_of(membership, txn);
-        seat.confirmed = item->confirmed;
+        const struct seat seat = upkeep_seat(replica, membership, txn, item->key, now_ns);
         struct answer_effect effect;
         const enum areg_error error = membership->answer->sweep(&seat, item->key, item->superseded, &effect);
         /* Skip a corrupt record, and continue with the others. */

@@ -16,6 +16,7 @@
 #define TASKS(ROW)                                                                                                     \
     ROW(TASK_MAP_RELAY, map_relay_task)                                                                                \
     ROW(TASK_CONFIG_POLL, config_poll_task)                                                                            \
+    ROW(TASK_RELEASE, release_task)                                                                                    \
     ROW(TASK_WRITE_BACK, write_back_task)                                                                              \
     ROW(TASK_REGISTRATION, registration_task)                                                                          \
     ROW(TASK_TRANSFER, transfer_task)                                                                                  \

@@ -259,6 +259,55 @@ static void data_is_kept_if_a_map_deletes_another_pool_under_its_number(void **s
     expect_kept_after(other);
 }
 
+/* Returns the configuration that has retired `first` without the host. */
+static const struct described *miss_a_change(void)
+{
+    static struct described later;
+    store_map(3, READY);
+    test_host_restart(&host);
+    describe_next(&later, &first.config, "rs:3,1", OTHERS, 0);
+    assert_int_equal(finalize(&host, &later), REPLY_OK);
+    return &later;
+}
+
+static uint64_t count_registers_later(void)
+{
+    test_host_pass(&host, 60 * SECOND);
+    return test_host_stats(&host).register_count;
+}
+
+static void data_that_a_missed_change_has_retired_goes_with_its_pool(void **state)
+{
+    (void)state;
+    miss_a_change();
+    assert_int_equal(count_registers_later(), 1);
+    store_map(5, DELETING);
+    assert_int_equal(count_registers_later(), 0);
+    assert_int_equal(count_values("earlier."), 0);
+}
+
+static void only_the_latest_configuration_releases_such_data(void **state)
+{
+    (void)state;
+    static struct described latest;
+    const struct described *later = miss_a_change();
+    describe_next(&latest, &later->config, "rs:3,1", OTHERS, 0);
+    assert_int_equal(finalize(&host, &latest), REPLY_OK);
+    test_host_restart(&host);
+    write_one(&host, request_of(MESSAGE_RELEASE, later));
+    assert_int_equal(count_registers_later(), 1);
+    write_one(&host, request_of(MESSAGE_RELEASE, &latest));
+    assert_int_equal(count_registers_later(), 0);
+}
+
+static void an_accepted_copy_releases_nothing(void **state)
+{
+    (void)state;
+    accept_data();
+    write_one(&host, request_of(MESSAGE_RELEASE, miss_a_change()));
+    assert_int_equal(count_registers_later(), 1);
+}
+
 static void an_empty_pool_that_was_given_up_goes(void **state)
 {
     (void)state;
@@ -347,6 +396,9 @@ int main(void)
         CASE(a_restored_host_keeps_a_pool_that_a_later_map_deletes),
         CASE(data_is_kept_if_a_map_only_lacks_its_pool),
         CASE(data_is_kept_if_a_map_deletes_another_pool_under_its_number),
+        CASE(data_that_a_missed_change_has_retired_goes_with_its_pool),
+        CASE(only_the_latest_configuration_releases_such_data),
+        CASE(an_accepted_copy_releases_nothing),
         CASE(an_empty_pool_that_was_given_up_goes),
         CASE(a_host_fetches_one_copy_and_sends_one_only_to_a_contact_that_stays_behind),
         CASE(the_copy_of_a_fenced_host_is_not_fetched),
