@@ -129,7 +129,8 @@ static void check_outcome(struct sim *sim, const struct sim_call *call)
     const bool is_early = error == AREG_EUNAVAIL && !calls_is_late(sim, call) && request->lease_ms == 0;
     const bool is_usual = !error || error == AREG_ESTALE || error == AREG_EMAYBE || (has_given_up && !is_early);
     if (!is_usual && !(error == AREG_ECANCELED && call->is_canceled) &&
-        !(error == AREG_EFULL && sim->report->fault_counts[FAULT_FULL] > 0))
+        !(error == AREG_ECORRUPT && call->has_met_loss) &&
+        !(error == AREG_EFULL && losses_was_full(sim, call->begin_ns)))
         broken(sim, "outcome", "a call (%s) ended with the unexpected error %s: %s", trace_call_name(request->kind),
                error_name(error), call->machine.result.detail);
 }
@@ -193,6 +194,7 @@ static void submit(struct sim *sim, struct sim_call *call, struct client_op op, 
         op.key_count_max = (uint32_t)draw_scale(sim, 1, PAGE_KEY_COUNT_MAX);
     CHECK(client_submit(sim->clients[call->client_index].engine, process_now(sim, call->client_index), &op,
                         &call->engine_ids[slot]) == AREG_OK);
+    call->key_indexes[slot] = op.kind == CLIENT_LIST ? UINT32_MAX : host_key_index(sim, op.key);
     transactions_submitted(sim, call, &op, call->engine_ids[slot]);
     slice_unref(&op.value);
 }
@@ -305,6 +307,8 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     if (!call || slot == MACHINE_SLOT_COUNT || call->machine.step.kind == MACHINE_DONE)
         return;
     call->engine_ids[slot] = 0;
+    if (done->error == AREG_ECORRUPT && call->key_indexes[slot] != UINT32_MAX)
+        call->has_met_loss |= losses_have_rot_beside_fence(sim, call->key_indexes[slot], call->begin_ns);
     if (done->kind == CLIENT_GET && !done->error)
         CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &value) == AREG_OK);
     if (sim->objects)

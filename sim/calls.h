@@ -15,10 +15,11 @@ struct sim_call {
     const struct call_subject *subject; /* NULL: no call is running */
     void *state;                        /* of the subject */
     uint32_t client_index;
-    uint64_t begin_ns;                       /* by the true clock */
-    struct machine_time begin;               /* by its client's clock, like `cancel_ns` */
-    uint64_t cancel_ns;                      /* UINT64_MAX: never, or already */
-    uint64_t engine_ids[MACHINE_SLOT_COUNT]; /* of its operations; 0: the slot is free */
+    uint64_t begin_ns;                        /* by the true clock */
+    struct machine_time begin;                /* by its client's clock, like `cancel_ns` */
+    uint64_t cancel_ns;                       /* UINT64_MAX: never, or already */
+    uint64_t engine_ids[MACHINE_SLOT_COUNT];  /* of its operations; 0: the slot is free */
+    uint32_t key_indexes[MACHINE_SLOT_COUNT]; /* of these; UINT32_MAX: the key is not tracked */
     struct {
         struct client_op op;
         uint8_t key[64]; /* of a piece, which is lent only until the next step */
@@ -32,6 +33,7 @@ struct sim_call {
     bool is_inner;       /* it runs while another call of its client is paused */
     bool leaves;         /* a paused transaction does not commit */
     bool is_lost;        /* its client died; the result is AREG_EMAYBE */
+    bool has_met_loss;   /* one of its operations has found a value lost, for a good reason */
     struct slice answer; /* counted; what a paused update writes */
 };
 

@@ -415,7 +415,7 @@ static void check_unknown(struct sim *sim, const struct sim_op *op)
                               process_now(sim, op->client_index) >= op->deadline_ns;
     if (tag_is_zero(op->sent.first) && tag_is_zero(op->sent.plain))
         broken(sim, "outcome", "a write has an unknown outcome, but has never sent its value");
-    else if (!is_cut_short && sim->report->fault_counts[FAULT_FULL] == 0 && !is_crowded_out(sim, op) &&
+    else if (!is_cut_short && !losses_was_full(sim, op->start_ns) && !is_crowded_out(sim, op) &&
              !has_unfinished_base(sim, op) && !floors_have_passed(sim, op) && !losses_may_be_lost(sim, op->key_index))
         accuse(sim, "outcome", op->key_index, op->sent.last, "has an unknown outcome, without a cause");
 }

@@ -211,6 +211,7 @@ bool disaster_corrupt_record(struct sim *sim, uint32_t host_index, uint32_t numb
     struct config_shadow *shadow = shadow_of(sim, host_index, number);
     CHECK(store_memory_rot_record(host->store, shadow->slot, key, random_next(&sim->random)) == AREG_OK);
     shadow->registers[key_index] = (struct shadow){.was_corrupt = true};
+    sim->losses.remnants[key_index].has_bad_record = true;
     note_damage(sim, host_index, number, key_index, "corrupt record");
     return true;
 }
@@ -265,10 +266,12 @@ static uint64_t copy_disks(struct sim *sim)
 
 void disaster_accept(struct sim *sim, uint32_t host_index)
 {
-    if (sim_has_map(sim)) { /* The checks of runs with one shard do not expect hosts to keep retired data. */
-        unsigned revived_count;
-        struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_WRITE);
-        CHECK(keep_accept(txn, &revived_count) == AREG_OK && store_commit(txn) == AREG_OK);
+    unsigned revived_count;
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_WRITE);
+    CHECK(keep_accept(txn, &revived_count) == AREG_OK && store_commit(txn) == AREG_OK);
+    if (revived_count > 0) {
+        losses_allow_restore(sim);
+        sequence_rewind(sim);
     }
     (void)heartbeats_accept_disk(sim, host_index);
     sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
@@ -288,7 +291,6 @@ void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted)
         if (host_is_up(sim, i))
             host_crash(sim, i);
         heartbeats_restore_disk(sim, i);
-        sim->disaster.restored_ns[i] = sim->now_ns;
     }
     sequence_rewind(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
@@ -395,8 +397,8 @@ void disaster_strike(struct sim *sim)
     const uint32_t last = sim->sequence->numbers[sim->sequence->count - 1];
     const bool is_filled = sim->configs[last]->parts_moved == UINT32_MAX;
     const uint32_t filled = is_filled ? last : sim->sequence->numbers[sim->sequence->base];
-    /* A FINALIZE that is in flight would retire the copies, which cannot happen after a real restore. */
-    const bool is_unreal = (harms & HARM_RESTORE) && is_filled && sim->changes.open_count > 0;
+    if ((harms & HARM_RESTORE) && is_filled && sim->changes.open_count > 0)
+        sim->losses.undone = last + 1;
     if (random_below(&sim->random, 2))
         process_crash_all(sim, sim->options.client_count);
     if (harms & HARM_RESTORE)
@@ -405,8 +407,7 @@ void disaster_strike(struct sim *sim)
         damage(sim);
     if (harms & HARM_HOSTS)
         lose_hosts(sim, harms != HARM_HOSTS);
-    if (!is_unreal)
-        losses_find_remnants(sim, disaster_absent(sim), filled);
+    losses_find_remnants(sim, disaster_absent(sim), filled);
 }
 
 void disaster_calm(struct sim *sim)

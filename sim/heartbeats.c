@@ -265,6 +265,8 @@ bool heartbeats_intercept(struct sim *sim, const struct caller *from, const stru
     if (!fence || fence_admits(fence, request))
         return false;
     const struct reply reply = fence_refusal(fence_state(fence), request);
+    if (fence_state(fence) == FENCE_WENT_BACK)
+        losses_watch_fenced(sim, from->host_index, request);
     if (request->kind != MESSAGE_CONFIRM)
         connection_answer(sim, from, &reply);
     return true;

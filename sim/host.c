@@ -183,6 +183,7 @@ static void answer_read(struct sim *sim, const struct request *request, const st
     if (request->kind == MESSAGE_RESCUE)
         heartbeats_take_roll_call(sim, host_index, txn, request, &reply);
     watch_told(sim, host_index, watch_answer(sim, host_index, txn, request, &reply));
+    losses_watch_reply(sim, &reply);
     connection_answer(sim, to, &reply);
     if (request->kind == MESSAGE_GET_DATA && process_counts_costs(sim, to->client_index))
         sim->report->payload_bytes_answered += reply.payload.bytes;
@@ -328,8 +329,10 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
         note_reply(sim, host_index, &job->items[i], &reply);
         if (job->caller.client_index < sim->options.client_count)
             losses_watch_request(sim, &job->items[i].request);
+        losses_watch_reply(sim, &reply);
         decisions_handled(sim, host_index, &job->items[i], before);
         if (job->items[i].request.kind == MESSAGE_FINALIZE) {
+            losses_watch_finalize(sim, &job->items[i].request);
             host->finalizer = job->caller.client_index;
             host->finalizer_life = job->caller.client_life;
         }
@@ -386,6 +389,7 @@ static void refuse_batch(struct sim *sim, struct host_job *jobs)
             job->items[i].status = REPLY_FULL;
             job->items[i].told = CONFIG_NONE;
             const struct reply refusal = reply_for(&job->items[i].request, REPLY_FULL);
+            losses_watch_reply(sim, &refusal);
             if (refusal.kind != MESSAGE_CONFIRM)
                 CHECK(packet_add_reply(sim->reply_writer, &refusal) == AREG_OK);
         }

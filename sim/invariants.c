@@ -409,6 +409,7 @@ void watch_turn(struct sim *sim, const struct sim_op *op)
 void watch_outcome(struct sim *sim, const struct sim_op *op)
 {
     const bool is_dropped = sim->keys[op->key_index].sequence->is_dropped;
+    const bool is_damaged = sim->losses.remnants[op->key_index].is_damaged && losses_was_struck(sim, op->start_ns);
     bool is_possible = false;
     switch (op->error) {
     case AREG_OK:
@@ -425,20 +426,20 @@ void watch_outcome(struct sim *sim, const struct sim_op *op)
         is_possible = op->has_base;
         break;
     case AREG_EFULL:
-        is_possible = op_is_write(op->kind) && sim->report->fault_counts[FAULT_FULL] > 0;
+        is_possible = op_is_write(op->kind) && losses_was_full(sim, op->start_ns);
         break;
     case AREG_EMAYBE: /* decisions_ended() has the rule for decided configurations. */
-        is_possible =
-            op_is_write(op->kind) && (op->is_decided || is_dropped || sim->losses.remnants[op->key_index].is_damaged ||
-                                      op->is_limited || op->is_refused || sim->report->fault_counts[FAULT_FULL] > 0);
+        is_possible = op_is_write(op->kind) && (op->is_decided || is_dropped || is_damaged || op->is_limited ||
+                                                op->is_refused || losses_was_full(sim, op->start_ns));
         break;
     case AREG_EUNAVAIL:
     case AREG_ECANCELED:
         is_possible = op->is_limited;
         break;
     case AREG_ECORRUPT:
-        is_possible = op->kind != CLIENT_LIST && (!op_is_write(op->kind) || op->has_base) &&
-                      (losses_may_be_lost(sim, op->key_index) || losses_have_rot_beside_fence(sim, op->key_index));
+        is_possible =
+            op->kind != CLIENT_LIST && (!op_is_write(op->kind) || op->has_base) &&
+            (losses_may_be_lost(sim, op->key_index) || losses_have_rot_beside_fence(sim, op->key_index, op->start_ns));
         break;
     default:
         break;

@@ -195,7 +195,7 @@ static void check_failure(struct sim *sim, const struct sim_call *running)
     const enum areg_error error = running->machine.result.error;
     const bool is_late = calls_is_late(sim, running) || running->is_canceled;
     const bool is_write = call->append || call->request.kind == AREG_CALL_LOG_TRIM;
-    const bool is_full = is_write && sim->report->fault_counts[FAULT_FULL] > 0;
+    const bool is_full = is_write && losses_was_full(sim, running->begin_ns);
     if (call->append && error != AREG_EMAYBE) {
         call->append->has_failed = true;
         if (call->append->position)

@@ -222,6 +222,22 @@ void losses_watch_request(struct sim *sim, const struct request *request)
         remnant->is_at_rest = false;
 }
 
+/*
+ * A FINALIZE from before the restore makes hosts serve a configuration that lacks registers. Accepted ones keep the
+ * predecessor, but the simulator's admin does not go back to kept data.
+ */
+void losses_watch_finalize(struct sim *sim, const struct request *request)
+{
+    struct losses *losses = &sim->losses;
+    const struct sim_config *undone = losses->undone ? sim->configs[losses->undone - 1] : NULL;
+    if (!undone || !config_id_equal(undone->config.id, request->config) || undone->parts_moved == UINT32_MAX)
+        return;
+    for (uint32_t i = 0; i < sim->key_count; i++) {
+        losses->remnants[i].version = TAG_ZERO;
+        losses->remnants[i].is_at_rest = false;
+    }
+}
+
 /* ---------------------------------------------------------------- reads */
 
 void losses_watch_source(struct sim *sim, uint32_t number)
@@ -340,6 +356,7 @@ void losses_end(struct sim *sim)
 {
     struct losses *losses = &sim->losses;
     losses->has_struck = false;
+    losses->healed_ns = sim->now_ns;
     sim->report->disasters.without_lapse = losses->lapse == LAPSE_NONE;
     if (losses->lapse == LAPSE_NONE || sim->is_broken)
         return;
@@ -357,11 +374,57 @@ void losses_end(struct sim *sim)
     }
 }
 
-bool losses_have_rot_beside_fence(const struct sim *sim, uint32_t key_index)
+/* ---------------------------------------------------------------- causes of errors */
+
+void losses_watch_reply(struct sim *sim, const struct reply *reply)
 {
-    const struct sequence *sequence = sim->keys[key_index].sequence;
-    for (uint32_t i = 0; i < sequence->count && sim->report->copies.fenced > 0; i++)
-        if (sim->configs[sequence->numbers[i]]->rotted.bits)
-            return true;
+    if (reply->status == REPLY_FULL ||
+        (reply->status == REPLY_OK && reply->kind == MESSAGE_GET_TAG && reply->tag.is_full))
+        sim->losses.full_ns = sim->now_ns;
+}
+
+bool losses_was_full(const struct sim *sim, uint64_t since_ns)
+{
+    return sim->losses.full_ns != 0 && sim->losses.full_ns >= since_ns;
+}
+
+bool losses_was_struck(const struct sim *sim, uint64_t since_ns)
+{
+    return sim->losses.has_struck || sim->losses.healed_ns >= since_ns;
+}
+
+static bool has_other_rot(struct sim *sim, uint32_t key_index, const struct fenced_request *fenced)
+{
+    static struct stored_register found;
+    const struct sim_config *config = sim->configs[fenced->number];
+    for (unsigned i = 0; i < config->config.member_count; i++) {
+        const uint32_t host_index = config->hosts[i];
+        if (!voters_has(config->rotted, i) || host_index == fenced->host_index ||
+            !host_register(sim, host_index, fenced->number, key_index, &found))
+            continue;
+        for (uint32_t j = 0; j < found.entry_count; j++)
+            if (host_fragment(sim, host_index, fenced->number, key_index, found.entries[j].entry.tag) == AREG_ECORRUPT)
+                return true;
+    }
     return false;
+}
+
+void losses_watch_fenced(struct sim *sim, uint32_t host_index, const struct request *request)
+{
+    const bool is_read = request->kind == MESSAGE_GET_DATA || request->kind == MESSAGE_CLAIM;
+    const uint32_t key_index = is_read ? host_key_index(sim, request->key) : UINT32_MAX;
+    const uint32_t number = key_index == UINT32_MAX ? CONFIG_NONE : sequence_find(sim, request->config);
+    if (number == CONFIG_NONE || sim->configs[number]->sequence != sim->keys[key_index].sequence)
+        return;
+    struct fenced_request *fenced = &sim->losses.fenced[key_index];
+    *fenced = (struct fenced_request){sim->now_ns, host_index, number, fenced->with_rot_ns};
+    if (has_other_rot(sim, key_index, fenced))
+        fenced->with_rot_ns = sim->now_ns;
+}
+
+/* The fragment may also have rotted after the last refusal. */
+bool losses_have_rot_beside_fence(struct sim *sim, uint32_t key_index, uint64_t since_ns)
+{
+    const struct fenced_request *fenced = &sim->losses.fenced[key_index];
+    return fenced->ns > since_ns && (fenced->with_rot_ns > since_ns || has_other_rot(sim, key_index, fenced));
 }

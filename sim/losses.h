@@ -21,13 +21,22 @@ enum lapse {
 
 /** The newest complete value of a register of which the disaster has left k fragments. */
 struct remnant {
-    struct tag version; /* zero: there is none */
-    struct tag tag;     /* under which hosts store it */
-    struct tag newest;  /* the largest tag on their disks at the disaster */
-    bool is_at_rest;    /* no host has or gets anything newer from a client */
-    bool is_doubtful;   /* a whole write quorum has lost its records, so only --on-lost older can keep it */
-    bool is_damaged;    /* the disaster has damaged fragments or records of the register */
-    struct tag forced;  /* the largest version that had completed when force was first allowed */
+    struct tag version;  /* zero: there is none */
+    struct tag tag;      /* under which hosts store it */
+    struct tag newest;   /* the largest tag on their disks at the disaster */
+    bool is_at_rest;     /* no host has or gets anything newer from a client */
+    bool is_doubtful;    /* a whole write quorum has lost its records, so only --on-lost older can keep it */
+    bool is_damaged;     /* the disaster has damaged fragments or records of the register */
+    bool has_bad_record; /* it has damaged a record */
+    struct tag forced;   /* the largest version that had completed when force was first allowed */
+};
+
+/** The last request about a register that a fenced host has refused. */
+struct fenced_request {
+    uint64_t ns; /* 0: there was none */
+    uint32_t host_index;
+    uint32_t number;
+    uint64_t with_rot_ns; /* the last one while another member had a rotten fragment of the register */
 };
 
 /** Sets of hosts are bitmaps. */
@@ -39,7 +48,11 @@ struct losses {
     uint64_t abandoned; /* hosts that a forced rescue has left behind; their disks are not checked */
     uint64_t named;     /* by a forced rescue, which may fence them */
     uint64_t set_back;  /* hosts that run on an old copy which was not accepted */
+    uint64_t healed_ns; /* when the cluster was healthy again */
+    uint64_t full_ns;   /* when a host last replied that it is full; 0: never */
+    uint32_t undone;    /* 1 + the configuration whose complete transfer a restore has undone; 0: none */
     struct remnant remnants[SIM_KEY_MAX];
+    struct fenced_request fenced[SIM_KEY_MAX];
 };
 
 /** Whether a failure of the check with this name is expected now. */
@@ -62,6 +75,8 @@ void losses_allow_rescue(struct sim *sim, const struct rescue *rescue);
 void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled);
 /** A host handles this request of a client. */
 void losses_watch_request(struct sim *sim, const struct request *request);
+/** A host handles this FINALIZE. */
+void losses_watch_finalize(struct sim *sim, const struct request *request);
 /** A worker reports slices as moved into this configuration. In a rescue, check that all survivors were closed (I4). */
 void losses_watch_source(struct sim *sim, uint32_t number);
 /** Check that some client has written the value of a read. */
@@ -77,7 +92,21 @@ void losses_check_return(struct sim *sim, uint32_t host_index);
  * register, in order: the history begins anew with these.
  */
 void losses_end(struct sim *sim);
-/** A host on an old copy of its disk shows no data. With bit rot on another member, that is one fault too many. */
-bool losses_have_rot_beside_fence(const struct sim *sim, uint32_t key_index);
+
+/* ---------------------------------------------------------------- causes of errors */
+
+/** A host sends this reply. */
+void losses_watch_reply(struct sim *sim, const struct reply *reply);
+/** A fenced host refuses this request. */
+void losses_watch_fenced(struct sim *sim, uint32_t host_index, const struct request *request);
+/** Whether a host has replied that it is full, at this time or later. */
+bool losses_was_full(const struct sim *sim, uint64_t since_ns);
+/** Whether the damage of a disaster may have lasted until this time. */
+bool losses_was_struck(const struct sim *sim, uint64_t since_ns);
+/**
+ * Whether, since this time, one member has refused the register because it is fenced, while another one had a rotten
+ * fragment of it. That is one fault too many.
+ */
+bool losses_have_rot_beside_fence(struct sim *sim, uint32_t key_index, uint64_t since_ns);
 
 #endif

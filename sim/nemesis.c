@@ -598,7 +598,7 @@ static bool strike_rot(struct sim *sim)
 {
     static struct stored_register found;
     const struct nemesis *nemesis = &sim->nemesis;
-    if (nemesis->rot_max == 0 || !nemesis_has_begun(sim))
+    if (nemesis->rot_max == 0)
         return true;
     const struct object_register *of_object = ledger_draw_register(sim);
     const struct sequence *sequence = of_object ? sequence_find_shard(sim, of_object->shard)

@@ -314,14 +314,6 @@ void network_flush(struct sim *sim, struct packet_writer *writer, const struct t
 
 /* ---------------------------------------------------------------- arriving */
 
-/* No connection outlasts a restore, and a stopped client sends nothing again. A late CONFIRM of a write that the copy
- * lacks would make the host drop the restored value. */
-static bool is_ended_by_restore(const struct sim *sim, const struct transit *transit)
-{
-    return transit->sent_ns <= sim->disaster.restored_ns[transit->host_index] &&
-           sim->clients[transit->client_index].life != transit->client_life;
-}
-
 void network_deliver(struct sim *sim, struct transit *transit)
 {
     struct sim_link *link = link_of(sim, transit->client_index, transit->host_index);
@@ -331,7 +323,7 @@ void network_deliver(struct sim *sim, struct transit *transit)
         return;
     }
     const bool is_gone = transit->to_host
-                             ? !host_is_up(sim, transit->host_index) || is_ended_by_restore(sim, transit)
+                             ? !host_is_up(sim, transit->host_index)
                              : client->life != transit->client_life || link->connection != transit->connection;
     if (is_gone || link->cut[transit->to_host] > 0) {
         drop(sim, transit);

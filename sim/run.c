@@ -156,11 +156,13 @@ static bool is_retired(const struct sim *sim, uint32_t number)
     return sequence->is_dropped || number != sequence_base(sequence);
 }
 
-/* A host that was outside the map may have missed a pool's deletion. It then keeps the data, as after a restore. */
+/* An accepted copy keeps data that a change without it has retired. So does a removed host that has missed a pool's
+ * deletion. */
 static bool may_keep(struct sim *sim, uint32_t host_index, uint32_t number)
 {
     bool is_kept;
-    if (!sim->hosts[host_index].has_ever_left || !sim->configs[number]->sequence->is_dropped)
+    if (sim->disaster.accepted_slots[host_index] == 0 &&
+        (!sim->hosts[host_index].has_ever_left || !sim->configs[number]->sequence->is_dropped))
         return false;
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     CHECK(keep_has(txn, shadow_of(sim, host_index, number)->slot, &is_kept) == AREG_OK);

@@ -243,8 +243,8 @@ void txn_log_reply(struct sim *sim, struct txn_log *log, uint32_t request, struc
 
 void txn_log_list_key(struct sim *sim, const struct txn_log *log, unsigned key, bool is_listed, uint64_t begin_ns)
 {
-    /* A lost register is listed, since nothing shows any more that it had no value. */
-    if (is_listed && sim->losses.remnants[log->key_first + key].is_damaged)
+    /* A corrupt record is listed, since nothing shows any more that it had no value. */
+    if (is_listed && sim->losses.remnants[log->key_first + key].has_bad_record && losses_was_struck(sim, begin_ns))
         return;
     uint64_t denied_ns = 0;    /* the last beginning of a write to the contrary that was known before the listing */
     uint64_t explained_ns = 0; /* the last time at which a write of the listed state may have taken effect */

@@ -80,6 +80,8 @@ enum step_kind {
     STEP_COPY_DISK,      /* hosts */
     STEP_START_COPY,     /* hosts */
     STEP_RESTORE,        /* hosts */
+    STEP_SET_BACK,       /* hosts: a restore without --accept-data */
+    STEP_ACCEPT,         /* hosts */
     STEP_CORRUPT_RECORD, /* hosts, config, key */
     STEP_DAMAGE_FRAGMENTS,
     STEP_PAUSE,           /* processes, hosts, time_ns */

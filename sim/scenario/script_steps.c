@@ -342,7 +342,15 @@ static bool parse_start(struct script_reader *reader, struct step *step)
 
 static bool parse_restore(struct script_reader *reader, struct step *step)
 {
-    step->kind = STEP_RESTORE;
+    if (!words_hosts(reader, false, &step->hosts))
+        return false;
+    step->kind = words_accept(reader, "unaccepted") ? STEP_SET_BACK : STEP_RESTORE;
+    return words_end(reader);
+}
+
+static bool parse_accept(struct script_reader *reader, struct step *step)
+{
+    step->kind = STEP_ACCEPT;
     return words_hosts(reader, false, &step->hosts) && words_end(reader);
 }
 
@@ -459,17 +467,12 @@ static const struct {
     const char *word;
     bool (*parse)(struct script_reader *reader, struct step *step);
 } sentences[] = {
-    {"deliver", parse_deliver},     {"drop", parse_drop},
-    {"duplicate", parse_duplicate}, {"cancel", parse_cancel},
-    {"crash", parse_crash},         {"restart", parse_restart},
-    {"pause", parse_pause},         {"advance", parse_advance},
-    {"hold", parse_hold},           {"commit", parse_commit},
-    {"release", parse_release},     {"fail", parse_fail},
-    {"lose", parse_lose},           {"copy", parse_copy},
-    {"start", parse_start},         {"run", parse_run},
-    {"forge", parse_forge},         {"mislead", parse_mislead},
-    {"restore", parse_restore},     {"damage", parse_damage},
-    {"admin", parse_admin},         {"expect", script_parse_expect},
+    {"deliver", parse_deliver}, {"drop", parse_drop},       {"duplicate", parse_duplicate},  {"cancel", parse_cancel},
+    {"crash", parse_crash},     {"restart", parse_restart}, {"pause", parse_pause},          {"advance", parse_advance},
+    {"hold", parse_hold},       {"commit", parse_commit},   {"release", parse_release},      {"fail", parse_fail},
+    {"lose", parse_lose},       {"copy", parse_copy},       {"start", parse_start},          {"run", parse_run},
+    {"forge", parse_forge},     {"mislead", parse_mislead}, {"restore", parse_restore},      {"accept", parse_accept},
+    {"damage", parse_damage},   {"admin", parse_admin},     {"expect", script_parse_expect},
 };
 enum { SENTENCE_COUNT = sizeof sentences / sizeof sentences[0] };
 

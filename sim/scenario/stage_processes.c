@@ -173,6 +173,17 @@ static bool play_copy(struct stage *stage, const struct step *step, uint32_t hos
     return stage_is_well(stage);
 }
 
+static bool play_accept(struct stage *stage, const struct step *step)
+{
+    for (unsigned i = 0; i < step->hosts.count; i++) {
+        const uint32_t host_index = step->hosts.hosts[i];
+        if (host_is_up(stage->sim, host_index) || stage->sim->hosts[host_index].is_lost)
+            return stage_fail(stage, "%s must be down, with its disk", host_name(stage->sim, host_index));
+        disaster_accept(stage->sim, host_index);
+    }
+    return stage_is_well(stage);
+}
+
 static bool play_restore(struct stage *stage, const struct step *step)
 {
     uint64_t hosts = 0;
@@ -183,7 +194,7 @@ static bool play_restore(struct stage *stage, const struct step *step)
             return stage_fail(stage, "%s must be down, and its disk copied", host->id.text);
         hosts |= UINT64_C(1) << host_index;
     }
-    disaster_restore(stage->sim, hosts, hosts);
+    disaster_restore(stage->sim, hosts, step->kind == STEP_RESTORE ? hosts : 0);
     stage_greet(stage, hosts << script_named_count(stage->script));
     return stage_is_well(stage);
 }
@@ -278,7 +289,10 @@ bool stage_play_process(struct stage *stage, const struct step *step)
     case STEP_COPY_DISK:
     case STEP_START_COPY:
         return stage_each_host(stage, step, play_copy);
+    case STEP_ACCEPT:
+        return play_accept(stage, step);
     case STEP_RESTORE:
+    case STEP_SET_BACK:
         return play_restore(stage, step);
     case STEP_CORRUPT_RECORD:
     case STEP_DAMAGE_FRAGMENTS:

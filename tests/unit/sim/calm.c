@@ -72,7 +72,6 @@ void calm_init(struct calm *calm, const struct calm_options *options)
         calm->sim->hosts[i].disk_min_ns = calm->sim->hosts[i].disk_max_ns = 0;
         store_set_quota(calm->sim->hosts[i].store, options->quota_bytes, 0);
     }
-    calm->report.fault_counts[FAULT_FULL] = options->quota_bytes > 0;
     calm_idle(calm, SECOND);
 }
 

@@ -382,10 +382,38 @@ static void an_end_without_a_reason_is_an_outcome_that_can_not_be(void **state)
                                   .error = ends[i].error,
                                   .is_limited = ends[i].is_limited,
                                   .has_base = ends[i].has_base};
-        calm.report.fault_counts[FAULT_FULL] = ends[i].was_full;
+        calm.sim->losses.full_ns = ends[i].was_full ? calm.sim->now_ns : 0;
         watch_outcome(calm.sim, &op);
         assert_string_equal(calm.report.broken, ends[i].is_possible ? "" : "outcome");
         sim_destroy(calm.sim);
+    }
+}
+
+static void rot_and_a_fence_explain_a_lost_value_only_for_that_key_those_hosts_and_that_time(void **state)
+{
+    (void)state;
+    static const struct {
+        uint32_t rotten_key_index, fenced_host_index;
+        bool begins_later, is_possible;
+    } cases[] = {{0, 1, false, true}, {1, 1, false, false}, {0, 0, false, false}, {0, 1, true, false}};
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct calm calm;
+        calm_init(&calm, &(struct calm_options){.code = "repl:3", .key_count = 2});
+        struct sim *sim = calm.sim;
+        calm_do(&calm, 0, CLIENT_PUT, 0, 100);
+        calm_do(&calm, 0, CLIENT_PUT, 1, 100);
+        calm_idle(&calm, SECOND);
+        assert_true(disaster_damage_fragments(sim, 0, 0, cases[i].rotten_key_index));
+        sim->losses.has_struck = false;
+        voters_add(&sim->configs[0]->rotted, 0);
+        const struct request read = {.kind = MESSAGE_GET_DATA,
+                                     .config = sim->configs[0]->config.id,
+                                     .key = slice_borrow(sim->keys[0].text, sim->keys[0].text_bytes)};
+        losses_watch_fenced(sim, cases[i].fenced_host_index, &read);
+        const uint64_t start_ns = cases[i].begins_later ? sim->now_ns + MS : sim->now_ns - MS;
+        watch_outcome(sim, &(struct sim_op){.kind = CLIENT_GET, .error = AREG_ECORRUPT, .start_ns = start_ns});
+        assert_string_equal(calm.report.broken, cases[i].is_possible ? "" : "outcome");
+        sim_destroy(sim);
     }
 }
 
@@ -485,6 +513,7 @@ int main(void)
         cmocka_unit_test(an_operation_that_ends_with_what_too_few_hosts_have_breaks_I11),
         cmocka_unit_test(what_was_not_written_is_not_what_is_read),
         cmocka_unit_test(an_end_without_a_reason_is_an_outcome_that_can_not_be),
+        cmocka_unit_test(rot_and_a_fence_explain_a_lost_value_only_for_that_key_those_hosts_and_that_time),
         cmocka_unit_test(a_conditional_write_replaces_nothing_older_and_is_refused_for_something_else),
         cmocka_unit_test(an_operation_that_ends_twice_breaks_I12),
         cmocka_unit_test(a_write_with_the_tag_of_an_earlier_one_or_below_breaks_turn),
