@@ -1,5 +1,7 @@
 #include "server/tasks/config_poll.h"
 
+#include "server/tasks/places.h"
+
 #include <string.h>
 
 /* The delay of the first poll: soon after the start, but not while the host is busy starting. */
@@ -26,6 +28,7 @@ struct config_poll {
     struct shard_table shards;       /* of struct shard_poll */
     uint64_t due_ns;                 /* of the earliest */
     struct config_snapshot *configs; /* counted */
+    struct place_list running;       /* or a pool that is down could fill the engine, which all tasks share */
     uint64_t load_count;
     unsigned host_count; /* of the map that was followed last */
     bool must_follow;
@@ -128,9 +131,18 @@ static void poll_shard(struct task *task, struct client *client, uint64_t now_ns
                                  .shard = entry->shard,
                                  .deadline_ns = now_ns + PATIENCE_NS,
                                  .context = task};
+    struct config_poll *poll = (struct config_poll *)task;
+    if (!place_list_allows(&poll->running, places_for(poll->configs->map, entry->shard), PLACES_SHARED_COUNT_MAX)) {
+        shard->due_ns = now_ns + TASK_RETRY_NS;
+        return;
+    }
     /* Spread the shards over time, so that the host does not poll all of them at once. */
     shard->due_ns = now_ns + CONFIG_POLL_NS + (entry->shard % 64) * (CONFIG_POLL_NS / 512);
-    if (shard->id == 0 && client_submit(client, now_ns, &op, &shard->id) != AREG_OK)
+    if (shard->id != 0)
+        return;
+    if (client_submit(client, now_ns, &op, &shard->id) == AREG_OK)
+        place_list_take(&poll->running, entry->shard);
+    else
         shard->id = 0;
 }
 
@@ -199,6 +211,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     while (((struct shard_poll *)entry->slot)->id != done->id)
         entry++;
     ((struct shard_poll *)entry->slot)->id = 0;
+    place_list_give(&((struct config_poll *)task)->running, entry->shard);
     if (done->error == AREG_OK)
         hear(task, done->current);
 }
