@@ -5,6 +5,7 @@
  */
 #include "client/call/object.h"
 
+#include "client/call/object_hold.h"
 #include "core/key.h"
 #include "core/plant.h"
 
@@ -116,6 +117,14 @@ static bool is_retry(struct slice key, const struct object_place *place)
            other.attempt != place->attempt;
 }
 
+static void after_hold(struct machine *machine, enum areg_error error)
+{
+    if (error)
+        object_end(machine, error);
+    else
+        delete_more(machine);
+}
+
 static void after_name(struct machine *machine, enum areg_error error)
 {
     struct object_call *object = machine->object;
@@ -138,7 +147,10 @@ static void after_name(struct machine *machine, enum areg_error error)
                                                        is_retry(collector->keys[i + 1].key, &place))))
             collector->keys[collector->key_count++] = collector->keys[i];
     }
-    delete_more(machine);
+    if (collector->key_count > 0)
+        hold_check(machine, after_hold);
+    else
+        delete_more(machine);
 }
 
 /* Take the next keys of one name. They stay valid while the listing rests. */

@@ -1,7 +1,5 @@
 #include "client/call/object_hold.h"
 
-#include "client/call/object.h"
-
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -30,6 +28,7 @@ static void after_write(struct machine *machine, const struct machine_outcome *o
 
 static void after_stat(struct machine *machine, const struct machine_outcome *outcome)
 {
+    machine->object->is_under_hold = outcome->error != AREG_ENOTFOUND && machine->key.bytes > 0;
     if (outcome->error == AREG_ENOTFOUND)
         object_collect_begin(machine);
     else if (!outcome->error || outcome->error == AREG_ECORRUPT)
@@ -38,9 +37,34 @@ static void after_stat(struct machine *machine, const struct machine_outcome *ou
         object_end(machine, object_error(machine, outcome));
 }
 
+static bool is_client(const struct machine *machine)
+{
+    return !machine->object->settings.only_sweeps && tag_is_zero(machine->object->settings.due_version);
+}
+
+static void after_check(struct machine *machine, const struct machine_outcome *outcome)
+{
+    enum areg_error error = AREG_OK;
+    if (!outcome->error || outcome->error == AREG_ECORRUPT)
+        error = object_fail(machine, AREG_EBUSY,
+                            "a rescue has put the collection on hold; repeat it when the recovery is complete");
+    else if (outcome->error != AREG_ENOTFOUND)
+        error = object_error(machine, outcome);
+    machine->object->then(machine, error);
+}
+
+void hold_check(struct machine *machine, object_then_fn *then)
+{
+    machine->object->then = then;
+    if (is_client(machine) && !machine->object->is_under_hold)
+        submit(machine, CLIENT_STAT, after_check);
+    else
+        then(machine, AREG_OK);
+}
+
 void hold_begin_collecting(struct machine *machine)
 {
-    if (!machine->object->settings.only_sweeps && tag_is_zero(machine->object->settings.due_version))
+    if (is_client(machine))
         submit(machine, CLIENT_STAT, after_stat);
     else
         object_collect_begin(machine);
