@@ -46,11 +46,51 @@ static void safe_survivors_meet_every_write_quorum_of_every_code(void **state)
     }
 }
 
+static void an_order_that_no_rescue_gives_is_refused(void **state)
+{
+    (void)state;
+    static uint8_t room[RESCUE_ORDER_BYTES_MAX];
+    const struct rescue_order bad[] = {{.on_lost = (enum on_lost)(ON_LOST_OLDER + 1)},
+                                       {.earlier = slice_borrow("c", 1)}};
+    struct rescue_order decoded;
+    for (unsigned i = 0; i < 2; i++)
+        assert_false(rescue_order_decode(rescue_order_encode(&bad[i], room), &decoded));
+    assert_true(rescue_order_decode(rescue_order_encode(&(struct rescue_order){0}, room), &decoded));
+    assert_true(!decoded.is_forced && decoded.on_lost == ON_LOST_KEEP);
+}
+
+static bool is_safe(const char *text, uint32_t survivors)
+{
+    struct code code;
+    assert_int_equal(code_parse(text, &code), AREG_OK);
+    return rescue_is_safe(code, (struct voters){survivors});
+}
+
+static void a_safe_rescue_needs_a_majority_and_k_holders(void **state)
+{
+    (void)state;
+    assert_true(is_safe("rs:5,3", 0x07));
+    assert_false(is_safe("rs:5,4", 0x07));
+    assert_false(is_safe("rs:5,2", 0x03));
+    assert_false(is_safe("ldr:3,3", 0x07) || is_safe("ldr:3,3", 0x38));
+}
+
+static void the_named_members_are_found_by_their_ids(void **state)
+{
+    (void)state;
+    const struct rescue rescue = {.host_count = 3, .hosts = {{"c"}, {"x"}, {"a"}, {"b"}}};
+    const struct config config = {.member_count = 3, .members = {{.id = {"a"}}, {.id = {"b"}}, {.id = {"c"}}}};
+    assert_int_equal(rescue_named(&rescue, &config).bits, 0x5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_order_comes_back_whole_and_any_damage_is_noticed),
         cmocka_unit_test(safe_survivors_meet_every_write_quorum_of_every_code),
+        cmocka_unit_test(an_order_that_no_rescue_gives_is_refused),
+        cmocka_unit_test(a_safe_rescue_needs_a_majority_and_k_holders),
+        cmocka_unit_test(the_named_members_are_found_by_their_ids),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

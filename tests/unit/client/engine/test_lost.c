@@ -555,6 +555,47 @@ static void force_takes_the_newest_whole_value_and_raises_decided_versions_once(
     }
 }
 
+static void force_deletes_no_register_that_has_a_whole_value(void **state)
+{
+    (void)state;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
+        const unsigned target = open_rescue(is_decided);
+        const struct rescue_order order = {.gone = {0x18}, .is_forced = true, .on_lost = ON_LOST_DELETE};
+        assert_int_equal(move(target, &order), AREG_OK);
+        world_finalize(target, "01256");
+        assert_reads(0);
+        world_close();
+    }
+}
+
+/* Tags of a decided register do not show which configuration has the later value. */
+static void force_reads_a_pending_configuration_without_a_quorum_and_its_predecessor(void **state)
+{
+    (void)state;
+    for (unsigned is_decided = 0; is_decided <= 1; is_decided++)
+        for (unsigned pending_z = 0; pending_z <= 300; pending_z += 150) {
+            world_open_pool((struct pool){.is_decided = is_decided}, "repl:3", "012");
+            world_hold(0, "12", "k", tag_of(200), values[0]);
+            const unsigned pending = world_describe(0, "repl:3", "356");
+            world_install(pending, "012");
+            world_hold(pending, pending_z ? "3" : "", "k", tag_of(pending_z), values[1]);
+            world.hosts[0].is_silent = world.hosts[5].is_silent = world.hosts[6].is_silent = true;
+            const unsigned target = world_describe(pending, "repl:1", "7");
+            world_install(target, "");
+            const struct rescue_order order = {
+                .gone = {0x6}, .is_forced = true, .earlier = world.descriptors[0], .earlier_gone = {0x1}};
+            const struct client_op op = {.kind = CLIENT_MOVE,
+                                         .source = world.descriptors[pending],
+                                         .target = world.descriptors[target],
+                                         .order = &order};
+            assert_int_equal(world_do(op, "k"), AREG_OK);
+            assert_int_equal(world_newest(target, 7, "k")->value_bytes,
+                             values[pending_z > (is_decided ? 0 : 200)].bytes);
+            assert_int_equal(world_state(pending, 3).link.descriptor.bytes, 0);
+            world_close();
+        }
+}
+
 static void force_reads_any_one_copy_of_every_code(void **state)
 {
     (void)state;
@@ -600,6 +641,8 @@ int main(void)
         cmocka_unit_test(the_older_value_may_be_one_that_only_the_target_has),
         cmocka_unit_test(a_rescue_needs_no_fragments_of_a_tombstone),
         cmocka_unit_test(force_takes_the_newest_whole_value_and_raises_decided_versions_once),
+        cmocka_unit_test(force_deletes_no_register_that_has_a_whole_value),
+        cmocka_unit_test(force_reads_a_pending_configuration_without_a_quorum_and_its_predecessor),
         cmocka_unit_test(force_reads_any_one_copy_of_every_code),
     };
     return cmocka_run_group_tests(tests, make_values, drop_values);

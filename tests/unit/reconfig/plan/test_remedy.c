@@ -1,6 +1,8 @@
 /* The next step of an admin, for each state of a shard. */
 #include "reconfig/plan/remedy.h"
 
+#include "core/map.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -143,6 +145,67 @@ static void without_survivors_only_a_backup_is_left(void **state)
     CHECK_ROW("repl:3", "ax b0 cf", "", "", "accept c");
 }
 
+static struct remedy remedy_for(const char *code, const char *members, const char *pending_members, uint32_t shard,
+                                bool is_restored)
+{
+    struct config current;
+    struct config pending;
+    const struct shard_facts facts = {.current = facts_of(code, members, &current),
+                                      .pending = facts_of(code, pending_members, &pending),
+                                      .is_restored = is_restored};
+    current.shard = shard;
+    return remedy_of(&facts);
+}
+
+static void a_step_says_what_it_may_cost(void **state)
+{
+    (void)state;
+    assert_true(remedy_for("repl:3", "a+ b+ c+", "a+ dx ex", 0, false).may_hide_lost);
+    assert_false(remedy_for("repl:3", "a+ bx cx", "a+ d+ e+", 0, false).may_hide_lost);
+    assert_true(remedy_for("repl:3", "a+ b+ c-", "", 0, true).meets_restored);
+    assert_false(remedy_for("repl:3", "a+ b+ c-", "", 0, false).meets_restored);
+    const struct remedy of_map = remedy_for("repl:3", "ax bx cx", "", MAP_SHARD, false);
+    assert_true(of_map.step == REMEDY_RESCUE && of_map.needs_force && !of_map.loses_values);
+    CHECK_ROW("repl:3", "ax bx cx", "d+ e+ f+", "", "rescue a b c --force");
+    CHECK_ROW("rs:5,3", "a+ b+ cx dx ex", "", "", "rescue c=other d=other e=other --force, all lost");
+    CHECK_ROW("rs:5,3", "a+ b+ cx dx ex", "a+ b+ f+ g+ h+", "", "rescue c d e --force");
+    CHECK_ROW("rs:5,3", "a+ b+ c+ dd ex", "", "", "rescue d=emptied e=other");
+}
+
+static void room_is_the_cause_only_if_the_members_with_room_are_no_quorum(void **state)
+{
+    (void)state;
+    CHECK_ROW("repl:3", "a+ b+ c+", "a+ b+ dF", "stuck", "lost");
+    CHECK_ROW("repl:3", "a+ b+ c+", "a+ bF dF", "stuck lost", "lost");
+    CHECK_ROW("repl:3", "a+ b+ c+", "a+ bF dF", "moving", "wait");
+    CHECK_ROW("repl:3", "a+ b+ c+", "aF dx ex", "stuck", "lost by rescue d=other e=other --force");
+}
+
+static void a_host_that_a_change_leaves_behind_is_started_only_if_it_is_needed(void **state)
+{
+    (void)state;
+    CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "", "resume");
+    CHECK_ROW("repl:3", "a+ b+ c-", "a+ b+ d+", "restored", "start c");
+    CHECK_ROW("repl:3", "a+ b+ c+", "a+ b+ d-", "moving", "start d");
+    CHECK_ROW("repl:3", "a+ b- c-", "a+ d+ e+", "moving", "start b c");
+}
+
+static void the_step_of_several_shards_has_all_their_hosts_and_warnings(void **state)
+{
+    (void)state;
+    struct remedy all = {.host_count = 2, .hosts = {{{"a"}, SUCCESSOR_ITSELF}, {{"b"}, SUCCESSOR_OTHER}}};
+    remedy_add(&all, &(struct remedy){.needs_force = true,
+                                      .may_hide_lost = true,
+                                      .loses_values = true,
+                                      .meets_restored = true,
+                                      .host_count = 3,
+                                      .hosts = {{{"c"}}, {{"b"}, SUCCESSOR_EMPTIED}, {{"a"}, SUCCESSOR_OTHER}}});
+    remedy_add(&all, &(struct remedy){0});
+    assert_true(all.needs_force && all.may_hide_lost && all.loses_values && all.meets_restored);
+    assert_int_equal(all.host_count, 3);
+    assert_true(all.hosts[0].successor == SUCCESSOR_OTHER && all.hosts[1].successor == SUCCESSOR_OTHER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +216,10 @@ int main(void)
         cmocka_unit_test(old_copies_are_accepted_only_if_data_would_be_lost_otherwise),
         cmocka_unit_test(a_restored_shard_is_renewed_before_its_lost_values_are_given_up),
         cmocka_unit_test(without_survivors_only_a_backup_is_left),
+        cmocka_unit_test(a_step_says_what_it_may_cost),
+        cmocka_unit_test(room_is_the_cause_only_if_the_members_with_room_are_no_quorum),
+        cmocka_unit_test(a_host_that_a_change_leaves_behind_is_started_only_if_it_is_needed),
+        cmocka_unit_test(the_step_of_several_shards_has_all_their_hosts_and_warnings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

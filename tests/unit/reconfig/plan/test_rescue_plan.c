@@ -31,9 +31,11 @@ static const char *planned(const char *members, const char *words, const char *c
     struct change change;
     struct plan plan;
     config.code = code_plain(config.member_count, 3);
+    config.id.bytes[0] = 1;
     for (unsigned i = 0; i < config.member_count; i++) {
         config.members[i].id.text[0] = (char)(members[i] | 0x20);
         snprintf(config.members[i].address, sizeof config.members[i].address, "tcp://%c:1", members[i] | 0x20);
+        config.members[i].incarnation = 1;
         last.standings[i] = members[i] & 0x20 ? STANDING_SERVES : STANDING_EMPTY;
     }
     assert_int_equal(parse(words, code, &change), AREG_OK);
@@ -47,6 +49,9 @@ static const char *planned(const char *members, const char *words, const char *c
         text[at++] = plan.wanted.members[i].id.text[0];
     text[at] = 0;
     assert_int_equal(plan.wanted.index, 1);
+    assert_true(config_id_equal(plan.wanted.parent, config.id));
+    for (unsigned i = 0; i < plan.wanted.member_count; i++)
+        assert_int_equal(plan.wanted.members[i].incarnation, 0);
     return text;
 }
 
@@ -62,6 +67,7 @@ static void malformed_words_are_refused_with_a_reason(void **state)
         "a=b@h",
         "a=b=c",
         "a a",
+        "a,b",
         "a=c b=c",
         "a=b b=a",
         "a\033",
@@ -84,6 +90,9 @@ static void a_repeated_rescue_does_only_what_is_left(void **state)
     assert_string_equal(planned("abxDe", "c=x@tcp://x:1 d=d", NULL), "rs:5,3 abxde");
     assert_string_equal(planned("abxde", "c=x@tcp://x:1 d=d", NULL), "nothing: rs:5,3 abxde");
     assert_string_equal(planned("abxde", "d=d@tcp://other:1", NULL), "rs:5,3 abxde");
+    assert_string_equal(planned("abxde", "d=d@tcp://d:1", NULL), "nothing: rs:5,3 abxde");
+    assert_string_equal(planned("abcde", "c=x@tcp://x:1", NULL), "rs:5,3 abxde");
+    assert_string_equal(planned("abcde", "c d", "repl:3"), "repl:3 abe");
     assert_string_equal(planned("abcde", "", NULL), "nothing: rs:5,3 abcde");
 }
 
