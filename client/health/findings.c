@@ -5,29 +5,32 @@
 
 #include <string.h>
 
-static bool is_of_rescue(const struct config *config)
+bool config_is_of_rescue(const struct config *config)
 {
-    return strncmp(config->reason, RESCUE_REASON, strlen(RESCUE_REASON)) == 0;
+    return strcmp(config->reason, RESCUE_REASON) == 0 || strcmp(config->reason, RESCUE_REASON_FORCED) == 0;
 }
 
-bool findings_has_unwritten_rescue(const struct cluster_view *view)
+bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map)
 {
-    const struct map *map = shards_founded_map(&view->shards);
-    for (const struct shard *shard = view->shards.at; map && shard < view->shards.at + view->shards.count; shard++) {
-        if (!shard->is_selected || !shard->has_current)
-            continue;
-        if (shard->has_pending && is_of_rescue(&shard->pending))
+    if (!shard->has_current)
+        return false;
+    return (shard->has_pending && config_is_of_rescue(&shard->pending)) ||
+           (map && config_is_of_rescue(&shard->current) && shard->current.time_ns > map->time_ns &&
+            !map_is_content_with(map, &shard->current));
+}
+
+bool shards_have_unfinished_rescue(const struct shards *shards)
+{
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard->is_selected && shard_has_unfinished_rescue(shard, shards_founded_map(shards)))
             return true;
-        if (is_of_rescue(&shard->current) && shard->current.time_ns > map->time_ns &&
-            !map_is_content_with(map, &shard->current))
-            return true;
-    }
     return false;
 }
 
 enum health findings_worst_health(const struct cluster_view *view)
 {
-    enum health worst = findings_has_unwritten_rescue(view) ? HEALTH_DEGRADED : HEALTH_GOOD;
+    const bool holds_up = shards_founded_map(&view->shards) && shards_have_unfinished_rescue(&view->shards);
+    enum health worst = holds_up ? HEALTH_DEGRADED : HEALTH_GOOD;
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
         const enum health health = shard_health(shard, view->hosts, view->host_count, NULL, 0).health;
         worst = shard->is_selected && health > worst ? health : worst;

@@ -6,9 +6,12 @@
 #include "client/health/lack.h"
 #include "client/health/view.h"
 
-/** Whether a rescue of a selected shard has begun, but has not written the map. That is its last step. */
-bool findings_has_unwritten_rescue(const struct cluster_view *view);
-/** The worst health of the selected shards. An unwritten rescue holds up the rebalancer, so it counts as degraded. */
+bool config_is_of_rescue(const struct config *config);
+/** Whether a rescue is pending, or has not written the founded `map`, which is its last step. `map` may be NULL. */
+bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map);
+/** The same for any selected shard. */
+bool shards_have_unfinished_rescue(const struct shards *shards);
+/** The worst health of the selected shards. An unfinished rescue holds up the rebalancer, so it counts as degraded. */
 enum health findings_worst_health(const struct cluster_view *view);
 
 /** What the selected shards have found out about one host. */

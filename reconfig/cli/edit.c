@@ -259,8 +259,8 @@ static enum exit_code show_plan(struct edit *edit)
         begin_json(edit);
         problems_print_json(problems);
     } else {
-        outlook_print(&edit->outlook, stdout);
-        problems_print(problems, edit->is_apply ? edit->proposal.id : NULL, is_kept);
+        outlook_print(&edit->outlook, edit->admin->call, stdout);
+        problems_print(edit->admin, problems, edit->is_apply ? edit->proposal.id : NULL, is_kept);
     }
     return is_denied ? EXIT_CODE_DENIED : problems->code;
 }
@@ -273,43 +273,31 @@ static bool has_new_leaver(const struct edit *edit)
     return false;
 }
 
-/* Returns whether the host lacks fragments for which it has no room. */
-static bool warn_of_overflow(const struct edit *edit, const struct cluster_view *view, const struct host_id *id)
+/* Hosts carry out the latest map, so the wait also ends if another command has taken the edit back. */
+static enum exit_code check_not_overridden(const struct edit *edit, const struct map *map, const struct map *latest)
 {
-    const struct map *map = shards_founded_map(&view->shards);
-    const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
-    const int position = map ? map_host_index(map, id) : -1;
-    if (!host || position < 0 || !findings_of_host(view, host).is_full)
-        return false;
-    const struct lack lack = findings_lack(view, host);
-    if (!lack.is_behind && lack.missing_count == 0)
-        return false;
-    struct host_set leaving = {0};
-    host_set_add(&leaving, (unsigned)position);
-    const bool can_leave = map_can_spare(map, &leaving, view);
-    call_warn(edit->admin->call,
-              "%s is too small for its share: it is full and lacks fragments, so fewer hosts may fail (no data is "
-              "lost); give it more space (storage.quota, disk), or run: areg-reconfig %s %s%s",
-              id->text, can_leave ? "host remove" : "apply replace", id->text, can_leave ? "" : " NEW@ADDRESS");
-    return true;
-}
-
-/* A transfer needs only a quorum of the new members, so it also ends if one of them has run out of room. */
-static enum exit_code check_newcomers_fit(const struct edit *edit)
-{
-    struct inquiry *inquiry = edit->admin->inquiry;
-    struct cluster_view view = {0};
-    bool has_overflow = false;
-    inquiry_renew(inquiry);
-    if (view_take(inquiry, VIEW_MEMBERS, &view) == AREG_OK) {
-        hosts_take_facts(view.hosts, view.host_count);
-        for (unsigned i = 0; i < edit->newcomer_count; i++)
-            has_overflow |= warn_of_overflow(edit, &view, &edit->newcomers[i].id);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        const struct map_pool *before = map_pool_of_shard(edit->base, pool->pool.shard_first);
+        const struct map_pool *later = map_pool_of_shard(latest, pool->pool.shard_first);
+        const bool is_recoded = !before || !code_equal(before->pool.code, pool->pool.code);
+        const bool is_named = edit->pool_name && strcmp(edit->pool_name, pool->pool.name) == 0;
+        if (!map_pool_is_chosen(pool, NULL) || !(is_recoded || is_named))
+            continue;
+        if (!later || later->state != POOL_READY || (is_recoded && !code_equal(later->pool.code, pool->pool.code))) {
+            call_warn(edit->admin->call, "another command has %s pool %s meanwhile; see: areg-reconfig history",
+                      later && later->state == POOL_READY ? "changed the code of" : "deleted", pool->pool.name);
+            return EXIT_CODE_CONFLICT;
+        }
     }
-    const enum exit_code code =
-        has_overflow && edit->fails_on_overflow ? health_exit_code(findings_worst_health(&view)) : EXIT_CODE_OK;
-    view_drop(&view);
-    return code;
+    for (const struct map_host *host = edit->newcomers; host < edit->newcomers + edit->newcomer_count; host++) {
+        const int position = map_host_index(latest, &host->id);
+        if (position < 0 || latest->hosts[position].is_leaving) {
+            call_warn(edit->admin->call, "another command has removed %s meanwhile; see: areg-reconfig history",
+                      host->id.text);
+            return EXIT_CODE_CONFLICT;
+        }
+    }
+    return EXIT_CODE_OK;
 }
 
 static enum exit_code await_hosts(struct edit *edit, struct map *map)
@@ -325,6 +313,7 @@ static enum exit_code await_hosts(struct edit *edit, struct map *map)
         .sent_bytes = edit->outlook.all.sent_bytes,
     };
     enum exit_code code = follow_init(&follow);
+    follow.runs.completes_all = map == edit->base && !edit->pool_name; /* The command is repeated. */
     if (!code && !edit->flags->is_detached)
         follow_wait(&follow);
     if (!code && call->flags.json)
@@ -333,8 +322,8 @@ static enum exit_code await_hosts(struct edit *edit, struct map *map)
         code = follow_report(&follow);
     if (!code && !follow_is_done(&follow))
         call_say(call, "hosts complete the change; to watch it, run: areg-reconfig progress");
-    else if (!code && edit->newcomer_count > 0)
-        code = check_newcomers_fit(edit);
+    else if (!code && follow.latest->serial > map->serial)
+        code = check_not_overridden(edit, map, follow.latest);
     follow_fini(&follow);
     return code;
 }
@@ -351,7 +340,7 @@ static enum exit_code carry_out(struct edit *edit, bool *is_again)
     enum exit_code code = EXIT_CODE_OK;
     *is_again = written.error == AREG_ESTALE && !written.is_written && !edit->is_once;
     if (!written.error && !call->flags.quiet && !call->flags.json)
-        outlook_print(&edit->outlook, stderr);
+        outlook_print(&edit->outlook, call, stderr);
     if (!written.error)
         code = await_hosts(edit, written.map);
     else if (creates && written.is_written)

@@ -14,12 +14,11 @@ struct edit {
     struct admin *admin;
     const struct edit_flags *flags;
     bool is_plan;
-    bool is_apply;          /* it has the checks, the exit codes and the JSON of apply */
-    bool fails_on_overflow; /* exit like status if a newcomer has run out of room; otherwise only warn */
-    bool needs_effect;      /* an edit that changes nothing is refused */
-    bool is_once;           /* an edit by another admin is a conflict; otherwise the edit is made anew */
-    bool keeps_racks;       /* it is refused if the pool `pool_name` would stop tolerating the loss of a rack */
-    const char *pool_name;  /* the one pool that it changes; NULL: any */
+    bool is_apply;         /* it has the checks, the exit codes and the JSON of apply */
+    bool needs_effect;     /* an edit that changes nothing is refused */
+    bool is_once;          /* an edit by another admin is a conflict; otherwise the edit is made anew */
+    bool keeps_racks;      /* it is refused if the pool `pool_name` would stop tolerating the loss of a rack */
+    const char *pool_name; /* the one pool that it changes; NULL: any */
     /* Apply the command to `made`. It is called again after the founding, and after a conflict. */
     enum exit_code (*make)(struct edit *edit);
     /* For `plan`: save the plan, and return whether it was saved. May be NULL. */

@@ -1,12 +1,17 @@
 #include "reconfig/cli/follow.h"
 
+#include "client/health/findings.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_print.h"
+#include "reconfig/cli/overflow.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/watch.h"
+
+#include <string.h>
 
 /* Ctrl-C waits for the end of a poll. */
 #define POLL_PATIENCE_NS UINT64_C(2000000000)
@@ -29,15 +34,18 @@ static const struct map_host *find_leaving(const struct follow *follow, const st
     return position >= 0 ? &follow->latest->hosts[position] : NULL;
 }
 
-static const struct map_pool *find_deleted(const struct follow *follow)
+static bool is_deletion_awaited(const struct follow *follow, const struct map_pool *pool)
 {
-    const struct map_pool *pool = follow->pool_name ? map_pool_named(follow->map, follow->pool_name) : NULL;
-    return pool && pool->state == POOL_DELETING ? pool : NULL;
+    return pool->state == POOL_DELETING &&
+           (follow->awaits_deletions || (follow->pool_name && strcmp(follow->pool_name, pool->pool.name) == 0));
 }
 
 static bool is_deleting(const struct follow *follow)
 {
-    return find_deleted(follow) && map_pool_of_shard(follow->latest, find_deleted(follow)->pool.shard_first);
+    for (const struct map_pool *pool = follow->map->pools; pool < follow->map->pools + follow->map->pool_count; pool++)
+        if (is_deletion_awaited(follow, pool) && map_pool_of_shard(follow->latest, pool->pool.shard_first))
+            return true;
+    return false;
 }
 
 static bool has_shards_left(const struct follow *follow)
@@ -161,6 +169,7 @@ enum exit_code follow_init(struct follow *follow)
 {
     struct shards *shards = follow->shards;
     const enum exit_code code = runs_init(&follow->runs, follow->admin, shards->count);
+    follow->map = map_ref(follow->map);
     follow->latest = map_ref(follow->map);
     for (struct shard *shard = shards->at; shard < shards->at + shards->count && !code; shard++) {
         const struct map_pool *pool = map_pool_of_shard(follow->map, shard->shard);
@@ -178,6 +187,7 @@ enum exit_code follow_init(struct follow *follow)
 void follow_fini(struct follow *follow)
 {
     runs_fini(&follow->runs);
+    map_unref(follow->map);
     map_unref(follow->latest);
 }
 
@@ -206,17 +216,16 @@ static bool is_paused(const struct follow *follow)
 
 void follow_find_obstacles(struct follow *follow)
 {
-    const struct shard *stuck = NULL;
+    struct run *stuck = NULL;
     follow->obstacles = (struct problems){0};
     for (struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++) {
         run->end = run->state == RUN_UNDER_WAY && run->progress.stuck_count > 0 ? RUN_END_STUCK : RUN_END_OWN;
-        stuck = run->end == RUN_END_STUCK ? run->shard : stuck;
+        stuck = run->end == RUN_END_STUCK ? run : stuck;
     }
     if (stuck)
-        problems_add(
-            &follow->obstacles, EXIT_CODE_UNAVAILABLE,
-            "pool %s, shard %u: values are lost, or hosts are full; for the next step, run: areg-reconfig status",
-            stuck->pool->name, stuck->shard);
+        problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "%s: %s; for the next step, run: areg-reconfig status",
+                     shard_name(stuck->shard).text,
+                     runs_find_cause(&follow->runs, stuck) ? stuck->detail : "some registers cannot be moved");
     if (is_paused(follow))
         problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "the transfers are paused until areg-reconfig resume");
     else
@@ -284,12 +293,15 @@ static void print_pools(const struct follow *follow)
         map_print_pool(stdout, follow->latest, pool);
         printf("; %u of %u shard%s changed\n", sum.ended_count, sum.count, sum.count == 1 ? "" : "s");
     }
-    if (find_deleted(follow))
-        printf("%s: pool %s\n", is_deleting(follow) ? "pending" : "deleted", follow->pool_name);
+    for (const struct map_pool *pool = follow->map->pools; pool < follow->map->pools + follow->map->pool_count; pool++)
+        if (is_deletion_awaited(follow, pool))
+            printf("%s: pool %s\n", map_pool_of_shard(follow->latest, pool->pool.shard_first) ? "pending" : "deleted",
+                   pool->pool.name);
+    fflush(stdout);
 }
 
 /* Only a host that has left the map can be in no later configuration. */
-static void print_discarded(const struct follow *follow)
+static void print_discarded(const struct follow *follow, bool has_overflow)
 {
     const bool is_json = follow->admin->call->flags.json;
     unsigned count = 0;
@@ -297,6 +309,13 @@ static void print_discarded(const struct follow *follow)
          host++) {
         if (!follow->awaits_hosts || !host->is_leaving || find_leaving(follow, host))
             continue;
+        if (has_overflow) {
+            call_warn(follow->admin->call,
+                      "do not decommission %s: its data has not found room; while it runs, you can take it back: "
+                      "areg-reconfig host add %s@%s",
+                      host->id.text, host->id.text, host->address);
+            continue;
+        }
         if (is_json)
             printf("%s\"%s\"", count > 0 ? "," : "", host->id.text);
         else
@@ -317,12 +336,18 @@ enum exit_code follow_report(const struct follow *follow)
         printf("\"outcome\":\"%s\",", follow_is_done(follow) ? "finalized" : "pending");
     else
         print_pools(follow);
+    const enum exit_code overflow =
+        follow_is_done(follow) ? overflow_check(follow->shards, &follow->runs) : EXIT_CODE_OK;
     watch_print_results(&follow->runs);
-    print_discarded(follow);
+    print_discarded(follow, overflow != EXIT_CODE_OK);
     for (unsigned i = 0; i < follow->obstacles.count; i++)
         call_warn(call, "no progress: %s", follow->obstacles.texts[i]);
     if (follow->runs.was_interrupted && follow->admin->explains_signal)
         return EXIT_CODE_UNKNOWN_OUTCOME;
+    if (follow->obstacles.count > 0 && shards_have_unfinished_rescue(follow->shards)) {
+        call_warn(call, "%s", UNFINISHED_RESCUE_ADVICE);
+        return EXIT_CODE_UNKNOWN_OUTCOME;
+    }
     if (follow->obstacles.count > 0 || follow->runs.was_interrupted) {
         call_warn(call, "%s (no data is lost); to wait again, run: areg-reconfig resume",
                   follow->runs.was_interrupted ? "interrupted; the change is in the map, and hosts continue it"
@@ -334,5 +359,5 @@ enum exit_code follow_report(const struct follow *follow)
             call_warn(call, "%s stays, because another command has added it again", host->id.text);
             return EXIT_CODE_CONFLICT;
         }
-    return EXIT_CODE_OK;
+    return overflow;
 }

@@ -5,13 +5,14 @@
 #include "reconfig/cli/proposal.h"
 #include "reconfig/cli/runs.h"
 
-/** The caller sets the first seven fields, and zeroes the others. */
+/** The caller sets the first eight fields, and zeroes the others. */
 struct follow {
     struct admin *admin;
     struct shards *shards; /* their `is_selected` is overwritten */
-    struct map *map;       /* borrowed: the map that is to be carried out */
+    struct map *map;       /* the one that is to be carried out; follow_init() references it */
     const char *pool_name; /* only this pool, also until it is deleted; NULL: all that are ready */
     bool awaits_hosts;     /* also wait until the leaving hosts are out of the map */
+    bool awaits_deletions; /* of all pools */
     double register_count; /* estimates of the whole work; 0: unknown */
     double sent_bytes;
 
@@ -31,7 +32,7 @@ void follow_wait(struct follow *follow);
 void follow_find_obstacles(struct follow *follow);
 /**
  * Print one line for each pool, and the hosts that can be decommissioned; with --json, the last members of a document.
- * Work that is left is an error only after follow_wait().
+ * Work that is left is an error only after follow_wait(). Hosts that have found no room are one in any case.
  */
 enum exit_code follow_report(const struct follow *follow);
 

@@ -1,5 +1,6 @@
 #include "reconfig/cli/map_apply.h"
 
+#include "client/health/findings.h"
 #include "core/map_pools.h"
 #include "core/switch_command.h"
 #include "reconfig/cli/map_history.h"
@@ -47,12 +48,23 @@ enum exit_code change_check_scope(const struct admin *admin, const struct shards
 
 /* ---------------------------------------------------------------- apply */
 
-/* A pending change may be waiting for the new addresses, so it does not prevent a move. */
+static bool only_replaces_lost(const struct edit *edit, const struct change *change)
+{
+    for (const struct host_change *host = change->hosts; host < change->hosts + change->host_count; host++) {
+        const int position = host->kind == HOST_REPLACE ? map_host_index(edit->base, &host->out) : -1;
+        if (position < 0 || !host_set_has(&edit->outlook.down, (unsigned)position))
+            return false;
+    }
+    return change->host_count > 0 && !change->has_code && !shards_have_unfinished_rescue(&edit->view.shards);
+}
+
+/* A pending change may be waiting for the new addresses, or for a lost host, so it prevents neither remedy. */
 static enum exit_code make_change(struct edit *edit)
 {
     const struct change *change = edit->arg;
-    const enum exit_code code =
-        change->move_count > 0 ? EXIT_CODE_OK : shards_check_settled(edit->admin, &edit->view.shards);
+    const enum exit_code code = change->move_count > 0 || only_replaces_lost(edit, change)
+                                    ? EXIT_CODE_OK
+                                    : shards_check_settled(edit->admin, &edit->view.shards);
     for (unsigned i = 0; i < edit->view.shards.count && change->compacts && !code; i++)
         if (edit->view.shards.at[i].is_selected && edit->view.shards.at[i].shard != MAP_SHARD)
             map_edit_renew(&edit->made, &edit->view.shards.at[i].current);

@@ -16,7 +16,8 @@ static struct follow follow_all(struct admin *admin, struct shards *shards)
                            .shards = shards,
                            .map = admin->inquiry->map,
                            .pool_name = admin->pool_name,
-                           .awaits_hosts = !admin->pool_name};
+                           .awaits_hosts = !admin->pool_name,
+                           .awaits_deletions = !admin->pool_name};
 }
 
 /* ---------------------------------------------------------------- progress */
@@ -28,9 +29,9 @@ static void print_text(const struct follow *follow)
     bool is_idle = follow_is_done(follow);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         const struct pool_progress sum = follow_sum_up(follow, pool);
-        is_idle &= pool->state != POOL_DELETING;
-        if (pool->state == POOL_DELETING)
-            printf("pool %s: being deleted\n", pool->pool.name);
+        is_idle &= pool->state == POOL_READY;
+        if (pool->state != POOL_READY)
+            printf("pool %s: being %s\n", pool->pool.name, pool->state == POOL_DELETING ? "deleted" : "created");
         if (sum.count == 0)
             continue;
         map_print_pool(stdout, map, pool);
@@ -45,7 +46,7 @@ static void print_text(const struct follow *follow)
     if (map->bytes_per_s > 0)
         printf("each host transfers at most %s/s\n", units_print_bytes(map->bytes_per_s, bytes));
     for (unsigned i = 0; i < follow->obstacles.count; i++)
-        printf("held up: %s\n", follow->obstacles.texts[i]);
+        call_print(follow->admin->call, stdout, "held up: %s\n", follow->obstacles.texts[i]);
 }
 
 static void print_json(const struct follow *follow)
@@ -148,6 +149,15 @@ static double estimate_registers(const struct follow *follow)
     return known_count > 0 ? sum / known_count * follow->runs.count : 0;
 }
 
+static void warn_of_unready_pools(const struct admin *admin, const struct map *map)
+{
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->state == POOL_CREATING && !admin->pool_name)
+            call_warn(admin->call,
+                      "pool %s is not ready, and only its pool create completes it; see: areg-reconfig status",
+                      pool->pool.name);
+}
+
 enum exit_code map_resume(struct admin *admin, struct shards *shards, struct pace pace)
 {
     enum exit_code code = map_set_pace(admin, pace);
@@ -157,10 +167,12 @@ enum exit_code map_resume(struct admin *admin, struct shards *shards, struct pac
     code = follow_init(&follow);
     if (!code) {
         const bool is_idle = follow_is_done(&follow);
+        follow.runs.completes_all = true;
         follow.register_count = estimate_registers(&follow);
         follow_wait(&follow);
         fputs(admin->call->flags.json ? "{\"v\":1," : is_idle ? "nothing is pending\n" : "", stdout);
         code = follow_report(&follow);
+        warn_of_unready_pools(admin, follow.latest);
     }
     follow_fini(&follow);
     return code;

@@ -4,7 +4,12 @@
 #include "client/health/census.h"
 #include "client/health/findings.h"
 #include "client/health/health.h"
+#include "client/health/summary.h"
 #include "core/map_pools.h"
+#include "core/text/escape.h"
+#include "core/text/json.h"
+#include "reconfig/cli/hinted.h"
+#include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/tombstones.h"
 
 #include <stdlib.h>
@@ -229,6 +234,7 @@ static struct remedy rescue_of_all(const struct cluster_view *view)
             remedy_add(&all, &leavers);
         }
     }
+    rescue_advice_add_begun(view, &all);
     return all;
 }
 
@@ -258,14 +264,29 @@ static void sort_hosts(struct remedy *remedy)
     qsort(remedy->hosts, remedy->host_count, sizeof remedy->hosts[0], compare_hosts);
 }
 
+/* Only a rescue completes a rescue. Neither the rebalancer nor resume does, and other changes are refused. */
+static void continue_rescue(const struct cluster_view *view, struct remedy *remedy)
+{
+    if (remedy->step > REMEDY_RESUME || remedy->needs_rescue || !shards_have_unfinished_rescue(&view->shards))
+        return;
+    bool is_stuck = false;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        is_stuck |= shard->is_selected && shard_has_unfinished_rescue(shard, NULL) &&
+                    shard_health(shard, view->hosts, view->host_count, NULL, 0).change == CHANGE_STUCK;
+    *remedy = (struct remedy){.step = is_stuck ? REMEDY_REPLACE_LOST : REMEDY_RESCUE, .needs_rescue = true};
+}
+
 void next_step_take(const struct cluster_view *view, const char *pool, struct next_step *next)
 {
     *next = (struct next_step){.view = view, .pool = pool};
     for (unsigned i = 0; i < view->shards.count; i++)
         next->is_pending |= view->shards.at[i].is_selected && view->shards.at[i].has_pending;
     next->remedy = choose(view, next->is_pending, STANDING_DOWN);
-    if (next->remedy.step == REMEDY_START_HOSTS)
+    continue_rescue(view, &next->remedy);
+    if (next->remedy.step == REMEDY_START_HOSTS) {
         next->if_gone = choose(view, next->is_pending, STANDING_GONE);
+        continue_rescue(view, &next->if_gone);
+    }
     if (next->if_gone.step == REMEDY_START_HOSTS)
         next->if_gone = (struct remedy){.step = REMEDY_NONE};
     next->rescue = rescue_of_all(view);
@@ -284,6 +305,12 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
     sort_hosts(&next->remedy);
     sort_hosts(&next->if_gone);
     sort_hosts(&next->rescue);
+}
+
+bool view_has_limited_key(const struct cluster_view *view)
+{
+    const enum role role = hosts_role(view->hosts, view->host_count);
+    return role != ROLE_OPEN && role < ROLE_ADMIN;
 }
 
 bool next_step_rebuilds(const struct next_step *next, const struct host_id *id)
@@ -306,7 +333,7 @@ static bool is_removal(const struct next_step *next, const struct remedy *remedy
 {
     const struct map *map = shards_founded_map(&next->view->shards);
     struct host_set lost = {0};
-    if (!map || (remedy->step != REMEDY_REPLACE_HOSTS && !remedy->needs_rescue))
+    if (!map || remedy->step != REMEDY_REPLACE_HOSTS)
         return false;
     for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++) {
         const int position = map_host_index(map, &host->id);
@@ -317,30 +344,34 @@ static bool is_removal(const struct next_step *next, const struct remedy *remedy
     return map_can_spare(map, &lost, next->view);
 }
 
-/* Ids of hosts and names of pools need no quotes, in a shell or in JSON. */
+/* For other steps than a rescue, it has only the step itself. */
+static struct rescue_advice advice_of(const struct next_step *next, const struct remedy *remedy)
+{
+    struct rescue_advice advice = {.remedy = *remedy};
+    if (remedy->needs_rescue)
+        rescue_advice_make(next->view, remedy, next->pool, &advice);
+    return advice;
+}
+
+/* Ids of hosts and names of pools need no quotes. With a map, hosts are replaced in all pools. */
 static void print_command(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
     const bool is_change = remedy->step == REMEDY_REPLACE_HOSTS;
-    const bool needs_successors = !is_removal(next, remedy);
-    if (is_change && !needs_successors) {
-        fputs("areg-reconfig host remove", to);
-        for (unsigned i = 0; i < remedy->host_count; i++)
-            fprintf(to, " %s", remedy->hosts[i].id.text);
+    const bool removes = is_removal(next, remedy);
+    if (remedy->needs_rescue) {
+        const struct rescue_advice advice = advice_of(next, remedy);
+        rescue_advice_print(to, &advice);
         return;
     }
-    fputs(remedy->needs_rescue ? "areg-reconfig rescue"
-          : is_change          ? "areg-reconfig apply"
-                               : "areg-reconfig resume",
-          to);
-    for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++) {
-        fprintf(to, is_change ? " replace %s" : " %s", host->id.text);
-        if (host->successor != SUCCESSOR_NONE && needs_successors)
-            fprintf(to, is_change ? " %s" : "=%s", host->successor == SUCCESSOR_OTHER ? "NEW@ADDRESS" : host->id.text);
-    }
-    if (next->pool)
+    fputs(removes ? "areg-reconfig host remove" : is_change ? "areg-reconfig apply" : "areg-reconfig resume", to);
+    for (const struct remedy_host *host = remedy->hosts; is_change && host < remedy->hosts + remedy->host_count; host++)
+        if (removes)
+            fprintf(to, " %s", host->id.text);
+        else
+            fprintf(to, " replace %s %s", host->id.text,
+                    host->successor == SUCCESSOR_OTHER ? "NEW@ADDRESS" : host->id.text);
+    if (next->pool && !(is_change && shards_founded_map(&next->view->shards)))
         fprintf(to, " --pool %s", next->pool);
-    if (remedy->needs_force)
-        fputs(" --force", to);
 }
 
 /* A member that is down, and is no seed, may have moved, too. */
@@ -354,14 +385,8 @@ static void print_move_command(FILE *to, const struct cluster_view *view)
     fputs("areg-reconfig host move", to);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (may_have_moved(host))
-            fprintf(to, " %s@%s", host->id.text, host->new_address ? host->new_address : "ADDRESS");
-}
-
-/* Waiting is no remedy then, because the rebalancer does not complete a rescue. */
-static bool has_unwritten_rescue(const struct next_step *next)
-{
-    return (next->remedy.step == REMEDY_NONE || next->remedy.step == REMEDY_WAIT_FOR_TRANSFER) &&
-           findings_has_unwritten_rescue(next->view);
+            fprintf(to, " %s@%s", host->id.text,
+                    escape_shell_word(host->new_address ? host->new_address : "ADDRESS").text);
 }
 
 /* A shard that is at risk although nothing has failed; NULL: there is none. */
@@ -415,15 +440,17 @@ static void print_hosts(FILE *to, const char *before, const struct remedy *remed
 /* The command, after what the admin must do on the hosts. */
 static void print_preparation_and_command(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
-    const unsigned new_count = is_removal(next, remedy) ? 0 : count_with(remedy, SUCCESSOR_OTHER);
-    for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++)
+    const struct rescue_advice advice = advice_of(next, remedy);
+    const struct remedy *left = &advice.remedy;
+    const unsigned new_count = is_removal(next, remedy) ? 0 : count_with(left, SUCCESSOR_OTHER);
+    for (const struct remedy_host *host = left->hosts; host < left->hosts + left->host_count; host++)
         if (host->successor == SUCCESSOR_EMPTIED)
             fprintf(to, "stop %s, move its data directory aside, start it, ", host->id.text);
     if (new_count == 1)
         fputs("start a new host, ", to);
     else if (new_count > 1)
         fprintf(to, "start %u new hosts, ", new_count);
-    fputs(new_count + count_with(remedy, SUCCESSOR_EMPTIED) > 0 ? "and run: " : "run: ", to);
+    fputs(new_count + count_with(left, SUCCESSOR_EMPTIED) > 0 ? "and run: " : "run: ", to);
     print_command(to, next, remedy);
     fputc('\n', to);
 }
@@ -436,14 +463,15 @@ bool find_stuck_intent(const struct cluster_view *view, char text[STUCK_TEXT_BYT
     return false;
 }
 
-static bool has_lost_object(const struct cluster_view *view)
+/* The shard of a lost piece; NULL: there is none. */
+static const struct shard *find_lost_object(const struct cluster_view *view)
 {
     struct census census;
     census_take(view, &census);
     for (unsigned i = 0; i < census.key_count; i++)
         if (census.keys[i].is_lost && census.keys[i].object.text)
-            return true;
-    return false;
+            return shards_find(&view->shards, census.keys[i].shard);
+    return NULL;
 }
 
 static void print_lost_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
@@ -462,9 +490,14 @@ static void print_lost_remedy(FILE *to, const struct next_step *next, const stru
         print_command(to, next, remedy);
     }
     fputc('\n', to);
-    if (has_lost_object(next->view))
-        fputs("  a lost piece of an object stays until it is collected; to do that at once: areg collect NAME --now\n",
-              to);
+    if (shards_founded_map(&next->view->shards))
+        fputs("  give these commands the pool of the register, with --pool\n", to);
+    const struct shard *shard = find_lost_object(next->view);
+    if (shard)
+        fprintf(to,
+                "  a lost piece of an object stays until it is collected; to do that at once: areg collect NAME --now "
+                "--pool %s\n",
+                shard->pool->name);
     if (!next->rescue.needs_rescue)
         return;
     fputs("  or, for their newest readable values: ", to);
@@ -472,12 +505,15 @@ static void print_lost_remedy(FILE *to, const struct next_step *next, const stru
     fputs(" --on-lost older\n", to);
 }
 
-static void print_collection(FILE *to, const struct map *map)
+/* That command would also end a hold, and delete the pieces that a recovery may still need. */
+static void print_collection(FILE *to, const struct cluster_view *view)
 {
-    for (unsigned i = 0; map && i < map->pool_count; i++)
-        if (map->pools[i].pool.has_objects && map->pools[i].state == POOL_READY)
+    const struct shards *shards = &view->shards;
+    for (const struct shard *first = shards->at; first < shards->at + shards->count; first++)
+        if (first->pool->has_objects && first->shard == first->pool->shard_first &&
+            !pool_summarize(view, first).garbage.is_held)
             fprintf(to, "  deleted objects free their space after an hour, or by: areg collect --now --pool %s\n",
-                    map->pools[i].pool.name);
+                    first->pool->name);
 }
 
 static void print_accept(FILE *to, const struct cluster_view *view, const struct remedy *remedy)
@@ -500,6 +536,14 @@ static void print_accept(FILE *to, const struct cluster_view *view, const struct
         print_hosts(to, "the old copies on", remedy,
                     " may have the missing data: on each, stop aregd, run aregd --accept-data DIR, and start it\n"
                     "  reads may then return older values; status shows the next step\n");
+}
+
+/* Their disks may only not be mounted. */
+static void print_old_directories(FILE *to, const struct remedy *rescue)
+{
+    if (count_with(rescue, SUCCESSOR_ITSELF) > 0)
+        fputs("  if the hosts that run empty still have their old data directories, start them with those instead\n",
+              to);
 }
 
 static void print_start_over(FILE *to, const struct next_step *next)
@@ -533,12 +577,16 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
     case REMEDY_RESUME:
     case REMEDY_RESCUE:
         print_preparation_and_command(to, next, remedy);
+        if (remedy->needs_rescue && shards_have_unfinished_rescue(&next->view->shards))
+            fputs("  this completes the rescue that has begun; if its command still runs, wait for that instead\n", to);
         if (remedy->loses_values)
             fputs("  in some shards, too few members survive to decode any value; first try to bring back another "
                   "member\n",
                   to);
         else if (remedy->needs_force)
             fputs("  this keeps the newest values that are left; acknowledged writes may be missing\n", to);
+        if (remedy->needs_force && !shards_have_unfinished_rescue(&next->view->shards))
+            print_old_directories(to, remedy);
         if (remedy->may_hide_lost)
             fputs("  if it lists lost registers, repeat it with --on-lost older, or --on-lost delete\n", to);
         break;
@@ -546,12 +594,13 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
         print_hosts(to, "make room on", remedy,
                     view_has_tombstone_pile(next->view) ? ": drop tombstones (see above)" : ": delete values");
         fputs(", free disk space, or raise storage.quota\n", to);
-        print_collection(to, shards_founded_map(&next->view->shards));
+        print_collection(to, next->view);
         if (shards_founded_map(&next->view->shards))
             fputs("  or start a new host, and run: areg-reconfig host add NEW@ADDRESS\n", to);
         break;
     case REMEDY_START_OVER:
         print_start_over(to, next);
+        print_old_directories(to, &next->rescue);
         break;
     case REMEDY_ACCEPT_DATA:
         print_accept(to, next->view, remedy);
@@ -583,10 +632,6 @@ void next_step_print(FILE *to, const struct next_step *next)
         return;
     }
     const struct shard *intolerant = next->remedy.step == REMEDY_NONE ? find_intolerant(next->view) : NULL;
-    if (has_unwritten_rescue(next)) {
-        fputs("next: the map does not show the last rescue yet; unless that still runs, repeat its command\n", to);
-        return;
-    }
     if (intolerant) {
         fprintf(to, "next: the code of pool %s tolerates no failure; run: ", intolerant->pool->name);
         print_recode_command(to, next->view, intolerant);
@@ -602,6 +647,23 @@ void next_step_print(FILE *to, const struct next_step *next)
     print_remedy(to, next, &next->if_gone);
 }
 
+/* The step decides about --pool itself. */
+static struct hint_flags hint_of(const struct call *call)
+{
+    struct hint_flags hint = call && call->hint ? *call->hint : (struct hint_flags){0};
+    hint.values[HINT_POOL] = NULL;
+    return hint;
+}
+
+bool next_step_show(const struct call *call, const struct next_step *next)
+{
+    struct hint_flags hint = hint_of(call);
+    const struct call completing = {.hint = &hint};
+    struct hinted hinted;
+    next_step_print(hinted_open(&hinted, &completing, stdout), next);
+    return hinted_close(&hinted);
+}
+
 /* ---------------------------------------------------------------- JSON */
 
 /* A NULL `successor` stands for any. */
@@ -612,6 +674,28 @@ static void print_hosts_json(FILE *to, const char *name, const struct remedy *re
         if (!successor || remedy->hosts[i].successor == *successor)
             fprintf(to, "%s\"%s\"", count++ ? "," : "", remedy->hosts[i].id.text);
     fputc(']', to);
+}
+
+/* The members "command" and "needs_admin". The command has the seeds and settings of `next->call`. */
+static void print_command_json(FILE *to, const struct next_step *next, const struct remedy *remedy)
+{
+    char *text = NULL;
+    size_t bytes;
+    FILE *stream = open_memstream(&text, &bytes);
+    if (stream && next->moves_hosts)
+        print_move_command(stream, next->view);
+    else if (stream && remedy->step == REMEDY_NONE)
+        print_recode_command(stream, next->view, find_intolerant(next->view));
+    else if (stream)
+        print_command(stream, next, remedy);
+    struct hint_flags hint = hint_of(next->call);
+    char *command = stream && fclose(stream) == 0 ? call_complete(&(struct call){.hint = &hint}, text) : NULL;
+    fputs(command ? "," : "", to);
+    if (command)
+        json_print_member(to, "command", command, strlen(command));
+    fputs(view_has_limited_key(next->view) ? ",\"needs_admin\":true" : "", to);
+    free(command);
+    free(text);
 }
 
 /* Without the closing brace. */
@@ -634,39 +718,35 @@ static void begin_remedy_json(FILE *to, const struct next_step *next, const stru
     print_hosts_json(to, "hosts", remedy, NULL);
     if (!has_command(next, remedy))
         return;
-    print_hosts_json(to, "empty_first", remedy, &emptied);
-    fputs(",\"command\":\"", to);
-    print_command(to, next, remedy);
-    fputc('"', to);
+    const struct rescue_advice advice = advice_of(next, remedy);
+    print_hosts_json(to, "empty_first", &advice.remedy, &emptied);
+    print_command_json(to, next, remedy);
 }
 
-static void print_move_json(FILE *to, const struct cluster_view *view)
+static void print_move_json(FILE *to, const struct next_step *next)
 {
+    const struct cluster_view *view = next->view;
     fputs("{\"step\":\"move_hosts\",\"hosts\":[", to);
     for (unsigned i = 0, count = 0; i < view->host_count; i++)
         if (may_have_moved(&view->hosts[i]))
             fprintf(to, "%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
-    fputs("],\"empty_first\":[],\"command\":\"", to);
-    print_move_command(to, view);
-    fputs("\"}", to);
+    fputs("],\"empty_first\":[]", to);
+    print_command_json(to, next, &next->remedy);
+    fputc('}', to);
 }
 
 void next_step_print_json(FILE *to, const struct next_step *next)
 {
     fputs("\"next\":", to);
     if (next->moves_hosts) {
-        print_move_json(to, next->view);
+        print_move_json(to, next);
         return;
     }
     const struct shard *intolerant = next->remedy.step == REMEDY_NONE ? find_intolerant(next->view) : NULL;
-    if (has_unwritten_rescue(next)) {
-        fputs("{\"step\":\"rescue\",\"hosts\":[]}", to);
-        return;
-    }
     if (intolerant) {
-        fputs("{\"step\":\"recode\",\"hosts\":[],\"empty_first\":[],\"command\":\"", to);
-        print_recode_command(to, next->view, intolerant);
-        fputs("\"}", to);
+        fputs("{\"step\":\"recode\",\"hosts\":[],\"empty_first\":[]", to);
+        print_command_json(to, next, &next->remedy);
+        fputc('}', to);
         return;
     }
     if (next->remedy.step == REMEDY_NONE) {

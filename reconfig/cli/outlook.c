@@ -287,7 +287,7 @@ static uint64_t seconds_of(const struct outlook *outlook)
     return (uint64_t)(sent_bytes / (double)rate_of(outlook)) + (all->shard_count > 0);
 }
 
-void outlook_print(const struct outlook *outlook, FILE *to)
+void outlook_print(const struct outlook *outlook, const struct call *call, FILE *to)
 {
     const struct map *after = outlook->after;
     char bytes[UNITS_TEXT_BYTES];
@@ -316,7 +316,7 @@ void outlook_print(const struct outlook *outlook, FILE *to)
                 units_print_bytes((uint64_t)fullest->bytes, bytes), percent_of(fullest));
     }
     for (unsigned i = 0; i < outlook->notes.count; i++)
-        fprintf(to, "note: %s\n", outlook->notes.texts[i]);
+        call_print(call, to, "note: %s\n", outlook->notes.texts[i]);
 }
 
 static void print_cost_json(const struct move_cost *cost, FILE *to)

@@ -6,6 +6,7 @@
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/health_text.h"
+#include "reconfig/cli/map_print.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/tombstones.h"
 
@@ -197,12 +198,25 @@ static void print_garbage(FILE *to, const struct pool_summary *summary)
                 summary->pool.name);
 }
 
+static void print_creation(FILE *to, const struct map *map, const struct map_pool *pool)
+{
+    char code[CODE_TEXT_BYTES];
+    fprintf(to,
+            "pool %s: being created; if that was interrupted, repeat: areg-reconfig pool create %s --code %s --shards "
+            "%u --%s",
+            pool->pool.name, pool->pool.name, code_print(pool->pool.code, code), pool->pool.shard_count,
+            pool_kind_of(&pool->pool));
+    for (unsigned i = 0, count = 0; !pool->is_on_all && i < map->host_count; i++)
+        if (map_pool_may_use(map, pool, i))
+            fprintf(to, "%s%s", count++ ? "," : " --on ", map->hosts[i].id.text);
+    fputs(code_tolerance(pool->pool.code) == 0 ? " --force\n" : "\n", to);
+}
+
 static void print_unready_pools(FILE *to, const struct map *map)
 {
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
         if (pool->state == POOL_CREATING)
-            fprintf(to, "pool %s: being created; if that was interrupted, repeat: areg-reconfig pool create\n",
-                    pool->pool.name);
+            print_creation(to, map, pool);
         else if (pool->state == POOL_DELETING)
             fprintf(to, "pool %s: being deleted; its name is free when all hosts of the map have stored that\n",
                     pool->pool.name);

@@ -1,13 +1,16 @@
 #include "reconfig/cli/proposal.h"
 
+#include "client/health/findings.h"
 #include "core/address.h"
 #include "core/compaction.h"
 #include "core/minmax.h"
+#include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/allow_edit.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/tombstones.h"
 
 #include <inttypes.h>
@@ -25,6 +28,8 @@ enum exit_code shard_check_settled(const struct admin *admin, const struct shard
                                "areg-reconfig status",
                                shard_name(shard).text, areg_strerror(shard->error), shard->detail[0] ? ": " : "",
                                shard->detail);
+    if (shard_has_unfinished_rescue(shard, NULL))
+        return call_fail(admin->call, EXIT_CODE_CONFLICT, "%s: " UNFINISHED_RESCUE_ADVICE, shard_name(shard).text);
     if (shard->has_pending)
         return call_fail(admin->call, EXIT_CODE_CONFLICT,
                          "%s: the change to c%u is pending; complete it first: areg-reconfig resume",
@@ -255,12 +260,13 @@ enum exit_code problems_fail(const struct admin *admin, const struct problems *p
     return call_fail(admin->call, problems->code, "%s; %s", problems->texts[0], consequence);
 }
 
-void problems_print(const struct problems *problems, const char *plan_id, bool is_kept)
+void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool is_kept)
 {
     for (unsigned i = 0; i < problems->count; i++)
-        printf("problem: %s\n", problems->texts[i]);
+        call_print(admin->call, stdout, "problem: %s\n", problems->texts[i]);
     if (is_kept)
-        printf("plan %s; carry it out with: areg-reconfig apply %s\n", plan_id, plan_id);
+        call_print(admin->call, stdout, "plan %s; carry it out with: areg-reconfig apply %s%s%s\n", plan_id, plan_id,
+                   admin->plans ? " --plans " : "", admin->plans ? escape_shell_word(admin->plans).text : "");
     else if (plan_id)
         printf("plan %s\n", plan_id);
 }

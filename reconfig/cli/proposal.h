@@ -66,7 +66,7 @@ void problems_add(struct problems *problems, enum exit_code code, const char *fo
 enum exit_code problems_fail(const struct admin *admin, const struct problems *problems, const char *consequence);
 
 /** The end of `plan`: a line for each problem, and one for the plan's id, unless that is NULL. */
-void problems_print(const struct problems *problems, const char *plan_id, bool is_kept);
+void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool is_kept);
 /** The same with --json: the last member of the document. */
 void problems_print_json(const struct problems *problems);
 /** `["...","..."]`. */

@@ -41,7 +41,7 @@ static void follow_throttle(const struct run *run, uint64_t bytes_per_s)
 {
     const uint64_t before = run->progress.bytes_per_s;
     const bool is_first_report = before == 0 && bytes_per_s == run->bytes_per_s;
-    if (run->plan && bytes_per_s != before && !is_first_report)
+    if ((run->plan || run->rescue) && bytes_per_s != before && !is_first_report)
         run->all->bytes_per_s = bytes_per_s;
 }
 
@@ -230,6 +230,19 @@ static bool lacks_quorum(const struct shard *shard, const struct host_asked *hos
     return shard_health(shard, hosts, host_count, NULL, 0).spare_count < 0;
 }
 
+/* They are the cause if the new members that have room are no quorum. */
+static void name_full_members(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
+                              struct stall *stall)
+{
+    const struct config_health members = shard_health(shard, hosts, host_count, NULL, 0).pending;
+    if (code_is_quorum(shard->pending.code, QUORUM_WRITE, voters_minus(members.up, members.full)))
+        return;
+    snprintf(stall->text, sizeof stall->text, "some registers find no room; full:");
+    for (unsigned i = 0; i < shard->pending.member_count; i++)
+        if (voters_has(members.full, i))
+            text_append(stall->text, sizeof stall->text, " %s", shard->pending.members[i].id.text);
+}
+
 /* Whether the workers report that they are paused, or stuck on registers that cannot be moved. */
 static bool are_held_up(const struct workers *workers, struct stall *stall)
 {
@@ -298,7 +311,10 @@ static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns
         shards_ask_hosts(runs->admin->inquiry, &alone, inquiry_answer_ns(runs->admin->inquiry), &hosts, &host_count) !=
             AREG_OK)
         return false;
+    hosts_take_facts(hosts, host_count);
     const bool has_cause = lacks_quorum(&shard, hosts, host_count, stall) || are_held_up(&workers, stall);
+    if (stall->end == RUN_END_STUCK)
+        name_full_members(&shard, hosts, host_count, stall);
     const bool stands_still = !may_older_move(run, &workers, hosts, host_count) &&
                               now_ns >= runs->changed_ns + u64_max(runs->admin->inquiry->timeout_ns, STILL_NS_MIN);
     hosts_free(hosts, host_count);
@@ -357,7 +373,7 @@ static void look_at_run(struct runs *runs, struct run *run)
     /* A worker that waits for its rate limit goes on reporting bytes, even when it has lost its quorum. */
     if (progress.bytes != run->progress.bytes)
         runs->changed_ns = now_ns;
-    if (progress.is_own && progress.step >= RECONFIGURE_TRANSFERRING)
+    if ((progress.is_own || run->rescue) && progress.step >= RECONFIGURE_TRANSFERRING)
         follow_throttle(run, progress.bytes_per_s);
     run->progress = progress;
     if (runs->is_trial && progress.step > RECONFIGURE_JOINING)

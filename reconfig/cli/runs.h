@@ -51,6 +51,7 @@ struct runs {
     uint64_t bytes_per_s; /* rate limit of each worker in the next runs; 0: none. It follows `throttle` */
     uint64_t map_serial;  /* that hosts are shown; 0: the cluster has no map */
     bool is_trial;        /* end each run when its hosts have shown that they reach each other, and propose nothing */
+    bool completes_all;   /* the command also answers for the changes that had ended before it began */
     /* Called periodically; returning false interrupts all runs. May be NULL. */
     bool (*watch)(struct runs *runs, void *arg);
     void *arg;

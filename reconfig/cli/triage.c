@@ -80,12 +80,12 @@ static void choose(const struct triage *triage, const struct shard *shard, struc
 
 /*
  * Hosts do not report every restore, nor lost values that nobody has read. So if no shard shows a need, a rescue
- * without names takes all of them.
+ * without names takes all of them. One without flags only completes pending changes.
  */
 static void choose_all(const struct triage *triage)
 {
     const struct shards *shards = &triage->view->shards;
-    bool has_chosen = triage->change->host_count > 0;
+    bool has_chosen = triage->change->host_count > 0 || (!triage->may_force && triage->on_lost == ON_LOST_KEEP);
     for (unsigned i = 0; i < shards->count; i++) {
         struct treatment *treatment = &triage->treatments[i];
         if (shards->at[i].is_selected)

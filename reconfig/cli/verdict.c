@@ -1,5 +1,8 @@
 #include "reconfig/cli/verdict.h"
 
+#include "client/health/findings.h"
+#include "reconfig/cli/rescue_advice.h"
+
 #include <string.h>
 
 /* Whether the shard's pending configuration is the one that this run proposed or was completing. */
@@ -32,6 +35,8 @@ static const char *reason_of(const struct run *run)
  * themselves. */
 static const char *what_is_pending(const struct run *run)
 {
+    if (shard_has_unfinished_rescue(run->shard, NULL))
+        return UNFINISHED_RESCUE_ADVICE;
     if (run->progress.step < RECONFIGURE_TRANSFERRING)
         return "the change is decided, but not finished: run \"areg-reconfig resume\" to complete it (no data is lost)";
     if (run->end == RUN_END_PAUSED)

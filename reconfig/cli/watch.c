@@ -8,6 +8,7 @@
 #include "core/text/json.h"
 #include "core/text/units.h"
 #include "reconfig/cli/kept.h"
+#include "reconfig/cli/overflow.h"
 #include "reconfig/cli/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/verdict.h"
@@ -232,6 +233,9 @@ static unsigned print_discarded(const struct shards *shards, const struct runs *
 {
     unsigned count = 0;
     const char *before = is_json ? "" : "can be decommissioned: ";
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard->error && runs->map_serial == 0 && !shard->is_selected)
+            return 0; /* It may have members that we do not know of. */
     for (unsigned i = 0; i < runs->count; i++) {
         const struct config *config = &runs->at[i].before;
         for (unsigned j = 0; j < config->member_count && runs->at[i].error == AREG_OK; j++) {
@@ -370,6 +374,7 @@ enum exit_code watch_report(const struct shards *shards, const struct runs *runs
         if (run_code && !is_explained && !(run->rescue && run->error == AREG_ECANCELED)) /* A rescue says that once. */
             watch_say_failure(admin, run);
     }
+    const enum exit_code overflow = code ? EXIT_CODE_OK : overflow_check(shards, runs);
     if (is_json)
         fputs("{\"v\":1,", stdout);
     if (is_json && proposal) {
@@ -377,14 +382,16 @@ enum exit_code watch_report(const struct shards *shards, const struct runs *runs
         putchar(',');
     }
     watch_print_results(runs);
-    const unsigned discarded_count = print_discarded(shards, runs, is_json);
+    const unsigned discarded_count = overflow ? 0 : print_discarded(shards, runs, is_json);
     if (is_json)
         puts("]}");
     fflush(stdout);
     if (discarded_count > 0)
         watch_advise_keys(admin);
+    if (overflow && runs->count > 0 && !runs->at[0].rescue)
+        call_warn(admin->call, "decommission no host yet; to take the change back, run: areg-reconfig undo");
     kept_configs_add(admin, shards);
-    return code;
+    return code ? code : overflow;
 }
 
 void watch_carry_out(struct runs *runs, double register_count)

@@ -104,11 +104,10 @@ class Rescues(MapTest):
         self.admin(0, "repair")
         self.destroy("s4")
         interrupted = self.cluster.reconfig_begin("rescue", "s4", "--rate", "1 kB/s")
-        self.await_status("repeat its command")
+        self.await_status("completes the rescue that has begun")
         interrupted.send_signal(signal.SIGINT)
         self.assertEqual(harness.finish(interrupted, 30).returncode, 6)
-        self.assertNotIn("next: wait", self.await_status("repeat its command"))
-        self.admin(0, "rescue", "s4", "--rate", "none")
+        self.admin(0, *self.advised(self.await_status("run: areg-reconfig rescue s4\n")), "--rate", "none")
         self.assert_as_wanted(["s1", "s2", "s3", "s5", "s6"])
 
     @slow

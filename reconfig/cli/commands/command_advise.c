@@ -277,9 +277,11 @@ static void print_advices(const struct consultation *it)
     else if (code_equal(best->code, it->current.code))
         printf("\n%s, the current code, is the cheapest that meets these requirements\n", code);
     else if (best->code.n == it->current.member_count)
-        printf("\n%s is the cheapest code that meets these requirements; for details of the change, run: "
-               "areg-reconfig plan%s%s recode %s\n",
-               code, it->admin->pool_name ? " --pool " : "", it->admin->pool_name ? it->admin->pool_name : "", code);
+        call_print(it->admin->call, stdout,
+                   "\n%s is the cheapest code that meets these requirements; for details of the change, run: "
+                   "areg-reconfig plan%s%s recode %s\n",
+                   code, it->admin->pool_name ? " --pool " : "", it->admin->pool_name ? it->admin->pool_name : "",
+                   code);
     else
         printf("\n%s is the cheapest code that meets these requirements; to change to it, recode %s and %s %d host%s "
                "in one change\n",

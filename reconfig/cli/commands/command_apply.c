@@ -248,7 +248,7 @@ const struct command command_apply = {
         "Exit code: 0 finalized, 3 no such plan, 4 hosts do not answer (nothing was changed), 5 conflict (the\n"
         "configuration changed after the plan was made), 6 interrupted (the change is decided, or may be), 7 no "
         "admin's\n"
-        "key, 9 refused as unsafe.",
+        "key, 9 refused as unsafe, 10 to 12 finalized, but a host has found no room (as for status).",
     .examples = "  areg-reconfig apply replace s2 s6@tcp://10.0.0.6:7600 -m \"s2 has a bad disk\"\n"
                 "  areg-reconfig apply p-4f2a91c0de --rate \"50 MiB/s\"\n"
                 "  areg-reconfig apply --pool meta recode repl:5 add s4 add s5\n",

@@ -281,9 +281,10 @@ static enum exit_code change(struct flight *it, struct shards *shards, const str
     it->open_code = decision->code;
     tell(it, decision->action == AUTOPILOT_CHANGE ? "change" : "resume", decision->code, decision->reason);
     const enum exit_code code = apply_aside(it, shards, decision);
-    if (code == EXIT_CODE_OK) {
+    /* A host that has found no room was named, and the next measurement waits for it. */
+    if (code == EXIT_CODE_OK || (code >= EXIT_CODE_DEGRADED && code <= EXIT_CODE_STOPPED)) {
         close_change(it);
-        return code;
+        return EXIT_CODE_OK;
     }
     /* Without a map, some shards may have changed before another one has failed. */
     it->has_open_change = code == EXIT_CODE_UNKNOWN_OUTCOME || sum_indexes(shards) != it->history_sum;

@@ -184,8 +184,7 @@ enum exit_code host_words_run(struct admin *admin, const char *const *words, uns
             "unknown command \"host %s\"%s; available: %s; to preview one, run: areg-reconfig plan host ...",
             count > 0 ? words[0] : "", count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
     struct host_words parsed = {.verb = verbs[found], .count = count - 1};
-    struct edit edit = {
-        .admin = admin, .flags = flags, .is_plan = is_plan, .fails_on_overflow = true, .make = make, .arg = &parsed};
+    struct edit edit = {.admin = admin, .flags = flags, .is_plan = is_plan, .make = make, .arg = &parsed};
     enum exit_code code = edit_flags_check(admin, parsed.verb, flags);
     if (!code && parsed.verb == EDIT_LIST)
         return count > 1 ? call_fail_usage(admin->call, "unexpected argument \"%s\"", words[1]) : list_hosts(admin);
@@ -222,7 +221,7 @@ const struct command command_host = {
         "without one, repeat an interrupted move.\n\n"
         "Exit code: 0 done, 3 no such host, 4 hosts do not answer (nothing was changed), 5 conflict, 6 interrupted, "
         "or\n"
-        "no progress (the change stays), 7 no admin's key, 9 refused as unsafe, 10 to 12 an added host overflowed.",
+        "no progress (the change stays), 7 no admin's key, 9 refused as unsafe, 10 to 12 a host has found no room.",
     .examples = "  areg-reconfig host add s6@tcp://10.0.0.6:7600 s7@tcp://10.0.0.7:7600 --rack r3\n"
                 "  areg-reconfig host remove s3 -m \"s3 has a bad disk\"\n"
                 "  areg-reconfig host set s4 --weight 2000 --no-wait\n"

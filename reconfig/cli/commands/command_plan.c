@@ -58,7 +58,7 @@ static enum exit_code show(struct admin *admin, const struct shards *shards, str
         problems_print_json(&problems);
     } else {
         proposal_print(shards, proposal, stdout);
-        problems_print(&problems, proposal->id, is_kept);
+        problems_print(admin, &problems, proposal->id, is_kept);
     }
     return problems.code;
 }

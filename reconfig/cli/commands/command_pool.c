@@ -313,7 +313,7 @@ const struct command command_pool = {
         "set with only --transactional. With a map, hosts complete a set, a compact or a delete also after Ctrl-C;\n"
         "without one, run areg-reconfig resume. Repeat an interrupted create.\n\n"
         "Exit code: 0 done, 3 no such pool, 4 hosts do not answer, 5 the pool exists, 6 interrupted, or no progress\n"
-        "(the change stays), 7 no admin's key, 9 refused as unsafe.",
+        "(the change stays), 7 no admin's key, 9 refused as unsafe, 10 to 12 a host has found no room.",
     .examples = "  areg-reconfig pool create videos --code rs:9,5 --plain\n"
                 "  areg-reconfig pool create locks --code repl:3 --shards 8 --on s1,s2,s3\n"
                 "  areg-reconfig pool set videos --code rs:12,8\n"

@@ -1,4 +1,5 @@
 /* areg-reconfig progress, pause, throttle and resume: the commands for pending changes. */
+#include "client/health/findings.h"
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
@@ -6,7 +7,9 @@
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_progress.h"
+#include "reconfig/cli/overflow.h"
 #include "reconfig/cli/print.h"
+#include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
@@ -25,13 +28,15 @@ typedef enum exit_code pending_fn(struct admin *admin, struct shards *shards, co
 /* Read all configurations, and run the rest of a command. Only admins may talk to workers. */
 static enum exit_code with_shards(struct admin *admin, pending_fn *run, const struct pace *pace)
 {
-    struct shards shards;
-    enum exit_code code = admin_look(admin, &shards);
+    struct cluster_view view = {0};
+    enum exit_code code = admin_look(admin, &view.shards);
     if (!code)
-        code = shards_check_admin(admin, &shards);
+        code = shards_check_admin(admin, &view.shards);
+    if (!code && view.shards.unknown_count > 0) /* Without a quorum, only single members show a pending change. */
+        code = admin_fail(admin, view_ask(admin->inquiry, VIEW_MEMBERS, &view));
     if (!code)
-        code = run(admin, &shards, pace);
-    shards_fini(&shards);
+        code = run(admin, &view.shards, pace);
+    view_drop(&view);
     return code;
 }
 
@@ -200,16 +205,43 @@ static enum exit_code set_pace(const struct admin *admin, const struct shards *s
     return code;
 }
 
+/* The rebalancer leaves the workers of a rescue alone. A rescue passes their pace on to the shards that follow. */
+static enum exit_code set_pace_of_rescue(const struct admin *admin, const struct shards *shards,
+                                         const struct pace *pace)
+{
+    enum exit_code code = EXIT_CODE_OK;
+    for (struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard_has_unfinished_rescue(shard, NULL)) {
+            const enum exit_code shard_code = set_pace(admin, &(struct shards){.count = 1, .at = shard}, pace);
+            code = code ? code : shard_code;
+        }
+    return code;
+}
+
+static bool has_pending_rescue(const struct shards *shards)
+{
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard->is_selected && shard_has_unfinished_rescue(shard, NULL))
+            return true;
+    return false;
+}
+
 static enum exit_code change_pace(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
     const bool has_map = admin_has_map(admin);
     if (has_map && admin->pool_name)
         return call_fail_usage(admin->call, "with a map, this command is for all pools: leave out --pool");
-    enum exit_code code = has_map ? map_set_pace(admin, *pace) : check_unknown(admin, shards);
+    /* Shards that wait for a running rescue have no quorum, and the map's own may be among them. */
+    const struct shard *own = shards_find(shards, MAP_SHARD);
+    const bool is_rescue = has_pending_rescue(shards);
+    const bool edits_map = has_map && !(is_rescue && own && own->error);
+    enum exit_code code = edits_map   ? map_set_pace(admin, *pace)
+                          : is_rescue ? EXIT_CODE_OK
+                                      : check_unknown(admin, shards);
     if (has_map && code)
         return code;
     const unsigned pending_count = count_pending(shards);
-    const enum exit_code pace_code = has_map ? EXIT_CODE_OK : set_pace(admin, shards, pace);
+    const enum exit_code pace_code = (has_map ? set_pace_of_rescue : set_pace)(admin, shards, pace);
     code = code ? code : pace_code;
     if (admin->call->flags.json)
         printf("{\"v\":1,\"shards\":%u,\"ok\":%s}\n", pending_count, code ? "false" : "true");
@@ -217,7 +249,9 @@ static enum exit_code change_pace(struct admin *admin, struct shards *shards, co
         puts("nothing is pending");
     else if (code == EXIT_CODE_OK)
         printf("%s: %u shard%s%s\n", pace->is_paused ? "paused" : "throttled", pending_count,
-               pending_count == 1 ? "" : "s", has_map ? ", and later changes" : "");
+               pending_count == 1 ? "" : "s", edits_map ? ", and later changes" : "");
+    if (code == EXIT_CODE_OK && pending_count == 0 && !has_map)
+        call_say(admin->call, "without a map, this command has no effect on later changes");
     char rate[UNITS_TEXT_BYTES];
     if (code == EXIT_CODE_OK && has_map && pace->bytes_per_s > 0)
         call_say(admin->call, "each host now transfers at most %s/s", units_print_bytes(pace->bytes_per_s, rate));
@@ -302,6 +336,7 @@ enum exit_code resume_pending(struct admin *admin, struct shards *shards)
     for (unsigned i = 0; i < shards->count; i++)
         if (is_pending(&shards->at[i]))
             runs_add(&runs, &shards->at[i], NULL);
+    runs.completes_all = true;
     code = watch_runs(shards, &runs, NULL, prepare(admin, shards));
     runs_fini(&runs);
     return code;
@@ -341,6 +376,11 @@ static enum exit_code settle(struct admin *admin, struct shards *shards, unsigne
 
 static enum exit_code resume(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
+    const struct shard *own = shards_find(shards, MAP_SHARD);
+    if (admin_has_map(admin) && set_pace_of_rescue(admin, shards, pace) == EXIT_CODE_DENIED)
+        return EXIT_CODE_DENIED; /* Hosts that are down were reported, and the others do their work. */
+    if (own && own->error && has_pending_rescue(shards))
+        return call_fail(admin->call, EXIT_CODE_UNKNOWN_OUTCOME, UNFINISHED_RESCUE_ADVICE);
     if (admin_has_map(admin))
         return map_resume(admin, shards, *pace);
     enum exit_code code = check_unknown(admin, shards);
@@ -359,7 +399,8 @@ static enum exit_code resume(struct admin *admin, struct shards *shards, const s
         puts("{\"v\":1,\"results\":[],\"discard\":[]}");
     else if (code == EXIT_CODE_OK && settled_count == 0)
         puts("nothing is pending");
-    return code;
+    fflush(stdout);
+    return code ? code : overflow_check(shards, &(struct runs){.admin = admin, .completes_all = true});
 }
 
 static enum exit_code run_resume(struct call *call)
@@ -384,7 +425,7 @@ const struct command command_resume = {
             "interrupted proposal is completed or canceled.\n"
             "With a map, hosts do this by themselves: the command ends a pause, and waits for them.\n\n"
             "Exit code: 0 finalized, or nothing was pending; 6 interrupted (the change is still pending), or the "
-            "outcome is unknown.",
+            "outcome is unknown;\n10 to 12 finalized, but a host has found no room (as for status).",
     .examples = "  areg-reconfig resume\n"
                 "  areg-reconfig resume --pool default --rate none\n",
     .timeout_ms = TIMEOUT_MS_LONG,

@@ -1,5 +1,5 @@
 /* areg-reconfig rescue: change shards that have lost more members than their code tolerates, or were restored. */
-#include "client/health/health.h"
+#include "client/health/findings.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/checks.h"
@@ -26,6 +26,9 @@
 /* Before a shard is created anew, also the slowest host that counts as running must have had its say. */
 #define LAST_LOOK_NS UINT64_C(5000000000)
 
+#define NO_HOLDS                                                                                                       \
+    "the map's shard has not put the collection of objects on hold; to complete the rescue, repeat the command"
+
 /* One run of the command. */
 struct rescuer {
     struct admin *admin;
@@ -40,6 +43,7 @@ struct rescuer {
     struct pace pace;
     struct lost_keys deleted;
     bool has_warned_of_force;
+    bool lacks_holds; /* so it has stopped */
 };
 
 /* ---------------------------------------------------------------- looking and planning */
@@ -245,8 +249,35 @@ static void add_run(const struct rescuer *rescuer, struct runs *runs, struct sha
     runs->at[place] = added;
 }
 
-/* The commands resume and throttle need a quorum. */
-static void set_pace(const struct rescuer *rescuer, const struct shard *shard)
+/* The limit of the workers that have one, which may stem from `throttle`. False: no transfer has begun. */
+static bool find_pending_rate(const struct rescuer *rescuer, uint64_t *bytes_per_s)
+{
+    const struct shards *shards = &rescuer->view.shards;
+    bool has_begun = false;
+    *bytes_per_s = 0;
+    for (unsigned i = 0; i < shards->count && *bytes_per_s == 0; i++) {
+        struct workers workers;
+        if (!rescuer->triage.treatments[i].is_chosen || !shards->at[i].has_pending ||
+            workers_ask(rescuer->admin, &shards->at[i], &workers) != AREG_OK)
+            continue;
+        has_begun |= workers.sum.parts_given != 0;
+        for (unsigned j = 0; j < workers.count; j++)
+            *bytes_per_s = u64_max(*bytes_per_s, workers.hosts[j].transfer.bytes_per_s);
+    }
+    return has_begun || *bytes_per_s > 0;
+}
+
+/* One limit holds for all shards, also for those that an earlier run has not begun. */
+static uint64_t choose_rate(const struct rescuer *rescuer)
+{
+    uint64_t bytes_per_s;
+    if (rescuer->pace.sets_rate)
+        return rescuer->pace.bytes_per_s;
+    return find_pending_rate(rescuer, &bytes_per_s) ? bytes_per_s : rescuer->view.shards.map->bytes_per_s;
+}
+
+/* A run can only set a limit. */
+static void end_pause_and_limit(const struct rescuer *rescuer, const struct shard *shard)
 {
     struct workers workers;
     const struct shard_health health = shard_health(shard, rescuer->view.hosts, rescuer->view.host_count, NULL, 0);
@@ -304,20 +335,46 @@ static void carry_out_together(struct rescuer *rescuer, struct runs *runs, doubl
         if (run->shard == next->shard)
             *run = *next++;
     runs->was_interrupted = again.was_interrupted;
+    runs->bytes_per_s = again.bytes_per_s;
     runs_fini(&again);
     warn_if_forced(rescuer, runs);
 }
 
-/* Holds must be there before names go back, and they need the map's shard. While that is down, no host collects. */
+static bool is_recreated(const struct triage *triage, uint32_t shard)
+{
+    for (unsigned i = 0; i < triage->recreated_count; i++)
+        if (triage->recreated[i] == shard)
+            return true;
+    return false;
+}
+
+static bool is_map_down(const struct rescuer *rescuer)
+{
+    const struct shard *own = shards_find(&rescuer->view.shards, MAP_SHARD);
+    return is_recreated(&rescuer->triage, MAP_SHARD) ||
+           shard_health(own, rescuer->view.hosts, rescuer->view.host_count, NULL, 0).spare_count < 0;
+}
+
+/*
+ * Holds must be there before names go back, and they need the map's shard. While that is down, no host collects. It may
+ * just have come back, so they are also put after a signal. Returns whether the other shards may be rescued.
+ */
+static bool secure_objects(struct rescuer *rescuer, struct runs *own)
+{
+    carry_out_together(rescuer, own, 0);
+    const bool must_serve =
+        own->count > 0 && (own->at[0].plan || own->at[0].shard->current.index != own->at[0].before.index);
+    rescuer->lacks_holds = !holds_put(&rescuer->triage) && (must_serve || !is_map_down(rescuer));
+    return !own->was_interrupted && !rescuer->lacks_holds;
+}
+
 static void carry_out_runs(struct rescuer *rescuer, struct runs *runs, double register_count)
 {
     struct runs part = *runs;
     unsigned done_count = 0;
     if (holds_are_needed(&rescuer->triage, NULL)) {
         part.count = done_count = runs->count > 0 && runs->at[0].shard->shard == MAP_SHARD;
-        carry_out_together(rescuer, &part, 0);
-        if (!part.was_interrupted)
-            holds_put(&rescuer->triage);
+        part.was_interrupted = !secure_objects(rescuer, &part);
     }
     part.at += done_count;
     part.count = runs->count - done_count;
@@ -326,6 +383,7 @@ static void carry_out_runs(struct rescuer *rescuer, struct runs *runs, double re
     if (!part.was_interrupted)
         carry_out_together(rescuer, &part, register_count);
     runs->was_interrupted = part.was_interrupted;
+    runs->bytes_per_s = part.bytes_per_s;
 }
 
 /* Returns whether the plans are outdated. */
@@ -337,7 +395,7 @@ static bool finish_pending(struct rescuer *rescuer)
     for (struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         if (!rescuer->triage.treatments[shard - rescuer->view.shards.at].is_chosen)
             continue;
-        set_pace(rescuer, shard);
+        end_pause_and_limit(rescuer, shard);
         add_run(rescuer, &rescuer->finishes, shard, NULL);
         if (shard->has_pending)
             register_count += shard_share(shard, rescuer->view.hosts, rescuer->view.host_count, FIGURE_REGISTER_COUNT);
@@ -426,7 +484,10 @@ static enum exit_code report(struct rescuer *rescuer)
         print_pools(rescuer);
     const struct proposal *proposal = rescuer->proposal.plan_count > 0 ? &rescuer->proposal : NULL;
     const enum exit_code code = watch_report(&rescuer->view.shards, results, proposal);
-    if (results->was_interrupted || rescuer->changes.was_interrupted)
+    const bool is_unfinished = results->was_interrupted || rescuer->changes.was_interrupted;
+    if (rescuer->lacks_holds)
+        call_warn(call, "%s", NO_HOLDS);
+    else if (is_unfinished)
         call_warn(call, "interrupted; to complete the rescue, repeat the command");
     if (code)
         return code;
@@ -435,9 +496,9 @@ static enum exit_code report(struct rescuer *rescuer)
                rescuer->deleted.count);
     if (rescuer->triage.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
-    if (!results->was_interrupted && !has_changed && !call->flags.json)
+    if (!is_unfinished && !has_changed && !call->flags.json)
         puts("nothing is left to rescue");
-    return results->was_interrupted ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;
+    return is_unfinished ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;
 }
 
 static bool is_map_rescued(const struct runs *runs)
@@ -468,11 +529,30 @@ static enum exit_code put_holds(const struct rescuer *rescuer)
     if (!holds_are_needed(&rescuer->triage, NULL))
         return EXIT_CODE_OK;
     if (!holds_put(&rescuer->triage))
-        return call_fail(
-            call, EXIT_CODE_UNKNOWN_OUTCOME,
-            "the collection of objects may not be on hold yet; to complete the rescue, repeat the command");
-    call_warn(call, "hosts collect no garbage of objects until you run: areg collect --pool NAME");
+        return call_fail(call, EXIT_CODE_UNKNOWN_OUTCOME, "%s", NO_HOLDS);
+    const struct map *map = rescuer->view.shards.map;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (holds_are_needed(&rescuer->triage, &pool->pool))
+            call_warn(call,
+                      "hosts collect no garbage of objects in pool %s; when the recovery is complete, run: "
+                      "areg collect --pool %s",
+                      pool->pool.name, pool->pool.name);
     return EXIT_CODE_OK;
+}
+
+/* A new shard of the map has no holds, so neither a signal nor a failure may keep them from being put. */
+static enum exit_code write_map_and_holds(struct rescuer *rescuer)
+{
+    const bool is_urgent = is_recreated(&rescuer->triage, MAP_SHARD) && holds_are_needed(&rescuer->triage, NULL);
+    const int signal_fd = is_urgent ? signals_open() : -1;
+    enum exit_code code = write_map(rescuer);
+    if (!code)
+        code = put_holds(rescuer);
+    else if (is_urgent)
+        holds_put(&rescuer->triage); /* The error says to repeat the command, which puts them again. */
+    if (is_urgent)
+        signals_close(signal_fd);
+    return code;
 }
 
 static enum exit_code prepare(struct rescuer *rescuer)
@@ -497,7 +577,7 @@ static enum exit_code carry_out(struct rescuer *rescuer)
         code = runs_init(&rescuer->changes, rescuer->admin, shard_count);
     if (code)
         return code;
-    rescuer->changes.bytes_per_s = rescuer->pace.bytes_per_s;
+    rescuer->finishes.bytes_per_s = choose_rate(rescuer);
     rescuer->finishes.map_serial = rescuer->changes.map_serial = rescuer->map.serial;
     warn(rescuer);
     signals_exit_with("areg-reconfig: rescue: interrupted; to complete the rescue, repeat the command\n");
@@ -508,12 +588,11 @@ static enum exit_code carry_out(struct rescuer *rescuer)
     }
     if (code)
         return code;
+    rescuer->changes.bytes_per_s = rescuer->finishes.bytes_per_s;
     if (rescuer->proposal.plan_count > 0)
         make_changes(rescuer);
-    if (rescuer->map.draft && is_map_rescued(&rescuer->finishes) && is_map_rescued(&rescuer->changes)) {
-        code = write_map(rescuer);
-        code = code ? code : put_holds(rescuer);
-    }
+    if (rescuer->map.draft && is_map_rescued(&rescuer->finishes) && is_map_rescued(&rescuer->changes))
+        code = write_map_and_holds(rescuer);
     return code ? code : report(rescuer);
 }
 
@@ -551,7 +630,7 @@ static enum exit_code show_plan(struct rescuer *rescuer)
                outlook.after || rescuer->proposal.plan_count > 0 ? "," : "", count, forced_count, lost_count);
     } else {
         if (outlook.after)
-            outlook_print(&outlook, stdout);
+            outlook_print(&outlook, admin->call, stdout);
         else if (rescuer->proposal.plan_count > 0)
             proposal_print(&rescuer->view.shards, &rescuer->proposal, stdout);
         printf("shards to rescue: %u; of these, only with --force: %u; shards without a survivor: %u\n", count,
@@ -569,6 +648,14 @@ static enum exit_code show_plan(struct rescuer *rescuer)
 
 /* ---------------------------------------------------------------- the command */
 
+#define NAME_HOSTS "name the lost hosts; for the command, run: areg-reconfig status"
+
+static bool has_no_words(const struct rescuer *rescuer)
+{
+    return rescuer->admin->call->word_count == 0 && rescuer->triage.on_lost == ON_LOST_KEEP &&
+           !rescuer->triage.may_force;
+}
+
 static enum exit_code read_words(struct rescuer *rescuer, const char *code, const char *on_lost)
 {
     const struct call *call = rescuer->admin->call;
@@ -577,8 +664,8 @@ static enum exit_code read_words(struct rescuer *rescuer, const char *code, cons
         return call_fail_usage(call, "--on-lost takes delete or older, not \"%s\"", on_lost);
     if (on_lost)
         rescuer->triage.on_lost = strcmp(on_lost, "delete") == 0 ? ON_LOST_DELETE : ON_LOST_OLDER;
-    if (call->word_count == 0 && !on_lost && !rescuer->triage.may_force)
-        return call_fail_usage(call, "name the lost hosts; areg-reconfig status shows the command");
+    if (code && has_no_words(rescuer))
+        return call_fail_usage(call, "%s", NAME_HOSTS);
     if (rescue_parse(call->words, call->word_count, code, &rescuer->change, why) != AREG_OK)
         return call_fail_usage(call, "%s", why);
     return EXIT_CODE_OK;
@@ -600,7 +687,7 @@ static enum exit_code run_with(struct call *call, enum exit_code (*act)(struct r
         {"on-lost", 0, FLAG_TEXT, &on_lost, "ACTION",
          "older: give lost registers their newest readable values; delete: delete them", 0, 0},
         {"rate", 0, FLAG_TEXT, &rate, "RATE",
-         "limit each host's transfer rate, as in \"20 MiB/s\", or none (default: as in a pending change)", 0, 0},
+         "limit each host's transfer rate, as in \"20 MiB/s\", or none (default: as throttled)", 0, 0},
         {0}};
     enum exit_code code;
     if (!call_parse(call, flags, &code))
@@ -611,6 +698,8 @@ static enum exit_code run_with(struct call *call, enum exit_code (*act)(struct r
         code = admin_parse_rate(rescuer.admin, "--rate", rate, &rescuer.pace.bytes_per_s);
     if (!code)
         code = look(&rescuer);
+    if (!code && has_no_words(&rescuer) && !shards_have_unfinished_rescue(&rescuer.view.shards))
+        code = call_fail_usage(call, "%s", NAME_HOSTS);
     if (!code)
         code = act(&rescuer);
     lost_keys_fini(&rescuer.deleted);
@@ -644,14 +733,15 @@ const struct command command_rescue = {
         "Replace the named hosts in all shards, with the data of the other members, which must all answer. OLD=OLD\n"
         "rebuilds a host that runs with an empty directory; a bare OLD removes it. That needs --code, unless the\n"
         "cluster has a map and enough other hosts. A shard is unavailable until it is finalized. After an\n"
-        "interruption, repeat the command.\n\n"
+        "interruption, repeat the command; areg-reconfig status shows it.\n\n"
         "If a majority and at least k members survive, reads never return an outdated value. Otherwise --force is\n"
         "needed. Without names, --force renews the shards after a restore of their directories.\n\n"
         "Registers with fewer than k fragments are lost. They are listed, and the change stays pending until you\n"
         "repeat the command with --on-lost. Without names, --on-lost ends any change that waits for lost registers.\n"
         "With a map, --force --on-lost delete also empties each shard that has no surviving member.\n\n"
         "Exit code: 0 finalized, 3 a host is not a member, 4 a member is neither up nor named, or a shard has no\n"
-        "survivor, 6 interrupted, 7 no admin's key, 9 refused as unsafe, 12 some registers are lost.",
+        "survivor, 6 interrupted, 7 no admin's key, 9 refused as unsafe, 12 some registers are lost, 10 to 12 a\n"
+        "host has found no room.",
     .examples = "  areg-reconfig rescue s3=s6@tcp://10.0.0.6:7600 s4=s7@tcp://10.0.0.7:7600\n"
                 "  areg-reconfig rescue s3=s3 s4=s4 --on-lost older\n"
                 "  areg-reconfig rescue s3 s4 --code repl:3\n",

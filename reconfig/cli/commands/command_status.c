@@ -14,6 +14,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/exposure.h"
 #include "reconfig/cli/health_text.h"
+#include "reconfig/cli/hinted.h"
 #include "reconfig/cli/next_step.h"
 #include "reconfig/cli/pool_text.h"
 #include "reconfig/cli/print.h"
@@ -87,18 +88,21 @@ static bool is_spare_host(const struct cluster_view *view, unsigned index)
     return !host || (host->membership_count == 0 && !find_in_map(view, host));
 }
 
-static void print_security(const struct cluster_view *view, const struct drift *drift)
+static void print_security(FILE *to, const struct cluster_view *view, const struct drift *drift)
 {
-    printf("security: %s\n", exposure_sentence(exposure_of(view->hosts, view->host_count)));
+    fprintf(to, "security: %s\n", exposure_sentence(exposure_of(view->hosts, view->host_count)));
     for (unsigned i = 0; i < drift->count; i++)
-        printf("  warning: the allow-list of %s differs from the others or is not confirmed; check that the host "
-               "reaches them\n",
-               drift->ids[i].text);
+        fprintf(to,
+                "  warning: the allow-list of %s differs from the others or is not confirmed; check that the host "
+                "reaches them\n",
+                drift->ids[i].text);
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)
         if (is_spare_host(view, i))
-            printf("  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
-                   "%s; if it is new: areg-reconfig host add %s@ADDRESS\n",
-                   view->list->records[i].name, view->list->records[i].name, view->list->records[i].name);
+            fprintf(
+                to,
+                "  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
+                "%s; if it is new: areg-reconfig host add %s@ADDRESS\n",
+                view->list->records[i].name, view->list->records[i].name, view->list->records[i].name);
 }
 
 static void print_security_json(const struct cluster_view *view, const struct drift *drift)
@@ -175,7 +179,8 @@ static bool is_shown(const struct admin *admin, const struct cluster_view *view,
     return findings_of_host(view, host).is_member || (!admin->pool_name && find_in_map(view, host));
 }
 
-static void print_hosts(const struct admin *admin, const struct cluster_view *view, const struct next_step *next)
+static void print_hosts(FILE *to, const struct admin *admin, const struct cluster_view *view,
+                        const struct next_step *next)
 {
     const struct column state = {"state", -5, offsetof(struct host_row, state)};
     struct column columns[] = {{"host", -4, offsetof(struct host_row, id)},
@@ -197,19 +202,19 @@ static void print_hosts(const struct admin *admin, const struct cluster_view *vi
         fill_row(view, next, &view->hosts[i], &row);
         table_fit(columns, &row);
     }
-    table_print(columns, NULL, stdout);
+    table_print(columns, NULL, to);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
         if (!is_shown(admin, view, host))
             continue;
         fill_row(view, next, host, &row);
         if (shows_all || row.is_notable)
-            table_print(columns, &row, stdout);
+            table_print(columns, &row, to);
         else
             hidden_count++;
     }
     if (hidden_count > 0)
-        printf("(%u host%s up without a problem; to see all, add --verbose)\n", hidden_count,
-               hidden_count == 1 ? " is" : "s are");
+        fprintf(to, "(%u host%s up without a problem; to see all, add --verbose)\n", hidden_count,
+                hidden_count == 1 ? " is" : "s are");
 }
 
 static void print_older_hosts(const struct cluster_view *view)
@@ -221,14 +226,14 @@ static void print_older_hosts(const struct cluster_view *view)
     fputs(count > 0 ? "\n" : "", stdout);
 }
 
-static void print_stuck_intent(const struct cluster_view *view)
+static void print_stuck_intent(FILE *to, const struct cluster_view *view)
 {
     char text[STUCK_TEXT_BYTES];
     if (!find_stuck_intent(view, text))
         return;
-    fputs("warning: ", stdout);
-    escape_print_message(stdout, text);
-    putchar('\n');
+    fputs("warning: ", to);
+    escape_print_message(to, text);
+    fputc('\n', to);
 }
 
 static void print_late_expiry(const struct cluster_view *view)
@@ -251,25 +256,33 @@ static void print_late_expiry(const struct cluster_view *view)
 
 static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
+    const struct call *call = admin->call;
     struct next_step step;
+    struct hinted hinted;
     next_step_take(view, admin->pool_name, &step);
-    print_hosts(admin, view, &step);
-    putchar('\n');
-    pools_print(stdout, &step, admin->call->flags.verbose);
-    rebalancing_print(stdout, view);
-    putchar('\n');
-    findings_print_warnings(stdout, admin->inquiry->cluster, view);
-    tombstones_print(stdout, view, admin->inquiry->map, admin->call->flags.verbose);
-    capacity_print_warning(stdout, view);
+    FILE *to = hinted_open(&hinted, call, stdout);
+    print_hosts(to, admin, view, &step);
+    fputc('\n', to);
+    pools_print(to, &step, call->flags.verbose);
+    rebalancing_print(to, view);
+    fputc('\n', to);
+    findings_print_warnings(to, admin->inquiry->cluster, view);
+    tombstones_print(to, view, admin->inquiry->map, call->flags.verbose);
+    capacity_print_warning(to, view);
+    print_stuck_intent(to, view);
+    bool has_command = hinted_close(&hinted);
     print_older_hosts(view);
-    print_stuck_intent(view);
     print_late_expiry(view);
     struct census census;
     census_take(view, &census);
-    census_print(stdout, view, &census, admin->call->flags.verbose);
+    census_print(stdout, view, &census, call->flags.verbose);
     census_print_scrubs(stdout, view);
-    print_security(view, drift);
-    next_step_print(stdout, &step);
+    print_security(hinted_open(&hinted, call, stdout), view, drift);
+    has_command |= hinted_close(&hinted);
+    has_command |= next_step_show(call, &step);
+    if (has_command && view_has_limited_key(view))
+        printf("note: your key has the role %s; the commands above need an admin's key (--secret FILE)\n",
+               role_name(hosts_role(view->hosts, view->host_count)));
     printf("%s %s: %s\n", admin->inquiry->pool ? "pool" : "cluster",
            admin->inquiry->pool ? admin->inquiry->pool->name : admin->inquiry->cluster->name,
            health_name(findings_worst_health(view)));
@@ -376,6 +389,7 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
     putchar(',');
     struct next_step step;
     next_step_take(view, admin->pool_name, &step);
+    step.call = admin->call;
     next_step_print_json(stdout, &step);
     char digest[CONFIG_ID_TEXT_BYTES];
     printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->inquiry->cluster->digest, digest));
@@ -389,6 +403,9 @@ static enum exit_code show_status(const struct admin *admin, struct cluster_view
     if (code)
         return code;
     find_drift(admin, view, &drift);
+    admin->call->hint->values[HINT_POOL] = admin->pool_name;
+    if (view_has_limited_key(view))
+        admin->call->hint->values[HINT_SECRET] = NULL; /* The suggested commands would be denied. */
     if (admin->call->flags.json)
         print_json_status(admin, view, &drift);
     else
@@ -439,7 +456,12 @@ const struct command command_status = {
 
 /* ---------------------------------------------------------------- ok-to-stop */
 
-static enum exit_code refuse_stop(const struct admin *admin, const struct shard *shard,
+static const char *admin_remark(const struct cluster_view *view)
+{
+    return view_has_limited_key(view) ? " (that needs an admin's key)" : "";
+}
+
+static enum exit_code refuse_stop(const struct admin *admin, const struct cluster_view *view, const struct shard *shard,
                                   const struct shard_health *health, enum shortage shortage)
 {
     char why[2 * MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 256] = "";
@@ -450,7 +472,8 @@ static enum exit_code refuse_stop(const struct admin *admin, const struct shard 
         findings_print_refusal(text, shard, health, shortage);
         fclose(text);
     }
-    return call_fail(admin->call, EXIT_CODE_REFUSED, "no: %s %s", shard_name(shard).text, why);
+    return call_fail(admin->call, EXIT_CODE_REFUSED, "no: %s %s%s", shard_name(shard).text, why,
+                     shortage == SHORTAGE_FRAGMENTS ? admin_remark(view) : "");
 }
 
 /* The judgement assumes that all lacking members lack the same value, and knows nothing of older hosts' fragments. */
@@ -468,8 +491,10 @@ static void warn_of_doubts(const struct admin *admin, const struct cluster_view 
                       host->id.text);
     }
     if (is_one_stopped && lacking_count > admin->call->word_count)
-        call_warn(admin->call, "other hosts lack fragments, too: their values may need the hosts that you stop; if "
-                               "you can, first run: areg-reconfig repair");
+        call_warn(admin->call,
+                  "other hosts lack fragments, too: their values may need the hosts that you stop; if "
+                  "you can, first run: areg-reconfig repair%s",
+                  admin_remark(view));
 }
 
 static enum exit_code check_stop(const struct admin *admin, struct cluster_view *view, const struct host_id *ids)
@@ -483,14 +508,16 @@ static enum exit_code check_stop(const struct admin *admin, struct cluster_view 
         const struct shard_health health = shard_health(shard, view->hosts, view->host_count, ids, id_count);
         const enum shortage shortage = shard_shortage(shard, view->hosts, view->host_count, ids, id_count);
         if (shortage)
-            return refuse_stop(admin, shard, &health, shortage);
+            return refuse_stop(admin, view, shard, &health, shortage);
         worst = health.health > worst ? health.health : worst;
     }
     warn_of_doubts(admin, view, ids);
     if (admin->call->flags.json)
         printf("{\"v\":1,\"ok\":true,\"health\":\"%s\"}\n", health_json_name(worst));
     else if (worst == HEALTH_STOPPED)
-        puts("yes: something is unavailable already (see areg-reconfig status), and no shard loses what it needs");
+        call_print(
+            admin->call, stdout,
+            "yes: something is unavailable already (see areg-reconfig status), and no shard loses what it needs\n");
     else
         printf("yes: all shards stay available; meanwhile the cluster is %s\n", health_name(worst));
     return EXIT_CODE_OK;

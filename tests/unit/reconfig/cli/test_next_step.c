@@ -103,6 +103,7 @@ static void a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up(void **st
     assert_non_null(strstr(text(), "next: wait for s0 s1 to start"));
     reported_set(&cluster, 1, "", "", "\"has_lost_data\":true");
     assert_non_null(strstr(text(), "next: some shards cannot be rescued"));
+    assert_non_null(strstr(text(), "still have their old data directories, start them with those"));
 }
 
 int main(void)

@@ -184,7 +184,8 @@ static void a_rescue_that_the_map_does_not_show_is_not_healthy(void **state)
 
     memcpy(rescued->reason, RESCUE_REASON, sizeof RESCUE_REASON);
     rescued->time_ns = map->time_ns + 1;
-    assert_non_null(strstr(text_of(view), "\nnext: the map does not show the last rescue yet"));
+    assert_non_null(
+        strstr(text_of(view), "\nnext: run: areg-reconfig rescue\n  this completes the rescue that has begun"));
     assert_int_equal(findings_worst_health(view), HEALTH_DEGRADED);
 
     map->time_ns = rescued->time_ns + 1;

@@ -1,0 +1,208 @@
+"""Commands check what they have promised, and the commands that they suggest lead on."""
+
+import json
+import pathlib
+import re
+import shlex
+import signal
+import unittest.mock
+from typing import Any
+
+import harness
+import test_objects_hosts
+from disasters import LARGE, QUICK, DisasterTest, slow, value_of
+from harness import must, wait_until
+
+CONFLICT, UNFINISHED = 5, 6
+
+
+def large(prefix: str, count: int, size: int = LARGE) -> dict[str, str]:
+    return {f"{prefix}{i}": value_of(f"{prefix}{i}", size) for i in range(count)}
+
+
+def quota(size: str) -> Any:
+    """For the hosts that start meanwhile."""
+    usual = harness.environment
+    return unittest.mock.patch("harness.environment", lambda seeds=None: usual(seeds) | {"AREG_STORAGE_QUOTA": size})
+
+
+def await_rescue(cluster: Any, pool: str, bytes_per_s: int) -> None:
+    """Until the workers of a pending rescue in this pool have that limit."""
+
+    def shows() -> bool:
+        pending = json.loads(cluster.reconfig("progress", "--json", *QUICK).stdout).get("pending", [])
+        return any(
+            row["pool"] == pool and row["pending"]["reason"].startswith("rescue") and worker.get("slices_given")
+            and worker["bytes_per_s"] == bytes_per_s
+            for row in pending for worker in row["workers"]
+        )  # fmt: skip
+
+    wait_until(shows, 90, f"a rescue runs at {bytes_per_s} B/s")
+
+
+class Results(DisasterTest):
+    def start_small(self, host_count: int, **options: Any) -> None:
+        with quota("8 MiB"):
+            self.start(host_count, "repl:3", key_count=1, sync="none", **options)
+
+    def test_a_host_is_not_called_removable_while_its_data_has_found_no_room(self) -> None:
+        self.start_small(4, shards=8, spare=False)
+        self.put(large("a", 30, 100_000))
+        self.admin(0, "pause")
+        self.admin(0, "host", "remove", "s4", "--no-wait")
+        self.put(large("b", 60, 100_000))
+        result = self.cluster.reconfig("resume", "--json")
+        self.assertIn(result.returncode, (10, 11, 12), result.stderr)
+        self.assertEqual(json.loads(result.stdout)["discard"], [])
+        self.assertIn(b"it is full and lacks fragments", result.stderr)
+        self.assertIn(self.cluster.reconfig("resume").returncode, (10, 11, 12))
+        advice = re.search("do not decommission s4: .* areg-reconfig (.*)", result.stderr.decode())
+        assert advice, result.stderr
+        self.cluster.reconfig(*advice[1].split())
+        self.assertEqual(len(json.loads(self.admin(0, "host", "list", "--json"))["hosts"]), 4)
+        self.assert_values()
+
+    def test_without_a_map_apply_names_a_new_host_that_has_found_no_room(self) -> None:
+        self.start(3, "repl:3", key_count=1, sync="none")
+        self.put(large("a", 40, 100_000))
+        with quota("2 MiB"):
+            (s4,) = self.cluster.add_hosts("s4")
+        text = self.admin(11, "apply", "replace", "s3", s4, "--force", "--pool", "default")
+        self.assertNotIn("can be decommissioned: s3", text)
+        self.assertIn("s4 is too small", text)
+        self.assertIn("run: areg-reconfig undo --pool default\n", text)
+        self.admin(11, "resume")
+        self.assertIn("can be decommissioned: s4", self.admin(0, "undo"))
+        self.assert_recovered()
+
+    def test_resume_waits_for_a_deletion_and_a_change_that_was_taken_back_is_no_success(self) -> None:
+        self.start(4, "repl:3", key_count=1, sync="none")
+        self.admin(0, "pool", "create", "p", "--code", "repl:3", "--plain", "--shards", 1)
+        self.admin(0, "pool", "set", "default", "--on", "s1,s2,s3")
+        self.put(large("a", 20))
+        change = self.cluster.reconfig_begin("pool", "set", "default", "--code", "repl:4", "--on", "all", "--rate", "1kB/s")
+        self.await_status("pool default: .*repl:4")
+        self.admin(0, "pool", "set", "default", "--code", "repl:3", "--rate", "none")
+        result = harness.finish(change, 60)
+        self.assertEqual(result.returncode, CONFLICT, result.stderr)
+        self.cluster.stop("s4")
+        self.admin(0, "pool", "delete", "p", "--yes", "--no-wait")
+        self.assertFalse(json.loads(self.admin(0, "progress", "--json"))["done"])
+        self.assertIn("pending: pool p\n", self.admin(UNFINISHED, "resume", "--timeout", "1s"))
+        self.cluster.start_hosts("s4")
+        self.admin(0, "resume")
+        self.admin(0, "pool", "create", "p", "--code", "repl:3", "--plain", "--shards", 1)
+
+    @slow
+    def test_a_change_that_full_hosts_hold_up_names_them(self) -> None:
+        self.start_small(3)
+        self.put(large("a", 70, 100_000))
+        text = self.admin(UNFINISHED, "apply", "recode", "rs:3,2", "--force", "--timeout", "2s")
+        self.assertRegex(text, "find no room; full: s[1-3] s[1-3]")
+
+    @slow
+    def test_a_lost_host_is_replaced_while_a_change_is_paused(self) -> None:
+        self.start(sync="none")
+        self.put(large("a", 20))
+        self.admin(0, "pool", "set", "default", "--code", "rs:5,2", "--rate", "1kB/s", "--no-wait")
+        self.await_status("1 shard moving")
+        self.admin(0, "pause")
+        self.empty("s4")
+        self.admin(0, *self.advised(self.await_status("apply replace s4 s4\n")), "--no-wait")
+        self.admin(0, "resume", "--rate", "none")
+        self.assert_recovered()
+
+
+class Commands(DisasterTest):
+    def test_a_suggested_command_has_the_seeds_and_a_reader_is_told_that_it_needs_an_admin(self) -> None:
+        self.start(3, "repl:3", key_count=1, secure=True, sync="none")
+        self.admin(0, "allow", "add", "web", harness.keygen(self.cluster.dir, "web"), "--role", "read")
+        reader = self.cluster.with_key("web")
+        self.assertNotIn(b"admin", reader.reconfig("status").stdout)
+        self.empty("s3")
+        self.assertNotIn("admin", self.await_status("next: run: areg-reconfig apply"))
+        self.assertIn(b"role read; the commands above need an admin's key", reader.reconfig("status").stdout)
+        settings = self.cluster.dir / "it's mine.conf"
+        settings.write_text(pathlib.Path(self.cluster.where()).read_text())
+        program = self.cluster.program("areg-reconfig")
+        flags = ["--config", str(settings), "--plans", str(self.cluster.dir / "my plans")]
+        status = harness.run([program, "status", *flags]).stdout.decode()
+        command = json.loads(harness.run([program, "status", "--json", *flags]).stdout)["next"]["command"]
+        self.assertIn(f"next: run: {command}\n", status)
+        self.assertEqual(shlex.split(command), ["areg-reconfig", "apply", *flags[:2], "replace", "s3", "s3"])
+        plan = must(harness.run([program, "plan", "replace", "s3", "s3", *flags])).stdout.decode()
+        must(harness.run([program, *shlex.split(plan.split("carry it out with: ")[1])[1:]]))
+        self.assert_recovered()
+
+
+class InterruptedRescues(DisasterTest):
+    def interrupt(self, rescue: Any) -> None:
+        rescue.send_signal(signal.SIGINT)
+        result = harness.finish(rescue, 60)
+        self.assertEqual(result.returncode, UNFINISHED, result.stderr)
+
+    def test_with_a_map_status_names_the_same_successors_and_throttle_holds_throughout(self) -> None:
+        self.start(sync="none")
+        self.admin(0, "pool", "create", "other", "--code", "rs:5,3", "--shards", 1)
+        self.put(large("a", 40))
+        self.admin(0, "repair")
+        self.admin(0, "throttle", "5kB/s")
+        s6, s7 = self.cluster.add_hosts("s6", "s7")
+        self.destroy("s2", "s4")
+        words = ["rescue", f"s2={s7}", f"s4={s6}"]
+        rescue = self.cluster.reconfig_begin(*words)
+        await_rescue(self.cluster, "default", 5000)
+        self.interrupt(rescue)
+        self.admin(0, "throttle", "6kB/s", *QUICK)
+        await_rescue(self.cluster, "default", 6000)
+        self.assertIn("a rescue is not finished", self.admin(UNFINISHED, "resume", *QUICK))
+        self.assertEqual(self.advised(self.await_status("the rescue that has begun")), words)
+        rescue = self.cluster.reconfig_begin(*words)
+        self.admin(0, "throttle", "none", *QUICK)
+        must(harness.finish(rescue, 60))
+        self.admin(0, "resume")
+        self.assertEqual([host["id"] for host in json.loads(self.admin(0, "host", "list", "--json"))["hosts"]],
+                         ["s1", "s3", "s5", "s7", "s6"])  # fmt: skip
+        self.assert_recovered()
+
+    def test_a_rescue_keeps_the_limit_of_the_change_that_it_completes_and_status_keeps_its_code(self) -> None:
+        self.start(sync="none")
+        self.put(large("a", 2))
+        change = self.cluster.reconfig_begin("apply", "replace", "s5", *self.cluster.add_hosts("s6"), "--rate", "1kB/s")
+        self.await_status("next: wait while the hosts move registers")
+        self.interrupt(change)
+        self.admin(0, "pause")
+        self.put(large("b", 300))
+        self.admin(0, "throttle", "40kB/s")
+        self.destroy("s4")
+        words = ["rescue", "s4", "--code", "rs:4,2"]
+        rescue = self.cluster.reconfig_begin(*words)
+        await_rescue(self.cluster, "default", 40_000)
+        self.interrupt(rescue)
+        self.assertEqual(self.advised(self.await_status("the rescue that has begun")), words)
+        self.assertIn("a rescue is not finished", self.admin(CONFLICT, "apply", "delta", 2))
+        self.admin(0, *words, "--rate", "none")
+        self.assertIn("name the lost hosts", self.admin(2, "rescue"))
+        self.assert_recovered()
+
+
+class Holds(test_objects_hosts.ObjectTest):
+    def test_a_rescue_that_is_killed_has_put_its_hold_before_it_changed_a_name(self) -> None:
+        self.start_objects(shard_count=1)
+        self.write("a", 10 * test_objects_hosts.SMALL)
+        for flags, advised in ((["--force"], ["--force"]), (["--on-lost", "older", "--pool", "media"], [])):
+            rescue = self.cluster.reconfig_begin("rescue", *flags, "--rate", "20kB/s")
+            await_rescue(self.cluster, "media", 20_000)
+            rescue.kill()
+            self.await_pool(held=True)
+            self.assertEqual(self.advised(self.await_status("the rescue that has begun")), ["rescue", *advised])
+            self.admin(0, "rescue", *advised, "--rate", "none")
+            self.abort("b")
+            self.admin(0, "scrub")
+            self.assertEqual(self.collect(), test_objects_hosts.SMALL)
+            self.await_pool(held=False)
+        self.assert_objects()
+
+
+if __name__ == "__main__":
+    harness.main()

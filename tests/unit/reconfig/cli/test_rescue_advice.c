@@ -1,0 +1,185 @@
+/* The rescue that status advises agrees with the one that was interrupted. */
+#include "reconfig/cli/rescue_advice.h"
+
+#include "reconfig/cli/next_step.h"
+#include "tests/unit/reconfig/cli/rescued.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static char text[2048];
+
+static const char *printed(void (*print)(FILE *, const struct next_step *), const struct call *call)
+{
+    struct next_step next;
+    next_step_take(&rescued.view, rescued.inquiry.pool ? rescued.inquiry.pool->name : NULL, &next);
+    next.call = call;
+    text[0] = 0;
+    FILE *to = fmemopen(text, sizeof text, "w");
+    assert_non_null(to);
+    print(to, &next);
+    assert_int_equal(fclose(to), 0);
+    return text;
+}
+
+/* The words of the first command. */
+static const char *advised(void)
+{
+    static const char program[] = "areg-reconfig ";
+    const char *command = strstr(printed(next_step_print, NULL), program);
+    assert_non_null(command);
+    text[command - text + (ptrdiff_t)strcspn(command, "\n")] = 0;
+    return command + strlen(program);
+}
+
+static void the_successors_of_an_interrupted_rescue_are_named_at_each_of_its_stages(void **state)
+{
+    (void)state;
+    static const uint32_t order[] = {MAP_SHARD, 0, 1};
+    rescued_open();
+    stop("45");
+    assert_string_equal(advised(), "rescue s4=NEW@ADDRESS s5=NEW@ADDRESS");
+    for (unsigned i = 0; i < 3; i++) {
+        begin_change(order[i], order[i] == MAP_SHARD ? "repl:5" : "rs:5,3", "12387", RESCUE_REASON);
+        assert_string_equal(advised(), "rescue s4=s8@tcp://h:8 s5=s7@tcp://h:7");
+        assert_null(strstr(text, "new host"));
+        finalize(order[i]);
+        assert_string_equal(advised(), "rescue s4=s8@tcp://h:8 s5=s7@tcp://h:7");
+    }
+}
+
+static void without_a_map_the_shards_that_have_not_begun_get_the_same_successors(void **state)
+{
+    (void)state;
+    rescued_open_without_map();
+    stop("45");
+    begin_change(0, "rs:5,3", "12378", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s4=s7@tcp://h:7 s5=s8@tcp://h:8");
+    finalize(0);
+    assert_string_equal(advised(), "rescue s4=s7@tcp://h:7 s5=s8@tcp://h:8");
+}
+
+static void a_host_that_was_rebuilt_stays_named_until_the_map_has_it(void **state)
+{
+    (void)state;
+    rescued_open();
+    empty("45");
+    for (const struct shard *shard = rescued.shards; shard->shard != MEDIA; shard++) {
+        begin_change(shard->shard, shard->shard == MAP_SHARD ? "repl:5" : "rs:5,3", "12345", RESCUE_REASON_FORCED);
+        finalize(shard->shard);
+    }
+    assert_string_equal(advised(), "rescue s4=s4 s5=s5 --force");
+}
+
+static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **state)
+{
+    (void)state;
+    rescued_open();
+    stop("45");
+    begin_change(0, "repl:3", "123", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s4 s5 --code repl:3");
+    begin_change(0, "rs:4,4", "1273", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s4=s7@tcp://h:7 s5 --code rs:4,4 --force");
+    begin_change(0, "rs:5,2", "12378", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s4=s7@tcp://h:7 s5=s8@tcp://h:8 --code rs:5,2 --pool default");
+
+    rescued_open_without_map();
+    stop("456");
+    begin_change(0, "repl:3", "123", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s4 s5 --code repl:3 --pool default");
+}
+
+static void a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough(void **state)
+{
+    (void)state;
+    rescued_open();
+    stop("5");
+    begin_change(0, "rs:5,3", "12346", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s5=s6@tcp://h:6");
+    host_set_add(&rescued.view.shards.map->pools[0].on, 5);
+    assert_string_equal(advised(), "rescue s5");
+}
+
+static void a_successor_that_is_lost_too_is_replaced(void **state)
+{
+    (void)state;
+    rescued_open();
+    stop("45");
+    begin_change(0, "rs:5,3", "12378", RESCUE_REASON);
+    stop("8");
+    assert_string_equal(advised(), "rescue s4=s7@tcp://h:7 s5=NEW@ADDRESS s8");
+    assert_non_null(strstr(text, "start a new host"));
+}
+
+static void a_host_that_serves_is_never_named(void **state)
+{
+    (void)state;
+    rescued_open();
+    begin_change(0, "rs:5,3", "12346", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue");
+    begin_change(0, "rs:5,3", "12346", "rescue s5 from its disk");
+    assert_string_equal(advised(), "progress");
+}
+
+static void a_rescue_that_waits_for_lost_registers_is_not_left_to_resume(void **state)
+{
+    (void)state;
+    rescued_open();
+    begin_change(0, "rs:5,3", "12345", RESCUE_REASON);
+    report("1", "\"transfers\":{\"0/c2\":\"stuck\"}");
+    assert_string_equal(advised(), "rescue");
+    assert_non_null(strstr(text, "to list the lost registers"));
+}
+
+static void with_a_map_a_host_is_replaced_in_all_pools(void **state)
+{
+    (void)state;
+    rescued_open();
+    select_pool("default");
+    empty("4");
+    assert_string_equal(advised(), "apply replace s4 s4");
+    empty("5");
+    assert_string_equal(advised(), "rescue s4=s4 s5=s5 --pool default");
+}
+
+static void nobody_is_told_to_collect_a_pool_that_is_on_hold(void **state)
+{
+    (void)state;
+    rescued_open();
+    report("1", "\"store\":{\"free_bytes\":0}");
+    assert_non_null(strstr(printed(next_step_print, NULL), "areg collect --now --pool media\n"));
+    report("2", "\"expiry\":{\"garbage\":{\"4096\":{\"is_held\":true}}}");
+    assert_null(strstr(printed(next_step_print, NULL), "areg collect"));
+}
+
+static void a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin(void **state)
+{
+    (void)state;
+    struct hint_flags hint = {.values[HINT_CONFIG] = "my \"a\".conf"};
+    rescued_open();
+    empty("4");
+    rescued.hosts[0].proof.role = ROLE_READ;
+    assert_non_null(strstr(printed(next_step_print_json, &(struct call){.hint = &hint}),
+                           "\"command\":\"areg-reconfig apply --config 'my \\\"a\\\".conf' replace s4 s4\","
+                           "\"needs_admin\":true}"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_successors_of_an_interrupted_rescue_are_named_at_each_of_its_stages),
+        cmocka_unit_test(without_a_map_the_shards_that_have_not_begun_get_the_same_successors),
+        cmocka_unit_test(a_host_that_was_rebuilt_stays_named_until_the_map_has_it),
+        cmocka_unit_test(the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool),
+        cmocka_unit_test(a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough),
+        cmocka_unit_test(a_successor_that_is_lost_too_is_replaced),
+        cmocka_unit_test(a_host_that_serves_is_never_named),
+        cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
+        cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
+        cmocka_unit_test(nobody_is_told_to_collect_a_pool_that_is_on_hold),
+        cmocka_unit_test(a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin),
+    };
+    return cmocka_run_group_tests(tests, NULL, rescued_close);
+}
