@@ -13,7 +13,7 @@ import test_objects_hosts
 from disasters import LARGE, QUICK, DisasterTest, slow, value_of
 from harness import must, wait_until
 
-CONFLICT, UNFINISHED = 5, 6
+UNAVAILABLE, CONFLICT, UNFINISHED, REFUSED = 4, 5, 6, 9
 
 
 def large(prefix: str, count: int, size: int = LARGE) -> dict[str, str]:
@@ -80,7 +80,8 @@ class Results(DisasterTest):
         self.admin(0, "pool", "create", "p", "--code", "repl:3", "--plain", "--shards", 1)
         self.admin(0, "pool", "set", "default", "--on", "s1,s2,s3")
         self.put(large("a", 20))
-        change = self.cluster.reconfig_begin("pool", "set", "default", "--code", "repl:4", "--on", "all", "--rate", "1kB/s")
+        widening = ["pool", "set", "default", "--code", "repl:4", "--on", "all"]
+        change = self.cluster.reconfig_begin(*widening, "--rate", "1kB/s")
         self.await_status("pool default: .*repl:4")
         self.admin(0, "pool", "set", "default", "--code", "repl:3", "--rate", "none")
         result = harness.finish(change, 60)
@@ -175,6 +176,7 @@ class InterruptedRescues(DisasterTest):
         self.put(large("b", 300))
         self.admin(0, "throttle", "40kB/s")
         self.destroy("s4")
+        self.assertIn("tolerates no failure", self.admin(REFUSED, "rescue", "s4", "--code", "rs:4,4"))
         words = ["rescue", "s4", "--code", "rs:4,2"]
         rescue = self.cluster.reconfig_begin(*words)
         await_rescue(self.cluster, "default", 40_000)
@@ -187,16 +189,46 @@ class InterruptedRescues(DisasterTest):
 
 
 class Holds(test_objects_hosts.ObjectTest):
+    def media(self) -> Any:
+        return json.loads(self.cluster.reconfig("status", "media", "--json").stdout)["shards"][0]
+
+    def test_a_map_that_is_made_anew_gets_a_hold_and_a_lost_shard_is_emptied_only_on_request(self) -> None:
+        self.start_objects(6, shard_count=1)
+        own = json.loads(self.admin(0, "status", "--json"))["map"]["shard"]
+        lost = sorted(member["id"] for member in own["config"]["members"])
+        survivor = next(host for host in self.cluster.ids if host not in lost)
+        self.admin(0, "pool", "set", "default", "--on", ",".join(lost[2:]))
+        self.admin(0, "pool", "set", "media", "--on", ",".join([survivor, *lost[:2]]))
+        self.write("a")
+        self.admin(0, "repair")
+        self.empty(*lost)
+        self.cluster.seeds = self.cluster.where(survivor)
+        words = ["rescue", *(f"{host}={host}" for host in lost)]
+        self.assertIn("rescue: 1; of these, only with --force: 1; shards without a survivor: 2",
+                      self.admin(REFUSED, "plan", *words))  # fmt: skip
+        text = self.admin(UNAVAILABLE, *words, "--force")
+        self.assertIn("created anew: the map, from the newest copy", text)
+        self.assertIn("pool default, shard 0 cannot be rescued", text)
+        self.await_pool(held=True)
+        self.assert_objects()
+        text = self.admin(0, *words, "--force", "--on-lost", "delete")
+        self.assertRegex(text, "(?s)created anew: pool default, shard 0, empty.* areg-reconfig scrub")
+        self.await_status(r": healthy\n$")
+
     def test_a_rescue_that_is_killed_has_put_its_hold_before_it_changed_a_name(self) -> None:
         self.start_objects(shard_count=1)
-        self.write("a", 10 * test_objects_hosts.SMALL)
+        for name in range(24):
+            self.write(f"a{name}")
         for flags, advised in ((["--force"], ["--force"]), (["--on-lost", "older", "--pool", "media"], [])):
             rescue = self.cluster.reconfig_begin("rescue", *flags, "--rate", "20kB/s")
             await_rescue(self.cluster, "media", 20_000)
             rescue.kill()
             self.await_pool(held=True)
             self.assertEqual(self.advised(self.await_status("the rescue that has begun")), ["rescue", *advised])
-            self.admin(0, "rescue", *advised, "--rate", "none")
+            index = self.media()["pending"]["index"]
+            text = self.admin(0, "rescue", *advised, "--rate", "none")
+            self.assertEqual("acknowledged writes may be missing" in text, bool(advised))
+            self.assertEqual(self.media()["config"]["index"], index)
             self.abort("b")
             self.admin(0, "scrub")
             self.assertEqual(self.collect(), test_objects_hosts.SMALL)

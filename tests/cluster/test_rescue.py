@@ -218,7 +218,7 @@ class Rescues(DisasterTest):
         self.destroy("s4", "s5")
         self.await_status("start 2 new hosts, and run: areg-reconfig rescue s4=NEW@ADDRESS s5=NEW@ADDRESS --force")
         self.assertIn("only 1 of the 3 members of c1", self.admin(9, "rescue", "s4=s2", "s5=s3"))
-        self.admin(0, "rescue", "s4=s2", "s5=s3", "--force")
+        self.admin(0, "rescue", "s4=s2", "s5=s3", "--force", "--rate", "none")
         self.assert_recovered()
 
     @slow

@@ -2,6 +2,7 @@
 #include "client/health/findings.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/holds.h"
@@ -271,9 +272,16 @@ static bool find_pending_rate(const struct rescuer *rescuer, uint64_t *bytes_per
 static uint64_t choose_rate(const struct rescuer *rescuer)
 {
     uint64_t bytes_per_s;
+    char text[UNITS_TEXT_BYTES];
     if (rescuer->pace.sets_rate)
         return rescuer->pace.bytes_per_s;
-    return find_pending_rate(rescuer, &bytes_per_s) ? bytes_per_s : rescuer->view.shards.map->bytes_per_s;
+    if (!find_pending_rate(rescuer, &bytes_per_s))
+        bytes_per_s = rescuer->view.shards.map->bytes_per_s;
+    if (bytes_per_s > 0)
+        call_say(rescuer->admin->call,
+                 "each host transfers at most %s/s, as before; to lift that: areg-reconfig throttle none",
+                 units_print_bytes(bytes_per_s, text));
+    return bytes_per_s;
 }
 
 /* A run can only set a limit. */
@@ -494,6 +502,8 @@ static enum exit_code report(struct rescuer *rescuer)
     if (rescuer->deleted.count > 0 && !results->was_interrupted && !call->flags.json)
         printf("lost registers deleted: %s%zu\n", rescuer->deleted.has_more ? "more than " : "",
                rescuer->deleted.count);
+    if (!is_unfinished && has_changed && (rescuer->has_warned_of_force || rescuer->triage.on_lost != ON_LOST_KEEP))
+        call_say(call, "to find logs, queues and objects that have lost a part, run: areg-reconfig scrub");
     if (rescuer->triage.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
     if (!is_unfinished && !has_changed && !call->flags.json)
