@@ -87,6 +87,7 @@ areg_cluster_test(pools WAITS LABELS install)
 areg_cluster_test(power_cuts LABELS repeats)
 add_library(power_layer MODULE power_layer.c)
 areg_cluster_test(recover WAITS LABELS repeats)
+areg_cluster_test(advice WAITS LABELS repeats)
 areg_cluster_test(rescue WAITS LABELS repeats)
 areg_cluster_test(roles)
 # The address sanitizer sees the raw requests to the S3 gateway, and the thread sanitizer sees the races.
