@@ -192,7 +192,8 @@ run_long() {
 if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/build.sh release; then
     scripts/setup.sh --full || echo "test: long tests that need missing packages will fail"
     run_long secure env -u AREG_TEST_SECONDS AREG_TEST_SECURE=1 ctest --preset dev "${secure_options[@]}"
-    run_long recovery env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](objects_hosts|rebalancer|recover|rescue)$'
+    run_long recovery env AREG_TEST_SLOW=1 ctest --preset dev \
+        -R '^cluster[.](absence|advice|objects_hosts|old_copies|rebalancer|recover|rescue)$'
     run_long manual env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 -B tests/cluster/test_readme.py
     run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]programs$'
