@@ -4,9 +4,6 @@
 
 #include <stdlib.h>
 
-/* The library keeps the order of so many bytes of a key, also beside the names of its bucket and its upload. */
-enum { ORDERED_BYTES = 447 - (BUCKET_NAME_BYTES_MAX + 1) - (1 + sizeof(struct areg_id)) };
-
 static int compare(const struct listed *a, const struct listed *b)
 {
     const int order = strcmp(a->key, b->key);
@@ -65,7 +62,7 @@ static bool take(const struct areg_object_info *info, void *arg)
     }
     struct listed *dropped = insert(listing, entry);
     const struct listed *last = listing->is_truncated ? listing->entries[listing->count - 1] : NULL;
-    const bool is_complete = last && strncmp(entry->key, last->key, ORDERED_BYTES) > 0;
+    const bool is_complete = last && strcmp(entry->key, last->key) > 0;
     free(dropped);
     return !is_complete;
 }
@@ -79,7 +76,7 @@ enum s3_error listing_collect(struct listing *listing, struct request *request)
         return request_fail(request, S3_BAD_ARGUMENT, "a delimiter can have at most 32 bytes");
     if (name_join(prefix, request->bucket.name, listing->prefix) || listing->count_max == 0)
         return S3_OK;
-    snprintf(start, sizeof start, "%s/%.*s", request->bucket.name, (int)ORDERED_BYTES, listing->marker);
+    snprintf(start, sizeof start, "%s/%s", request->bucket.name, listing->marker); /* If it is cut, it sorts earlier. */
     struct areg_object_query query = {.prefix = prefix,
                                       .prefix_bytes = strlen(prefix),
                                       .start = start,
