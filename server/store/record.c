@@ -26,7 +26,8 @@ enum areg_error record_unseal(struct slice record, struct slice *body)
 
 /*
  *   seal  shape  [key]  [entry count]  entry...  [trimmed]  [confirmed]  [promised]  inline fragment...
- *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [due time]
+ *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [[0  locked due]  due
+ * time]
  *
  * A shape is one byte of the flags below, and says which fields follow. The key has a length of 16 bits. Digest,
  * checksum and the `w` of a tag are random, and have their full width. All other numbers are varints (LEB128).
@@ -127,6 +128,10 @@ static void entry_put(struct bytes_writer *writer, const struct stored_entry *fr
         varint_put(writer, from->place);
     if (shape & HAS_LINEAGE)
         string_put(writer, from->entry.lineage);
+    if ((shape & HAS_DUE) && from->locked_due_ms > 0) {
+        varint_put(writer, 0);
+        varint_put(writer, from->locked_due_ms);
+    }
     if (shape & HAS_DUE)
         varint_put(writer, from->due_ms);
 }
@@ -222,6 +227,11 @@ static inline void entry_get(struct bytes_reader *reader, struct stored_entry *t
     to->place = shape & HAS_PLACE ? varint_get(reader, PLACE_INLINE - 1) : PLACE_INLINE;
     to->entry.lineage = shape & HAS_LINEAGE ? slice_get(reader, varint_get(reader, LINEAGE_BYTES_MAX)) : none;
     to->due_ms = shape & HAS_DUE ? varint_get(reader, UINT64_MAX) : 0;
+    to->locked_due_ms = 0;
+    if ((shape & HAS_DUE) && to->due_ms == 0) {
+        to->locked_due_ms = varint_get(reader, UINT64_MAX);
+        to->due_ms = varint_get(reader, UINT64_MAX);
+    }
     to->entry.ttl_left_ms = 0;
     to->payload = none;
     to->shared_place = 0;
@@ -270,7 +280,7 @@ static bool fixed_head_get(struct bytes_reader *reader, unsigned version, struct
         stored->fragment_bytes = (uint32_t)number_get(reader, 4);
         stored->place = number_get(reader, 8);
         stored->entry.lineage = stored->payload = (struct slice){0};
-        stored->shared_place = stored->due_ms = stored->entry.ttl_left_ms = 0;
+        stored->shared_place = stored->due_ms = stored->locked_due_ms = stored->entry.ttl_left_ms = 0;
     }
     to->promised = version == FIXED_DECIDED ? fixed_tag_get(reader) : TAG_ZERO;
     for (uint32_t i = 0; i < to->entry_count && version == FIXED_DECIDED; i++)

@@ -27,7 +27,7 @@ enum {
     /* Upper bounds for the head of a record, without its key, lineages and due times. */
     REGISTER_FIXED_BYTES_MAX = 62,
     REGISTER_ENTRY_BYTES_MAX = 53,
-    REGISTER_DUE_BYTES_MAX = 10,
+    REGISTER_DUE_BYTES_MAX = 1 + 2 * 10,
     REGISTER_HEAD_BYTES_MAX = REGISTER_FIXED_BYTES_MAX + AREG_KEY_BYTES_MAX +
                               ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES_MAX + LINEAGE_BYTES_MAX + REGISTER_DUE_BYTES_MAX),
     REGISTER_RECORD_BYTES_MAX =

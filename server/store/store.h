@@ -204,6 +204,7 @@ struct stored_entry {
     uint64_t shared_place;   /* not stored yet: store_share_of() an entry with the same fragment; 0: store a copy */
     struct slice payload;    /* not stored yet: the fragment, borrowed; else private to the store */
     uint64_t due_ms;         /* the running time at which its TTL ends; 0: it has none. The store sets it */
+    uint64_t locked_due_ms;  /* of an intent: the same for the value that it locks; 0: none, or unknown */
 };
 
 struct stored_register {

@@ -95,6 +95,8 @@ static struct slice record_make(struct random_source *random, struct slice key, 
             .place = i % 2 ? 1 + (random_next(random) >> (1 + random_below(random, 63))) : PLACE_INLINE,
             .due_ms = is_fixed || i % 3 ? 0 : random_next(random) >> random_below(random, 64),
         };
+        if (state->entries[i].due_ms > 0 && i % 2)
+            state->entries[i].locked_due_ms = random_next(random) >> random_below(random, 64);
     }
     state->trimmed = tag_choose(random, state);
     state->confirmed = tag_choose(random, state);
@@ -117,6 +119,7 @@ static void expect_same(const struct stored_register *a, const struct stored_reg
         assert_int_equal(a->entries[i].place, b->entries[i].place);
         assert_true(slice_equal(a->entries[i].entry.lineage, b->entries[i].entry.lineage));
         assert_int_equal(a->entries[i].due_ms, b->entries[i].due_ms);
+        assert_int_equal(a->entries[i].locked_due_ms, b->entries[i].locked_due_ms);
     }
 }
 
