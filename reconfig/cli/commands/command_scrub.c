@@ -292,7 +292,7 @@ static enum exit_code report_end(const struct scrubbing *scrubbing, struct clust
         census_print(stdout, view, &census, admin->call->flags.verbose);
         struct next_step next;
         next_step_take(view, admin->pool_name, &next);
-        next_step_print(stdout, &next);
+        next_step_show(admin->call, &next);
     }
     const enum exit_code code = explain_runs(scrubbing, view);
     return is_whole ? code : health_exit_code(health > HEALTH_DEGRADED ? health : HEALTH_DEGRADED);
