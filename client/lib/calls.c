@@ -5,6 +5,7 @@
 #include "client/lib/encryption.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/append.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -215,11 +216,22 @@ static void set_timer(struct handle_call *call)
         timer_heap_set(timers, &timer);
 }
 
+/* A detail may end with a command, like "run: areg log del LOG", which must not delete in another pool. */
+static void add_pool_to_command(struct handle_call *call)
+{
+    char *detail = call->machine.detail;
+    const char *command = strstr(detail, ": areg ");
+    if (command && call->client->pool[0] && !strstr(command, " --pool "))
+        text_append(detail, sizeof call->machine.detail, " --pool %s", call->client->pool);
+}
+
 void calls_advance(struct handle_call *call)
 {
     while (carry_out(call))
         continue;
     set_running(call, call->machine.result.state == AREG_CALL_RUNNING);
+    if (call->machine.result.error)
+        add_pool_to_command(call);
     if (call->machine.step.kind == MACHINE_PAUSE && call->machine.result.txn)
         call->machine.result.txn->client = call->client;
     if (!call->is_running)

@@ -272,7 +272,7 @@ class Limits(ObjectTest):
         self.create("media")
         self.write("a", 3 * PIECE)
         said = self.areg("put", "a", stdin=bytes(6 * PIECE)).stderr
-        self.assertRegex(said, b"(full|space).*areg collect --pool media --now")
+        self.assertRegex(said, b"(full|space).*areg collect --now --pool media")
         self.await_stored(3 * PIECE)
         for size in (PIECE // 2, SMALL, 20_000, 1000):
             while not (result := self.areg("put", name := f"f{len(self.objects)}", stdin=bytes(size))).returncode:

@@ -137,15 +137,16 @@ static void print_result(struct batch *batch, const struct item *item)
     }
 }
 
-bool batch_refuses_pool(const struct call *call, struct areg_client *client, enum areg_error error, const char *prefix)
+bool batch_refuses_pool(const struct call *call, struct areg_client *client, enum areg_error error,
+                        enum batch_source source)
 {
     if (error != AREG_EINVAL || cli_find_object_pool(client) != AREG_OK)
         return false;
-    if (prefix)
+    if (source == BATCH_OF_PREFIX)
         call_fail_usage(call,
-                        "an object pool takes one name at a time; for many, run: areg ls -0 %s%s | xargs -0 -r -n 1 "
+                        "an object pool takes one name at a time; for many, run: areg ls -0 %s | xargs -0 -r -n 1 "
                         "areg del --",
-                        prefix[0] == '-' ? "-- " : "", escape_shell_word(prefix).text);
+                        cli_quote_key(call).text);
     else
         call_fail_usage(call, "an object pool takes one name at a time; run areg %s for each", call->command->name);
     return true;
@@ -253,7 +254,7 @@ static void run_group(struct batch *batch)
     if (batch->op == AREG_GET)
         size_next_gets(batch);
     const bool is_refused = batch->tried_count == 0 && batch->count > 0 &&
-                            batch_refuses_pool(batch->call, batch->client, batch->items[0].error, NULL);
+                            batch_refuses_pool(batch->call, batch->client, batch->items[0].error, BATCH_OF_KEYS);
     batch->code = is_refused ? EXIT_CODE_USAGE : batch->code;
     for (unsigned i = 0; i < batch->count; i++) {
         if (!is_refused)
@@ -493,7 +494,7 @@ enum exit_code batch_delete_prefix(const struct call *call, struct areg_client *
         return batch.code;
     const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, add_listed, &batch);
     if (error) {
-        if (!batch_refuses_pool(call, client, error, call->words[0]))
+        if (!batch_refuses_pool(call, client, error, BATCH_OF_PREFIX))
             call_warn(call, "the keys cannot be listed: %s: %s", areg_strerror(error), areg_detail(client));
         note_failure(&batch, error);
         batch.count = 0;

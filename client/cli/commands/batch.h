@@ -35,8 +35,10 @@ struct batch_flags {
 
 /** Whether the command line asks for more than the single key of the plain command. */
 bool batch_is_wanted(const struct call *call, enum areg_op op, const struct batch_flags *flags);
-/** If `error` comes from an object pool, print how to repeat the command for each name, or each with `prefix`. */
-bool batch_refuses_pool(const struct call *call, struct areg_client *client, enum areg_error error, const char *prefix);
+enum batch_source { BATCH_OF_KEYS, BATCH_OF_PREFIX };
+/** If `error` comes from an object pool, print how to repeat the command for each name. */
+bool batch_refuses_pool(const struct call *call, struct areg_client *client, enum areg_error error,
+                        enum batch_source source);
 /** Run the operation on all keys of the words or of stdin. Also checks that there are any. */
 enum exit_code batch_run(struct call *call, enum areg_op op, const struct batch_flags *flags);
 /** Delete the listed keys that begin with `prefix`, and count the deletes that succeed. Prints only errors. */

@@ -1,7 +1,7 @@
 #include "client/cli/commands/cli.h"
 
 #include "core/os/clock.h"
-#include "core/text/escape.h"
+#include "core/text/append.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
 
@@ -50,8 +50,8 @@ enum exit_code cli_fail_operation(const struct call *call, const struct areg_cli
         return call_fail_error(
             call, error,
             "outcome unknown: the write with tag %s was interrupted, and may take effect now, later, or "
-            "never. \"areg stat %s%s\" shows the current tag%s%s",
-            tag_text, call->words[0][0] == '-' ? "-- " : "", escape_shell_word(call->words[0]).text, colon, detail);
+            "never. \"areg stat %s\" shows the current tag%s%s",
+            tag_text, cli_quote_key(call).text, colon, detail);
     return cli_fail(call, client, error);
 }
 
@@ -86,6 +86,14 @@ enum exit_code cli_fail_why(const struct call *call, enum areg_error error, cons
 const char *cli_next_step(enum areg_error error)
 {
     return error == AREG_ECORRUPT ? ". If all hosts are up, write the register anew, or delete it" : "";
+}
+
+struct shell_word cli_quote_key(const struct call *call)
+{
+    struct shell_word quoted = {""};
+    text_append(quoted.text, sizeof quoted.text, "%s%s", call->words[0][0] == '-' ? "-- " : "",
+                escape_shell_word(call->words[0]).text);
+    return quoted;
 }
 
 void cli_begin_json(const struct call *call, struct areg_tag tag)

@@ -5,6 +5,7 @@
 #define CLIENT_CLI_COMMANDS_CLI_H
 
 #include "client/cli/program.h"
+#include "core/text/escape.h"
 
 extern const struct command command_collect;
 extern const struct command command_del;
@@ -37,6 +38,8 @@ const char *cli_why(enum areg_error error, const char *detail, char why[CLI_WHY_
 enum exit_code cli_fail_why(const struct call *call, enum areg_error error, const char *detail);
 /** The end of an error's message: what to do next. It may be empty. */
 const char *cli_next_step(enum areg_error error);
+/** The key words[0] as the end of a suggested command. */
+struct shell_word cli_quote_key(const struct call *call);
 /** Begin a JSON document about the register words[0], up to its tag. */
 void cli_begin_json(const struct call *call, struct areg_tag tag);
 /** With --json, end the open list and its document with this outcome. Later errors go only to stderr. */

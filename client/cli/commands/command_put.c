@@ -211,8 +211,8 @@ static enum exit_code confirm_prefix(const struct call *call, struct areg_client
     uint64_t count = 0;
     const enum areg_error error = areg_list(client, prefix.at, prefix.bytes, NULL, count_key, &count);
     if (error)
-        return batch_refuses_pool(call, client, error, call->words[0]) ? EXIT_CODE_USAGE
-                                                                       : cli_fail(call, client, error);
+        return batch_refuses_pool(call, client, error, BATCH_OF_PREFIX) ? EXIT_CODE_USAGE
+                                                                        : cli_fail(call, client, error);
     if (count == 0)
         return EXIT_CODE_NOT_FOUND;
     fprintf(stderr, "Delete %" PRIu64 " key%s with the prefix \"", count, count == 1 ? "" : "s");

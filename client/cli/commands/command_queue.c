@@ -26,10 +26,11 @@ static enum exit_code finish(const struct call *call, struct areg_client *client
     if (error == AREG_EMAYBE) {
         code = call_fail_error(call, error,
                                "outcome unknown: the change may take effect now, later, or never. Check with \"areg "
-                               "queue ls\" before you repeat it: %s",
-                               cli_why(error, areg_detail(client), why));
+                               "queue ls %s\" before you repeat it: %s",
+                               cli_quote_key(call).text, cli_why(error, areg_detail(client), why));
     } else if (error == AREG_ENOTFOUND && !strstr(areg_detail(client), "backlog")) {
-        code = call_fail_error(call, error, "the queue has no job %" PRIu64 "; \"areg queue ls\" lists its jobs", id);
+        code = call_fail_error(call, error, "the queue has no job %" PRIu64 "; \"areg queue ls %s\" lists its jobs", id,
+                               cli_quote_key(call).text);
     } else if (error) {
         code = cli_fail_why(call, error, areg_detail(client));
     } else if (call->flags.json) {

@@ -54,9 +54,9 @@ static enum exit_code fail(const struct appender *appender, enum areg_error erro
     if (error == AREG_EMAYBE)
         return call_fail_error(call, error,
                                "outcome unknown: records %" PRIu64 " to %" PRIu64
-                               " of the input may be appended now, later, or never. Check with \"areg log read\" "
+                               " of the input may be appended now, later, or never. Check with \"areg log read %s\" "
                                "before you repeat them: %s",
-                               count + 1, count + appender->batch_count, why);
+                               count + 1, count + appender->batch_count, cli_quote_key(call).text, why);
     if (count == 0)
         return call_fail_error(call, error, "%s%s", why, strstr(why, "nothing was") ? "" : "; nothing was appended");
     return call_fail_error(

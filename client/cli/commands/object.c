@@ -65,14 +65,17 @@ enum exit_code cli_fail_object(const struct call *call, enum areg_error error, c
     char why[CLI_WHY_BYTES];
     if (error == AREG_ENOTFOUND)
         return call_fail_error(call, error, "%s: %s", call->words[0], detail);
+    if (error == AREG_ESTALE && call->command->is_write)
+        return call_fail_error(call, error, "conflict: %s; nothing was changed. \"areg stat %s\" shows its id", detail,
+                               cli_quote_key(call).text);
     if (error == AREG_ESTALE)
-        return call_fail_error(call, error, "conflict: %s%s", detail,
-                               call->command->is_write ? "; nothing was changed. \"areg stat\" shows its id" : "");
+        return call_fail_error(call, error, "conflict: %s", detail);
     if (error == AREG_EMAYBE)
-        return call_fail_error(call, error,
-                               "outcome unknown: the change may take effect now, later, or never. \"areg stat\" shows "
-                               "the current object: %s",
-                               cli_why(error, detail, why));
+        return call_fail_error(
+            call, error,
+            "outcome unknown: the change may take effect now, later, or never. \"areg stat %s\" shows "
+            "the current object: %s",
+            cli_quote_key(call).text, cli_why(error, detail, why));
     return cli_fail_why(call, error, detail);
 }
 
