@@ -139,6 +139,7 @@ class Coordination(unittest.TestCase):
     def test_conditional_appends_never_overdraw_the_account(self):
         clients = self.clients(4)
         self.assertEqual(clients[0].ask("book 25"), "AREG_OK booked")
+        self.assertEqual(clients[0].ask(f"book {2**63 - 1}"), "AREG_OK refused")
         self.assertEqual(self.compete(clients, "book -1", 10).count("booked"), 25)
 
     def test_the_shell_example_of_the_log_works(self):
@@ -156,8 +157,9 @@ class Coordination(unittest.TestCase):
     def test_the_example_of_calls_that_do_not_block_works(self) -> None:
         source = self.cluster.dir / "calls.c"
         source.write_text("#include <areg.h>" + examples("use/c.md", "c").rpartition("#include <areg.h>")[2])
+        source.write_text(source.read_text().replace("meta/b", "meta/b \u00e9"), encoding="utf-8")
         result = harness.must(harness.run([build(self.cluster.dir, source, "cc")], self.cluster.seeds))
-        self.assertCountEqual(result.stdout.splitlines(), [b"meta/a is 5", b"meta/b is 5", b"meta/c is 5"])
+        self.assertCountEqual(result.stdout.splitlines(), [b"meta/a is 5", b"meta/b \xc3\xa9 is 5", b"meta/c is 5"])
 
     def test_callbacks_may_throw_fork_and_end_their_thread(self):
         program = build(self.cluster.dir, "unwinding.cc", "c++", "-std=c++17")

@@ -1,5 +1,7 @@
 """What docs/use/languages.md and docs/use/python.md show works as it stands, with only a cluster and libareg."""
 
+import json
+import os
 import pathlib
 import re
 import subprocess
@@ -47,15 +49,31 @@ class Languages(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout.decode(errors="replace")[-3000:])
         return done.stdout.decode()
 
-    def check(self, heading, file):
+    def run_example(self, heading, file, key="greeting", value="hello"):
+        """With other literals for the key and the value; returns the exit code and the output."""
         (_, commands), (_, program) = sections("use/languages.md")[heading]
-        self.assertLessEqual(len(program.splitlines()), 30)
-        (self.cluster.dir / file).write_text(program)
+        self.assertLessEqual(len(program.splitlines()), 40)
+        for old, new in (("greeting", key), ("hello", value)):
+            literal = json.dumps(new, ensure_ascii=heading == "Java")[1:-1]
+            program = program.replace(old, literal.replace("\\u0000", "\\0") if heading == "Rust" else literal)
+        (self.cluster.dir / file).write_text(program, encoding="utf-8")
         commands = "".join(line for line in commands.splitlines(keepends=True) if not line.startswith("npm install"))
-        self.assertIn("hello", self.run_here("sh", "-ec", commands))
+        done = subprocess.run(["sh", "-ec", commands], cwd=self.cluster.dir, env=self.environment,
+                              capture_output=True, timeout=120, check=False)
+        return done.returncode, (done.stderr if done.returncode else done.stdout).decode(errors="replace")
+
+    def check(self, heading, file):
+        key, value = "-gr\u00fc\u00df e\n\0!", "h\u00e9llo\0w\u00f6rld \U0001f600\n"
+        self.assertEqual(self.run_example(heading, file, key, value), (0, value + "\n"))
+        stored = self.cluster.areg("get", "--stdin-json", "--json", stdin=json.dumps({"key": key}).encode())
+        self.assertEqual(json.loads(harness.must(stored).stdout)["value"], value)
         written = [f"key {i}".encode() for i in range(100)]
         listed = harness.must(self.cluster.areg("ls", "key ")).stdout.splitlines()
         self.assertEqual(sorted(listed), sorted(written))
+        if heading in ("Node.js", "Go") or os.environ.get("AREG_TEST_SLOW"):
+            self.assertEqual(self.run_example(heading, file, value=""), (0, "\n"))
+            exit_code, said = self.run_example(heading, file, key="")
+            self.assertTrue(exit_code != 0 and "bad argument" in said, said)
 
     def test_cpp(self):
         self.check("C++", "example.cc")
@@ -94,7 +112,7 @@ class SealedNode(Languages):
             "AREG_CIPHER": cipher,
             "NODE_OPTIONS": "--require ./own.js",
         }
-        self.check("Node.js", "example.js")
+        self.assertEqual(self.run_example("Node.js", "example.js"), (0, "hello\n"))
         self.assertTrue(harness.must(self.cluster.areg("get", "greeting")).stdout.startswith(b"aregenc"))
 
     def test_openssl(self):
