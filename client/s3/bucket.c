@@ -36,7 +36,9 @@ enum s3_error bucket_read(struct request *request, const char *name, struct buck
         return error == AREG_ENOTFOUND ? S3_NO_BUCKET : request_outcome(request, error);
     const bool is_valid = bucket_decode(areg_object_info(record), bucket);
     areg_object_close(record);
-    return is_valid ? S3_OK : request_fail(request, S3_INTERNAL, "the bucket's record is malformed; areg del %s", key);
+    return is_valid ? S3_OK
+                    : request_fail(request, S3_INTERNAL,
+                                   "the bucket's record is malformed; run: areg del --pool POOL %s", key);
 }
 
 enum s3_error bucket_open(struct request *request, const char *name, enum access access, struct bucket *bucket)

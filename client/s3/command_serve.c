@@ -51,6 +51,8 @@ static enum areg_error load_users(struct service *service)
     struct gateway *gateway = &service->gateway;
     struct users users = {0};
     const enum areg_error error = users_read(&users, service->users_path, service->why);
+    if (!error && users.warning[0])
+        log_write(&gateway->log, LOG_WARN, "%s", users.warning);
     pthread_mutex_lock(&gateway->users_lock);
     users_fini(error ? &users : &gateway->users);
     gateway->users = error ? gateway->users : users;

@@ -41,6 +41,14 @@ static enum exit_code edit_outcome(const struct call *call, const struct edit *e
     return error ? call_fail_error(call, error, "%s", edit->why) : EXIT_CODE_OK;
 }
 
+static enum exit_code edit_read(const struct call *call, struct edit *edit)
+{
+    const enum areg_error error = users_read(&edit->users, edit->path, edit->why);
+    if (!error && edit->users.warning[0])
+        call_warn(call, "warning: %s", edit->users.warning);
+    return edit_outcome(call, edit, error);
+}
+
 /* The lock keeps concurrent commands from losing a user. It is on the directory, because the file is replaced. */
 static enum exit_code edit_begin(const struct call *call, struct edit *edit)
 {
@@ -52,7 +60,7 @@ static enum exit_code edit_begin(const struct call *call, struct edit *edit)
         poll(NULL, 0, 10);
     }
     const bool is_new = access(edit->path, F_OK) != 0 && errno == ENOENT;
-    return is_new ? EXIT_CODE_OK : edit_outcome(call, edit, users_read(&edit->users, edit->path, edit->why));
+    return is_new ? EXIT_CODE_OK : edit_read(call, edit);
 }
 
 static enum exit_code edit_commit(const struct call *call, struct edit *edit)
@@ -180,7 +188,7 @@ static enum exit_code run_list(struct call *call)
     enum exit_code code;
     if (!call_parse(call, (struct flag[]){USERS_FLAG(&edit.path), {0}}, &code))
         return code;
-    code = edit_outcome(call, &edit, users_read(&edit.users, edit.path, edit.why));
+    code = edit_read(call, &edit);
     if (!code)
         (call->flags.json ? print_json : print_table)(&edit.users);
     return code;

@@ -91,16 +91,62 @@ const char *users_set(struct users *users, const char *name, const char *value)
     return user->creates_buckets || text_is(value, "no") ? NULL : "create_buckets is \"yes\" or \"no\"";
 }
 
-static const char *take_setting(const char *name, const char *value, void *users)
+/* A setting belongs to the last user before it. So removing a user's first line gives the others to another user. */
+struct reading {
+    struct users *users;
+    const char *path;
+    unsigned user_line;
+    bool is_one_line;         /* the user has settings on that line, as "areg-s3 user" writes them */
+    bool follows_former_user; /* a user was commented out since then */
+};
+
+static bool has_commented_user(const struct secret_setting *setting)
 {
-    return users_set(users, name, value);
+    const char *end = setting->before + setting->before_bytes;
+    for (const char *at = setting->before; (at = memmem(at, (size_t)(end - at), "user", 4));) {
+        at += strlen("user");
+        if (at[strspn(at, " \t")] == '=')
+            return true;
+    }
+    return false;
+}
+
+static const char *take_setting(const struct secret_setting *setting, void *arg)
+{
+    struct reading *reading = arg;
+    struct users *users = reading->users;
+    if (text_is(setting->name, "user")) {
+        *reading = (struct reading){users, reading->path, .user_line = setting->line};
+        return add_user(users, setting->value);
+    }
+    const bool has_user = users->count > 0;
+    const struct user *user = has_user ? &users->at[users->count - 1] : NULL;
+    /* Before the user's keys, such a comment is rather a former name. */
+    const bool is_whole =
+        !has_user || text_is(user->name, USER_ANONYMOUS) || (user->access_key[0] && user->secret_key[0]);
+    reading->follows_former_user |= is_whole && has_commented_user(setting);
+    reading->is_one_line |= setting->line == reading->user_line;
+    if (reading->follows_former_user) {
+        secret_file_fail(AREG_OK, users->warning, reading->path,
+                         "line %u follows a user that is commented out, and is ignored; comment it out, too, or move "
+                         "it to the line of its user",
+                         setting->line);
+        return NULL;
+    }
+    if (has_user && is_whole && reading->is_one_line && setting->line != reading->user_line && !users->warning[0])
+        secret_file_fail(AREG_OK, users->warning, reading->path,
+                         "line %u belongs to the user %s of line %u; if that is right, move it to that line",
+                         setting->line, user->name, reading->user_line);
+    return users_set(users, setting->name, setting->value);
 }
 
 enum areg_error users_read(struct users *users, const char *path, char why[WHY_TEXT_BYTES])
 {
     if (access(path, F_OK) != 0 && errno == ENOENT)
-        return secret_file_fail(AREG_EINVAL, why, path, "there is no file of users; create it with areg-s3 user add");
-    const enum areg_error error = secret_file_read(path, "file of users", take_setting, users, why);
+        return secret_file_fail(AREG_EINVAL, why, path,
+                                "there is no file of users; create it with areg-s3 user add NAME");
+    struct reading reading = {.users = users, .path = path};
+    const enum areg_error error = secret_file_read_places(path, "file of users", take_setting, &reading, why);
     for (size_t i = 0; !error && i < users->count; i++) {
         const struct user *user = &users->at[i];
         if (!text_is(user->name, USER_ANONYMOUS) &&

@@ -25,6 +25,7 @@ struct users {
     struct user *at;
     size_t count;
     size_t room;
+    char warning[WHY_TEXT_BYTES]; /* about a line of the file; "": none */
 };
 
 /** Each includes the former ones. */

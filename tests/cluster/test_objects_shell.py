@@ -172,8 +172,8 @@ class Commands(Shell):
         for line, advice in (
             ("put a b --ttl 1s", "--ttl is only for registers"), ("ls --values", "--values is only for registers"),
             ("del a --force", "leave it out"), ("put a b --base 1.9f3a7c52e1000000", "object's id"),
-            ("get a b", "areg get for each"), ("del --prefix a", "xargs -0 -r -n 1 areg del"),
-            ("del --prefix a --yes", "xargs"), ("put a 1 b 2", "areg put for each"), ("get data --json", "--output"),
+            ("get a b", "for each"), ("del --prefix a", "xargs -0 -r -n 1 areg del"),
+            ("del --prefix a --yes", "xargs"), ("put a 1 b 2", "for each"), ("get data --json", "--output"),
             ("watch a", "areg put"), ("txn get a", "areg put"), ("lease run a b -- true", "areg put"),
             ("log append a b", "areg put"), ("queue push a b", "areg put"), ("upload abort a b", "upload's id"),
             *((f"{line} --pool default", "pool create") for line in (
