@@ -2,6 +2,7 @@
 
 #include "sim/inside.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -69,6 +70,12 @@ bool expiry_is_possible(struct sim *sim, uint32_t client_index)
 
 /* ---------------------------------------------------------------- beginning */
 
+struct slice expiry_key(unsigned key_index, char text[EXPIRY_KEY_BYTES])
+{
+    snprintf(text, EXPIRY_KEY_BYTES, "ttl/%s%u", key_index < EXPIRY_KEY_COUNT ? "" : "many/", key_index);
+    return slice_borrow(text, strlen(text));
+}
+
 static const struct expiry_op *find_renewable(const struct sim_expiry *expiry, uint32_t pool, unsigned key_index)
 {
     for (const struct expiry_op *op = expiry->ops + expiry->op_count; op-- > expiry->ops;)
@@ -94,11 +101,11 @@ static const struct expiry_op *submit(struct sim *sim, uint32_t client_index, st
                              .value = renewed ? renewed->value : expiry->op_count,
                              .known_ns = UINT64_MAX,
                              .gone_ns = UINT64_MAX};
-    const char key[] = {'t', 't', 'l', '/', (char)('0' + request.key_index)};
+    char key[EXPIRY_KEY_BYTES];
     const uint64_t now_ns = process_now(sim, client_index);
     struct client_op submitted = {
         .kind = request.kind,
-        .key = slice_borrow(key, sizeof key),
+        .key = expiry_key(request.key_index, key),
         .value = slice_copy(slice_borrow(&op->value, request.kind == CLIENT_PUT ? sizeof op->value : 0)),
         .ttl_ms = request.ttl_ms,
         .is_renewal = request.is_renewal,

@@ -9,7 +9,8 @@
 
 struct sim;
 
-enum { EXPIRY_KEY_COUNT = 6 };
+/** Random runs use so many keys. Schedules may use more. */
+enum { EXPIRY_KEY_COUNT = 6, EXPIRY_KEY_BYTES = 24 };
 
 struct expiry_request {
     enum client_op_kind kind; /* GET or PUT */
@@ -33,6 +34,8 @@ struct expiry_op {
     uint64_t gone_ns;  /* the same for its expiry */
 };
 
+/** The result is lent by `text`. */
+struct slice expiry_key(unsigned key_index, char text[EXPIRY_KEY_BYTES]);
 /** Free it with free(). */
 struct sim_expiry *expiry_create(const struct sim *sim);
 /** The client must have no other such operation. The result stays valid. NULL: there is no room, or nothing to renew.

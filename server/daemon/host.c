@@ -3,11 +3,13 @@
 #include "client/lib/handle.h"
 #include "core/check.h"
 #include "core/os/clock.h"
+#include "core/os/clock_id.h"
 #include "net/server/listener.h"
 #include "server/daemon/credentials.h"
 #include "server/daemon/genesis.h"
 #include "server/daemon/relaunch.h"
 #include "server/replica/amendment.h"
+#include "server/replica/running_time.h"
 #include "server/store/store_lmdb_mirror.h"
 
 #include <errno.h>
@@ -396,11 +398,48 @@ enum areg_error host_publish_configs(struct host *host, struct store_txn *txn)
     return AREG_OK;
 }
 
+/* Libraries that fake the clocks of a process leave this file alone, and a wrong uptime would end TTLs early. */
+static struct machine_moment read_moment(void)
+{
+    struct machine_moment moment = {.now_ns = clock_now_ns()};
+    char line[64] = "";
+    FILE *file = fopen("/proc/uptime", "re");
+    if (!file)
+        return moment;
+    char *end = fgets(line, sizeof line, file);
+    fclose(file);
+    const uint64_t whole_s = end ? strtoull(line, &end, 10) : 0;
+    if (end && *end == '.') {
+        moment.uptime_ms = whole_s * 1000 + strtoull(end + 1, NULL, 10) * UPTIME_STEP_MS;
+        moment.boot_id = clock_id();
+        moment.now_ns = clock_now_ns();
+    }
+    return moment;
+}
+
+static void keep_time(struct host *host)
+{
+    struct store_txn *txn = NULL;
+    if (!host_may_serve(host) || store_begin(host->store, STORE_WRITE, &txn) != AREG_OK)
+        return;
+    enum areg_error error = running_time_stop(host->replica, txn, read_moment());
+    if (error == AREG_OK)
+        error = store_commit(txn);
+    else
+        store_abort(txn);
+    if (error != AREG_OK)
+        log_write(host->log, LOG_WARN, "cannot store the running time, so keys may outlive their TTL: %s",
+                  store_error_sentence(error));
+}
+
 static enum areg_error create_replica(struct host *host, struct store_txn *txn)
 {
     const struct replica_options options = {
         .host = host->id, .incarnation = host->incarnation, .must_register = true, .cluster = host->cluster};
-    return replica_create(&host->replica, &options, txn);
+    const enum areg_error error = replica_create(&host->replica, &options, txn);
+    if (error == AREG_OK)
+        running_time_resume(host->replica, txn, read_moment());
+    return error;
 }
 
 /** A damaged host has no `txn`. */
@@ -548,6 +587,8 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
 
 void host_close(struct host *host)
 {
+    if (host->replica)
+        keep_time(host);
     close_parts(host);
 }
 

@@ -1,11 +1,14 @@
 /* Keys with a TTL keep E1 to E3, in fixed schedules and under random faults. Each planted bug fails a schedule. */
 #include "calm.h"
+#include "core/key.h"
 #include "plant_find.h"
+#include "server/replica/running_time.h"
 #include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -210,6 +213,98 @@ static void all_hosts_restart(struct calm *calm)
     expect_end(calm, 12500);
 }
 
+static struct machine_moment moment_of(const struct calm *calm, uint32_t host_index, uint64_t boot_id)
+{
+    const uint64_t uptime_ms = calm->sim->now_ns / MS / UPTIME_STEP_MS * UPTIME_STEP_MS;
+    return (struct machine_moment){host_now(calm->sim, host_index), boot_id, uptime_ms};
+}
+
+static void stop_cleanly(struct calm *calm, uint64_t boot_id)
+{
+    for (uint32_t i = 0; i < calm->sim->host_count; i++) {
+        const struct sim_host *host = &calm->sim->hosts[i];
+        while (host->txn && sim_step(calm->sim, UINT64_MAX))
+            continue;
+        struct store_txn *txn = host_begin(host, STORE_WRITE);
+        assert_int_equal(running_time_stop(host->replica, txn, moment_of(calm, i, boot_id)), AREG_OK);
+        assert_int_equal(store_commit(txn), AREG_OK);
+        calm_crash_host(calm, i);
+    }
+}
+
+static void start_all(struct calm *calm, uint64_t boot_id)
+{
+    for (uint32_t i = 0; i < calm->sim->host_count; i++) {
+        const struct sim_host *host = &calm->sim->hosts[i];
+        calm_start_host(calm, i);
+        struct store_txn *txn = host->txn ? host->txn : host_begin(host, STORE_WRITE); /* for its first tick */
+        running_time_resume(host->replica, txn, moment_of(calm, i, boot_id));
+        if (!host->txn)
+            store_abort(txn);
+    }
+}
+
+static void expect_left(struct calm *calm, uint64_t min_ms, uint64_t max_ms)
+{
+    const uint64_t left_ms = run(calm, (struct expiry_request){.kind = CLIENT_GET})->ttl_left_ms;
+    if (left_ms < min_ms || left_ms > max_ms)
+        broken(calm->sim, "left", "%llu ms are left", (unsigned long long)left_ms);
+}
+
+static void hosts_restart_cleanly_again_and_again(struct calm *calm)
+{
+    put(calm, 0, 20000);
+    for (unsigned i = 0; i < 6; i++) {
+        pass_ms(calm, 900);
+        stop_cleanly(calm, 1);
+        pass_ms(calm, 2100);
+        start_all(calm, 1);
+    }
+    pass_ms(calm, 1000);
+    expect_left(calm, 900, 1300);
+    expect_end(calm, 1500);
+}
+
+/* The uptimes of two boots say nothing about the time between them. */
+static void machines_reboot(struct calm *calm)
+{
+    put(calm, 0, 3000);
+    pass_ms(calm, 900);
+    stop_cleanly(calm, 1);
+    pass_ms(calm, 10000);
+    start_all(calm, 2);
+    pass_ms(calm, 1000);
+    expect_left(calm, 1000, 1300);
+    expect_end(calm, 1500);
+}
+
+/* Without timers, the running time stands still. So the first stop says nothing about the later key. */
+static void hosts_crash_long_after_a_clean_stop(struct calm *calm)
+{
+    put(calm, 0, 500);
+    stop_cleanly(calm, 1);
+    start_all(calm, 1);
+    pass_ms(calm, 20000);
+    put(calm, 0, 5000);
+    for (uint32_t i = 0; i < calm->sim->host_count; i++)
+        calm_crash_host(calm, i);
+    start_all(calm, 1);
+    pass_ms(calm, 1000);
+    expect_left(calm, 3900, 4300);
+}
+
+static void hosts_crash_again_and_again(struct calm *calm)
+{
+    put(calm, 0, 10000);
+    for (unsigned i = 0; i < 4; i++) {
+        pass_ms(calm, 3500);
+        for (uint32_t j = 0; j < calm->sim->host_count; j++)
+            calm_crash_host(calm, j);
+        start_all(calm, 1);
+    }
+    expect_end(calm, 1000);
+}
+
 static void hosts_are_full(struct calm *calm)
 {
     put(calm, 0, 1000);
@@ -289,6 +384,10 @@ static const struct schedule {
     SCHEDULE(create_is_abandoned, PLANT_NONE),
     SCHEDULE(transfer_stands_still, PLANT_TIMER_WAITS_FOR_REPLACE),
     SCHEDULE(all_hosts_restart, PLANT_NONE),
+    SCHEDULE(hosts_restart_cleanly_again_and_again, PLANT_NONE),
+    SCHEDULE(machines_reboot, PLANT_NONE),
+    SCHEDULE(hosts_crash_long_after_a_clean_stop, PLANT_NONE),
+    SCHEDULE(hosts_crash_again_and_again, PLANT_NONE),
     SCHEDULE(hosts_are_full, PLANT_NONE),
     SCHEDULE(rescue_uses_force, PLANT_NONE),
     SCHEDULE(first_register_is_lost, PLANT_NONE),
@@ -330,6 +429,110 @@ static void every_planted_bug_fails_its_schedule(void **state)
             found_count += fails(&schedules[i], "rs:5,3", schedules[i].finds[j]);
     assert_int_equal(found_count, PLANT_MOVE_DROPS_ATTRIBUTES - PLANT_EXPIRY_WITHOUT_BASE + 1);
 }
+
+/* ---------------------------------------------------------------- many keys */
+
+static uint32_t shard_of(const struct calm *calm, unsigned key_index)
+{
+    char text[EXPIRY_KEY_BYTES];
+    return (uint32_t)client_shard_of_key(&calm->sim->cluster, NULL, expiry_key(key_index, text));
+}
+
+static void begin_with_shards(struct calm *calm, unsigned shard_count)
+{
+    calm_init(calm, &(struct calm_options){.code = "repl:3",
+                                           .pool = SIM_POOL_DECIDED,
+                                           .is_transactional = true,
+                                           .seed = 1,
+                                           .shard_count = shard_count,
+                                           .has_repairs = true});
+    calm_idle(calm, 2 * SECOND);
+}
+
+static void put_until(struct calm *calm, unsigned key_index, uint64_t due_ns)
+{
+    put(calm, key_index, (due_ns - calm->sim->now_ns) / MS);
+}
+
+static void pass_until(struct calm *calm, uint64_t until_ns)
+{
+    sim_pass(calm->sim, until_ns - calm->sim->now_ns);
+}
+
+static void end(struct calm *calm)
+{
+    assert_string_equal(calm->report.why, "");
+    sim_destroy(calm->sim);
+}
+
+static bool holds_many(const struct transit *transit, void *arg)
+{
+    (void)arg;
+    return memmem(transit->header.at, transit->header.bytes, "many/", 5) != NULL;
+}
+
+static void keys_expire_on_time_while_other_shards_do_not_answer(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin_with_shards(&calm, 4);
+    const uint64_t due_ns = calm.sim->now_ns + 2 * SECOND;
+    for (unsigned i = EXPIRY_KEY_COUNT; i < 900; i++)
+        if (shard_of(&calm, i) != shard_of(&calm, 0))
+            put_until(&calm, i, due_ns);
+    calm.sim->holds = holds_many;
+    pass_until(&calm, due_ns);
+    for (unsigned i = 0; i < 12; i++) {
+        put(&calm, 0, 100);
+        pass_ms(&calm, 500);
+        assert_int_equal(get(&calm, 0), AREG_ENOTFOUND);
+    }
+    release(&calm);
+    pass_ms(&calm, 4000);
+    assert_int_equal(timer_count(&calm), 0);
+    end(&calm);
+}
+
+/* One of the keys is due with the others, and one after them. The last is of the same kind as they are. */
+static void a_backlog_delays_no_other_key_of_its_shard(void **state)
+{
+    (void)state;
+    enum { LAST = 1900 };
+    struct calm calm;
+    begin_with_shards(&calm, 1);
+    const uint64_t due_ns = calm.sim->now_ns + 4 * SECOND;
+    for (unsigned i = EXPIRY_KEY_COUNT; i < LAST; i++)
+        put_until(&calm, i, due_ns);
+    put_until(&calm, 0, due_ns + 5 * MS);
+    put_until(&calm, LAST, due_ns + 700 * MS);
+    calm.sim->weather.delay_min_ns = calm.sim->weather.delay_max_ns = 100 * MS;
+    pass_until(&calm, due_ns + 1200 * MS);
+    assert_int_equal(get(&calm, 0), AREG_ENOTFOUND);
+    pass_until(&calm, due_ns + 2000 * MS);
+    assert_int_equal(get(&calm, LAST), AREG_ENOTFOUND);
+    assert_true(timer_count(&calm) > LAST);
+    pass_ms(&calm, 12000);
+    assert_int_equal(timer_count(&calm), 0);
+    end(&calm);
+}
+
+static void registers_that_do_not_answer_leave_probes_to_the_other_keys_of_their_shard(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin_with_shards(&calm, 1);
+    put(&calm, EXPIRY_KEY_COUNT, 100);
+    put(&calm, EXPIRY_KEY_COUNT + 1, 100);
+    calm.sim->holds = holds_many;
+    for (unsigned i = 0; i < 4; i++) {
+        put(&calm, 0, 3000);
+        pass_ms(&calm, 12000);
+        assert_int_equal(get(&calm, 0), AREG_ENOTFOUND);
+    }
+    end(&calm);
+}
+
+/* ---------------------------------------------------------------- random runs */
 
 static struct sim_options random_options(void)
 {
@@ -377,6 +580,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_expire_on_time_in_all_schedules),
         cmocka_unit_test(every_planted_bug_fails_its_schedule),
+        cmocka_unit_test(keys_expire_on_time_while_other_shards_do_not_answer),
+        cmocka_unit_test(a_backlog_delays_no_other_key_of_its_shard),
+        cmocka_unit_test(registers_that_do_not_answer_leave_probes_to_the_other_keys_of_their_shard),
         cmocka_unit_test(keys_and_leases_expire_under_random_faults),
         cmocka_unit_test(keys_expire_after_disasters),
         cmocka_unit_test(random_runs_find_the_bugs_that_need_no_schedule),
