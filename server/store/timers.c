@@ -48,7 +48,31 @@ bool store_has_timers(const struct store_txn *txn)
     return txn->state.timer_count > 0;
 }
 
-/* The time is rounded down, so one more millisecond keeps the timer from being early. */
+/* ---------------------------------------------------------------- due times */
+
+static bool is_intent(const struct entry *entry)
+{
+    return lineage_attributes(entry->lineage).intent.timer_ms > 0;
+}
+
+/*
+ * Whether only locks and rollbacks lead from one entry to the other. A handle's writes for transactions have a writer
+ * of their own, so none of them is a renewal, and a commit changes the visible tag.
+ */
+static bool has_same_ttl(const struct entry *former, const struct entry *added)
+{
+    return (is_intent(former) || is_intent(added)) && lineage_follows(added->lineage, former->lineage) &&
+           tag_equal(lineage_visible_tag(former->lineage, former->tag),
+                     lineage_visible_tag(added->lineage, added->tag));
+}
+
+/* A due time of 0 is none. */
+static uint64_t earlier_ms(uint64_t a_ms, uint64_t b_ms)
+{
+    return a_ms && b_ms ? u64_min(a_ms, b_ms) : u64_max(a_ms, b_ms);
+}
+
+/* The time is rounded down, so one more millisecond keeps the timer from being early. 0: the entry has no timer. */
 uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added)
 {
     const struct attributes attributes = lineage_attributes(added->lineage);
@@ -56,11 +80,27 @@ uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added)
     return ttl_ms ? txn->time_ms + 1 + (added->ttl_left_ms ? u64_min(added->ttl_left_ms, ttl_ms) : ttl_ms) : 0;
 }
 
+/* The time that a sender names is out of date on arrival, so the host prefers its own count of the same TTL. */
+void timers_set_due(const struct store_txn *txn, const struct stored_register *before, struct stored_entry *added)
+{
+    const struct entry *entry = &added->entry;
+    added->due_ms = timers_due_ms(txn, entry);
+    added->locked_due_ms = 0;
+    if (added->due_ms == 0)
+        return;
+    uint64_t *value_due_ms = is_intent(entry) ? &added->locked_due_ms : &added->due_ms;
+    for (const struct stored_entry *held = before->entries; held < before->entries + before->entry_count; held++)
+        if (held->due_ms > 0 && (slice_equal(held->entry.lineage, entry->lineage) || has_same_ttl(&held->entry, entry)))
+            *value_due_ms = earlier_ms(*value_due_ms, is_intent(&held->entry) ? held->locked_due_ms : held->due_ms);
+    added->due_ms = u64_max(added->due_ms, txn->time_ms + 1); /* The task has passed earlier times. */
+}
+
+/* 1 means that the time is over. */
 void timers_show_left(const struct store_txn *txn, struct stored_register *found)
 {
     for (struct stored_entry *stored = found->entries; stored < found->entries + found->entry_count; stored++)
         if (stored->due_ms > 0)
-            stored->entry.ttl_left_ms = u64_min(u64_max(stored->due_ms, txn->time_ms + 1) - txn->time_ms, TTL_MS_MAX);
+            stored->entry.ttl_left_ms = u64_min(u64_max(stored->due_ms, txn->time_ms) - txn->time_ms + 1, TTL_MS_MAX);
 }
 
 /* ---------------------------------------------------------------- the index */

@@ -7,8 +7,9 @@
 /** A key of TABLE_REGISTERS begins with the slot, big-endian. */
 enum { SLOT_BYTES = 4 };
 
-/** The due time of an entry that is stored now; 0: it has no TTL, and is no intent. */
 uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added);
+/** Set the due times of an entry that is now added to the register `before`. */
+void timers_set_due(const struct store_txn *txn, const struct stored_register *before, struct stored_entry *added);
 /** Fill in `ttl_left_ms` of the entries. */
 void timers_show_left(const struct store_txn *txn, struct stored_register *found);
 /** Update the index after a change of a register. It reads no slices of the two. `after` is NULL for a deletion. */
