@@ -337,10 +337,11 @@ class Election(unittest.TestCase):
 
         first = begin("a")
         await_view(first, "a", "a")
-        second = begin("b")
-        await_view(second, "a", "a", "b")
+        other = "b \u00e9\udcff"  # ends with a byte that is not UTF-8
+        second = begin(other)
+        await_view(second, "a", "a", other)
         first.kill()
-        await_view(second, "b", "b")
+        await_view(second, other, other)
 
 
 if __name__ == "__main__":
