@@ -183,10 +183,10 @@ class Backup(PoolTest):
         must(source.areg("export", "app/", "-o", full))
 
         # The key of `limited` may read no pool by name, and `target` has no map of pools.
-        for who, advice in (limited, "use a key that may read the pool"), (target, "check that the hosts are up"):
+        for who, advice in (limited, "use a key that may read the pool, or"), (target, "has no such pool, so"):
             with self.subTest(advice):
                 refusal = who.areg("export", "app/", "--since", full, "-o", middle)
-                self.assert_refused(refusal, 2, f"{advice}, or make a full export")
+                self.assert_refused(refusal, 2, f"{advice} make a full export")
                 self.assertFalse(middle.exists())
         must(limited.areg("export", "app/", "-o", middle))
         self.assert_refused(limited.areg("export", "app/", "--since", middle, "-o", last), 0, "pool a is left out")
