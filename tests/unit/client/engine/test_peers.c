@@ -35,16 +35,10 @@ static void with_a_map_only_the_seed_and_the_members_become_peers(void **state)
 static void a_map_that_a_host_has_announced_is_never_reported_as_absent(void **state)
 {
     (void)state;
-    const struct reply unknown = {.kind = MESSAGE_HINT, .phase = MAP_SHARD, .status = REPLY_UNKNOWN_CONFIG};
+    const struct client_op stat = {.kind = CLIENT_STAT, .is_in_shard = true, .shard = MAP_SHARD};
     for (uint64_t copy_serial = 0; copy_serial <= 1; copy_serial++) {
         greet_seed(copy_serial);
-        world_submit((struct client_op){.kind = CLIENT_STAT, .is_in_shard = true, .shard = MAP_SHARD}, MAP_KEY);
-        for (unsigned round = 0; round < 10; round++) {
-            for (unsigned i = 0; i < client_peer_count(world.client); i++)
-                client_receive(world.client, world.now_ns, i, &unknown);
-            client_tick(world.client, world.now_ns += 300 * MS);
-        }
-        assert_int_equal(client_has_done(world.client), copy_serial == 0);
+        assert_int_equal(world_run(world_submit(stat, MAP_KEY), world.now_ns + 3000 * MS), copy_serial == 0);
         world_close();
     }
 }
