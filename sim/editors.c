@@ -191,8 +191,8 @@ static void check_result(struct sim *sim, const struct sim_editor *editor, const
     if (!result->map)
         return;
     maps_watch_copy(sim, "an admin", result->map);
-    /* Under faults, an admin may reach only hosts that have missed the founding. Its own founding then finds it. */
-    const bool has_missed_founding = result->map->serial == 0 && !sim->nemesis.is_over;
+    /* Until map 2, an admin may reach only hosts that the sweep has missed. Its own founding then finds the other. */
+    const bool has_missed_founding = result->map->serial == 0 && editor->serial_min == 1;
     if (result->error == AREG_OK && result->map->serial < editor->serial_min && !has_missed_founding)
         broken(sim, "P1", "an admin has read map %llu, but map %llu had taken effect before",
                (unsigned long long)result->map->serial, (unsigned long long)editor->serial_min);

@@ -42,6 +42,13 @@ struct sim_pool_record {
     uint64_t freed_ns; /* when its name became free; UINT64_MAX: not yet */
 };
 
+/** A new client that looks for a pool while it reaches only hosts without a map. */
+struct sim_stray {
+    uint32_t client_index;
+    uint32_t life;       /* of that client; 0: there is no such client */
+    struct host_set cut; /* the hosts that it cannot reach */
+};
+
 struct sim_maps {
     struct sent_map *sent;
     uint32_t sent_count;
@@ -52,6 +59,8 @@ struct sim_maps {
     struct map *latest;        /* the last one that took effect, borrowed from `sent`; NULL: none */
     uint32_t founding;         /* the c0 of the map's shard that was decided, or CONFIG_NONE */
     bool has_removed_host_run; /* a host has run with its old disk after it left the map, so P5 is not promised */
+    struct sim_stray stray;
+    unsigned stray_count; /* so far */
     struct sim_pool_record *pools;
     uint32_t pool_count;
     size_t pool_room;

@@ -86,6 +86,74 @@ bool pools_is_dropped(const struct sim *sim, uint32_t shard)
     return !pool || pool->state == POOL_DELETING;
 }
 
+/* ---------------------------------------------------------------- a stray client */
+
+#define STRAY_NS (3000 * MS)
+enum { STRAY_COUNT_MAX = 8 }; /* in one run */
+
+static bool is_stray(const struct sim *sim, uint32_t client_index)
+{
+    return sim->maps.stray.client_index == client_index && sim->maps.stray.life == sim->clients[client_index].life;
+}
+
+/* The end of the faults has healed all links. */
+static void cut_stray(struct sim *sim, int change)
+{
+    for (uint32_t i = 0; i < sim->host_count && !sim->nemesis.is_over; i++) {
+        struct sim_link *link = link_of(sim, sim->maps.stray.client_index, i);
+        link->cut[1] = (uint16_t)(link->cut[1] + (host_set_has(&sim->maps.stray.cut, i) ? change : 0));
+    }
+}
+
+static void end_stray(struct sim *sim)
+{
+    cut_stray(sim, -1);
+    sim->maps.stray = (struct sim_stray){0};
+}
+
+static bool lacks_map(const struct sim *sim, uint32_t host_index)
+{
+    struct reply reply;
+    if (!host_is_up(sim, host_index) || !sim->hosts[host_index].replica)
+        return false;
+    const struct heartbeat *heartbeat = sim->hosts[host_index].heartbeat.engine;
+    if (heartbeat && heartbeat->fence && fence_state(heartbeat->fence) == FENCE_WENT_BACK)
+        return true;
+    CHECK(replica_read(sim->hosts[host_index].replica, NULL, &(struct request){.kind = MESSAGE_HELLO}, &reply) ==
+          AREG_OK);
+    return reply.hello.copy_serial == 0;
+}
+
+/* Random faults hardly ever leave a new client with only such hosts. Returns whether the client was restarted. */
+static bool try_stray(struct sim *sim, uint32_t client_index)
+{
+    struct sim_stray stray = {.client_index = client_index, .life = sim->clients[client_index].life + 2};
+    const char *seeds[SIM_HOST_MAX];
+    bool reaches_any = false;
+    if (sim->maps.stray.life != 0 || sim->maps.stray_count == STRAY_COUNT_MAX || sim->nemesis.is_over ||
+        !fault_is_on(sim, FAULT_PARTITION) || !fault_is_on(sim, FAULT_CLIENT))
+        return false;
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        seeds[i] = sim->hosts[i].address;
+        if (lacks_map(sim, i))
+            reaches_any = true;
+        else
+            host_set_add(&stray.cut, i);
+    }
+    if (!reaches_any || random_below(&sim->random, 2) != 0)
+        return false;
+    sim->maps.stray = stray;
+    cut_stray(sim, 1);
+    sim->maps.stray_count++;
+    trace_note(sim, "c%u reaches only hosts without a map", client_index + 1);
+    process_crash(sim, client_index);
+    client_destroy(sim->clients[client_index].engine); /* Its seeds may lack those hosts. */
+    process_open(sim, client_index, seeds, sim->host_count);
+    for (unsigned i = 0; i < sim->options.depth; i++)
+        workload_think(sim, client_index);
+    return true;
+}
+
 /* ---------------------------------------------------------------- clients */
 
 /* NULL: the client uses the pools of the cluster file. */
@@ -102,7 +170,8 @@ void pools_use(struct sim *sim, uint32_t client_index, const char *name)
     client->binding = (struct sim_binding){.is_finding = name != NULL};
     if (!name)
         return;
-    const struct client_op op = {.kind = CLIENT_FIND_POOL, .takes_any_pool = true, .deadline_ns = UINT64_MAX};
+    const uint64_t deadline_ns = is_stray(sim, client_index) ? process_now(sim, client_index) + STRAY_NS : UINT64_MAX;
+    const struct client_op op = {.kind = CLIENT_FIND_POOL, .takes_any_pool = true, .deadline_ns = deadline_ns};
     uint64_t id;
     snprintf(client->binding.name, sizeof client->binding.name, "%s", name);
     client->binding.serial = sim->maps.latest->serial;
@@ -120,9 +189,15 @@ bool pools_try_next(struct sim *sim, uint32_t client_index)
     const struct sim_maps *maps = &sim->maps;
     if (maps->pool_count == 0 || (client_index == 0 && !sim->objects))
         return false;
+    if (maps->stray.life != 0 && !is_stray(sim, maps->stray.client_index))
+        end_stray(sim); /* It has crashed. */
     if (sim->objects) {
         if (!client->binding.record)
             pools_use(sim, client_index, OBJECT_POOL_NAME);
+    } else if (is_stray(sim, client_index) && !client->binding.is_finding) {
+        pools_use(sim, client_index, maps->pools[maps->pool_count - 1].pool.name);
+    } else if (client->outstanding_count == 0 && try_stray(sim, client_index)) {
+        return true;
     } else if (client->outstanding_count == 0 && !expiry_is_running(sim, client_index) &&
                random_below(&sim->random, client->binding.record ? 40 : 5) == 0) {
         const uint64_t which = random_below(&sim->random, maps->pool_count + 1);
@@ -143,18 +218,14 @@ static bool was_ready(const struct sim_maps *maps, const struct sim_binding *bin
     return true;
 }
 
-/* A client that reaches only hosts without their data cannot learn that the cluster has a map. */
-static bool may_miss_map(const struct sim *sim, const struct sim_client *client)
-{
-    const struct map *map = client_map(client->engine);
-    return (!map || map->serial == 0) && sim->report->fault_counts[FAULT_LOST] > 0;
-}
-
 void pools_found(struct sim *sim, uint32_t client_index, const struct client_done *done)
 {
     struct sim_client *client = &sim->clients[client_index];
     struct sim_binding *binding = &client->binding;
     const struct sim_pool_record *record = done->error == AREG_OK ? record_of(sim, done->shard_first) : NULL;
+    const bool may_fail = done->error == AREG_EACCES || (done->error == AREG_EUNAVAIL && is_stray(sim, client_index));
+    if (is_stray(sim, client_index))
+        end_stray(sim);
     binding->is_finding = false;
     client->outstanding_count--;
     sim->open_op_count--;
@@ -162,8 +233,7 @@ void pools_found(struct sim *sim, uint32_t client_index, const struct client_don
         binding->record = (uint32_t)(record - sim->maps.pools) + 1;
     else if (done->error == AREG_OK)
         broken(sim, "P1", "c%u has found a pool %s that was never ready", client_index + 1, binding->name);
-    else if (done->error == AREG_EINVAL ? was_ready(&sim->maps, binding) && !may_miss_map(sim, client)
-                                        : done->error != AREG_EACCES)
+    else if (done->error == AREG_EINVAL ? was_ready(&sim->maps, binding) : !may_fail)
         broken(sim, "outcome", "c%u cannot find the pool %s: %s", client_index + 1, binding->name, done->detail);
     if (!binding->record)
         CHECK(client_use_pool(client->engine, NULL) == AREG_OK);
