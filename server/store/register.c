@@ -249,6 +249,7 @@ static void entry_renew(const struct register_change *change, struct stored_entr
     CHECK(before && before->place == entry->place && before->fragment_bytes == entry->fragment_bytes);
     entry->entry.lineage = before->entry.lineage;
     entry->due_ms = before->due_ms;
+    entry->locked_due_ms = before->locked_due_ms;
     entry->payload = before->payload;
 }
 
@@ -267,7 +268,7 @@ static void change_plan(struct register_change *change, const struct store_txn *
         if (after->entries[i].place != 0)
             entry_renew(change, &after->entries[i]);
         else
-            after->entries[i].due_ms = timers_due_ms(txn, &after->entries[i].entry);
+            timers_set_due(txn, &change->before, &after->entries[i]);
     }
     change->record_bytes = register_head_bytes_max(key, after);
     for (uint32_t i = 0; i < after->entry_count; i++)
