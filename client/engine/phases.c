@@ -440,9 +440,9 @@ void phase_refuse_pool(struct client *client, struct operation *operation)
     char command[SWITCH_COMMAND_BYTES];
     char advice[SHOWN_PREFIX_BYTES_MAX + 48] = "to change that";
     if (prefix)
-        snprintf(advice, sizeof advice, "use a key under %.*s or, to change the pool", SHOWN_PREFIX_BYTES_MAX, prefix);
+        snprintf(advice, sizeof advice, "use a key under %.*s or", SHOWN_PREFIX_BYTES_MAX, prefix);
     snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-             "pool %s is not transactional, so %s; %s, run: %s", name,
+             "pool %s is not transactional, so %s; %s, as an admin, run: %s", name,
              operation->is_of_transaction ? "it has no transactions" : lack, advice,
              switch_command_print(name, operation->view->config.code, command));
     operation_end(client, operation, AREG_EINVAL);
