@@ -115,7 +115,10 @@ class Shell(SharedCluster):
         source.write_text(examples("use/watch.md", "c") + main + "print_settings(c); }")
         flags = ["-Wall", "-Wextra", "-Werror", f"-I{SOURCE_DIR}/include", f"-L{LIBRARY_DIR}"]
         harness.must(harness.run(["cc", *flags, "-o", program, source, f"-Wl,-rpath,{LIBRARY_DIR}", "-lareg"]))
-        self.assertEqual(harness.must(harness.run([program, self.cluster.seeds])).stdout, b"config/mode has 4 bytes\n")
+        self.client[b"config/\0\xff"] = b""
+        printed = harness.must(harness.run([program, self.cluster.seeds])).stdout.splitlines()
+        self.assertCountEqual(printed, [b"config/\0\xff has 0 bytes", b"config/mode has 4 bytes"])
+        del self.client[b"config/\0\xff"]
 
         names: dict[str, Any] = {}
         exec(examples("use/watch.md", "py"), names)
