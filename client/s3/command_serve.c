@@ -24,6 +24,7 @@ enum {
 };
 
 struct service {
+    const struct call *call;
     const char *users_path;
     const char *listen;
     const char *metrics_listen;
@@ -88,10 +89,13 @@ static enum areg_error probe(struct service *service)
 static void note_probe(struct service *service, enum areg_error error)
 {
     struct gateway *gateway = &service->gateway;
-    if (error && gateway->is_cluster_up)
-        log_write(&gateway->log, LOG_WARN, "cannot read the pool: %s", service->why);
-    else if (!error && !gateway->is_cluster_up)
+    if (error && gateway->is_cluster_up) {
+        char *completed = call_complete(service->call, service->why);
+        log_write(&gateway->log, LOG_WARN, "cannot read the pool: %s", completed ? completed : service->why);
+        free(completed);
+    } else if (!error && !gateway->is_cluster_up) {
         log_write(&gateway->log, LOG_INFO, "the pool is available");
+    }
     gateway->is_cluster_up = !error;
 }
 
@@ -274,8 +278,12 @@ static bool parse(struct call *call, struct service *service, enum exit_code *co
 
 static enum exit_code run_serve(struct call *call)
 {
-    struct service service = {
-        .users_path = USERS_PATH, .listen = "7680", .log_format = "text", .memory_bytes = 1 << 30, .idle_ms = 60000};
+    struct service service = {.call = call,
+                              .users_path = USERS_PATH,
+                              .listen = "7680",
+                              .log_format = "text",
+                              .memory_bytes = 1 << 30,
+                              .idle_ms = 60000};
     struct gateway *gateway = &service.gateway;
     enum exit_code code;
     if (!parse(call, &service, &code))
