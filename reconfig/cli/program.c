@@ -17,7 +17,7 @@
  */
 static enum areg_error confirm_map(struct inquiry *inquiry, char why[CLUSTER_WHY_BYTES])
 {
-    const struct map_job_options options = {.goal = MAP_READ, .patience_ns = inquiry_replies_ns(inquiry)};
+    const struct map_job_options options = {.goal = MAP_READ, .patience_ns = inquiry->timeout_ns};
     struct map_job *job;
     const enum areg_error error = map_run(inquiry->client, &options, &job);
     const char *detail = job ? map_job_result(job)->detail : "";
