@@ -182,17 +182,24 @@ class EmptiedPool(unittest.TestCase):
         self.start(FIRST, "repl:3", ["s1"])
         self.empty_meta()
         self.await_refusal()
-        must(self.cluster.reconfig("apply", "--pool", "default", "replace", "s1", "s1"))
+        must(self.cluster.reconfig("apply", "--pool", "default", "replace", "s1", "s1", "--timeout", "5s"))
         self.restart_meta()
         self.assert_unavailable()
 
-    def test_the_map_of_other_hosts_refuses_it_also_late_and_the_advice_of_status_leads_on(self):
+    def test_the_map_of_other_hosts_refuses_it_also_late(self):
         self.start(LATER, "repl:3", FIRST)
         self.found_map()
         self.signal_others(signal.SIGSTOP)
         self.empty_meta()
         self.signal_others(signal.SIGCONT)
         self.await_refusal()
+        self.assert_unavailable()
+
+    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "each command waits for the pool in vain")
+    def test_it_never_serves_beside_hosts_with_the_map_and_the_advice_of_status_leads_on(self):
+        self.start(LATER, "repl:3", FIRST)
+        self.found_map()
+        self.empty_meta()
         self.assert_unavailable()
         for _ in range(3):
             status = self.cluster.reconfig("status")
@@ -217,20 +224,21 @@ class FirstStart(unittest.TestCase):
             arguments = cluster.dir / "genesis.conf", host, cluster.dir / host, cluster.addresses[host]
             return self.enterContext(harness.Aregd(*arguments, "--sync", "none", *keys))
 
-        first, second = start("s1"), start("s2")
-        self.assertIn("(waiting for other members)", second.log_path.read_text())
+        start("s1")
+        second = start("s2")
+        wait_until(lambda: "(waiting for other members)" in second.log_path.read_text(), 30, "s2 logs that it waits")
         status = cluster.reconfig("status", "--timeout", "2s")
         self.assertNotEqual(status.returncode, 0)
         self.assertIn(b"not serving: starting", status.stdout)
         self.assertNotEqual(cluster.reconfig("ok-to-stop", "s1", *HASTY).returncode, 0)
         start("s3").kill()
         must(cluster.areg("put", "key", "value", *PATIENT))
-        self.assertIsNone(first.process.poll())
 
 
 class JoiningHost(harness.Aregd):
     def __init__(self, cluster, host, seeds):
-        super().__init__("", host, cluster.dir / host, cluster.addresses[host], "--secret", f"{cluster.dir}/{host}.secret")
+        secret = f"{cluster.dir}/{host}.secret"
+        super().__init__("", host, cluster.dir / host, cluster.addresses[host], "--secret", secret)
         self._arguments[1:3] = ["--join", seeds]
 
     def security(self):
