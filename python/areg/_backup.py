@@ -15,7 +15,7 @@ from ._errors import BY_CODE, Corrupt, Error, Incomplete, Stale
 File = Union[c.Path, int]
 
 _PROBLEM_COUNT_MAX = 100_000
-_PROBLEM_KINDS = {1: "unreadable", 2: "damaged", 3: "skipped", 4: "plain_pool", 5: "file_kept", 6: "pool"}
+_PROBLEM_KINDS = {1: "unreadable", 2: "damaged", 3: "skipped", 4: "plain_pool", 5: "file_kept", 6: "pool", 7: "doubt"}
 _KEEP_EXISTING, _FORCE = 1, 2
 
 
@@ -23,7 +23,7 @@ class Problem(NamedTuple):
     """
     Something that has not stopped an export or an import.
 
-    kind    "unreadable", "damaged", "skipped", "plain_pool", "file_kept" or "pool"
+    kind    "unreadable", "damaged", "skipped", "plain_pool", "file_kept", "pool" or "doubt"
     key     None if it concerns the file
     offset  of damage in the file
     """
@@ -94,7 +94,9 @@ class _Copy(Work[Report]):
         code = self._function(*([handle] if handle else []), self._path, options, raw)
         report = self._report_of(raw)
         for problem in report.problems:
-            if problem.kind == "plain_pool" or (problem.kind == "pool" and not code):
+            if problem.kind == "doubt":
+                warnings.warn(f"{problem.key!r}: {problem.message}", RuntimeWarning)
+            elif problem.kind == "plain_pool" or (problem.kind == "pool" and not code):
                 warnings.warn(problem.message, RuntimeWarning)
         if not code:
             return report
@@ -144,7 +146,7 @@ def export_to(
 ) -> Work[Report]:
     """
     Write the registers that begin with a prefix to a file: a path, or a descriptor. Raises Incomplete if some are
-    unreadable; the file then has all others.
+    unreadable, or if a log, queue or object lacks one; the file then has all others.
 
     since     an earlier export: write only what differs from it
     pool      write only this pool, so that the others may be down (default: the client's pool, else all)
@@ -167,7 +169,7 @@ def import_from(
 ) -> Work[Report]:
     """
     Write the registers of an export to the cluster. Raises Stale if the file is out of order, and Incomplete if it is
-    damaged, if keys were skipped, or if the import has stopped. Repeat the call to continue.
+    damaged, if keys were skipped or are still broken, or if the import has stopped. Repeat the call to continue.
 
     keep_existing  write only registers that have no value, or a lost one
     force          ignore earlier imports: allow any order, and begin at the file's beginning

@@ -130,6 +130,7 @@ def setUpModule() -> None:
 
 class Registers(Case):
     def test_all_keys_and_values_pass_a_pipe_into_a_cluster_with_other_pools_and_codes(self) -> None:
+        self.enterContext(warnings.catch_warnings(action="ignore"))  # One key looks like the part of a log.
         random = harness.seeded_random()
         names = [b"\0", b"\xff\n", b"u", b"u\0part.1.2", b"u\0record.0123456789abcdef", b"v\0part.0123456789abcdef.7"]
         names += [b"w"] + [b"w\0%d" % i for i in range(300)] + [b"x" * 500 + random.randbytes(i) for i in range(20)]

@@ -116,8 +116,17 @@ static const char *name_of(enum areg_problem_kind kind)
         [AREG_PROBLEM_UNREADABLE] = "unreadable", [AREG_PROBLEM_DAMAGED] = "damaged",
         [AREG_PROBLEM_SKIPPED] = "skipped",       [AREG_PROBLEM_PLAIN_POOL] = "plain_pool",
         [AREG_PROBLEM_FILE_KEPT] = "file_kept",   [AREG_PROBLEM_POOL] = "pool",
+        [AREG_PROBLEM_DOUBT] = "doubt",
     };
     return (size_t)kind < sizeof names / sizeof names[0] ? names[kind] : "other";
+}
+
+static void print_message_json(const struct call *call, const char *message)
+{
+    char *completed = call_complete(call, message);
+    message = completed ? completed : message;
+    json_print_member(stdout, "message", message, strlen(message));
+    free(completed);
 }
 
 static void print_problem_json(struct display *display, const struct areg_problem *problem)
@@ -129,7 +138,7 @@ static void print_problem_json(struct display *display, const struct areg_proble
     }
     if (problem->kind == AREG_PROBLEM_DAMAGED)
         printf("\"offset\":%" PRIu64 ",", problem->offset);
-    json_print_member(stdout, "message", problem->detail, strlen(problem->detail));
+    print_message_json(display->call, problem->detail);
     putchar('}');
     display->has_problem = true;
 }
@@ -144,12 +153,14 @@ static void show_problem(const struct areg_problem *problem, void *arg)
         call_warn(display->call, "%s: %s", display->file, problem->detail);
         return;
     }
-    fprintf(stderr, "areg: %s: %s: ", display->call->command->name,
-            problem->kind == AREG_PROBLEM_PLAIN_POOL ? "warning" : name_of(problem->kind));
+    const bool is_warning = problem->kind == AREG_PROBLEM_PLAIN_POOL || problem->kind == AREG_PROBLEM_DOUBT;
+    char *completed = call_complete(display->call, problem->detail);
+    fprintf(stderr, "areg: %s: %s: ", display->call->command->name, is_warning ? "warning" : name_of(problem->kind));
     escape_print_bytes(stderr, problem->key, problem->key_bytes);
     fputs(": ", stderr);
-    escape_print_message(stderr, problem->detail);
+    escape_print_message(stderr, completed ? completed : problem->detail);
     fputc('\n', stderr);
+    free(completed);
 }
 
 /* ---------------------------------------------------------------- beginning and end */
@@ -175,7 +186,7 @@ static void print_id_json(const char *name, uint64_t id)
         printf(",\"%s\":null", name);
 }
 
-static void print_report_json(const struct areg_backup_report *report, enum areg_error error)
+static void print_report_json(const struct call *call, const struct areg_backup_report *report, enum areg_error error)
 {
     const struct {
         const char *name;
@@ -195,7 +206,7 @@ static void print_report_json(const struct areg_backup_report *report, enum areg
         printf(",\"%s\":%" PRIu64, numbers[i].name, numbers[i].number);
     if (error) {
         printf(",\"error\":\"%s\",", areg_error_name(error));
-        json_print_member(stdout, "message", report->detail, strlen(report->detail));
+        print_message_json(call, report->detail);
     }
     puts(error ? "}" : ",\"error\":null}");
 }
@@ -234,7 +245,7 @@ static void display_end(struct display *display, const struct areg_backup_report
     open_client = NULL;
     close_line(display);
     if (display->call->flags.json)
-        print_report_json(report, error);
+        print_report_json(display->call, report, error);
     display->call->flags.json = false; /* an error must not print a second document */
 }
 
@@ -261,7 +272,7 @@ static enum exit_code fail_export(const struct call *call, const struct areg_bac
                                   enum areg_error error, const char *path)
 {
     if (error == AREG_ECORRUPT)
-        return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, see: areg-reconfig status", report->detail);
+        return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, run: areg-reconfig scrub", report->detail);
     const char *remedy = error == AREG_EACCES ? ". With a limited key, give its prefix and its --pool" : "";
     if (error == AREG_EUNAVAIL)
         remedy = ". If hosts stay down, see \"areg-reconfig status\", or export other pools with --pool";
@@ -332,7 +343,8 @@ const struct command command_export = {
             "The export covers all pools, or the one of --pool; the others may then be down.\n\n"
             "FILE is replaced when the export is complete. Until then the export is in FILE.partial; to continue an\n"
             "interrupted export, repeat the command. --timeout is for each operation.\n\n"
-            "An unreadable register is named, does not stop the export, and gives exit code 12.",
+            "An unreadable register, and a log, queue or object that lacks one, is named, does not stop the export,\n"
+            "and gives exit code 12. A former FILE that a restore may need is kept as FILE.before-ID.",
     .examples = "  areg export -o sunday.areg\n"
                 "  areg export --since sunday.areg -o monday.areg\n"
                 "  areg export users/ | areg import - --seeds tcp://other:7600\n",
@@ -391,6 +403,9 @@ static enum exit_code run_import(struct call *call)
         putchar('\n');
     } else if (has_reached_end(&report, error) && !is_check) {
         call_say(call, "imported %s", print_summary(&report, line));
+        if (keeps_existing && report.unchanged_count > 0)
+            call_say(call, "the values of unchanged registers are only in earlier exports; to repair those, too, "
+                           "import the earlier ones with --keep-existing --force");
     }
     return leave(call, client, error, error ? fail_import(call, &report, error, is_check) : EXIT_CODE_OK);
 }
@@ -407,7 +422,9 @@ const struct command command_import = {
         "the cluster file count as one; if this cluster has several, merging them into another pool needs --force.\n\n"
         "Import a full export first, then each one that was made --since the last; another order is refused (exit\n"
         "code 5). A log is never set back: if the cluster's is further, the log is named and skipped (exit code 5).\n"
-        "Damage in the file is reported with its position, and all intact records are imported (exit code 1).",
+        "Damage in the file is reported with its position, and all intact records are imported (exit code 1).\n"
+        "An import fills the holes that a rescue has left in logs, queues and objects, and names those that remain\n"
+        "(exit code 1).",
     .examples = "  areg import --check sunday.areg\n"
                 "  areg import sunday.areg && areg import monday.areg\n"
                 "  zstdcat sunday.areg.zst | areg import - --keep-existing\n",

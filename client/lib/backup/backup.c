@@ -109,6 +109,23 @@ struct slice shown_key(struct slice key, bool is_of_object)
     return is_of_object && object_key_parse(key, &place) ? place.name : key;
 }
 
+/* A command that deletes must not run in another pool than the problem's. */
+static void name_pool_in_commands(char *text, size_t room_bytes, const char *pool)
+{
+    static const char *const commands[] = {"areg del", "areg log del", "areg log trim", "areg queue del",
+                                           "areg queue drop"};
+    char flag[sizeof " --pool " + POOL_NAME_BYTES_MAX];
+    const size_t flag_bytes = (size_t)snprintf(flag, sizeof flag, " --pool %s", pool);
+    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+        char *at = strstr(text, commands[i]);
+        if (!at || strlen(text) + flag_bytes >= room_bytes)
+            continue;
+        at += strlen(commands[i]);
+        memmove(at + flag_bytes, at, strlen(at) + 1);
+        memcpy(at, flag, flag_bytes);
+    }
+}
+
 void backup_problem(struct backup *backup, struct areg_problem problem, const char *format, ...)
 {
     backup->report.unreadable_count += problem.kind == AREG_PROBLEM_UNREADABLE;
@@ -121,6 +138,8 @@ void backup_problem(struct backup *backup, struct areg_problem problem, const ch
     va_start(arguments, format);
     vsnprintf(detail + used_bytes, sizeof detail - used_bytes, format, arguments);
     va_end(arguments);
+    if (pool[0])
+        name_pool_in_commands(detail, sizeof detail, pool);
     problem.detail = detail;
     if (backup->problem)
         backup->problem(&problem, backup->arg);

@@ -57,7 +57,7 @@ struct earlier export_take_earlier(struct exporter *exporter)
  * The tombstone of a plain pool is exported once, as a deletion, and then left out. A key with a TTL is always
  * exported, because a renewal keeps its tag.
  */
-static bool is_unchanged(const struct earlier *earlier, struct tag tag)
+bool export_is_unchanged(const struct earlier *earlier, struct tag tag)
 {
     const bool is_dropped = earlier->kind == EXPORT_DEL && !(earlier->flags & EXPORT_DECIDED);
     return earlier->is_listed && earlier->kind != EXPORT_LOST && !is_dropped && !earlier->has_ttl &&
@@ -71,7 +71,7 @@ bool export_value(struct exporter *exporter, struct export_record record, const 
     record.flags |=
         (backup->report.since_id ? EXPORT_INCREMENTAL : 0) | (backup->pool.has_objects ? EXPORT_OBJECTS : 0);
     snprintf(record.pool.name, sizeof record.pool.name, "%s", backup_new_pool(backup));
-    return writer_put(&exporter->writer, &record, pieces, piece_count);
+    return exporter->only_checks || writer_put(&exporter->writer, &record, pieces, piece_count);
 }
 
 bool export_record(struct exporter *exporter, struct export_record record)
@@ -82,6 +82,8 @@ bool export_record(struct exporter *exporter, struct export_record record)
 bool export_outcome(struct exporter *exporter, struct slice key, const struct access *access,
                     const struct earlier *earlier, uint32_t flags)
 {
+    if (exporter->only_checks) /* Hosts name the unreadable registers. */
+        return true;
     struct export_record record = {
         .key = key,
         .tag = access->tag,
@@ -93,7 +95,7 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
         backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, shown), "%s", access_why(access));
         record.kind = EXPORT_LOST;
         record.tag = TAG_ZERO;
-    } else if (is_unchanged(earlier, access->tag)) {
+    } else if (export_is_unchanged(earlier, access->tag)) {
         record.kind = EXPORT_SAME;
     } else if (!access->error) {
         record.kind = EXPORT_PUT;
@@ -142,6 +144,16 @@ static bool is_left_to_log(struct exporter *exporter, struct slice key)
     return is_below || (!is_short_log_name(name) && is_long_name_exported(exporter, name));
 }
 
+/* Only decided registers have a stored tag. Transactions lock no head. */
+static bool may_need_others(const struct listed_key *listed)
+{
+    if (listed->is_tombstone || tag_is_zero(listed->stored_tag))
+        return false;
+    if (listed->has_summary)
+        return summary_decode(listed->summary).has_pieces || listed->is_intent;
+    return !listed->is_intent && (!listed->has_size || is_size_of_part(listed->value_bytes));
+}
+
 /* Add the smaller of the next listed key and the next key of the earlier export. */
 static void add_next(struct exporter *exporter)
 {
@@ -163,7 +175,9 @@ static void add_next(struct exporter *exporter)
         order >= 0 && !exporter->is_paused ? export_take_earlier(exporter) : (struct earlier){0};
     const bool is_inner = !exporter->backup->pool.has_objects && is_left_to_log(exporter, listed.key);
     if (!is_inner && !(listed.is_tombstone && journal_owns(listed.key))) {
-        struct read *read = reads_add(&exporter->reads, &listed, !is_unchanged(&earlier, listed.tag));
+        const bool needs_value =
+            exporter->only_checks ? may_need_others(&listed) : !export_is_unchanged(&earlier, listed.tag);
+        struct read *read = reads_add(&exporter->reads, &listed, needs_value);
         read->earlier = earlier;
         read->is_log = exporter->is_paused;
     }
@@ -185,14 +199,6 @@ static bool fill_window(struct exporter *exporter)
 
 /* ---------------------------------------------------------------- writing the registers */
 
-static bool refers_to_others(const struct log_part *head)
-{
-    for (unsigned place = 1; head->header.number == 0 && place <= head->header.count; place++)
-        if (log_part_entry(head, place).is_large)
-            return true;
-    return head->header.number > 0;
-}
-
 /* The listing is older than the read, so it may lack the first inner registers of a log. */
 static bool has_inner_registers(struct exporter *exporter, const struct read *read)
 {
@@ -202,10 +208,22 @@ static bool has_inner_registers(struct exporter *exporter, const struct read *re
         return false;
     __attribute__((cleanup(log_part_fini))) struct log_part head = {0};
     const enum part_form form = part_decode(exporter->backup, key, access->pieces, access->piece_count, &head);
-    if (form == PART_DECODED && refers_to_others(&head))
+    if (form == PART_DECODED && head_needs_others(&head))
         return true;
     return (form == PART_ENCRYPTED || !is_short_log_name(key)) &&
            log_finder_finds(exporter->backup, &exporter->finder, key, access->end_ns);
+}
+
+/* A sealed part that was not left to its log has no head, not even a deleted one. */
+static bool check_stray_part(struct exporter *exporter, const struct read *read)
+{
+    const bool is_decided = read->needs_value
+                                ? !read->access.error && read->access.is_decided
+                                : read->earlier.kind != EXPORT_DEL && (read->earlier.flags & EXPORT_DECIDED);
+    struct slice name;
+    struct inner inner;
+    return !is_decided || !inner_parse(key_copy_slice(&read->key), &name, &inner) || inner.number == INNER_RECORD ||
+           !key_has_prefix(name, exporter->prefix) || export_note_headless(exporter, name);
 }
 
 static bool write_register(struct exporter *exporter, struct read *read)
@@ -219,6 +237,8 @@ static bool write_register(struct exporter *exporter, struct read *read)
         access_clear(&read->access);
         return export_log(exporter, read);
     }
+    if (!exporter->backup->pool.has_objects && !check_stray_part(exporter, read))
+        return false;
     if (read->needs_value)
         return export_outcome(exporter, key, &read->access, &read->earlier, 0);
     const struct export_record same = {.kind = EXPORT_SAME,
@@ -430,6 +450,7 @@ static bool begin_pool(struct exporter *exporter, unsigned index)
     backup->pool = exporter->pools[index];
     exporter->key_prefix = backup_key_prefix(&backup->pool, exporter->prefix, &exporter->key_prefix_room);
     exporter->last_key.bytes = exporter->open_name.bytes = exporter->long_name.bytes = 0;
+    exporter->headless_name.bytes = 0;
     log_finder_fini(&exporter->finder);
     if (!reader_enter(&exporter->earlier, backup_new_pool(backup)) ||
         !reader_enter(&exporter->salvage, backup_new_pool(backup)))
@@ -512,22 +533,42 @@ static bool has_other_pools(const struct exporter *exporter, const struct reader
     return shared_count < former->pool_count || strcmp(former->header.pool, exporter->pools[0].name) != 0;
 }
 
-/* The file that is replaced may hold the last copy of registers that this export lacks. */
-static bool finish(struct exporter *exporter)
+/* The file that is replaced may hold the last copy of registers that this export lacks. NULL: it does not. */
+static const char *why_former_is_kept(const struct exporter *exporter)
 {
-    struct writer *writer = &exporter->writer;
-    __attribute__((cleanup(reader_close))) struct reader former = {0};
-    if (writer->is_partial && !reader_open(&former, exporter->backup, READER_SALVAGE, writer->target.path, -1))
-        return false;
+    const struct reader *former = &exporter->former;
     if (exporter->backup->report.unreadable_count > 0)
-        return writer_finish(writer, "may hold the unreadable registers");
-    if (former.id && !former.has_header)
-        return writer_finish(writer, "may be of another prefix or pool");
-    if (former.id && exporter->earlier.id && may_be_in_chain(&former, &exporter->earlier))
-        return writer_finish(writer, "is in the chain that a restore of this one needs");
-    if (former.id && !slice_equal(key_copy_slice(&former.prefix), exporter->prefix))
-        return writer_finish(writer, "is of another prefix");
-    return writer_finish(writer, former.id && has_other_pools(exporter, &former) ? "is of other pools" : NULL);
+        return "may hold the unreadable registers";
+    if (!former->id)
+        return NULL;
+    if (!former->has_header)
+        return "may be of another prefix or pool";
+    if (exporter->earlier.id && may_be_in_chain(former, &exporter->earlier))
+        return "is in the chain that a restore of this one needs";
+    if (!slice_equal(key_copy_slice(&former->prefix), exporter->prefix))
+        return "is of another prefix";
+    if (exporter->lacks_former_head)
+        return "has the missing head of a log or queue";
+    return has_other_pools(exporter, former) ? "is of other pools" : NULL;
+}
+
+static bool open_files(struct exporter *exporter, const char *path, const struct areg_export_options *options)
+{
+    struct backup *backup = exporter->backup;
+    struct writer *writer = &exporter->writer;
+    return (!options->since || open_earlier(exporter, options->since, path)) &&
+           writer_open(writer, backup, path, options->fd) &&
+           (!writer->has_salvage ||
+            reader_open(&exporter->salvage, backup, READER_SALVAGE, writer->salvage_path, -1)) &&
+           (!writer->is_partial || reader_open(&exporter->former, backup, READER_SALVAGE, writer->target.path, -1));
+}
+
+static bool check_pools(struct exporter *exporter, const struct areg_export_options *options)
+{
+    bool is_ok = choose_pools(exporter, options);
+    for (unsigned i = 0; i < exporter->pool_count && is_ok; i++)
+        is_ok = begin_pool(exporter, i) && write_registers(exporter);
+    return is_ok;
 }
 
 static bool run(struct exporter *exporter, const char *path, const struct areg_export_options *options)
@@ -543,21 +584,19 @@ static bool run(struct exporter *exporter, const char *path, const struct areg_e
     exporter->reads.salvage = exporter->inner_reads.salvage = &exporter->salvage;
     exporter->inner_reads.is_inside_log = true;
     backup->report.begin_ms = clock_wall_ns() / 1000000;
-    struct writer *writer = &exporter->writer;
-    if ((options->since && !open_earlier(exporter, options->since, path)) ||
-        !writer_open(writer, backup, path, options->fd) ||
-        (writer->has_salvage && !reader_open(&exporter->salvage, backup, READER_SALVAGE, writer->salvage_path, -1)) ||
-        !choose_pools(exporter, options) || !fits_earlier(exporter) || !find_floor(exporter) ||
-        !begin_pool(exporter, 0))
+    if (exporter->only_checks)
+        return check_pools(exporter, options);
+    if (!open_files(exporter, path, options) || !choose_pools(exporter, options) || !fits_earlier(exporter) ||
+        !find_floor(exporter) || !begin_pool(exporter, 0))
         return false;
     bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
     for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
         is_ok = begin_pool(exporter, i) &&
                 (is_deleted(&backup->pool) ? write_deletions(exporter) : write_registers(exporter));
-    if (!is_ok || !finish(exporter))
+    if (!is_ok || !writer_finish(&exporter->writer, why_former_is_kept(exporter)))
         return false;
     return backup->report.unreadable_count == 0 ||
-           backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable; the export has all others");
+           backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable or missing; the export has all others");
 }
 
 static void exporter_destroy(struct exporter **place)
@@ -571,13 +610,16 @@ static void exporter_destroy(struct exporter **place)
     listing_destroy(&exporter->listing);
     reader_close(&exporter->earlier);
     reader_close(&exporter->salvage);
+    reader_close(&exporter->former);
     writer_close(&exporter->writer);
     free(exporter);
     *place = NULL;
 }
 
-enum areg_error areg_export(struct areg_client *client, const char *path, const struct areg_export_options *options,
-                            struct areg_backup_report *report)
+enum purpose { PURPOSE_EXPORT, PURPOSE_CHECK };
+
+static enum areg_error run_call(enum purpose purpose, struct areg_client *client, const char *path,
+                                const struct areg_export_options *options, struct areg_backup_report *report)
 {
     struct areg_export_options chosen = {0};
     __attribute__((cleanup(backup_fini))) struct backup backup = {.client = client};
@@ -587,8 +629,21 @@ enum areg_error areg_export(struct areg_client *client, const char *path, const 
         backup_fail_memory(&backup);
     if (exporter && backup_begin(&backup, chosen.timeout_ms, chosen.progress, chosen.problem, chosen.arg)) {
         exporter->backup = &backup;
+        exporter->only_checks = purpose == PURPOSE_CHECK;
         run(exporter, path, &chosen);
     }
     exporter_destroy(&exporter);
     return backup_end(&backup, report);
+}
+
+enum areg_error areg_export(struct areg_client *client, const char *path, const struct areg_export_options *options,
+                            struct areg_backup_report *report)
+{
+    return run_call(PURPOSE_EXPORT, client, path, options, report);
+}
+
+enum areg_error export_check(struct areg_client *client, const struct areg_export_options *options,
+                             struct areg_backup_report *report)
+{
+    return run_call(PURPOSE_CHECK, client, NULL, options, report);
 }

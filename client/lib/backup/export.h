@@ -1,11 +1,10 @@
 /*
- * The state of areg_export(), which export.c, export_log.c and export_object.c share.
+ * The state of areg_export(), which export.c and the files export_*.c share.
  */
 #ifndef CLIENT_LIB_BACKUP_EXPORT_H
 #define CLIENT_LIB_BACKUP_EXPORT_H
 
-#include "client/lib/backup/logs.h"
-#include "client/lib/backup/reads.h"
+#include "client/lib/backup/holes.h"
 #include "client/lib/backup/writer.h"
 
 struct exporter {
@@ -16,6 +15,7 @@ struct exporter {
     struct writer writer;
     struct reader earlier;
     struct reader salvage;
+    struct reader former; /* the file that will be replaced */
     struct reads reads;
     struct reads inner_reads;
     struct log_finder finder;
@@ -33,14 +33,27 @@ struct exporter {
     /* The last key that may be a log with a short name, as long as only keys below that name have followed. */
     struct key_copy open_name; /* empty: there is none */
     uint64_t open_number;      /* of its read */
-    /* The last long name that an inner register had. */
-    struct key_copy long_name;
+
+    struct key_copy long_name;     /* the last one that an inner register had */
+    struct key_copy headless_name; /* the last one of export_note_headless() */
     bool is_long_name_exported;
+    bool lacks_former_head; /* `former` has the head of a log that now has none */
+    bool has_asked_for_keys;
+    bool only_checks; /* export_check(): there is no file */
 };
 
+/**
+ * The checks of an export, without a file: report each broken log, queue and object as AREG_PROBLEM_UNREADABLE, which
+ * does not fail the call. It reads only the values that may be heads, parts or manifests.
+ */
+enum areg_error export_check(struct areg_client *client, const struct areg_export_options *options,
+                             struct areg_backup_report *report) MUST_USE;
+
+/** Whether the earlier export has the value with this tag. */
+bool export_is_unchanged(const struct earlier *earlier, struct tag tag);
 /** Note what the present record of `earlier` has about its register, and go on to the next one. */
 struct earlier export_take_earlier(struct exporter *exporter);
-/** Write the record for the outcome of a read, if it needs one. `flags` may be EXPORT_IN_LOG. */
+/** Write the record for the outcome of a read, if it needs one. `flags` may be EXPORT_IN_LOG, and EXPORT_WHOLE. */
 bool export_outcome(struct exporter *exporter, struct slice key, const struct access *access,
                     const struct earlier *earlier, uint32_t flags);
 /** Write a record without a value. */
@@ -52,6 +65,8 @@ bool export_value(struct exporter *exporter, struct export_record record, const 
 bool export_object(struct exporter *exporter, struct read *read);
 /** Write a log: its inner registers, then its head. */
 bool export_log(struct exporter *exporter, const struct read *read);
+/** Warn of a log that has sealed parts, but no head. */
+bool export_note_headless(struct exporter *exporter, struct slice name);
 /** Write the deletion of the log that `earlier` is at, without reading the cluster. */
 bool export_deleted_log(struct exporter *exporter);
 

@@ -7,7 +7,7 @@
  * log is complete. Otherwise "follow" adds the few registers that the new head needs. If a trim deletes one of them
  * first, all is repeated with a later head.
  */
-#include "client/lib/backup/export.h"
+#include "client/lib/backup/export_log.h"
 
 #include "core/floor.h"
 #include "core/minmax.h"
@@ -16,19 +16,6 @@
 
 enum { ROUND_COUNT_MAX = 32, CHASE_COUNT_MAX = 32 };
 
-struct log_export {
-    struct exporter *exporter;
-    struct backup *backup;
-    struct slice name;
-    struct earlier earlier; /* of the head */
-    struct inner_table table;
-    struct access head;
-    enum part_form form;
-    struct log_part decoded; /* of the head */
-    struct inner next_part;  /* the one after the last part that was written; id 0: there is none */
-    bool has_missed;         /* a register that the head may need was deleted before it could be read */
-};
-
 /* Whether the head that counts is read after this pass, or was read before it. */
 enum pass { PASS_CATCH_UP, PASS_FOLLOW };
 
@@ -36,6 +23,7 @@ static void log_export_fini(struct log_export *log)
 {
     reads_fini(&log->exporter->inner_reads);
     inner_table_fini(&log->table);
+    needs_fini(&log->needs);
     access_clear(&log->head);
     log_part_fini(&log->decoded);
 }
@@ -92,6 +80,9 @@ static bool write_read(struct log_export *log, struct inner_row *row, const stru
         return true;
     struct key_copy key;
     note_written(log, row, INNER_VALUE);
+    if (!access->error && !needs_note(&log->needs, row, access->pieces, access->piece_count))
+        return false;
+    row->is_noted = true; /* An unreadable one is reported here. */
     return export_outcome(log->exporter, inner_key(log->name, row->inner, &key), access,
                           &(struct earlier){.base = log->earlier.base}, EXPORT_IN_LOG);
 }
@@ -100,11 +91,9 @@ static void add_row(struct log_export *log, size_t index)
 {
     const struct inner_row *row = &log->table.rows[index];
     struct key_copy key;
-    const struct listed_key listed = {.key = inner_key(log->name, row->inner, &key),
-                                      .tag = row->tag,
-                                      .has_size = row->value_bytes != UINT32_MAX,
-                                      .value_bytes = row->value_bytes};
-    reads_add(&log->exporter->inner_reads, &listed, row->in_cluster == INNER_VALUE && !row->is_same)->row_index = index;
+    const struct listed_key listed = inner_row_listed(log->name, row, &key);
+    const bool is_needless = row->is_same || (log->exporter->only_checks && row->inner.number == INNER_RECORD);
+    reads_add(&log->exporter->inner_reads, &listed, row->in_cluster == INNER_VALUE && !is_needless)->row_index = index;
 }
 
 /* Write the rows that are further in the cluster than in the file, in their order. */
@@ -236,11 +225,13 @@ static struct earlier take_earlier_log(struct log_export *log)
     struct inner inner;
     for (; reader->has_record && inner_parse(record->key, &name, &inner) && slice_equal(name, log->name);
          reader_advance(reader)) {
-        const bool has_value = record->kind == EXPORT_PUT || record->kind == EXPORT_SAME;
-        struct inner_row *row = has_value ? inner_table_get(log->backup, &log->table, inner) : NULL;
-        if (row)
-            *row = (struct inner_row){.inner = inner, .tag = record->tag, .is_same = true};
+        struct inner_row *row = export_recall(log, record, inner);
+        if (row) {
+            row->tag = record->tag;
+            row->is_same = row->in_earlier == INNER_VALUE;
+        }
     }
+    inner_table_sort(&log->table);
     log->exporter->is_paused = false;
     return reader->has_record && slice_equal(record->key, log->name) ? export_take_earlier(log->exporter)
                                                                      : (struct earlier){0};
@@ -277,14 +268,19 @@ bool export_log(struct exporter *exporter, const struct read *read)
 {
     __attribute__((cleanup(log_export_fini))) struct log_export log = {
         .exporter = exporter, .backup = exporter->backup, .name = key_copy_slice(&read->key)};
+    log.needs =
+        (struct needs){.backup = log.backup, .name = log.name, .table = &log.table, .reads = &exporter->inner_reads};
     const bool has_earlier_log = exporter->is_paused && exporter->reads.first + 1 == exporter->reads.end;
     log.earlier = has_earlier_log ? take_earlier_log(&log) : read->earlier;
-    if (!write_inner_registers(&log)) {
+    if (write_inner_registers(&log)) {
+        export_check_log(&log);
+    } else {
         log.head.error = AREG_EUNAVAIL;
         snprintf(log.head.detail, sizeof log.head.detail, "the log was trimmed faster than it could be read; %s",
                  log.form == PART_ENCRYPTED ? "export it with its value keys" : "pause its trims, and export again");
     }
-    return !log.backup->error && export_outcome(exporter, log.name, &log.head, &log.earlier, EXPORT_IN_LOG);
+    const uint32_t flags = EXPORT_IN_LOG | (log.is_whole ? EXPORT_WHOLE : 0);
+    return !log.backup->error && export_outcome(exporter, log.name, &log.head, &log.earlier, flags);
 }
 
 bool export_deleted_log(struct exporter *exporter)
@@ -299,7 +295,7 @@ bool export_deleted_log(struct exporter *exporter)
     log.earlier = take_earlier_log(&log);
     for (size_t i = 0; i < log.table.count; i++) {
         log.table.rows[i].in_cluster = INNER_DELETED;
-        if (!write_row(&log, &log.table.rows[i], PASS_CATCH_UP))
+        if (log.table.rows[i].in_earlier != INNER_DELETED && !write_row(&log, &log.table.rows[i], PASS_CATCH_UP))
             return false;
     }
     return !log.backup->error && export_outcome(exporter, log.name, &log.head, &log.earlier, EXPORT_IN_LOG);

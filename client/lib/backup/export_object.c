@@ -2,12 +2,14 @@
  * Exports one state of an object, as it is stored: its name without the items, and then its pieces. If the object is
  * replaced and collected meanwhile, the records of its next state follow.
  */
-#include "client/call/object_stored.h"
 #include "client/lib/backup/export.h"
 
 #include <stdio.h>
 
 enum { TRY_COUNT_MAX = 4 };
+
+static const char lacks_piece[] = "a piece is missing. Take the object from an earlier export with \"areg import "
+                                  "--keep-existing --force FILE\", write it anew, or delete it with \"areg del\"";
 
 /* The register's tag also changes with uploads and garbage, and an id never returns. */
 static struct tag tag_of_id(struct areg_id id)
@@ -75,27 +77,39 @@ static bool put_pieces(struct exporter *exporter, struct slice key, const struct
     struct piece_walk walk = {0};
     bool has_next = put_salvaged(exporter, &piece) && table_walk(manifest->table, &walk);
     while (!name->error && backup_tick(exporter->backup)) {
-        for (; has_next && reads_have_room(reads); has_next = table_walk(manifest->table, &walk)) {
-            struct object_key room;
-            const struct object_place place = {OBJECT_PIECE,     shown_key(key, true), manifest->id,
-                                               walk.part.number, walk.part.attempt,    walk.index};
-            const struct listed_key listed = {
-                .key = object_key(place, &room), .has_size = true, .value_bytes = walk.bytes};
+        for (; has_next && reads_have_room(reads); has_next = table_walk(manifest->table, &walk))
             if (walk.count > piece.base.checksum)
-                reads_add(reads, &listed, true);
-        }
+                object_add_piece(reads, key, manifest, &walk);
         const struct read *read = reads_first(reads);
         if (!read)
             break;
         name->error = read->access.error;
-        snprintf(name->detail, sizeof name->detail, "%s",
-                 name->error == AREG_ENOTFOUND ? "a piece is missing" : read->access.detail);
+        snprintf(name->detail, sizeof name->detail, "%s", read->access.detail);
         if (!name->error)
             put_piece(exporter, &piece, read->access.pieces, read->access.piece_count, read->access.value_bytes);
         reads_drop_first(reads);
     }
     reads_fini(reads);
     return !exporter->backup->error;
+}
+
+/* For an object whose pieces are not read. If one is missing, and the object has not changed, `name` gets an error. */
+static bool check_pieces(struct exporter *exporter, struct slice key, struct manifest *manifest, struct access *name)
+{
+    struct backup *backup = exporter->backup;
+    const struct tag checked_tag = name->tag;
+    enum areg_error found;
+    if (!object_find_hole(&exporter->inner_reads, key, manifest, CLIENT_STAT, &found) || found != AREG_ENOTFOUND)
+        return !backup->error;
+    if (!read_alone(backup, name, CLIENT_GET, key) || !take_name(backup, name, manifest))
+        return false;
+    if (name->error || !tag_equal(name->tag, checked_tag))
+        return true;
+    name->error = AREG_ECORRUPT;
+    snprintf(name->detail, sizeof name->detail, "%s", lacks_piece);
+    if (exporter->only_checks)
+        backup_problem(backup, problem_of_key(AREG_PROBLEM_UNREADABLE, shown_key(key, true)), "%s", lacks_piece);
+    return true;
 }
 
 bool export_object(struct exporter *exporter, struct read *read)
@@ -106,6 +120,9 @@ bool export_object(struct exporter *exporter, struct read *read)
     struct earlier earlier = read->earlier;
     struct manifest manifest;
     if ((read->is_log && !read_alone(backup, name, CLIENT_GET, key)) || !take_name(backup, name, &manifest))
+        return false;
+    if (!name->error && (exporter->only_checks || export_is_unchanged(&earlier, name->tag)) &&
+        !check_pieces(exporter, key, &manifest, name))
         return false;
     for (unsigned try_count = 1;; try_count++) {
         const uint64_t value_count = backup->report.value_count;
@@ -128,7 +145,7 @@ bool export_object(struct exporter *exporter, struct read *read)
         if (!name->error && (is_same || try_count == TRY_COUNT_MAX)) {
             name->error = AREG_ECORRUPT;
             snprintf(name->detail, sizeof name->detail, "%s",
-                     is_same ? "a piece is missing" : "it is replaced and collected faster than it can be read");
+                     is_same ? lacks_piece : "it is replaced and collected faster than it can be read");
         }
     }
 }

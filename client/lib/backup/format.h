@@ -46,6 +46,7 @@ enum {
     EXPORT_POOL_DELETED = 8,
     EXPORT_TRANSACTIONAL = 16,
     EXPORT_OBJECTS = 32,
+    EXPORT_WHOLE = 64, /* the head of a log that was found to have no hole */
 };
 
 struct export_header {

@@ -147,9 +147,10 @@ static bool import_next(struct importer *importer)
         return import_log(importer);
     if (reader->record.kind == EXPORT_PIECE) /* Its object is imported already, or has been reported. */
         return reader_advance(reader);
-    if (reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST)
+    const bool has_no_value = reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST;
+    if (has_no_value && !is_object)
         import_note(importer);
-    else if (is_imported(importer))
+    else if (!has_no_value && is_imported(importer))
         importer->backup->report.resumed_count++;
     else if (is_object)
         return import_object(importer);
@@ -271,7 +272,8 @@ static bool run(struct importer *importer, const char *path, int fd)
         return backup_fail(backup, AREG_ECORRUPT, "%s is cut or damaged; %s", reader->name,
                            backup->client ? "its intact records were imported" : "its intact records can be imported");
     return report->skipped_count == 0 ||
-           backup_fail(backup, importer->writes.skip_error, "some keys were skipped; all others were imported");
+           backup_fail(backup, importer->writes.skip_error,
+                       "some keys were skipped, or are still broken; all others were imported");
 }
 
 static void importer_destroy(struct importer **place)
@@ -280,6 +282,7 @@ static void importer_destroy(struct importer **place)
     if (!importer)
         return;
     writes_fini(&importer->writes);
+    reads_fini(&importer->reads);
     listing_destroy(&importer->listing);
     log_finder_fini(&importer->finder);
     reader_close(&importer->reader);
@@ -299,7 +302,8 @@ enum areg_error areg_import(struct areg_client *client, const char *path, const 
     if (!importer)
         backup_fail_memory(&backup);
     if (importer && backup_begin(&backup, chosen.timeout_ms, chosen.progress, chosen.problem, chosen.arg)) {
-        importer->backup = importer->writes.backup = &backup;
+        importer->backup = importer->writes.backup = importer->reads.backup = &backup;
+        importer->writes.reads = &importer->reads;
         importer->keeps_existing = chosen.flags & AREG_IMPORT_KEEP_EXISTING;
         importer->is_forced = chosen.flags & AREG_IMPORT_FORCE;
         run(importer, path, chosen.fd);

@@ -4,9 +4,8 @@
 #ifndef CLIENT_LIB_BACKUP_IMPORT_H
 #define CLIENT_LIB_BACKUP_IMPORT_H
 
+#include "client/lib/backup/holes.h"
 #include "client/lib/backup/journal.h"
-#include "client/lib/backup/logs.h"
-#include "client/lib/backup/reader.h"
 #include "client/lib/backup/writes.h"
 
 /** One pool of the file, or all its pools of the cluster file. */
@@ -26,6 +25,7 @@ struct importer {
     struct import_pool *pool;                            /* the one in use */
     struct reader reader;
     struct writes writes;
+    struct reads reads;       /* of parts and pieces, in the search for holes */
     struct log_finder finder; /* its prefix is that of the keys in the pool */
     struct key_copy key_prefix_room;
     uint64_t begin_ns;
@@ -46,7 +46,7 @@ bool import_fits_pool(struct importer *importer, bool are_objects, const struct 
 struct import_pool *import_find_pool(struct importer *importer, const struct export_pool *source);
 /** Import the log that begins with the reader's record, and go on to the record after it. */
 bool import_log(struct importer *importer);
-/** Likewise, for the PUT or DEL of an object. */
+/** Likewise, for an object. */
 bool import_object(struct importer *importer);
 
 #endif

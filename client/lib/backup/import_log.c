@@ -5,12 +5,17 @@
  *
  * A part that the cluster's head has not reached yet stops that log's appends, unless the file's head follows. So every
  * reason to skip a log that the file continues must show before the first such part is written.
+ *
+ * The content of an inner register never changes. So the holes of the cluster's log are filled in any case, also if its
+ * head stays. At the end, the log is checked for holes that remain.
  */
 #include "client/lib/backup/import.h"
 
-#include "client/lib/backup/reads.h"
 #include "core/floor.h"
 #include "core/key.h"
+
+#include <inttypes.h>
+#include <stdio.h>
 
 static const char has_later_parts[] =
     "the cluster has later parts of this log or queue, and an import never sets one back; import it into another "
@@ -35,6 +40,9 @@ struct log_import {
     struct key_copy name_copy;
     struct slice name;
     struct inner_table table;
+    struct needs needs;
+    bool is_marked;       /* the table shows what the cluster's head needs */
+    bool is_forked;       /* the file has other records than the cluster at the same positions */
     struct access access; /* of the cluster's head */
     struct head present;
     struct head wanted;
@@ -46,6 +54,7 @@ struct log_import {
 static void log_import_fini(struct log_import *log)
 {
     inner_table_fini(&log->table);
+    needs_fini(&log->needs);
     access_clear(&log->access);
     log_part_fini(&log->present.decoded);
     log_part_fini(&log->wanted.decoded);
@@ -103,23 +112,54 @@ static bool is_encrypted_anew(struct log_import *log, const struct export_record
         part_decode(log->backup, record->key, &record->value, 1, &wanted) == PART_ENCRYPTED)
         log->refusal = has_encrypted_parts;
     else if (!slice_equal(present.entries, wanted.entries))
-        log->refusal = SKIP_ANOTHER;
+        log->is_forked = true;
+    log->refusal = log->is_forked ? SKIP_ANOTHER : log->refusal;
     return !log->refusal;
 }
 
-/* The cluster has this register, too. If its value is lost, the file's takes its place. */
-static bool compare_inner(struct log_import *log, const struct export_record *record, struct inner inner)
+static bool write_inner(struct log_import *log, const struct export_record *record, struct inner_row *row,
+                        enum write_rule rule, struct tag base)
+{
+    log->is_marked &= row->inner.number == INNER_RECORD;
+    return needs_note(&log->needs, row, &record->value, 1) && add_write(log, record, rule, base);
+}
+
+/* The cluster lacks this register, and has a head. If that head needs it, it was not trimmed. */
+static bool fill_hole(struct log_import *log, const struct export_record *record, struct inner inner)
+{
+    const struct log_part *head = &log->present.decoded;
+    if (log->present.form != PART_DECODED)
+        return true;
+    if (inner.number == INNER_RECORD && !log->is_marked) {
+        log->is_marked = true;
+        if (!needs_read(&log->needs, head) || !needs_mark(&log->needs, head))
+            return false;
+    }
+    struct inner_row *row = inner_table_get(log->backup, &log->table, inner);
+    if (!row || !(inner.number == INNER_RECORD ? row->is_needed : head_needs_part(head, inner) && !log->is_forked))
+        return row != NULL;
+    row->in_cluster = INNER_VALUE;
+    return write_inner(log, record, row, WRITE_UNLESS_READABLE, TAG_ZERO);
+}
+
+/* The cluster has listed this register, too. If its value is lost, the file's takes its place. */
+static bool compare_inner(struct log_import *log, const struct export_record *record, struct inner_row *row)
 {
     __attribute__((cleanup(access_clear))) struct access found = {0};
     if (!read_alone(log->backup, &found, CLIENT_GET, record->key))
         return false;
-    if (found.error == AREG_ENOTFOUND)
-        return !tag_is_floor(found.tag) || log->is_kept || log->refusal ||
-               add_write(log, record, WRITE_ON_BASE, TAG_ZERO);
+    if (found.error == AREG_ENOTFOUND && tag_is_floor(found.tag) && !log->is_kept && !log->refusal)
+        return write_inner(log, record, row, WRITE_ON_BASE, TAG_ZERO);
+    if (found.error == AREG_ENOTFOUND) {
+        row->in_cluster = INNER_DELETED;
+        return fill_hole(log, record, row->inner);
+    }
     if (found.error)
-        return add_write(log, record, WRITE_ALWAYS, TAG_ZERO);
-    if (!log->is_kept && !log->refusal && access_join(log->backup, &found) &&
-        !slice_equal(found.pieces[0], record->value) && is_encrypted_anew(log, record, inner, found.pieces[0]))
+        return write_inner(log, record, row, WRITE_ALWAYS, TAG_ZERO);
+    if (!access_join(log->backup, &found) || !needs_note(&log->needs, row, found.pieces, 1))
+        return false;
+    if (!slice_equal(found.pieces[0], record->value) && is_encrypted_anew(log, record, row->inner, found.pieces[0]) &&
+        !log->is_kept && !log->refusal)
         return add_write(log, record, WRITE_ON_BASE, found.tag);
     log->backup->report.kept_count++;
     return !log->backup->error;
@@ -134,7 +174,7 @@ static bool create_inner(struct log_import *log, const struct export_record *rec
     if (log->refusal)
         return true;
     row->is_created = true;
-    return add_write(log, record, WRITE_ON_BASE, row->in_cluster == INNER_DELETED ? row->tag : TAG_ZERO);
+    return write_inner(log, record, row, WRITE_ON_BASE, row->in_cluster == INNER_DELETED ? row->tag : TAG_ZERO);
 }
 
 static bool import_inner(struct log_import *log, const struct export_record *record, struct inner inner)
@@ -152,11 +192,29 @@ static bool import_inner(struct log_import *log, const struct export_record *rec
         if (record->kind == EXPORT_SAME && is_missing && !log->importer->is_forced && !log->refusal)
             log->refusal = lacks_parts;
     }
-    if (record->kind != EXPORT_PUT || (row->in_cluster == INNER_DELETED && log->present.has_value))
+    if (record->kind != EXPORT_PUT)
         return true;
     if (row->in_cluster == INNER_VALUE)
-        return compare_inner(log, record, inner);
-    return log->is_kept || log->refusal || create_inner(log, record, row);
+        return compare_inner(log, record, row);
+    if (log->is_kept || log->refusal || (row->in_cluster == INNER_DELETED && log->present.has_value))
+        return fill_hole(log, record, inner);
+    return create_inner(log, record, row);
+}
+
+static bool is_trimmed(const struct inner_row *row)
+{
+    return row->in_file == INNER_DELETED && (row->in_cluster != INNER_DELETED || row->is_created);
+}
+
+/* An export of release 0.2.0, or one without the value keys, records a hole as a deletion. `head` may be zeroed. */
+static bool protect_needed(struct log_import *log, const struct log_part *head)
+{
+    bool deletes_value = false;
+    for (struct inner_row *row = log->table.rows; row < log->table.rows + log->table.count; row++) {
+        deletes_value |= is_trimmed(row) && row->in_cluster == INNER_VALUE;
+        row->is_needed = false;
+    }
+    return !deletes_value || (needs_read(&log->needs, head) && needs_mark(&log->needs, head));
 }
 
 /*
@@ -169,9 +227,8 @@ static bool delete_inner(struct log_import *log, uint32_t flags, bool is_importe
                                 log->present.decoded.header.log_id != log->wanted.decoded.header.log_id;
     for (size_t i = 0; i < log->table.count; i++) {
         const struct inner_row *row = &log->table.rows[i];
-        const bool is_trimmed = row->in_file == INNER_DELETED && (row->in_cluster != INNER_DELETED || row->is_created);
         const bool is_undone = row->is_created && (row->in_cluster == INNER_DELETED || is_another_log);
-        if (!(is_imported ? is_trimmed : is_undone))
+        if (!(is_imported ? is_trimmed(row) && !row->is_needed : is_undone))
             continue;
         struct key_copy key;
         const struct export_record record = {
@@ -190,7 +247,7 @@ static const char *judge_parts(const struct log_import *log)
     const char *refusal = NULL;
     for (size_t i = 0; i < log->table.count && log->table.rows[i].inner.number != INNER_RECORD; i++) {
         const struct inner_row *row = &log->table.rows[i];
-        if (row->in_file != INNER_ABSENT)
+        if (row->in_file != INNER_ABSENT || row->in_cluster == INNER_ABSENT)
             continue;
         if (log->wanted.form == PART_ENCRYPTED || row->inner.id == log->wanted.decoded.header.log_id)
             return has_later_parts;
@@ -270,6 +327,65 @@ static bool import_head(struct log_import *log, const struct export_record *reco
            (log->refusal || repeat_trim(log));
 }
 
+/* ---------------------------------------------------------------- holes that remain */
+
+static bool read_head_again(struct log_import *log)
+{
+    log_part_fini(&log->present.decoded);
+    log->present = (struct head){0};
+    if (!read_alone(log->backup, &log->access, CLIENT_GET, log->name))
+        return false;
+    if (!log->access.error && access_join(log->backup, &log->access))
+        head_init(log, &log->present, log->access.pieces[0]);
+    return !log->backup->error;
+}
+
+/* Clients may be at work. A listing has all that an earlier head needs, unless a later head has trimmed it. */
+static const char *find_holes(struct log_import *log, char text[HOLES_TEXT_BYTES])
+{
+    __attribute__((cleanup(log_part_fini))) struct log_part listed = log->present.decoded;
+    const struct log_part *later = &log->present.decoded;
+    log->present.decoded = (struct log_part){0};
+    if (!needs_read(&log->needs, &listed) || !read_head_again(log) || later->header.log_id != listed.header.log_id)
+        return NULL;
+    listed.header.trimmed = later->header.trimmed;
+    struct holes holes = {.is_head_old = head_is_old(later, &log->table),
+                          .is_of_queue = head_is_queue(log->backup, log->name, &log->access)};
+    if (!needs_mark(&log->needs, &listed))
+        return NULL;
+    for (const struct inner_row *row = log->table.rows; row < log->table.rows + log->table.count; row++)
+        if (row->is_needed && (row->in_cluster != INNER_VALUE || row->is_lost))
+            holes_add(&holes, row);
+    return holes_describe(&holes, log->name, text);
+}
+
+static const char *find_encrypted_holes(const struct log_import *log, char text[HOLES_TEXT_BYTES])
+{
+    uint64_t count = 0;
+    for (const struct inner_row *row = log->table.rows; row < log->table.rows + log->table.count; row++)
+        count += row->in_file == INNER_VALUE && row->in_cluster != INNER_VALUE;
+    snprintf(text, HOLES_TEXT_BYTES,
+             "the cluster lacks %" PRIu64 " of the registers of this encrypted log or queue, and only its head tells "
+             "a loss from a trim; import with the value keys",
+             count);
+    return count > 0 ? text : NULL;
+}
+
+static bool check_result(struct log_import *log)
+{
+    const struct log_part *head = log->is_kept || !log->wanted.has_value ? &log->present.decoded : &log->wanted.decoded;
+    if (log->table.count == 0 && !head_needs_others(head))
+        return true;
+    if (!read_head_again(log) || log->present.form == PART_OTHER ||
+        !inner_table_list(log->backup, &log->table, log->name))
+        return !log->backup->error;
+    char text[HOLES_TEXT_BYTES];
+    const char *why = log->present.form == PART_DECODED ? find_holes(log, text) : find_encrypted_holes(log, text);
+    if (why && !log->backup->error)
+        writes_skip(&log->importer->writes, AREG_ECORRUPT, log->name, why);
+    return !log->backup->error;
+}
+
 /* ---------------------------------------------------------------- the log */
 
 /* Also false if the log is out of this client's reach, and has been reported as skipped. */
@@ -295,6 +411,23 @@ static bool read_present(struct log_import *log, struct export_base base)
     return inner_table_list(log->backup, &log->table, log->name);
 }
 
+/* `head` is NULL if the file lacks its record. */
+static bool finish_log(struct log_import *log, const struct export_record *head, uint32_t flags)
+{
+    inner_table_sort(&log->table);
+    if (head)
+        import_head(log, head);
+    else if (!log->refusal)
+        log->refusal = "the head of this log is in the damaged part of the file; import an intact copy";
+    const bool is_skipped = log->refusal && !log->is_kept;
+    if (is_skipped && !log->backup->error)
+        writes_skip(&log->importer->writes, AREG_ESTALE, log->name, log->refusal);
+    const bool is_imported = head && !log->refusal && !log->is_kept && head->kind != EXPORT_LOST;
+    if (is_imported && !protect_needed(log, head->kind == EXPORT_SAME ? &log->present.decoded : &log->wanted.decoded))
+        return false;
+    return delete_inner(log, flags, is_imported) && (is_skipped || check_result(log));
+}
+
 bool import_log(struct importer *importer)
 {
     struct reader *reader = &importer->reader;
@@ -303,6 +436,7 @@ bool import_log(struct importer *importer)
                                                                        .backup = importer->backup};
     key_copy_set(&log.name_copy, unit_key(record));
     log.name = key_copy_slice(&log.name_copy);
+    log.needs = (struct needs){.backup = log.backup, .name = log.name, .table = &log.table, .reads = &importer->reads};
     const uint32_t flags = record->flags;
     const bool is_reached = finish_writes(&log) && read_present(&log, record->base);
     struct slice name;
@@ -312,15 +446,7 @@ bool import_log(struct importer *importer)
         if (!is_reached || import_inner(&log, record, inner))
             reader_advance(reader);
     const bool has_head = reader->has_record && slice_equal(record->key, log.name);
-    if (is_reached && finish_writes(&log)) {
-        inner_table_sort(&log.table);
-        if (has_head)
-            import_head(&log, record);
-        else if (!log.refusal)
-            log.refusal = "the head of this log is in the damaged part of the file; import an intact copy";
-        if (log.refusal && !log.is_kept && !log.backup->error)
-            writes_skip(&importer->writes, AREG_ESTALE, log.name, log.refusal);
-        delete_inner(&log, flags, !log.refusal && !log.is_kept && record->kind != EXPORT_LOST);
-    }
+    if (is_reached && finish_writes(&log))
+        finish_log(&log, has_head ? record : NULL, flags);
     return !log.backup->error && (!has_head || reader_advance(reader));
 }

@@ -2,7 +2,6 @@
  * Imports objects. Each is written by a call of its own, as it was stored, but with a new id; so it becomes visible all
  * at once, and the one that it replaces is collected.
  */
-#include "client/call/object_stored.h"
 #include "client/lib/backup/import.h"
 #include "client/lib/calls.h"
 
@@ -22,12 +21,13 @@ static bool give(struct writes *writes, struct write *write, struct slice stored
     return !error || backup_fail(backup, error, "%s", areg_strerror(error));
 }
 
-bool object_write_start(struct writes *writes, struct write *write)
+bool object_write_start(struct writes *writes, struct write *write, const struct areg_id *broken)
 {
     struct backup *backup = writes->backup;
     const struct slice name = shown_key(write->record.key, true);
     const struct areg_object_options options = {
-        .flags = AREG_OBJECT_HAS_SIZE | (write->rule == WRITE_UNLESS_READABLE ? AREG_OBJECT_IF_ABSENT : 0),
+        .flags = AREG_OBJECT_HAS_SIZE | (write->rule == WRITE_UNLESS_READABLE && !broken ? AREG_OBJECT_IF_ABSENT : 0),
+        .base = broken,
         .timeout_ms = backup->timeout_ms};
     const bool is_put = write->record.kind == EXPORT_PUT;
     const struct areg_call_request request = {.kind = is_put ? AREG_CALL_OBJECT_WRITE : AREG_CALL_OBJECT_DELETE,
@@ -39,6 +39,52 @@ bool object_write_start(struct writes *writes, struct write *write)
     if (error)
         return backup_fail(backup, error, "%s", backup->client->detail);
     return write->call->state != AREG_CALL_PAUSED || give(writes, write, write->record.value);
+}
+
+/* A lost name cannot be edited. Its pieces are garbage without it. */
+static bool replace_lost_name(struct writes *writes, struct write *write)
+{
+    struct backup *backup = writes->backup;
+    if (!access_run(backup, &write->access, (struct client_op){.kind = CLIENT_DEL, .key = write->record.key}))
+        return false;
+    if (write->access.error && write->access.error != AREG_EACCES)
+        return access_fail(backup, &write->access, "write", write->record.key);
+    return object_write_start(writes, write, NULL);
+}
+
+/* An import keeps an object's size and time. What is left of a later object may be worth more than the file's. */
+static bool replace_broken(struct writes *writes, struct write *write, const struct manifest *broken)
+{
+    __attribute__((cleanup(name_fini))) struct object_name wanted = {0};
+    if (write->record.kind != EXPORT_PUT)
+        write->refusal = "the object lacks a piece, and this file does not have its data; import the earlier exports "
+                         "with --keep-existing --force";
+    else if (name_decode(write->record.value, &wanted) != AREG_OK || wanted.manifest.bytes != broken->bytes ||
+             wanted.manifest.time_ms != broken->time_ms)
+        write->refusal = "the cluster has another object of this name, which lacks a piece; to take the file's, "
+                         "remove it first with \"areg del\"";
+    return write->refusal || object_write_start(writes, write, &broken->id);
+}
+
+bool object_write_unless_readable(struct writes *writes, struct write *write)
+{
+    struct backup *backup = writes->backup;
+    struct access *found = &write->access;
+    const struct client_op get = {.kind = CLIENT_GET, .key = write->record.key};
+    const bool is_put = write->record.kind == EXPORT_PUT;
+    __attribute__((cleanup(name_fini))) struct object_name present = {0};
+    if ((found->error == AREG_EUNAVAIL && !read_settle(backup, found, get)) ||
+        (!found->error && !access_join(backup, found)))
+        return false;
+    if (found->error == AREG_ECORRUPT && is_put)
+        return replace_lost_name(writes, write);
+    if (found->error || name_decode(found->pieces[0], &present) != AREG_OK || !present.has_manifest)
+        return !is_put || object_write_start(writes, write, NULL);
+    enum areg_error hole;
+    if (!object_find_hole(writes->reads, get.key, &present.manifest, is_put ? CLIENT_GET : CLIENT_STAT, &hole))
+        return false;
+    write->is_kept = is_put && !hole;
+    return !hole || replace_broken(writes, write, &present.manifest);
 }
 
 /* Whether the call wants a piece. */
@@ -54,6 +100,12 @@ bool object_write_finish(struct writes *writes, struct write *write)
     struct backup *backup = writes->backup;
     const struct areg_call *call = write->call;
     struct access *outcome = &write->access;
+    if (!call) {
+        backup->report.kept_count += write->is_kept;
+        if (write->refusal)
+            writes_skip(writes, AREG_ECORRUPT, write->record.key, write->refusal);
+        return true;
+    }
     await(backup, call);
     outcome->error = call->error;
     snprintf(outcome->detail, sizeof outcome->detail, "%s", call->detail);
@@ -79,6 +131,8 @@ static bool give_pieces(struct importer *importer, struct slice table)
     const struct export_record *record = &reader->record;
     struct writes *writes = &importer->writes;
     struct write *write = writes_at(writes, writes->end - 1);
+    if (!writes_begin_all(writes) || !write->call)
+        return !importer->backup->error;
     for (struct piece_walk walk = {0}; table_walk(table, &walk);) {
         if (!await(importer->backup, write->call))
             return writes_finish(writes, UINT64_MAX);
@@ -103,7 +157,10 @@ bool import_object(struct importer *importer)
     struct writes *writes = &importer->writes;
     const struct export_record *record = &reader->record;
     __attribute__((cleanup(name_fini))) struct object_name name = {0};
-    if (record->kind == EXPORT_DEL && importer->keeps_existing)
+    const bool has_no_value = record->kind == EXPORT_SAME || record->kind == EXPORT_LOST;
+    if (has_no_value)
+        import_note(importer);
+    if (importer->keeps_existing ? record->kind == EXPORT_DEL : has_no_value)
         return reader_advance(reader);
     const bool has_pieces = name_decode(record->value, &name) == AREG_OK && name.has_pieces;
     return writes_may_move(writes, name.manifest.body) &&

@@ -85,13 +85,13 @@ struct slice unit_key(const struct export_record *record)
 
 /* ---------------------------------------------------------------- heads and parts */
 
-static bool is_size_of_part(size_t value_bytes)
+bool is_size_of_part(size_t value_bytes)
 {
     return value_bytes >= LOG_HEADER_BYTES && value_bytes <= PART_BYTES_MAX;
 }
 
 static enum part_form decode_plain(struct backup *backup, const struct slice *pieces, unsigned piece_count,
-                                   size_t value_bytes, struct log_part *part)
+                                   size_t value_bytes, struct log_part *part, bool *is_queue)
 {
     static const char magic[] = "areg"; /* of logs and of long queues */
     const struct slice begin = slice_borrow(magic, sizeof magic - 1);
@@ -100,16 +100,17 @@ static enum part_form decode_plain(struct backup *backup, const struct slice *pi
     struct slice whole = {0};
     enum areg_error error = client_join(pieces, piece_count, value_bytes, &whole);
     struct stored_queue queue;
+    *is_queue = !error && stored_queue_decode(whole, &queue);
     if (!error)
-        error = log_part_init(part, stored_queue_decode(whole, &queue) ? queue.backlog.head : whole);
+        error = log_part_init(part, *is_queue ? queue.backlog.head : whole);
     slice_unref(&whole);
     if (error == AREG_ENOMEM)
         backup_fail_memory(backup);
     return error ? PART_OTHER : PART_DECODED;
 }
 
-enum part_form part_decode(struct backup *backup, struct slice key, const struct slice *pieces, unsigned piece_count,
-                           struct log_part *part)
+static enum part_form decode(struct backup *backup, struct slice key, const struct slice *pieces, unsigned piece_count,
+                             struct log_part *part, bool *is_queue)
 {
     size_t value_bytes = 0;
     for (unsigned i = 0; i < piece_count; i++)
@@ -118,7 +119,7 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
     if (!is_size_of_part(value_bytes))
         return PART_OTHER;
     if (!envelope_parse(pieces, piece_count, &envelope))
-        return decode_plain(backup, pieces, piece_count, value_bytes, part);
+        return decode_plain(backup, pieces, piece_count, value_bytes, part, is_queue);
     if (value_bytes < ENVELOPE_HEADER_BYTES + LOG_HEADER_BYTES || !envelope_may_be_log(&envelope))
         return PART_OTHER;
     if (!backup->client->encryption)
@@ -128,7 +129,23 @@ enum part_form part_decode(struct backup *backup, struct slice key, const struct
     for (; done.piece_count < piece_count; done.piece_count++)
         done.pieces[done.piece_count] = slice_ref(pieces[done.piece_count]);
     encryption_reveal(backup->client->encryption, backup_new_pool(backup), key, &done);
-    return done.error ? PART_ENCRYPTED : decode_plain(backup, done.pieces, done.piece_count, done.value_bytes, part);
+    return done.error ? PART_ENCRYPTED
+                      : decode_plain(backup, done.pieces, done.piece_count, done.value_bytes, part, is_queue);
+}
+
+enum part_form part_decode(struct backup *backup, struct slice key, const struct slice *pieces, unsigned piece_count,
+                           struct log_part *part)
+{
+    bool is_queue;
+    return decode(backup, key, pieces, piece_count, part, &is_queue);
+}
+
+bool head_is_queue(struct backup *backup, struct slice key, const struct access *head)
+{
+    __attribute__((cleanup(log_part_fini))) struct log_part part = {0};
+    bool is_queue = false;
+    decode(backup, key, head->pieces, head->piece_count, &part, &is_queue);
+    return is_queue;
 }
 
 bool head_is_base(struct slice value, struct export_base base)
@@ -158,6 +175,23 @@ struct inner_row *inner_table_get(struct backup *backup, struct inner_table *tab
     return &table->rows[table->count++];
 }
 
+struct listed_key inner_row_listed(struct slice name, const struct inner_row *row, struct key_copy *key)
+{
+    return (struct listed_key){.key = inner_key(name, row->inner, key),
+                               .tag = row->tag,
+                               .has_size = row->value_bytes != UINT32_MAX,
+                               .value_bytes = row->value_bytes};
+}
+
+/* The later state counts. */
+static void merge_rows(struct inner_row *into, const struct inner_row *row)
+{
+    const uint8_t in_earlier = row->in_earlier > into->in_earlier ? row->in_earlier : into->in_earlier;
+    if (row->in_file > into->in_file)
+        *into = *row;
+    into->in_earlier = in_earlier;
+}
+
 void inner_table_sort(struct inner_table *table)
 {
     if (table->sorted_count == table->count)
@@ -168,8 +202,8 @@ void inner_table_sort(struct inner_table *table)
         const struct inner_row *row = &table->rows[i];
         if (compare_rows(&table->rows[last], row) != 0)
             table->rows[++last] = *row;
-        else if (row->in_file > table->rows[last].in_file)
-            table->rows[last] = *row;
+        else
+            merge_rows(&table->rows[last], row);
     }
     table->sorted_count = table->count = last + 1;
 }

@@ -40,6 +40,11 @@ enum part_form { PART_OTHER, PART_DECODED, PART_ENCRYPTED };
 enum part_form part_decode(struct backup *backup, struct slice key, const struct slice *pieces, unsigned piece_count,
                            struct log_part *part);
 
+/** Whether a head that part_decode() can decode is that of a long queue. */
+bool head_is_queue(struct backup *backup, struct slice key, const struct access *head);
+/** Whether a value of this size may be a head or a part. */
+bool is_size_of_part(size_t value_bytes);
+
 /* Reasons why an import skips a key. */
 #define SKIP_REMEDY "; to replace the cluster's log, remove it first with \"areg log del\" or \"areg queue del\""
 #define SKIP_ANOTHER "the cluster has other records in a log of this name" SKIP_REMEDY
@@ -53,8 +58,8 @@ bool head_is_base(struct slice value, struct export_base base);
 
 /* ---------------------------------------------------------------- the inner registers of one log */
 
-/** The life of an inner register. */
-enum inner_state { INNER_ABSENT, INNER_VALUE, INNER_DELETED };
+/** The life of an inner register. Only `in_earlier` can be INNER_LOST. */
+enum inner_state { INNER_ABSENT, INNER_VALUE, INNER_DELETED, INNER_LOST };
 
 struct inner_row {
     struct inner inner;
@@ -62,8 +67,14 @@ struct inner_row {
     uint32_t value_bytes; /* UINT32_MAX: unknown */
     uint8_t in_file;      /* enum inner_state */
     uint8_t in_cluster;
-    bool is_same;    /* export: `tag` is that of the earlier export */
-    bool is_created; /* import: a value was written, where the cluster had none or a tombstone */
+    uint8_t in_earlier; /* export: in the previous export */
+    bool is_same;       /* export: `tag` is that of the earlier export */
+    bool is_created;    /* import: a value was written, where the cluster had none or a tombstone */
+    /* These are set in holes.c. */
+    bool is_noted;
+    bool is_lost; /* a part whose value is lost, or is something else */
+    bool is_needed;
+    uint64_t position; /* of a needed register; the first of a part */
 };
 
 struct inner_table {
@@ -77,6 +88,8 @@ struct inner_table {
  * Find a row among the sorted ones, or append a zeroed one. Valid until the next row is appended; NULL after a failure.
  */
 struct inner_row *inner_table_get(struct backup *backup, struct inner_table *table, struct inner inner);
+/** The row as a listing would show it; its key is in `key`. */
+struct listed_key inner_row_listed(struct slice name, const struct inner_row *row, struct key_copy *key);
 /** Sort the rows, and merge those that were appended twice. */
 void inner_table_sort(struct inner_table *table);
 /** List the log's inner registers into `in_cluster`, `tag` and `value_bytes`, and sort the table. */

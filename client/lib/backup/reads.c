@@ -10,7 +10,7 @@ enum { REPEATED_BYTES_MAX = 1 << 20 };
 
 static bool begin_op(struct reads *reads, struct read *read, enum client_op_kind kind)
 {
-    const struct client_op op = {.kind = kind, .key = key_copy_slice(&read->key)};
+    const struct client_op op = {.kind = reads->only_stats ? CLIENT_STAT : kind, .key = key_copy_slice(&read->key)};
     return access_begin(reads->backup, &read->access, op);
 }
 
@@ -50,9 +50,9 @@ static int compare_place(const struct export_record *record, const struct reads 
 static const struct export_record *find_salvaged(struct reads *reads, const struct read *read)
 {
     struct reader *salvage = reads->salvage;
-    const struct export_record *record = &salvage->record;
-    if (!read->needs_value || (reads->is_inside_log && reads->backup->pool.has_objects))
+    if (!salvage || !read->needs_value || (reads->is_inside_log && reads->backup->pool.has_objects))
         return NULL;
+    const struct export_record *record = &salvage->record;
     while (salvage->has_record && compare_place(record, reads, read) < 0)
         reader_advance(salvage);
     const bool is_found = salvage->has_record && slice_equal(record->key, key_copy_slice(&read->key));

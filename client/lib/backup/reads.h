@@ -32,9 +32,10 @@ struct read {
 
 struct reads {
     struct backup *backup;
-    struct reader *salvage; /* values that an interrupted export has read; used if their tags are the listed ones */
+    struct reader *salvage; /* or NULL; what an interrupted export has read, used if its tags are the listed ones */
     bool is_inside_log;
-    uint64_t first; /* these three count all reads that were ever added */
+    bool only_stats; /* the reads fetch no values */
+    uint64_t first;  /* these three count all reads that were ever added */
     uint64_t begun;
     uint64_t end;
     uint64_t value_bytes; /* of those from `first` to `begun` */

@@ -53,11 +53,17 @@ static bool begin_read(struct writes *writes, struct write *write, enum client_o
     return access_begin(writes->backup, &write->access, (struct client_op){.kind = kind, .key = write->record.key});
 }
 
+static bool is_of_object(const struct write *write)
+{
+    return write->record.flags & EXPORT_OBJECTS;
+}
+
 static bool begin_first_step(struct writes *writes, struct write *write)
 {
     write->is_kept = false;
-    if (write->record.flags & EXPORT_OBJECTS)
-        return object_write_start(writes, write);
+    if (is_of_object(write))
+        return write->rule == WRITE_UNLESS_READABLE ? begin_read(writes, write, CLIENT_GET)
+                                                    : object_write_start(writes, write, NULL);
     if (write->rule == WRITE_UNLESS_READABLE)
         return begin_read(writes, write, CLIENT_STAT);
     if (write->rule == WRITE_UNLESS_LOG)
@@ -102,11 +108,13 @@ static bool begin_unless_log(struct writes *writes, struct write *write)
 
 static bool has_second_step(const struct write *write)
 {
-    return !write->call && (write->rule == WRITE_UNLESS_READABLE || write->rule == WRITE_UNLESS_LOG);
+    return write->rule == WRITE_UNLESS_READABLE || write->rule == WRITE_UNLESS_LOG;
 }
 
 static bool begin_second_step(struct writes *writes, struct write *write)
 {
+    if (is_of_object(write))
+        return object_write_unless_readable(writes, write);
     return write->rule == WRITE_UNLESS_LOG ? begin_unless_log(writes, write) : begin_unless_readable(writes, write);
 }
 
@@ -194,11 +202,11 @@ static bool has_room_to_read(const struct writes *writes, uint32_t read_bytes)
 
 static void begin_second_steps(struct writes *writes)
 {
-    for (; writes->begun < writes->end; writes->begun++) {
+    for (; writes->begun < writes->end && !writes->backup->error; writes->begun++) {
         struct write *write = writes_at(writes, writes->begun);
         if (!has_second_step(write))
             continue;
-        const bool is_read_next = write->rule == WRITE_UNLESS_READABLE && !write->access.error;
+        const bool is_read_next = write->rule == WRITE_UNLESS_READABLE && !write->access.error && !is_of_object(write);
         const uint32_t read_bytes = is_read_next ? write->access.value_bytes : 0;
         if (write->access.id || (is_read_next && !has_room_to_read(writes, read_bytes)))
             return;
@@ -206,6 +214,14 @@ static void begin_second_steps(struct writes *writes)
         writes->read_bytes += read_bytes;
         begin_second_step(writes, write);
     }
+}
+
+bool writes_begin_all(struct writes *writes)
+{
+    do
+        begin_second_steps(writes);
+    while (writes->begun < writes->end && backup_wait(writes->backup));
+    return !writes->backup->error;
 }
 
 static void drop_first(struct writes *writes)
@@ -225,7 +241,7 @@ static bool finish_first(struct writes *writes)
     do
         begin_second_steps(writes);
     while (write->access.id && backup_wait(writes->backup));
-    if (writes->backup->error || !(write->call ? object_write_finish : end_write)(writes, write))
+    if (writes->backup->error || !(is_of_object(write) ? object_write_finish : end_write)(writes, write))
         return false;
     drop_first(writes);
     return true;

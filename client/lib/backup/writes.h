@@ -4,7 +4,7 @@
 #ifndef CLIENT_LIB_BACKUP_WRITES_H
 #define CLIENT_LIB_BACKUP_WRITES_H
 
-#include "client/lib/backup/backup.h"
+#include "client/lib/backup/reads.h"
 
 enum write_rule {
     WRITE_ALWAYS,
@@ -14,7 +14,7 @@ enum write_rule {
 };
 
 struct write {
-    struct export_record record; /* a PUT or a DEL; its value is counted */
+    struct export_record record; /* a PUT or a DEL, or any record of an object; its value is counted */
     struct key_copy key;
     uint64_t offset; /* of the record in the file */
     enum write_rule rule;
@@ -29,11 +29,12 @@ struct write {
 
 struct writes {
     struct backup *backup;
-    bool changes_pool; /* the records are from a pool of another name */
-    uint64_t age_us;   /* of the export */
-    uint64_t floor_z;  /* of the export */
-    uint64_t first;    /* these three count all writes that were ever added */
-    uint64_t begun;    /* the others wait for their first read */
+    struct reads *reads; /* borrowed */
+    bool changes_pool;   /* the records are from a pool of another name */
+    uint64_t age_us;     /* of the export */
+    uint64_t floor_z;    /* of the export */
+    uint64_t first;      /* these three count all writes that were ever added */
+    uint64_t begun;      /* the others wait for their first read */
     uint64_t end;
     uint64_t read_bytes;        /* of all writes in the window */
     uint64_t conflict_count;    /* writes on a base that the register no longer had */
@@ -57,6 +58,8 @@ bool writes_add_unless_log(struct writes *writes, const struct export_record *re
                            uint32_t read_bytes);
 /** Fail if the value is encrypted, and would change its pool. */
 bool writes_may_move(struct writes *writes, struct slice value);
+/** Wait until all writes are past their first read. */
+bool writes_begin_all(struct writes *writes);
 /** Wait for the writes of records before this offset; UINT64_MAX: for all. */
 bool writes_finish(struct writes *writes, uint64_t offset);
 /** The offset of the first record that is still being written; UINT64_MAX: there is none. */
@@ -66,8 +69,11 @@ void writes_skip(struct writes *writes, enum areg_error error, struct slice key,
 void writes_fini(struct writes *writes);
 
 /* These are in import_object.c. */
-bool object_write_start(struct writes *writes, struct write *write);
-/** Wait for the call, and count it. */
+/** `broken` is the object to replace although readable ones are kept; or NULL. */
+bool object_write_start(struct writes *writes, struct write *write, const struct areg_id *broken);
+/** After the GET of the name: start the call, unless the cluster has an object that can be read to its end. */
+bool object_write_unless_readable(struct writes *writes, struct write *write);
+/** Wait for the call, if there is one, and count the object. */
 bool object_write_finish(struct writes *writes, struct write *write);
 
 #endif
