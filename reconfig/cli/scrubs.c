@@ -12,8 +12,11 @@ static bool update(const struct host_asked *host, const char *path, uint64_t *nu
 struct scrub_run scrub_run_begin(const struct host_asked *host, enum member_state state, struct scrub request,
                                  uint64_t now_ns)
 {
-    struct scrub_run run = {
-        .host = host, .reads_fragments = request.reads_fragments, .request = request, .progress_ns = now_ns};
+    struct scrub_run run = {.host = host,
+                            .reads_fragments = request.reads_fragments,
+                            .request = request,
+                            .left_count = UINT64_MAX,
+                            .progress_ns = now_ns};
     if (state != MEMBER_UP || !host->text)
         run.state = state == MEMBER_DENIED ? SCRUB_DENIED : SCRUB_NOT_SERVING;
     else if (!host->facts.checks_data)
@@ -87,6 +90,18 @@ static void ask_for_rest(struct scrub_run *run, const struct host_asked *host, u
     run->state = SCRUB_ASKING;
 }
 
+/* A repair may fail for a passing cause, and the host repeats it by itself. So go on while fewer remain each time. */
+static void end_round(struct scrub_run *run, const struct host_asked *host)
+{
+    struct host_asked repaired = *host;
+    repaired.facts.has_repaired = true;
+    const struct lack lack = lack_in_all(&repaired);
+    const uint64_t left_count = lack.damaged_count + lack.missing_count;
+    run->state = left_count > 0 && left_count < run->left_count ? SCRUB_ASKING : SCRUB_FINISHED;
+    run->request.reads_fragments = false;
+    run->left_count = left_count;
+}
+
 static void hear_status(struct scrub_run *run, const struct host_asked *host, uint64_t now_ns)
 {
     if (host->facts.is_fenced || !host->facts.checks_data) {
@@ -100,7 +115,7 @@ static void hear_status(struct scrub_run *run, const struct host_asked *host, ui
     if (run->has_restarted)
         ask_for_rest(run, host, now_ns);
     else
-        run->state = SCRUB_FINISHED;
+        end_round(run, host);
 }
 
 void scrub_run_hear(struct scrub_run *run, const struct host_asked *reply, uint64_t now_ns, uint64_t timeout_ns)

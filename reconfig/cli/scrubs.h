@@ -5,7 +5,8 @@
 #include "client/health/hosts.h"
 
 /*
- * ASKING <--> RUNNING --> FINISHED: a host that restarts is asked again for what it may have forgotten.
+ * ASKING <--> RUNNING --> FINISHED: a host that restarts is asked again for what it may have forgotten, and
+ * one whose repairs have failed is asked to repeat them.
  * Both can also end in one of the states after FINISHED.
  */
 enum scrub_state {
@@ -32,6 +33,7 @@ struct scrub_run {
     uint64_t bytes;
     uint64_t damaged_count;
     uint64_t rebuilt_count;
+    uint64_t left_count; /* damaged or missing after the last round of repairs; UINT64_MAX before the first */
 
     uint64_t uptime_s; /* this and the following ones: as the host last reported them */
     uint64_t repaired_count;

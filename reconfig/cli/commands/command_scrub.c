@@ -6,6 +6,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/units.h"
+#include "reconfig/cli/broken.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/health_text.h"
@@ -263,6 +264,18 @@ static enum exit_code report_start(const struct scrubbing *scrubbing, const stru
     return exit_code_of(AREG_ECANCELED);
 }
 
+/* A scrub of all hosts also covers what spans several registers. */
+static enum exit_code check_across_registers(const struct scrubbing *scrubbing, const struct cluster_view *view,
+                                             uint64_t *broken_count)
+{
+    const struct admin *admin = scrubbing->admin;
+    if (!scrubbing->request.reads_fragments || admin->call->word_count > 0)
+        return EXIT_CODE_OK;
+    /* A missing quorum was awaited long enough. */
+    const uint64_t timeout_ns = view->shards.unknown_count > 0 ? LOOK_NS_MAX : scrubbing->timeout_ns;
+    return broken_print(admin, (uint32_t)(timeout_ns / 1000000), broken_count);
+}
+
 /* Lacking fragments take precedence over hosts that have not finished. */
 static enum exit_code report_end(const struct scrubbing *scrubbing, struct cluster_view *view)
 {
@@ -280,9 +293,12 @@ static enum exit_code report_end(const struct scrubbing *scrubbing, struct clust
     struct census census;
     census_take(view, &census);
     const enum health health = findings_worst_health(view);
+    uint64_t broken_count = 0;
+    enum exit_code check_code;
     if (admin->call->flags.json) {
         begin_json(scrubbing, view);
-        printf(",\"health\":\"%s\",", health_json_name(health));
+        check_code = check_across_registers(scrubbing, view, &broken_count);
+        printf(",\"health\":\"%s\",", health_json_name(broken_count > 0 ? HEALTH_STOPPED : health));
         census_print_json(stdout, view, &census);
         puts("}");
     } else {
@@ -290,12 +306,18 @@ static enum exit_code report_end(const struct scrubbing *scrubbing, struct clust
         putchar('\n');
         findings_print_warnings(stdout, admin->inquiry->cluster, view);
         census_print(stdout, view, &census, admin->call->flags.verbose);
+        fflush(stdout);
+        check_code = check_across_registers(scrubbing, view, &broken_count);
         struct next_step next;
         next_step_take(view, admin->pool_name, &next);
         next_step_show(admin->call, &next);
     }
     const enum exit_code code = explain_runs(scrubbing, view);
-    return is_whole ? code : health_exit_code(health > HEALTH_DEGRADED ? health : HEALTH_DEGRADED);
+    if (broken_count > 0)
+        return health_exit_code(HEALTH_STOPPED);
+    if (!is_whole)
+        return health_exit_code(health > HEALTH_DEGRADED ? health : HEALTH_DEGRADED);
+    return code ? code : check_code;
 }
 
 /* ---------------------------------------------------------------- the commands */
@@ -388,7 +410,9 @@ const struct command command_scrub = {
     .summary = "make hosts read all their fragments now, and rebuild the bad ones",
     .text = "Make these hosts (default: all members) read all their fragments, at the rate of their setting\n"
             "scrub.rate, and rebuild those that are damaged or missing. A scrub that is running begins again. The\n"
-            "hosts continue after Ctrl-C, and after a restart.\n\n" EXIT_CODES_TEXT,
+            "hosts continue after Ctrl-C, and after a restart. The command waits for the repairs.\n\n"
+            "Without HOST, it then names each log, queue and object that lacks a register, for example after a\n"
+            "rescue (exit code 12). For encrypted logs and queues, that needs the value keys.\n\n" EXIT_CODES_TEXT,
     .examples = "  areg-reconfig scrub\n"
                 "  areg-reconfig scrub s2 --no-wait\n",
     .word_count_max = ADMIN_WORD_COUNT_MAX,

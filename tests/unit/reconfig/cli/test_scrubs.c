@@ -17,6 +17,9 @@ struct figures {
     unsigned register_count;
     unsigned age_s;
     unsigned repaired_count;
+    unsigned damaged_count;
+    unsigned missing_count;
+    unsigned lost_count;
     const char *fence; /* NULL: none */
 };
 
@@ -25,9 +28,11 @@ static struct host_asked host_with(struct figures figures)
     static char text[512];
     snprintf(text, sizeof text,
              "{\"uptime_s\":%u,\"scrub\":{\"is_running\":%s,\"registers\":%u,\"age_s\":%u},"
-             "\"repair\":{\"is_running\":%s,\"fragments\":%u,\"shards\":{}},\"fence\":{\"state\":\"%s\"}}",
+             "\"repair\":{\"is_running\":%s,\"fragments\":%u,"
+             "\"shards\":{\"0\":{\"damaged\":%u,\"missing\":%u,\"lost\":%u}}},\"fence\":{\"state\":\"%s\"}}",
              figures.uptime_s, figures.is_scrubbing ? "true" : "false", figures.register_count, figures.age_s,
-             figures.is_repairing ? "true" : "false", figures.repaired_count, figures.fence ? figures.fence : "none");
+             figures.is_repairing ? "true" : "false", figures.repaired_count, figures.damaged_count,
+             figures.missing_count, figures.lost_count, figures.fence ? figures.fence : "none");
     struct host_asked host = {.id = {"s1"}, .hello.host = {"s1"}, .is_up = true, .has_answered = true, .text = text};
     hosts_take_facts(&host, 1);
     return host;
@@ -74,6 +79,25 @@ static void a_repair_does_not_wait_for_a_periodic_scrub(void **state)
     assert_int_equal(run.rebuilt_count, 3);
 }
 
+static void failed_repairs_are_repeated_and_awaited_as_long_as_fewer_remain(void **state)
+{
+    (void)state;
+    const struct figures ends[] = {{.uptime_s = 100, .repaired_count = 10, .lost_count = 1},
+                                   {.uptime_s = 100, .repaired_count = 10, .missing_count = 2}};
+    for (unsigned i = 0; i < sizeof ends / sizeof ends[0]; i++) {
+        struct scrub_run run = accepted((struct scrub){.reads_fragments = true});
+        struct figures figures = {.uptime_s = 100, .repaired_count = 10, .damaged_count = 5};
+        for (unsigned round = 0; round < 2; round++) {
+            assert_int_equal(hear(&run, 1, host_with(figures)), SCRUB_ASKING);
+            assert_false(scrub_run_query(&run).request.scrub.reads_fragments);
+            assert_int_equal(hear(&run, 1, host_with(figures)), SCRUB_RUNNING);
+            figures.damaged_count = 0;
+            figures.missing_count = 2;
+        }
+        assert_int_equal(hear(&run, 2, host_with(ends[i])), SCRUB_FINISHED);
+    }
+}
+
 static void after_a_restart_a_host_is_asked_for_what_it_has_not_done(void **state)
 {
     (void)state;
@@ -111,6 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_timeout_counts_lack_of_progress),
         cmocka_unit_test(a_repair_does_not_wait_for_a_periodic_scrub),
+        cmocka_unit_test(failed_repairs_are_repeated_and_awaited_as_long_as_fewer_remain),
         cmocka_unit_test(after_a_restart_a_host_is_asked_for_what_it_has_not_done),
         cmocka_unit_test(a_host_that_comes_back_fenced_or_downgraded_is_asked_no_more),
     };

@@ -1,0 +1,13 @@
+/* Names the logs, queues and objects that lack a register. Hosts cannot see that: each register is intact. */
+#ifndef RECONFIG_CLI_BROKEN_H
+#define RECONFIG_CLI_BROKEN_H
+
+#include "reconfig/cli/program.h"
+
+/**
+ * Check the selected pools, and print a line for each finding; with --json, the member `,"findings":[...]`.
+ * `*broken_count` gets those that are certain. An exit code means that the check is incomplete.
+ */
+enum exit_code broken_print(const struct admin *admin, uint32_t timeout_ms, uint64_t *broken_count) MUST_USE;
+
+#endif
