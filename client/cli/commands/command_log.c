@@ -222,11 +222,17 @@ static enum exit_code delete_log(const struct call *call, struct areg_client *cl
     enum areg_error error = areg_log_tail(client, log, strlen(log), NULL, NULL, NULL);
     if (error && error != AREG_ECORRUPT)
         return cli_fail_why(call, error, detail_of(client));
-    uint64_t count;
-    /* The keys of all other registers begin with the name and a zero byte. */
-    const enum exit_code code = batch_delete_prefix(call, client, slice_borrow(log, strlen(log) + 1), &count);
-    if (code)
-        return call_fail(call, code, "the log may be partly deleted; repeat the command");
+    /* Other keys may begin with the name and a zero byte, too. */
+    static const char *const kinds[] = {"record.", "part."};
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        char prefix[AREG_KEY_BYTES_MAX];
+        const int prefix_bytes = snprintf(prefix, sizeof prefix, "%s%c%s", log, 0, kinds[i]);
+        uint64_t count;
+        const enum exit_code code =
+            batch_delete_prefix(call, client, slice_borrow(prefix, (size_t)prefix_bytes), &count);
+        if (code)
+            return call_fail(call, code, "the log may be partly deleted; repeat the command");
+    }
     error = areg_del(client, log, strlen(log), NULL, NULL);
     if (error) {
         char why[CLI_WHY_BYTES];
