@@ -37,6 +37,10 @@ areg_cluster_test(allow_list WAITS)
 areg_cluster_test(aregd WAITS)
 # It loads the library into Python.
 areg_cluster_test(backup WAITS LABELS install)
+areg_cluster_test(backup_files WAITS LABELS install)
+add_library(flush_layer MODULE flush_layer.c)
+areg_cluster_test(backup_holes WAITS LABELS install)
+areg_cluster_test(backup_pairs WAITS LABELS install)
 areg_cluster_test(bank LABELS install)
 # Figures under sanitizers are the sanitizers'.
 areg_cluster_test(bench LABELS repeats)
