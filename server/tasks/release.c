@@ -27,6 +27,7 @@ struct release {
     struct task task;
     struct config_snapshot *configs; /* counted */
     struct shard_table shards;       /* of struct kept_shard */
+    uint32_t next;                   /* the place in `shards` whose turn it is */
     unsigned running_count;
     uint64_t due_ns; /* of the earliest */
     bool must_follow;
@@ -117,6 +118,34 @@ static void ask(struct release *self, struct client *client, uint64_t now_ns, co
     slice_unref(&shard->key);
 }
 
+static void remove_released(struct shard_table *shards)
+{
+    for (uint32_t i = shards->count; i-- > 0;) {
+        struct kept_shard *shard = shards->entries[i].slot;
+        if (shard->is_kept || shard->id != 0)
+            continue;
+        slice_unref(&shard->key);
+        shard_table_remove(shards, shards->entries[i].shard);
+    }
+}
+
+/* In turn, or shards without a quorum could hold up the others for ever. */
+static void ask_due(struct release *self, struct client *client, uint64_t now_ns)
+{
+    const uint32_t first = self->next;
+    self->due_ns = UINT64_MAX;
+    for (uint32_t i = 0; i < self->shards.count && self->running_count < RUNNING_COUNT_MAX; i++) {
+        const uint32_t at = (first + i) % self->shards.count;
+        const struct kept_shard *shard = self->shards.entries[at].slot;
+        if (shard->id == 0 && shard->due_ns <= now_ns) {
+            ask(self, client, now_ns, &self->shards.entries[at]);
+            self->next = at + 1;
+        }
+        if (shard->id == 0)
+            self->due_ns = u64_min(self->due_ns, shard->due_ns);
+    }
+}
+
 static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct release *self = (struct release *)task;
@@ -126,20 +155,9 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     }
     if (self->must_follow)
         task_wake_at(task, self->follow_ns);
-    const bool is_due = self->due_ns <= now_ns;
-    self->due_ns = is_due ? UINT64_MAX : self->due_ns;
-    for (uint32_t i = self->shards.count; is_due && i-- > 0;) {
-        struct kept_shard *shard = self->shards.entries[i].slot;
-        if (shard->id != 0 || (shard->is_kept && self->running_count == RUNNING_COUNT_MAX))
-            continue;
-        if (!shard->is_kept) {
-            slice_unref(&shard->key);
-            shard_table_remove(&self->shards, self->shards.entries[i].shard);
-            continue;
-        }
-        if (shard->due_ns <= now_ns)
-            ask(self, client, now_ns, &self->shards.entries[i]);
-        self->due_ns = u64_min(self->due_ns, shard->due_ns);
+    if (self->due_ns <= now_ns) {
+        remove_released(&self->shards);
+        ask_due(self, client, now_ns);
     }
     task_wake_at(task, self->due_ns);
 }
