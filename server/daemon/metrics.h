@@ -134,7 +134,7 @@ static const struct metric METRICS[] = {
     JSON(FIGURE_RESTORED_SHARDS, restored_shards,
         "the shards of these configurations; after 1,024 of them, `\"*\"` for all others; since 0.2.0"),
     JSON(FIGURE_KEPT_SHARDS, kept_shards,
-        "shards in which a restored host keeps the data of a retired configuration; since 0.2.0"),
+        "shards in which the host keeps the data of a retired configuration; since 0.2.0"),
     TEXT(FIGURE_FENCE, fence_state, "`none`: the host serves; `waiting`: it has started, and waits for other members; "
         "`went_back` or `damaged`: it is fenced", .states = "none waiting went_back damaged"),
     TEXT(FIGURE_FENCE_WHY, fence_why, "the cause, as a sentence; empty in the state `none`"),
