@@ -217,7 +217,7 @@ static const char *find_lockout(const struct allow_list *before, const struct al
     if (count_host_keys(after, &host->id, NULL) >= count_host_keys(before, &host->id, NULL))
         return NULL;
     if (!allow_has_host(after, &host->id, NULL))
-        return "is a member, and would have no key left; first remove the host: areg-reconfig apply";
+        return "is a member, and would have no key left; first remove the host: areg-reconfig host remove HOST";
     if (!host_is_proved(host) || !host_key(host, &key))
         return "is a member that does not answer, so it may still use this key; try again when it is up";
     if (!allow_has_host(after, &host->id, &key))

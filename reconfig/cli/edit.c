@@ -312,6 +312,9 @@ static enum exit_code await_hosts(struct edit *edit, struct map *map)
         .register_count = edit->outlook.register_count,
         .sent_bytes = edit->outlook.all.sent_bytes,
     };
+    const struct map_pool *pool = edit->pool_name ? map_pool_named(map, edit->pool_name) : NULL;
+    if (pool && pool->state == POOL_READY && !follow.awaits_hosts)
+        call->hint->values[HINT_POOL] = edit->pool_name;
     enum exit_code code = follow_init(&follow);
     follow.runs.completes_all = map == edit->base && !edit->pool_name; /* The command is repeated. */
     if (!code && !edit->flags->is_detached)

@@ -265,8 +265,8 @@ void problems_print(const struct admin *admin, const struct problems *problems, 
     for (unsigned i = 0; i < problems->count; i++)
         call_print(admin->call, stdout, "problem: %s\n", problems->texts[i]);
     if (is_kept)
-        call_print(admin->call, stdout, "plan %s; carry it out with: areg-reconfig apply %s%s%s\n", plan_id, plan_id,
-                   admin->plans ? " --plans " : "", admin->plans ? escape_shell_word(admin->plans).text : "");
+        call_print(admin->call, stdout, "plan %s; carry it out with: areg-reconfig apply%s%s %s\n", plan_id,
+                   admin->plans ? " --plans " : "", admin->plans ? escape_shell_word(admin->plans).text : "", plan_id);
     else if (plan_id)
         printf("plan %s\n", plan_id);
 }

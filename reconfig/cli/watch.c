@@ -388,8 +388,11 @@ enum exit_code watch_report(const struct shards *shards, const struct runs *runs
     fflush(stdout);
     if (discarded_count > 0)
         watch_advise_keys(admin);
-    if (overflow && runs->count > 0 && !runs->at[0].rescue)
-        call_warn(admin->call, "decommission no host yet; to take the change back, run: areg-reconfig undo");
+    for (const struct run *run = runs->at; overflow && run < runs->at + runs->count; run++)
+        if (!run->rescue && (run == runs->at || run->shard->pool != run[-1].shard->pool))
+            call_warn(admin->call,
+                      "decommission no host yet; to take the change back, run: areg-reconfig undo --pool %s",
+                      run->shard->pool->name);
     kept_configs_add(admin, shards);
     return code ? code : overflow;
 }

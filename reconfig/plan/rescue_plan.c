@@ -33,7 +33,7 @@ static enum areg_error parse_code(const char *text, struct change *change, char 
     change->has_code = true;
     if (change->host_count == 0)
         snprintf(why, CHANGE_WHY_BYTES,
-                 "--code needs the names of lost hosts; otherwise use: areg-reconfig apply recode");
+                 "--code needs the names of lost hosts; otherwise use: areg-reconfig apply recode CODE");
     else if (code_parse(text, &change->code) != AREG_OK)
         snprintf(why, CHANGE_WHY_BYTES, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
                  text);

@@ -183,7 +183,7 @@ class Changes(AdminTest):
         self.assertEqual(plan["problems"], [])
         self.assertEqual(plan["shards"][0]["tolerance"], [1, 2])
         text = self.admin("plan", "recode", "rs:5,1").stdout.decode()
-        self.assertIn(f"areg-reconfig apply {plan['plan']}", text)
+        self.assertRegex(text, f"areg-reconfig apply --plans .* {plan['plan']}")
         self.assertEqual(self.config()["index"], 0)
         other = document(self.admin("plan", "delta", 3, "--json"))["plan"]
         self.admin("apply", plan["plan"])

@@ -187,6 +187,29 @@ class InterruptedRescues(DisasterTest):
         self.assertIn("name the lost hosts", self.admin(2, "rescue"))
         self.assert_recovered()
 
+    @slow
+    def test_with_a_map_the_advice_leads_on_after_any_kind_of_rescue(self) -> None:
+        for host_count, code, words in (
+            (7, "rs:5,3", ["s2", "s4"]),
+            (5, "rs:5,3", ["s2", "s4", "--code", "repl:3"]),
+            (6, "repl:5", ["s1", "s2", "s3", "--code", "repl:3", "--force", "--on-lost", "delete"]),
+        ):
+            with self.subTest(words):
+                self.start(host_count, code, shards=20, spare=False, sync="none")
+                self.admin(0, "host", "set", "s1", "--rack", "r1")
+                self.put(large("a", 200))
+                self.admin(0, "repair")
+                self.destroy(*(word for word in words if re.fullmatch(r"s\d", word)))
+                rescue = self.cluster.reconfig_begin("rescue", *words, "--rate", "20kB/s")
+                await_rescue(self.cluster, "default", 20_000)
+                rescue.kill()
+                advised = self.advised(self.await_status("the rescue that has begun"))
+                self.assertEqual(advised[1:], [word for word in words if word not in ("--on-lost", "delete")])
+                self.admin(0, *advised, "--rate", "none")
+                self.admin(0, "resume")
+                self.assert_recovered()
+                self.doCleanups()
+
 
 class Holds(test_objects_hosts.ObjectTest):
     def media(self) -> Any:

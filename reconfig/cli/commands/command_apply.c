@@ -175,6 +175,7 @@ enum exit_code apply_run(struct admin *admin, struct edit_flags *flags)
     enum exit_code code = edit_flags_check(admin, EDIT_APPLY, flags);
     if (!code && !apply.is_undo)
         code = read_words(&apply);
+    admin->call->hint->values[HINT_POOL] = admin->pool_name; /* It may stem from a plan, or from "pool compact". */
     if (!code)
         code = moves_look(admin, &apply.change, &shards);
     if (code && shards.count > 0)

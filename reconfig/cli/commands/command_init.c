@@ -240,8 +240,8 @@ static enum exit_code run_init(struct call *call)
     if (!call_parse(call, flags, &code))
         return code;
     if (((const struct admin *)call->own)->pool_name)
-        return call_fail_usage(
-            call, "--pool does not apply; for other pools, start the cluster, and run: areg-reconfig pool create");
+        return call_fail_usage(call, "--pool does not apply; for other pools, start the cluster, and run: "
+                                     "areg-reconfig pool create NAME --code CODE");
     wish.words = call->words;
     wish.word_count = call->word_count;
     wish.shard_count = (unsigned)shard_count;

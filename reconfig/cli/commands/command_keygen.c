@@ -1,5 +1,6 @@
 /* areg-reconfig keygen: makes key files. It needs no cluster, and never prints a secret. */
 #include "client/lib/value_keys.h"
+#include "core/text/escape.h"
 #include "core/text/json.h"
 #include "net/crypto/key_file.h"
 #include "reconfig/cli/commands/commands.h"
@@ -63,7 +64,7 @@ static enum exit_code make_key(const struct call *call, const char *name, const 
         return call_fail(call, EXIT_CODE_ERROR,
                          "%s exists and is left as it is; choose another file with -o FILE, or show its public key: "
                          "areg-reconfig keygen --show %s",
-                         shown, shown);
+                         shown, escape_shell_word(path).text);
     return error ? call_fail_error(call, error, "%s", make_printable(why)) : EXIT_CODE_OK;
 }
 
