@@ -5,12 +5,11 @@
  */
 #include "server/replica/registration.h"
 #include "server/tasks/config_poll.h"
+#include "server/tasks/places.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Operations at a time. The rest of the engine's room is for other tasks. */
-enum { ASKING_COUNT_MAX = 128 };
 /* So many hosts outside a pool are asked for their copies of the map. They may be down, or not started yet. */
 enum { VISIT_COUNT_MAX = 8 };
 #define VISIT_NS UINT64_C(1000000000)
@@ -31,8 +30,8 @@ struct job {
 
 struct registrations {
     struct task task;
-    struct job *first; /* ascending by slot */
-    unsigned asking_count;
+    struct job *first;               /* ascending by slot */
+    struct place_list asking;        /* the rest of the engine's room is for other tasks */
     struct config_snapshot *configs; /* counted */
     bool has_visited;
     unsigned visit_count; /* that run */
@@ -154,7 +153,7 @@ static void ask(struct registrations *all, struct job *job, struct client *clien
     if (client_submit(client, now_ns, &op, &job->id) != AREG_OK)
         return;
     job->state = JOB_ASKING;
-    all->asking_count++;
+    place_list_take(&all->asking, op.shard);
 }
 
 static const struct pool *pool_of(const struct cluster *cluster, const struct job *job)
@@ -218,11 +217,17 @@ static void ask_due(struct registrations *all, struct client *client, uint64_t n
         all->has_visited = visit_outsiders(all, client, now_ns);
     if (!all->has_visited)
         task_wake_at(&all->task, now_ns + TASK_RETRY_NS);
+    struct places refused = {0};
     for (struct job *job = all->first; job; job = job->next) {
         if (job->state == JOB_DUE && job->config.member_count == 1)
             job->state = JOB_ACCEPTED;
-        if (job->state != JOB_DUE || all->asking_count == ASKING_COUNT_MAX)
+        if (job->state != JOB_DUE || places_are_for_pool_of(&refused, job->config.shard))
             continue;
+        const struct places wanted = places_for(all->configs->map, job->config.shard);
+        if (!place_list_allows(&all->asking, wanted, PLACES_SHARED_COUNT_MAX)) {
+            refused = wanted;
+            continue;
+        }
         if (job->again_ns <= now_ns)
             ask(all, job, client, now_ns);
         if (job->state == JOB_DUE)
@@ -341,7 +346,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     struct job *job = all->first;
     while (job->state != JOB_ASKING || job->id != done->id)
         job = job->next;
-    all->asking_count--;
+    place_list_give(&all->asking, job->config.shard);
     config_poll_hear(task, done);
     /* If the others have refused this host's key instead of its incarnation, the key may be listed later. */
     const bool is_refused = done->error == AREG_EACCES && done->denial == DENIAL_NONE;
