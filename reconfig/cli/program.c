@@ -1,6 +1,7 @@
 #include "reconfig/cli/program.h"
 
 #include "client/lib/map_jobs.h"
+#include "core/minmax.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "net/socket/keyring.h"
@@ -15,9 +16,9 @@
  * The copy of a seed may be old or missing. Read the register, and go on with the newest map that has appeared.
  * `why` gets the detail of an error.
  */
-static enum areg_error confirm_map(struct inquiry *inquiry, char why[CLUSTER_WHY_BYTES])
+static enum areg_error confirm_map(struct inquiry *inquiry, uint64_t patience_ns, char why[CLUSTER_WHY_BYTES])
 {
-    const struct map_job_options options = {.goal = MAP_READ, .patience_ns = inquiry->timeout_ns};
+    const struct map_job_options options = {.goal = MAP_READ, .patience_ns = patience_ns};
     struct map_job *job;
     const enum areg_error error = map_run(inquiry->client, &options, &job);
     const char *detail = job ? map_job_result(job)->detail : "";
@@ -39,7 +40,7 @@ static enum exit_code find_pool(struct admin *admin)
     char why[CLUSTER_WHY_BYTES];
     if (!admin->pool_name || select_pool(admin))
         return EXIT_CODE_OK;
-    const enum areg_error error = confirm_map(admin->inquiry, why);
+    const enum areg_error error = confirm_map(admin->inquiry, admin->inquiry->timeout_ns, why);
     if (inquiry_is_interrupted(admin->inquiry))
         return EXIT_CODE_ERROR;
     if (select_pool(admin))
@@ -78,13 +79,25 @@ enum exit_code admin_open(struct admin *admin)
                            areg_detail(inquiry->client));
 }
 
-/* Whether a look has found the quorum that confirm_map() needs. Without it, the caller reports the shards. */
-static bool may_confirm_map(const struct shards *shards)
+enum map_quorum {
+    MAP_QUORUM_NONE,    /* the caller reports the shards without a quorum */
+    MAP_QUORUM_PENDING, /* it also takes the members of a pending change, which an admin may be about to unblock */
+    MAP_QUORUM_FOUND,
+};
+#define PENDING_PATIENCE_NS UINT64_C(1000000000)
+
+/* What a look has shown of the quorum that confirm_map() needs. */
+static enum map_quorum find_map_quorum(const struct shards *shards)
 {
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        if (!shard->error && shard->shard == (map_is_founded(shards->map) ? MAP_SHARD : shard->pool->shard_first))
-            return true;
-    return false;
+    enum map_quorum quorum = MAP_QUORUM_NONE;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        if (shard->error || shard->shard != (map_is_founded(shards->map) ? MAP_SHARD : shard->pool->shard_first))
+            continue;
+        if (!shard->has_pending)
+            return MAP_QUORUM_FOUND;
+        quorum = MAP_QUORUM_PENDING;
+    }
+    return quorum;
 }
 
 enum exit_code admin_look(struct admin *admin, struct shards *shards)
@@ -95,12 +108,14 @@ enum exit_code admin_look(struct admin *admin, struct shards *shards)
     enum exit_code code = admin_open(admin);
     if (!code)
         code = admin_fail(admin, shards_look(inquiry, inquiry_replies_ns(inquiry), shards));
-    if (code || !may_confirm_map(shards))
+    const enum map_quorum quorum = code ? MAP_QUORUM_NONE : find_map_quorum(shards);
+    if (quorum == MAP_QUORUM_NONE)
         return code;
-    const enum areg_error error = confirm_map(inquiry, why);
+    const uint64_t patience_ns = quorum == MAP_QUORUM_FOUND ? inquiry->timeout_ns : PENDING_PATIENCE_NS;
+    const enum areg_error error = confirm_map(inquiry, u64_min(patience_ns, inquiry->timeout_ns), why);
     if (error == AREG_ECANCELED)
         return admin_fail(admin, error);
-    if (error && inquiry->map->serial == 0)
+    if (error && inquiry->map->serial == 0 && quorum == MAP_QUORUM_FOUND)
         return call_fail_error(admin->call, error,
                                "cannot read the map: %s; for the next step, run: areg-reconfig status", why);
     if (inquiry->map == shards->map)
