@@ -165,6 +165,13 @@ class SharedCluster(unittest.TestCase):
             self.assertIn(wanted, harness.must(self.shell(command)).stdout)
         self.areg("del", "--pool", "objects", "--", "-l $x")
 
+    def test_an_import_suggests_deletes_in_the_pool_of_the_key(self) -> None:
+        harness.must(self.cluster.reconfig("pool", "create", "logs", "--code", "repl:1", "--force"))
+        self.areg("log", "append", "--pool", "logs", "n", "exported")
+        exported = self.areg("export", "n").stdout
+        self.areg("log", "append", "--pool", "logs", "n", "later")
+        self.assertIn(b'"areg log del --pool logs"', self.cluster.areg("import", "-", stdin=exported).stderr)
+
     def test_areg_lab_suggests_commands_for_its_own_cluster(self) -> None:
         said = self.shell('areg-lab host s9 stop --dir "$1"', self.cluster.dir).stderr.decode()
         self.assertIn(b"s1", harness.must(self.shell(said.partition("run: ")[2])).stdout)
