@@ -31,13 +31,21 @@ static bool covers_pool(const struct grant_limits *limits, const struct map *map
     return map && !pool && map_has_dropped(map, shard);
 }
 
+static bool covers(const struct grant_limits *limits, const struct map *map, uint32_t shard, struct slice key)
+{
+    const struct map_pool *pool = map ? map_pool_of_shard(map, shard) : NULL;
+    if (pool && pool->pool.has_objects && key.bytes > 0) /* The object's name follows the first byte. */
+        key = slice_borrow(key.at + 1, key.bytes - 1);
+    return covers_pool(limits, map, shard) && covers_key(limits, key);
+}
+
 /* The pools of the cluster file lie side by side, so the shards of a WATCH may reach into another one. */
 static bool covers_watch(const struct grant_limits *limits, const struct map *map, const struct request *request)
 {
     for (uint32_t i = 0; i < request->watch.shard_count; i++)
-        if (!covers_pool(limits, map, request->shard + i))
+        if (!covers(limits, map, request->shard + i, request->watch.prefix))
             return false;
-    return covers_key(limits, request->watch.prefix);
+    return request->watch.shard_count > 0;
 }
 
 /* Every key may read the map, and only admins and hosts may write it. */
@@ -57,11 +65,8 @@ enum denial guard_judge(const struct grant *grant, const struct map *map, const 
     const struct grant_limits limits = grant_limits(grant);
     if (request->kind == MESSAGE_WATCH)
         return covers_watch(&limits, map, request) ? DENIAL_NONE : DENIAL_PREFIX;
-    struct slice key = request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key;
-    const struct map_pool *pool = map ? map_pool_of_shard(map, request->shard) : NULL;
-    if (pool && pool->pool.has_objects && key.bytes > 0) /* The object's name follows the first byte. */
-        key = slice_borrow(key.at + 1, key.bytes - 1);
-    return covers_pool(&limits, map, request->shard) && covers_key(&limits, key) ? DENIAL_NONE : DENIAL_PREFIX;
+    const struct slice key = request->kind == MESSAGE_LIST_KEYS ? request->list_keys.prefix : request->key;
+    return covers(&limits, map, request->shard, key) ? DENIAL_NONE : DENIAL_PREFIX;
 }
 
 bool guard_awaits_map(const struct grant *grant, const struct map *map, const struct request *request)

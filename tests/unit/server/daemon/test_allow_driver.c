@@ -15,9 +15,9 @@
 
 #define PATIENCE_NS UINT64_C(20000000000)
 
-enum who { S1, S2, OPS, BOSS, DASH, WHO_COUNT };
-static const char *const NAMES[WHO_COUNT] = {"s1", "s2", "ops", "boss", "dash"};
-static const enum role ROLES[WHO_COUNT] = {ROLE_HOST, ROLE_HOST, ROLE_ADMIN, ROLE_ADMIN, ROLE_READ};
+enum who { S1, S2, OPS, BOSS, DASH, APP, WHO_COUNT };
+static const char *const NAMES[WHO_COUNT] = {"s1", "s2", "ops", "boss", "dash", "app"};
+static const enum role ROLES[WHO_COUNT] = {ROLE_HOST, ROLE_HOST, ROLE_ADMIN, ROLE_ADMIN, ROLE_READ, ROLE_WRITE};
 
 struct site {
     int port_fd; /* bound, so that no other test gets the port */
@@ -60,9 +60,9 @@ static void write_keys(struct world *world)
     for (unsigned i = 0; i < WHO_COUNT; i++) {
         assert_int_equal(key_pair_generate(&world->pairs[i], NAMES[i]), AREG_OK);
         assert_int_equal(key_file_write(scratch_path(world->scratch, NAMES[i], path), &world->pairs[i], why), AREG_OK);
-        snprintf(text + strlen(text), sizeof text - strlen(text), "{ name = \"%s\"; key = \"%s\"; role = \"%s\"; }%s",
+        snprintf(text + strlen(text), sizeof text - strlen(text), "{ name = \"%s\"; key = \"%s\"; role = \"%s\"; %s}%s",
                  NAMES[i], public_key_print(&world->pairs[i].public, key), role_name(ROLES[i]),
-                 i + 1 < WHO_COUNT ? "," : ");");
+                 i == APP ? "prefix = \"app/\"; " : "", i + 1 < WHO_COUNT ? "," : ");");
     }
     scratch_write(world->scratch, "allow.conf", text);
 }
@@ -364,6 +364,107 @@ static void settles_beyond_the_limit_are_busy_and_the_others_do_not_delay_the_en
     assert_int_equal(world->reply.op, SETTLE_COUNT_MAX);
 }
 
+/** A delete in the first configuration. Other kinds take `key` as their key or prefix. */
+static struct request ask_about(const struct world *world, enum message_kind kind, const char *key)
+{
+    struct config config;
+    cluster_genesis_config(&world->cluster, 0, &config);
+    struct request request = {.kind = kind, .config = config.id};
+    const struct slice text = slice_borrow(key, strlen(key));
+    if (kind == MESSAGE_LIST_KEYS)
+        request.list_keys = (struct list_keys){.prefix = text, .after = slice_borrow("a", 1), .key_count_max = 100};
+    else if (kind == MESSAGE_WATCH)
+        request.watch = (struct watch_request){.shard_count = 1, .prefix = text};
+    else
+        request.key = text;
+    if (kind == MESSAGE_PUT_DATA)
+        request.put_data.entry = (struct entry){.tag = {1, 1}, .flags = ENTRY_TOMBSTONE};
+    if (kind == MESSAGE_SETTLE)
+        request.settle.goal = SETTLE_VALUE;
+    return request;
+}
+
+/** The host may still be starting. */
+static const struct reply *exchange_when_ready(struct world *world, enum who who, struct request request)
+{
+    const uint64_t end_ns = clock_now_ns() + PATIENCE_NS;
+    while (exchange(world, who, S1, request)->status != REPLY_OK)
+        assert_true(clock_now_ns() < end_ns);
+    return &world->reply;
+}
+
+/** The statuses of the replies go to the index that is their `op`. */
+static void await_statuses(struct dealers *dealers, enum reply_status *statuses, unsigned count)
+{
+    const uint64_t end_ns = clock_now_ns() + PATIENCE_NS;
+    for (unsigned left = count; left > 0;) {
+        struct packet packet;
+        struct packet_reader reader;
+        unsigned peer_index;
+        uint32_t version;
+        assert_true(clock_now_ns() < end_ns);
+        if (!dealers_receive(dealers, &peer_index, &packet)) {
+            dealers_wait(dealers, 100);
+            continue;
+        }
+        assert_int_equal(packet_open(&reader, &packet, &version), AREG_OK);
+        for (struct reply reply; packet_next_reply(&reader, &reply) == AREG_OK; left--) {
+            assert_in_range(reply.op, 0, count - 1);
+            assert_true(reply.status == REPLY_OK || reply.payload.bytes == 0);
+            statuses[reply.op] = reply.status;
+        }
+        packet_fini(&packet);
+    }
+}
+
+static void each_request_of_a_packet_is_judged_by_itself_and_a_denied_one_has_no_effect(void **state)
+{
+    static const enum message_kind kinds[] = {MESSAGE_PUT_DATA,  MESSAGE_GET_TAG, MESSAGE_GET_DATA,
+                                              MESSAGE_LIST_KEYS, MESSAGE_WATCH,   MESSAGE_SETTLE};
+    static const char *const keys[] = {"app/", "app", "app/x", "app0", "app.", "app/y"};
+    enum { KEY_COUNT = sizeof keys / sizeof *keys, COUNT = sizeof kinds / sizeof *kinds * KEY_COUNT };
+    struct world *world = *state;
+    enum reply_status statuses[COUNT];
+    struct packet packet;
+    start_both(world);
+    exchange_when_ready(world, APP, ask_about(world, MESSAGE_GET_TAG, "app/"));
+    struct packet_writer *writer = packet_writer_create();
+    for (unsigned i = 0; i < COUNT; i++) {
+        struct request request = ask_about(world, kinds[i / KEY_COUNT], keys[i % KEY_COUNT]);
+        request.op = i;
+        assert_int_equal(packet_add_request(writer, &request), AREG_OK);
+    }
+    packet_take(writer, &packet);
+    packet_writer_destroy(writer);
+    assert_true(dealers_send(world->dealers[APP][S1], 0, &packet));
+    await_statuses(world->dealers[APP][S1], statuses, COUNT);
+    for (unsigned i = 0; i < COUNT; i++)
+        assert_int_equal(statuses[i], strchr(keys[i % KEY_COUNT], '/') ? REPLY_OK : REPLY_DENIED);
+    for (unsigned i = 0; i < KEY_COUNT; i++) {
+        const struct reply *reply = exchange_when_ready(world, OPS, ask_about(world, MESSAGE_GET_TAG, keys[i]));
+        assert_int_equal(tag_is_zero(reply->tag.newest), !strchr(keys[i], '/'));
+    }
+}
+
+static void a_page_has_no_key_beside_its_prefix_wherever_it_begins(void **state)
+{
+    static const char *const keys[] = {"ap", "app", "app.SECRET", "app/x", "app0SECRET", "bSECRET"};
+    struct world *world = *state;
+    start_both(world);
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        exchange_when_ready(world, OPS, ask_about(world, MESSAGE_PUT_DATA, keys[i]));
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        struct request listing = ask_about(world, MESSAGE_LIST_KEYS, "app/");
+        listing.list_keys.after = slice_borrow(keys[i], strlen(keys[i]));
+        const struct slice page = exchange_when_ready(world, APP, listing)->payload;
+        assert_int_equal(page.bytes > 0, strcmp(keys[i], "app/x") < 0);
+        assert_true(page.bytes == 0 || !memmem(page.at, page.bytes, "SECRET", 6));
+    }
+    const struct slice hints = exchange_when_ready(world, APP, ask_about(world, MESSAGE_WATCH, "app/"))->payload;
+    assert_non_null(memmem(hints.at, hints.bytes, "app/x", 5));
+    assert_null(memmem(hints.at, hints.bytes, "SECRET", 6));
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, world_create, world_destroy)
 
 int main(void)
@@ -374,6 +475,8 @@ int main(void)
         CASE(on_a_full_disk_a_removal_takes_effect_but_is_not_shown),
         CASE(a_known_list_is_not_sent_and_malformed_changes_are_invalid),
         CASE(a_reader_is_denied_the_list_and_gets_its_reads_settled),
+        CASE(each_request_of_a_packet_is_judged_by_itself_and_a_denied_one_has_no_effect),
+        CASE(a_page_has_no_key_beside_its_prefix_wherever_it_begins),
         CASE(an_unknown_kind_does_not_end_a_sealed_packet),
         CASE(settles_beyond_the_limit_are_busy_and_the_others_do_not_delay_the_end),
     };
