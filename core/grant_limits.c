@@ -46,5 +46,7 @@ const char *grant_set(struct grant *grant, const struct grant_limits *limits)
     for (unsigned i = 0; i < limits->prefix_count; i++)
         if (!add(grant, limits->pool_count > 0 ? key_mark : "", limits->prefixes[i]))
             return "with pools, a prefix can have at most 123 bytes";
+    if (grant_limits(grant).pool_count != limits->pool_count)
+        return "a prefix cannot begin with the byte 255 and \"pool:\", which is how pools are stored";
     return NULL;
 }

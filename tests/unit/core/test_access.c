@@ -70,6 +70,9 @@ static void a_damaged_key_never_makes_an_open_seed(void **state)
     assert_false(parse("tcp://a:1/" KEY "/" KEY, &seed));
     assert_false(parse("tcp://" KEY KEY KEY KEY KEY ":1/" KEY, &seed));
     assert_false(parse("/" KEY, &seed));
+    char spoiled[] = "tcp://a:1/" KEY;
+    spoiled[sizeof spoiled - 2] = 'g';
+    assert_false(parse(spoiled, &seed));
     assert_false(parse("", &seed));
 }
 
@@ -93,7 +96,9 @@ static void only_the_roles_of_keys_are_parsed(void **state)
     for (enum role one = ROLE_READ; one <= ROLE_HOST; one++) {
         assert_true(role_parse(role_name(one), &role));
         assert_int_equal(role, one);
+        assert_int_equal(role_is_limited(role), role == ROLE_READ || role == ROLE_WRITE);
     }
+    assert_false(role_is_limited(ROLE_OPEN));
     assert_true(role_parse("aDMIn", &role));
     assert_int_equal(role, ROLE_ADMIN);
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
@@ -108,6 +113,15 @@ static void grants_differ_by_role_and_by_the_prefixes_in_use(void **state)
     assert_false(grant_equal(&grant, &(struct grant){ROLE_WRITE, 1, {"a"}}));
     assert_false(grant_equal(&grant, &(struct grant){ROLE_READ, 1, {"ab"}}));
     assert_false(grant_equal(&grant, &(struct grant){ROLE_READ, 2, {"a", "b"}}));
+    assert_false(grant_equal(&(struct grant){ROLE_READ, 1, {"ab"}}, &grant));
+    assert_false(grant_equal(&(struct grant){.role = ROLE_READ}, &grant));
+    assert_false(grant_equal(&(struct grant){ROLE_WRITE, 1, {"a"}}, &grant));
+    const struct grant full = {ROLE_WRITE, GRANT_PREFIX_COUNT_MAX, {"a", "b", "c", "d", "e", "f", "g", "h"}};
+    for (unsigned i = 0; i < GRANT_PREFIX_COUNT_MAX; i++) {
+        struct grant other = full;
+        other.prefixes[i][0] ^= 0x20;
+        assert_false(grant_equal(&full, &other));
+    }
 }
 
 static void every_denial_has_a_sentence_of_its_own(void **state)

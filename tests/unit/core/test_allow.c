@@ -111,6 +111,9 @@ static void the_larger_version_wins_and_then_the_safer_record(void **state)
     assert_wins(removed, reader);
     assert_wins(reader, admin);
     assert_wins((struct allow_record){.grant = {ROLE_READ, 1, {"a"}}, .version = 1}, reader);
+    /* Hosts of all releases must choose the same of two limited grants. */
+    assert_wins((struct allow_record){.grant = {ROLE_READ, 2, {"a", "c"}}},
+                (struct allow_record){.grant = {ROLE_READ, 2, {"a", "b"}}});
 
     struct allow_list *closed = list_of(NULL, 0, (struct allow_closing){true, 7});
     struct allow_list *open = list_of(NULL, 0, (struct allow_closing){false, 7});
@@ -197,6 +200,85 @@ static void invalid_records_are_refused(void **state)
     assert_int_equal(allow_create(&list, NULL, 0, (struct allow_closing){.version = UINT64_MAX}), AREG_EINVAL);
 }
 
+static void only_readers_and_writers_have_prefixes_and_none_is_empty(void **state)
+{
+    (void)state;
+    for (enum role role = ROLE_READ; role <= ROLE_HOST; role++) {
+        for (unsigned empty = 0; empty <= GRANT_PREFIX_COUNT_MAX; empty++) {
+            struct allow_record record = {
+                .name = "a", .grant = {role, GRANT_PREFIX_COUNT_MAX}, .version = UINT64_MAX - 1};
+            struct allow_list *list = NULL;
+            struct allow_list *decoded;
+            for (unsigned i = 0; i < GRANT_PREFIX_COUNT_MAX; i++)
+                memset(record.grant.prefixes[i], 'a' + (int)i, i == empty ? 0 : GRANT_PREFIX_BYTES_MAX);
+            const bool is_valid = role <= ROLE_WRITE && empty == GRANT_PREFIX_COUNT_MAX;
+            assert_int_equal(allow_create(&list, &record, 1, (struct allow_closing){0}),
+                             is_valid ? AREG_OK : AREG_EINVAL);
+            if (!list)
+                continue;
+            assert_int_equal(allow_decode(&decoded, list->encoded), AREG_OK);
+            assert_true(grant_equal(&decoded->records[0].grant, &record.grant));
+            allow_unref(decoded);
+            allow_unref(list);
+        }
+    }
+}
+
+static void a_key_that_differs_in_one_byte_is_another_key(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof(struct public_key); i++) {
+        struct allow_record records[2] = {{.name = "a", .grant.role = ROLE_ADMIN},
+                                          {.name = "a", .grant.role = ROLE_READ}};
+        records[1].key.bytes[i] = 1;
+        struct allow_list *one = list_of(records, 1, (struct allow_closing){0});
+        struct allow_list *both = list_of(records, 2, (struct allow_closing){0});
+        assert_null(allow_find(one, &records[1].key));
+        assert_false(allow_covers(one, both));
+        assert_int_equal(allow_find(both, &records[0].key)->grant.role, ROLE_ADMIN);
+        assert_int_equal(allow_find(both, &records[1].key)->grant.role, ROLE_READ);
+        allow_unref(one);
+        allow_unref(both);
+    }
+}
+
+static void the_later_closing_counts_and_at_equal_versions_the_closed_one(void **state)
+{
+    (void)state;
+    struct allow_list *closed = list_of(NULL, 0, (struct allow_closing){true, 7});
+    for (uint64_t version = 6; version <= 8; version++) {
+        struct allow_list *open = list_of(NULL, 0, (struct allow_closing){false, version});
+        struct allow_list *both = merge(open, closed);
+        assert_int_equal(both->closing.is_closed, version <= 7);
+        assert_int_equal(allow_next_version(both), version <= 7 ? 8 : 9);
+        allow_unref(both);
+        allow_unref(open);
+    }
+    allow_unref(closed);
+}
+
+static void clients_see_no_admin_and_each_record_counts_for_the_next_version(void **state)
+{
+    (void)state;
+    for (unsigned latest = 0; latest < ROLE_HOST; latest++) {
+        struct allow_record records[ROLE_HOST];
+        for (uint8_t i = 0; i < ROLE_HOST; i++)
+            records[i] = (struct allow_record){.key = {{i}},
+                                               .name = "a",
+                                               .grant.role = ROLE_READ + i,
+                                               .is_removed = i % 2,
+                                               .version = i == latest ? 5 : 2};
+        struct allow_list *all = list_of(records, ROLE_HOST, (struct allow_closing){true, 3});
+        struct allow_list *hosts;
+        assert_int_equal(allow_next_version(all), 6);
+        assert_int_equal(allow_select_hosts(&hosts, all), AREG_OK);
+        assert_int_equal(hosts->record_count, 1);
+        assert_true(hosts->records[0].grant.role == ROLE_HOST && hosts->closing.is_closed);
+        allow_unref(hosts);
+        allow_unref(all);
+    }
+}
+
 static void a_full_list_takes_no_new_key_but_still_removals(void **state)
 {
     (void)state;
@@ -232,6 +314,10 @@ int main(void)
         cmocka_unit_test(clients_see_only_hosts_also_removed_ones),
         cmocka_unit_test(only_canonical_bytes_are_decoded),
         cmocka_unit_test(invalid_records_are_refused),
+        cmocka_unit_test(only_readers_and_writers_have_prefixes_and_none_is_empty),
+        cmocka_unit_test(a_key_that_differs_in_one_byte_is_another_key),
+        cmocka_unit_test(the_later_closing_counts_and_at_equal_versions_the_closed_one),
+        cmocka_unit_test(clients_see_no_admin_and_each_record_counts_for_the_next_version),
         cmocka_unit_test(a_full_list_takes_no_new_key_but_still_removals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
