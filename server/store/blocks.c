@@ -40,9 +40,10 @@ struct block_group {
     struct block_word words[WORD_COUNT];
 };
 
-void blocks_init(struct blocks *blocks)
+void blocks_init(struct blocks *blocks, uint32_t unit_count)
 {
-    *blocks = (struct blocks){0};
+    CHECK(unit_count > 0 && IDLE_RUN_BLOCKS_MAX % unit_count == 0);
+    *blocks = (struct blocks){.unit_count = unit_count};
 }
 
 void blocks_fini(struct blocks *blocks)
@@ -174,12 +175,36 @@ void blocks_free(struct blocks *blocks, struct extent extent, enum block_state s
     blocks->used -= extent.count;
 }
 
+static void unit_fill(struct blocks *blocks, uint64_t block)
+{
+    const struct block_group *const group = &blocks->groups[block / BLOCK_GROUP_COUNT];
+    const uint64_t group_begin = block - block % BLOCK_GROUP_COUNT;
+    const uint32_t begin = (uint32_t)(block - block % blocks->unit_count - group_begin);
+    const uint32_t end = begin + blocks->unit_count;
+    if (block_find(group, begin, all_but(SET_HOLE)) >= end)
+        return;
+    for (uint32_t at = block_find(group, begin, SET_HOLE); at < end; at = block_find(group, at, SET_HOLE)) {
+        const uint32_t count = (uint32_t)u64_min(block_find(group, at, all_but(SET_HOLE)), end) - at;
+        state_change(blocks, (struct extent){.block = group_begin + at, .count = count}, SET_HOLE, BLOCK_FREED);
+    }
+}
+
+void blocks_fill_units(struct blocks *blocks, struct extent extent)
+{
+    if (blocks->unit_count == 1)
+        return;
+    unit_fill(blocks, extent.block);
+    unit_fill(blocks, extent.block + extent.count - 1);
+}
+
 enum areg_error blocks_add_spare(struct blocks *blocks, uint64_t begin, uint64_t end)
 {
     const enum areg_error error = grow(blocks, (end + BLOCK_GROUP_COUNT - 1) / BLOCK_GROUP_COUNT);
     while (error == AREG_OK && begin < end) {
         const uint32_t count = (uint32_t)u64_min(end - begin, BLOCK_GROUP_COUNT - begin % BLOCK_GROUP_COUNT);
-        state_change(blocks, (struct extent){.block = begin, .count = count}, all_but(SET_USED), BLOCK_FREED);
+        const struct extent extent = {.block = begin, .count = count};
+        state_change(blocks, extent, all_but(SET_USED), BLOCK_FREED);
+        blocks_fill_units(blocks, extent);
         begin += count;
     }
     return error;
@@ -197,6 +222,7 @@ enum areg_error blocks_claim(struct blocks *blocks, struct extent extent)
     if (block_find(&blocks->groups[group_index], (uint32_t)offset, SET_USED) < offset + extent.count)
         return AREG_ECORRUPT;
     use(blocks, extent);
+    blocks_fill_units(blocks, extent);
     return AREG_OK;
 }
 
@@ -294,20 +320,36 @@ static void group_age(struct block_group *group, uint64_t now_ns)
     group->due_ns = now_ns + BLOCK_IDLE_NS;
 }
 
+/** The last run of idle units below `end`, by its place in the group. It is empty if there is none. */
+static struct extent idle_find_back(const struct block_group *group, uint32_t end, uint32_t unit_count)
+{
+    while ((end = block_find_back(group, end, SET_IDLE)) > 0) {
+        const uint32_t begin = block_find_back(group, end, all_but(SET_IDLE));
+        const uint32_t units_begin = (begin + unit_count - 1) / unit_count * unit_count;
+        const uint32_t units_end = end - end % unit_count;
+        if (units_begin < units_end)
+            return (struct extent){.block = units_begin, .count = units_end - units_begin};
+        end = begin;
+    }
+    return (struct extent){0};
+}
+
 /** Returns false if a limit was reached. */
 static bool group_take_idle(struct blocks *blocks, uint64_t group_index, uint64_t spare_min, struct idle_runs *runs)
 {
     const struct block_group *const group = &blocks->groups[group_index];
-    for (uint32_t end = block_find_back(group, BLOCK_GROUP_COUNT, SET_IDLE); end > 0;) {
-        if (runs->count == IDLE_RUN_COUNT_MAX || blocks->spare <= spare_min)
+    const uint32_t unit_count = blocks->unit_count;
+    for (struct extent idle = idle_find_back(group, BLOCK_GROUP_COUNT, unit_count); idle.count > 0;) {
+        if (runs->count == IDLE_RUN_COUNT_MAX || blocks->spare < spare_min + unit_count)
             return false;
-        const uint32_t idle_count = end - block_find_back(group, end, all_but(SET_IDLE));
-        const uint32_t count = (uint32_t)u64_min(u64_min(idle_count, IDLE_RUN_BLOCKS_MAX), blocks->spare - spare_min);
+        const uint32_t end = (uint32_t)idle.block + idle.count;
+        const uint64_t allowed_count = (blocks->spare - spare_min) / unit_count * unit_count;
+        const uint32_t count = (uint32_t)u64_min(u64_min(idle.count, IDLE_RUN_BLOCKS_MAX), allowed_count);
         const struct extent run = {.block = group_index * BLOCK_GROUP_COUNT + end - count, .count = count};
         use(blocks, run);
         runs->at[runs->count++] = run;
         runs->block_count += count;
-        end = block_find_back(group, end - count, SET_IDLE);
+        idle = idle_find_back(group, end - count, unit_count);
     }
     return true;
 }
@@ -324,7 +366,7 @@ void blocks_take_idle(struct blocks *blocks, uint64_t now_ns, struct idle_limits
         if (group->spare_count == 0 || now_ns < group->due_ns)
             continue;
         read_count++;
-        if (block_find(group, 0, SET_IDLE) == BLOCK_GROUP_COUNT)
+        if (idle_find_back(group, BLOCK_GROUP_COUNT, blocks->unit_count).count == 0)
             group_age(group, now_ns);
         else if (index >= limits.group_min && !group_take_idle(blocks, index, limits.spare_min, runs))
             return;

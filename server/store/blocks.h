@@ -9,6 +9,8 @@
  * that no request needs for a while are given out by blocks_take_idle(), to become holes:
  *
  *     HOLE --> USED <--> FREED --> IDLE --> USED --> HOLE
+ *
+ * A file system may give and take space in *units* of several blocks. Then only whole units are holes.
  */
 #ifndef SERVER_STORE_BLOCKS_H
 #define SERVER_STORE_BLOCKS_H
@@ -50,13 +52,17 @@ struct blocks {
     uint64_t used;       /* number of blocks */
     uint64_t spare;      /* likewise: BLOCK_FREED and BLOCK_IDLE */
     uint64_t idle_group; /* where blocks_take_idle() continues */
+    uint32_t unit_count; /* the blocks of one unit */
 };
 
-void blocks_init(struct blocks *blocks);
+/** `unit_count` is a power of two, up to IDLE_RUN_BLOCKS_MAX. */
+void blocks_init(struct blocks *blocks, uint32_t unit_count);
 void blocks_fini(struct blocks *blocks);
 
 /** Record that the unused blocks from `begin` to `end` have space on the disk. AREG_ENOMEM. */
 enum areg_error blocks_add_spare(struct blocks *blocks, uint64_t begin, uint64_t end) MUST_USE;
+/** After a write to this extent: holes that share a unit with other blocks have space on the disk, and become spare. */
+void blocks_fill_units(struct blocks *blocks, struct extent extent);
 /** Mark an existing extent as used. AREG_ECORRUPT: it overlaps used blocks, or is out of range. AREG_ENOMEM. */
 enum areg_error blocks_claim(struct blocks *blocks, struct extent extent) MUST_USE;
 
@@ -80,8 +86,8 @@ struct idle_limits {
     uint64_t group_min; /* the blocks of earlier groups stay */
 };
 /**
- * Use runs of blocks that have been spare for BLOCK_IDLE_NS, later ones first. Call it regularly: it also measures that
- * time. Its work is bounded, and the next call continues it.
+ * Use runs of whole units that have been spare for BLOCK_IDLE_NS, later ones first. Call it regularly: it also measures
+ * that time. Its work is bounded, and the next call continues it.
  */
 void blocks_take_idle(struct blocks *blocks, uint64_t now_ns, struct idle_limits limits, struct idle_runs *runs);
 /** Where the holes at the end begin. The caller may lower `end` as far as that. */

@@ -52,7 +52,7 @@ int disk_free_bytes(int descriptor, uint64_t *bytes)
 
 static uint64_t headroom_blocks(const struct fragment_file *file)
 {
-    return u64_max(file->headroom_end, file->blocks.end) - file->blocks.end;
+    return file->cannot_reserve ? 0 : u64_max(file->headroom_end, file->blocks.end) - file->blocks.end;
 }
 
 static void publish(struct fragment_file *file)
@@ -102,13 +102,15 @@ static void headroom_measure(struct fragment_file *file, const struct stat *stat
 /** Returns 0 or an errno. */
 static int headroom_allocate(const struct fragment_file *file, uint64_t end)
 {
+    if (file->cannot_reserve)
+        return EOPNOTSUPP;
     return fallocate(file->descriptor, FALLOC_FL_KEEP_SIZE, (off_t)(end * BLOCK_BYTES), HEADROOM_BYTES) ? errno : 0;
 }
 
 void fragment_file_keep_headroom(struct fragment_file *file)
 {
     struct stat status;
-    if (headroom_blocks(file) >= HEADROOM_BLOCKS * 3 / 4)
+    if (file->cannot_reserve || headroom_blocks(file) >= HEADROOM_BLOCKS * 3 / 4)
         return;
     if (headroom_allocate(file, file->blocks.end) == 0)
         file->headroom_end = file->blocks.end + HEADROOM_BLOCKS;
@@ -188,10 +190,10 @@ void fragment_file_reclaim_end(struct fragment_file *file)
 
 /* ---------------------------------------------------------------- open, close */
 
-enum areg_error fragment_file_open(struct fragment_file *file, int directory)
+enum areg_error fragment_file_open(struct fragment_file *file, int directory, struct disk_traits traits)
 {
-    *file = (struct fragment_file){.descriptor = -1, .direct_descriptor = -1};
-    blocks_init(&file->blocks);
+    *file = (struct fragment_file){.descriptor = -1, .direct_descriptor = -1, .cannot_reserve = traits.cannot_reserve};
+    blocks_init(&file->blocks, traits.unit_count);
     file->descriptor = openat(directory, "fragments", O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     struct stat status;
     if (file->descriptor < 0 || fstat(file->descriptor, &status) != 0)
@@ -378,15 +380,19 @@ static enum areg_error allocate_and_write(struct fragment_file *file, struct sli
     const uint64_t end = file->blocks.end;
     const uint32_t block_count = (uint32_t)((fragment.bytes + BLOCK_BYTES - 1) / BLOCK_BYTES);
     enum areg_error error = blocks_allocate(&file->blocks, block_count, choice, extents, extent_count);
-    const int code = error ? 0 : write_extents(file, fragment, extents, *extent_count);
-    if (code == 0)
+    if (error)
         return error;
+    const int code = write_extents(file, fragment, extents, *extent_count);
     /* Only the file system can tell which of the blocks have space on the disk now. */
-    for (uint32_t i = 0; i < *extent_count; i++) {
+    for (uint32_t i = 0; i < *extent_count && code; i++) {
         blocks_free(&file->blocks, extents[i], BLOCK_HOLE);
         error = spare_find(file, extents[i].block, extents[i].block + extents[i].count);
         CHECK(error == AREG_OK); /* the bitmap has these blocks already */
     }
+    for (uint32_t i = 0; i < *extent_count; i++)
+        blocks_fill_units(&file->blocks, extents[i]);
+    if (code == 0)
+        return AREG_OK;
     file->blocks.end = u64_max(end, blocks_end_min(&file->blocks));
     return disk_error(code);
 }

@@ -23,6 +23,12 @@
 /** After so many bytes of large fragments were written and none was read, more of them bypass the page cache. */
 enum { STREAM_BYTES_MIN = 64 << 20 };
 
+/** How a file system gives space. */
+struct disk_traits {
+    uint32_t unit_count; /* as in struct blocks */
+    bool cannot_reserve; /* fallocate() may succeed, but keeps no space for later writes */
+};
+
 struct dropped_extent {
     struct extent extent;
     uint64_t commit; /* the first commit that no longer uses the extent */
@@ -48,6 +54,7 @@ struct fragment_file {
     uint64_t dropped_blocks;
 
     uint64_t headroom_end; /* the blocks from blocks.end to this one are preallocated */
+    bool cannot_reserve;   /* then there is no headroom */
 
     /* From fragment_file_reclaim_begin() to fragment_file_reclaim_end(), these runs count as used in `blocks`. */
     struct idle_runs reclaimed;
@@ -76,7 +83,7 @@ int disk_read(int descriptor, uint64_t offset, uint8_t *to, size_t bytes) MUST_U
 int disk_free_bytes(int descriptor, uint64_t *bytes) MUST_USE;
 
 /** Open or make the file "fragments" of a directory. AREG_EFULL, AREG_EIO, AREG_ENOMEM. */
-enum areg_error fragment_file_open(struct fragment_file *file, int directory) MUST_USE;
+enum areg_error fragment_file_open(struct fragment_file *file, int directory, struct disk_traits traits) MUST_USE;
 /** Let streams of large fragments bypass the page cache, if the file system allows it. Such writes wait for the disk,
  * so this suits only a store that flushes its commits. */
 void fragment_file_allow_direct(struct fragment_file *file, int directory);

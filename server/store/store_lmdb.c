@@ -97,6 +97,8 @@ static void end_read(struct lmdb_store *store, struct lmdb_txn *reader)
 
 static enum areg_error begin_write(struct lmdb_store *store, struct store_txn **txn)
 {
+    if (store->traits.cannot_reserve)
+        ballast_release(store->directory.descriptor);
     pthread_mutex_lock(&store->writer_lock);
     enum areg_error error = store->has_log ? checkpoint_make_room(store) : AREG_OK;
     if (error == AREG_OK)
@@ -126,8 +128,8 @@ enum areg_error lmdb_change(struct store_txn *txn, const struct change *change, 
     *room = memtable_add(store->layers[LAYER_ACTIVE]->memtable, change, store->writer.commit);
     if (!*room)
         return AREG_ENOMEM;
-    const int64_t growth_bytes = (change->is_deletion ? 0 : lmdb_record_bytes(change->key, change->value)) -
-                                 (found == AREG_OK ? lmdb_record_bytes(change->key, before) : 0);
+    const int64_t growth_bytes = (change->is_deletion ? 0 : lmdb_record_bytes(store, change->key, change->value)) -
+                                 (found == AREG_OK ? lmdb_record_bytes(store, change->key, before) : 0);
     store->writes.growth_bytes += growth_bytes;
     store->writes.grown_count += growth_bytes > 0;
     store->writes.grown_bytes += growth_bytes > 0 ? (uint64_t)growth_bytes : 0;

@@ -13,6 +13,7 @@
 #define SERVER_STORE_STORE_LMDB_H
 
 #include "server/store/fragment_file.h"
+#include "server/store/store_lmdb_ballast.h"
 #include "server/store/store_lmdb_directory.h"
 #include "server/store/wal.h"
 
@@ -69,6 +70,8 @@ struct lmdb_store {
     MDB_env *env;
     MDB_dbi tables[TABLE_COUNT];
     struct directory directory;
+    struct disk_traits traits;
+    uint32_t page_bytes; /* of the index: those of the system that has made it */
     bool sync;
     uint64_t memory_bytes; /* as in struct store_options */
     struct guard guard;
@@ -171,7 +174,7 @@ enum areg_error lmdb_fragments_claim(struct store_txn *txn, uint64_t *last_place
 
 enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage) MUST_USE;
 /** About the space that a record takes in the index. */
-int64_t lmdb_record_bytes(struct slice key, struct slice record);
+int64_t lmdb_record_bytes(const struct lmdb_store *store, struct slice key, struct slice record);
 /** With checkpoint_lock, after the index has changed: count its pages. */
 enum areg_error lmdb_pages_count(struct lmdb_store *store) MUST_USE;
 /** With checkpoint_lock or writer_lock: the most by which a checkpoint of this layer can make the index grow. */

@@ -18,8 +18,8 @@
 
 enum {
     /* Each change may cost a page, and a flush of many pages delays those of the log. */
-    BATCH_COUNT_MAX = 1024,
-    COMMIT_OVERHEAD_BYTES = 64 << 10,
+    COPIED_BYTES_MAX = 4 << 20,
+    COMMIT_OVERHEAD_PAGES = 16,
     SHRINK_FACTOR = 3,
 };
 
@@ -58,14 +58,14 @@ static int record_write(struct batch *batch, const struct change *change, int64_
     if (code == MDB_SUCCESS) {
         if (!change->is_deletion && slice_equal(slice_of_value(value), change->value))
             return MDB_SUCCESS;
-        *growth_bytes -= lmdb_record_bytes(change->key, slice_of_value(value));
+        *growth_bytes -= lmdb_record_bytes(batch->store, change->key, slice_of_value(value));
         code = old_record_remove(batch, change, slice_of_value(value));
     } else if (code == MDB_NOTFOUND) {
         code = MDB_SUCCESS;
     }
     if (code || change->is_deletion)
         return code;
-    *growth_bytes += lmdb_record_bytes(change->key, change->value);
+    *growth_bytes += lmdb_record_bytes(batch->store, change->key, change->value);
     index_sums_add(&batch->sums, index_key_hash(change->table, change->key), change->value);
     value = value_of(change->value);
     return mdb_put(batch->handle, table, &key, &value, 0);
@@ -136,7 +136,7 @@ static enum areg_error batch_commit(struct batch *batch)
     const enum areg_error error = lmdb_guarded_error(store, code);
     if (error) {
         const bool is_alive = env_withdraw_commit(store->env, commit);
-        const uint64_t bytes = (uint64_t)batch->count * RECORD_PAGE_BYTES + COMMIT_OVERHEAD_BYTES;
+        const uint64_t bytes = ((uint64_t)batch->count + COMMIT_OVERHEAD_PAGES) * store->page_bytes;
         return !is_alive ? AREG_EIO : code == EIO && env_disk_is_full(store->env, bytes) ? AREG_EFULL : error;
     }
     store->sums = batch->sums;
@@ -167,9 +167,10 @@ static enum areg_error batch_run(struct lmdb_store *store, const struct memtable
 /* On a full disk, smaller commits may fit: each frees the pages for the one after the next. */
 enum areg_error lmdb_apply(struct lmdb_store *store, const struct memtable *memtable, uint64_t generation)
 {
+    const unsigned count_max = COPIED_BYTES_MAX / store->page_bytes;
     if (!store->unapplied) {
         store->unapplied = memtable_seek(memtable, TABLE_HOST, (struct slice){0});
-        store->batch_count = BATCH_COUNT_MAX;
+        store->batch_count = count_max;
     }
     for (;;) {
         const struct memtable_node *next = store->unapplied;
@@ -178,7 +179,7 @@ enum areg_error lmdb_apply(struct lmdb_store *store, const struct memtable *memt
         if (error == AREG_OK) {
             store->unapplied = next;
             store->applied_count += count;
-            store->batch_count = (unsigned)u64_min(store->batch_count + 1 + store->batch_count / 16, BATCH_COUNT_MAX);
+            store->batch_count = (unsigned)u64_min(store->batch_count + 1 + store->batch_count / 16, count_max);
         }
         if (error != AREG_EFULL || count <= 1)
             return error;

@@ -209,7 +209,7 @@ static void wait_until(struct lmdb_store *store, pthread_cond_t *event, uint64_t
 /* Near the limit of the space, checkpoints come often, so that little depends on estimates. */
 static bool is_due(const struct lmdb_store *store, int64_t more_bytes)
 {
-    const uint64_t unsure_bytes = store->free_bytes / 2 + RECORD_PAGE_BYTES;
+    const uint64_t unsure_bytes = store->free_bytes / 2 + store->page_bytes;
     return active_bytes(store) >= store->limit_bytes || lmdb_growth_bytes_max(store, LAYER_ACTIVE) > unsure_bytes ||
            (uint64_t)llabs(store->pending_bytes + more_bytes) > unsure_bytes;
 }
@@ -308,6 +308,8 @@ static void *thread_run(void *arg)
         const bool is_wanted =
             store->is_checkpoint_due || store->base.is_stalled || store->layers[LAYER_FROZEN] || is_idle;
         pthread_mutex_unlock(&store->writer_lock);
+        if (is_tick && store->traits.cannot_reserve)
+            ballast_adjust(store->directory.descriptor);
         if (is_wanted)
             (void)!checkpoint_run(store, is_idle ? 0 : UINT64_MAX); /* its error is in `failed` or `is_stalled` */
         if (is_tick) {

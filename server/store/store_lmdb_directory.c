@@ -1,6 +1,7 @@
 #include "server/store/store_lmdb_directory.h"
 
-#include "server/store/fragment_file.h"
+#include "core/minmax.h"
+#include "server/store/store_lmdb_ballast.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -12,17 +13,70 @@
 #include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
 enum { LOCK_TEXT_BYTES = 32 };
 
-/* ---------------------------------------------------------------- copy on write */
+/* Not in the kernel's headers, or only in recent ones. */
+#define MAGIC_OF_ZFS UINT32_C(0x2fc12fc1)
+#define MAGIC_OF_BCACHEFS UINT32_C(0xca451a4e)
 
-bool directory_is_on_btrfs(int directory)
+/* ---------------------------------------------------------------- the file system */
+
+static uint32_t magic_of(int directory)
 {
     struct statfs file_system;
-    return fstatfs(directory, &file_system) == 0 && file_system.f_type == BTRFS_SUPER_MAGIC;
+    return fstatfs(directory, &file_system) == 0 ? (uint32_t)file_system.f_type : 0;
+}
+
+static bool always_copies_on_write(uint32_t magic)
+{
+    return magic == MAGIC_OF_ZFS || magic == MAGIC_OF_BCACHEFS || magic == NILFS_SUPER_MAGIC;
+}
+
+bool directory_copies_on_write(int directory)
+{
+    const uint32_t magic = magic_of(directory);
+    return magic == BTRFS_SUPER_MAGIC || always_copies_on_write(magic);
+}
+
+static uint64_t space_bytes_of(int file)
+{
+    struct stat status;
+    return fstat(file, &status) == 0 ? (uint64_t)status.st_blocks * S_BLKSIZE : 0;
+}
+
+/*
+ * The lock file has a few bytes, so its space is one unit. Only that shows the clusters of ext4's `bigalloc`. A request
+ * for one byte more shows whether fallocate() has an effect. On a full disk it fails, and the last start's result
+ * holds.
+ */
+struct disk_traits directory_probe(const struct directory *directory)
+{
+    const int file = directory->lock_file;
+    struct disk_traits traits = {.unit_count = 1};
+    struct statvfs file_system;
+    const off_t file_bytes = lseek(file, 0, SEEK_END);
+    (void)!ftruncate(file, file_bytes); /* An earlier probe may have been interrupted. */
+    if (file_bytes == 0)
+        (void)!fallocate(file, FALLOC_FL_KEEP_SIZE, 0, 1);
+    uint64_t unit_bytes = space_bytes_of(file);
+    const int code = fallocate(file, FALLOC_FL_KEEP_SIZE, 0, (off_t)unit_bytes + 1) == 0 ? 0 : errno;
+    const uint64_t more_bytes = space_bytes_of(file);
+    (void)!ftruncate(file, file_bytes);
+    if (always_copies_on_write(magic_of(directory->descriptor)))
+        traits.cannot_reserve = true;
+    else if (code == 0)
+        traits.cannot_reserve = more_bytes <= unit_bytes;
+    else if (disk_error(code) == AREG_EFULL)
+        traits.cannot_reserve = faccessat(directory->descriptor, BALLAST_NAME, F_OK, 0) == 0;
+    if (fstatvfs(directory->descriptor, &file_system) == 0)
+        unit_bytes = u64_max(unit_bytes, file_system.f_frsize);
+    while (traits.unit_count < IDLE_RUN_BLOCKS_MAX && (uint64_t)traits.unit_count * 2 * BLOCK_BYTES <= unit_bytes)
+        traits.unit_count *= 2;
+    return traits;
 }
 
 /**
@@ -32,7 +86,8 @@ bool directory_is_on_btrfs(int directory)
 static void overwrite_in_place(int directory)
 {
     int flags = 0;
-    if (!directory_is_on_btrfs(directory) || ioctl(directory, FS_IOC_GETFLAGS, &flags) != 0 || (flags & FS_NOCOW_FL))
+    if (magic_of(directory) != BTRFS_SUPER_MAGIC || ioctl(directory, FS_IOC_GETFLAGS, &flags) != 0 ||
+        (flags & FS_NOCOW_FL))
         return;
     flags = (flags | FS_NOCOW_FL) & ~(FS_COMPR_FL | FS_NOCOMP_FL); /* btrfs refuses these together */
     ioctl(directory, FS_IOC_SETFLAGS, &flags);

@@ -5,6 +5,7 @@
 #ifndef SERVER_STORE_STORE_LMDB_DIRECTORY_H
 #define SERVER_STORE_STORE_LMDB_DIRECTORY_H
 
+#include "server/store/fragment_file.h"
 #include "server/store/store_lmdb_guard.h"
 #include "server/store/store_lmdb_index.h"
 
@@ -16,7 +17,10 @@ struct directory {
 /** Open and lock it. The lock ends with the process. AREG_EBUSY, AREG_EIO. Call directory_close() in any case. */
 enum areg_error directory_open(struct directory *directory, const char *path, char why[STORE_WHY_BYTES]) MUST_USE;
 void directory_close(struct directory *directory);
-bool directory_is_on_btrfs(int directory);
+/** Whether even an overwrite may need free space. */
+bool directory_copies_on_write(int directory);
+/** Find out how the file system gives space. It works on a full disk, too, and changes no content. */
+struct disk_traits directory_probe(const struct directory *directory);
 /**
  * Check the marker and the index. The summary has no state if the store is yet to be made, or to be completed.
  * AREG_ECORRUPT, AREG_EVERSION, AREG_EIO, AREG_ENOMEM.

@@ -109,14 +109,14 @@ static bool stand_in_fill(int stand_in, const char *path)
 }
 
 /*
- * Each transaction stores into the map of LMDB's lock file. On btrfs that may need new space, even with FS_NOCOW_FL
- * after a snapshot, and a full disk would end the host by SIGBUS. So LMDB opens a stand-in for the directory, in
- * memory, which is removed at once. The file `lock` keeps other hosts out.
+ * Each transaction stores into the map of LMDB's lock file. On ZFS that needs new space, and on btrfs it may, even with
+ * FS_NOCOW_FL after a snapshot. Then a full disk would end the host by SIGBUS. So LMDB opens a stand-in for the
+ * directory, in memory, which is removed at once. The file `lock` keeps other hosts out.
  */
 int env_open(MDB_env **env, const struct store_options *options, struct guard *guard)
 {
     char path[] = "/dev/shm/aregd-XXXXXX";
-    if (!directory_is_on_btrfs(guard->directory) || !mkdtemp(path))
+    if (!directory_copies_on_write(guard->directory) || !mkdtemp(path))
         return env_open_path(env, options, guard);
     struct store_options chosen = *options;
     const int stand_in = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

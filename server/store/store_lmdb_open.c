@@ -69,6 +69,7 @@ static enum areg_error database_open(struct lmdb_store *store, const struct stor
                                      char why[STORE_WHY_BYTES])
 {
     MDB_envinfo info = {0};
+    MDB_stat stat = {0};
     int stale_reader_count;
     int code = env_open(&store->env, options, &store->guard);
     if (code == MDB_SUCCESS)
@@ -80,7 +81,10 @@ static enum areg_error database_open(struct lmdb_store *store, const struct stor
         code = mdb_env_sync(store->env, 0);
     if (code == MDB_SUCCESS)
         code = mdb_env_info(store->env, &info);
+    if (code == MDB_SUCCESS)
+        code = mdb_env_stat(store->env, &stat);
     store->map_bytes = info.me_mapsize;
+    store->page_bytes = stat.ms_psize;
     enum areg_error error = code ? env_error_of(code) : lmdb_pages_count(store);
     if (error == AREG_OK)
         error = checkpoint_freeze(store);
@@ -272,7 +276,7 @@ static enum areg_error fragments_open(struct lmdb_store *store, const struct ind
                                       char why[STORE_WHY_BYTES])
 {
     /* The name of data.mdb is durable by now: `fragments` without it is damage. */
-    enum areg_error error = fragment_file_open(&store->fragments, store->directory.descriptor);
+    enum areg_error error = fragment_file_open(&store->fragments, store->directory.descriptor, store->traits);
     if (error == AREG_OK)
         error = directory_flush(store);
     if (error) {
@@ -310,6 +314,11 @@ static enum areg_error lmdb_open(struct lmdb_store *store, const struct store_op
     store->base.was_upgraded = !is_new && summary.position.generation == 0;
     store->sums = summary.sums;
     store->wal.salt = summary.position.salt;
+    store->traits = directory_probe(&store->directory);
+    if (store->traits.cannot_reserve)
+        ballast_adjust(store->directory.descriptor);
+    else
+        unlinkat(store->directory.descriptor, BALLAST_NAME, 0); /* of a directory that was moved here */
     error = database_open(store, options, why);
     if (error == AREG_OK && is_new)
         error = log_begin(store, &summary, why);

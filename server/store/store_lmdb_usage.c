@@ -8,9 +8,9 @@
 #include <sys/resource.h>
 
 enum {
-    /* LMDB's layout: the overhead of a record in its page, and the largest record that shares a page with others. */
+    /* LMDB's layout: the overhead of a page, and of a record in it. Records up to half a page share one. */
+    PAGE_HEAD_BYTES = 16,
     NODE_BYTES = 10,
-    NODE_BYTES_MAX = RECORD_PAGE_BYTES / 2,
     /* How full pages are after random insertions. */
     FILL_PERCENT = 70,
     /* With this much free space beyond the reserve, the file system is asked only after ROOMY_NS. */
@@ -26,12 +26,13 @@ static uint64_t excess(uint64_t a, uint64_t b)
 
 /* ---------------------------------------------------------------- the index */
 
-int64_t lmdb_record_bytes(struct slice key, struct slice record)
+int64_t lmdb_record_bytes(const struct lmdb_store *store, struct slice key, struct slice record)
 {
-    const bool has_own_pages = NODE_BYTES + key.bytes + record.bytes > NODE_BYTES_MAX;
+    const uint64_t room_bytes = store->page_bytes - PAGE_HEAD_BYTES;
+    const bool has_own_pages = NODE_BYTES + key.bytes + record.bytes > room_bytes / 2;
     const uint64_t node_bytes = NODE_BYTES + key.bytes + (has_own_pages ? sizeof(size_t) : record.bytes);
-    const uint64_t page_count = has_own_pages ? (record.bytes + RECORD_PAGE_BYTES - 1) / RECORD_PAGE_BYTES : 0;
-    return (int64_t)(node_bytes * 100 / FILL_PERCENT + page_count * BLOCK_BYTES);
+    const uint64_t page_count = has_own_pages ? (record.bytes + room_bytes - 1) / room_bytes : 0;
+    return (int64_t)(node_bytes * 100 / FILL_PERCENT + page_count * store->page_bytes);
 }
 
 /* Each tree keeps count of its own pages. Tree 0 is LMDB's list of free pages. */
@@ -72,12 +73,14 @@ uint64_t lmdb_growth_bytes_max(const struct lmdb_store *store, enum layer layer)
     const struct generation *const generation = store->layers[layer];
     if (!generation)
         return 0;
-    return u64_min(generation->grown_count * BLOCK_BYTES, store->pages_bytes) +
+    return u64_min(generation->grown_count * store->page_bytes, store->pages_bytes) +
            generation->grown_bytes * 2 * FILL_PERCENT / 100;
 }
 
 void lmdb_keep_headroom(struct lmdb_store *store)
 {
+    if (store->traits.cannot_reserve)
+        return;
     const uint64_t end_bytes = store->pages_end_bytes;
     const uint64_t growth_bytes =
         lmdb_growth_bytes_max(store, LAYER_ACTIVE) + lmdb_growth_bytes_max(store, LAYER_FROZEN);

@@ -41,14 +41,15 @@ class FileSystems(unittest.TestCase):
         self.addCleanup(harness.run, ["umount", str(disk)])
         return disk
 
-    def make(self, kind: str) -> pathlib.Path:
+    def make(self, kind: str, *layout: str) -> pathlib.Path:
         if not shutil.which(f"mkfs.{kind}"):
             self.skipTest(f"mkfs.{kind} is missing; run scripts/setup.sh --tests")
         image = self.cluster.dir / f"{kind}.img"
         with open(image, "wb") as file:
             file.truncate(DISK_MIB[kind] * MIB)
         # With fixed blocks, ext4 is as on large disks.
-        harness.must(harness.run([f"mkfs.{kind}", "-q", *(["-b", "4096"] if kind == "ext4" else []), str(image)]))
+        blocks = ["-b", "4096"] if kind == "ext4" else []
+        harness.must(harness.run([f"mkfs.{kind}", "-q", *blocks, *layout, str(image)]))
         return self.mount(kind, str(image), "loop")
 
     def fill(self, disk: pathlib.Path) -> None:
@@ -154,6 +155,28 @@ class FileSystems(unittest.TestCase):
     @slow
     def test_a_host_survives_a_full_ext4(self) -> None:
         self.survives(self.make("ext4"))
+
+    @slow
+    def test_a_host_survives_a_full_ext4_with_large_clusters(self) -> None:
+        self.survives(self.make("ext4", "-O", "bigalloc", "-C", "65536"))
+
+    @slow
+    def test_deletes_leave_room_in_large_clusters_also_after_holes_were_punched_and_a_restart(self) -> None:
+        data = self.make("ext4", "-O", "bigalloc", "-C", "262144") / "s1"
+        host = self.start(data)
+        self.assertTrue(self.try_put("large", 8 * MIB))
+        count = 0
+        while self.try_put(f"old{count}", 128_000):
+            count += 1
+        for i in range(0, count, 2):
+            self.delete(f"old{i}")
+        blocks = (data / "fragments").stat().st_blocks
+        self.delete("large")
+        harness.wait_until(lambda: (data / "fragments").stat().st_blocks < blocks - 4096, 90, "holes are punched")
+        self.crash(host)
+        for i in range(count // 3 + 64):
+            self.assertTrue(self.try_put(f"new{i}", 128_000), f"value {i} after {count // 2} deletes")
+        self.check()
 
     @slow
     def test_a_host_survives_a_full_xfs(self) -> None:

@@ -30,7 +30,7 @@ struct fixture {
 static int setup(void **state)
 {
     struct fixture *const fixture = calloc(1, sizeof *fixture);
-    blocks_init(&fixture->blocks);
+    blocks_init(&fixture->blocks, 1);
     *state = fixture;
     return 0;
 }
@@ -134,6 +134,24 @@ static void only_blocks_that_stay_free_become_holes(void **state)
         allocate(fixture, 30);
         release(fixture, 0);
     }
+}
+
+static void only_whole_units_become_holes_and_the_rest_does_not_hold_later_ones_back(void **state)
+{
+    struct fixture *const fixture = *state;
+    struct blocks *const blocks = &fixture->blocks;
+    blocks_init(blocks, 16);
+    assert_int_equal(blocks_claim(blocks, (struct extent){.block = 3, .count = 90}), AREG_OK);
+    assert_int_equal(blocks->spare, 3 + 3);
+    blocks_free(blocks, (struct extent){.block = 15, .count = 50}, BLOCK_FREED);
+    assert_int_equal(reclaim(fixture, 0, NO_LIMITS), 0);
+    assert_int_equal(reclaim(fixture, BLOCK_IDLE_NS, (struct idle_limits){.spare_min = 41}), 0);
+    assert_int_equal(reclaim(fixture, BLOCK_IDLE_NS, (struct idle_limits){.spare_min = 25}), 16);
+    assert_int_equal(reclaim(fixture, BLOCK_IDLE_NS, NO_LIMITS), 32);
+    blocks_free(blocks, (struct extent){.block = 65, .count = 28}, BLOCK_FREED);
+    assert_int_equal(reclaim(fixture, 2 * BLOCK_IDLE_NS, NO_LIMITS), 0);
+    assert_int_equal(reclaim(fixture, 3 * BLOCK_IDLE_NS, NO_LIMITS), 32);
+    assert_int_equal(blocks_end_min(blocks), 16);
 }
 
 static void spare_blocks_are_used_before_holes_and_holes_before_the_file_grows(void **state)
@@ -242,6 +260,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(no_block_is_given_out_twice, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_whole_units_become_holes_and_the_rest_does_not_hold_later_ones_back, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(only_blocks_that_stay_free_become_holes, setup, teardown),
         cmocka_unit_test_setup_teardown(spare_blocks_are_used_before_holes_and_holes_before_the_file_grows, setup,
                                         teardown),

@@ -254,7 +254,7 @@ static void a_start_returns_the_free_blocks_that_it_finds_and_skips_holes(void *
     for (unsigned start = 0; start < 2; start++) {
         fragment_file_close(&disk.file);
         const int directory = open(disk.path, O_RDONLY | O_DIRECTORY);
-        assert_int_equal(fragment_file_open(&disk.file, directory), AREG_OK);
+        assert_int_equal(fragment_file_open(&disk.file, directory, (struct disk_traits){.unit_count = 1}), AREG_OK);
         close(directory);
         assert_int_equal(fragment_file_claim(&disk.file, extent_of(7)), AREG_OK);
         disk.punch_count = 0;
@@ -312,7 +312,7 @@ static int set_up(void **state)
     (void)state;
     directory_make(disk.path);
     const int directory = open(disk.path, O_RDONLY | O_DIRECTORY);
-    assert_int_equal(fragment_file_open(&disk.file, directory), AREG_OK);
+    assert_int_equal(fragment_file_open(&disk.file, directory, (struct disk_traits){.unit_count = 1}), AREG_OK);
     fragment_file_allow_direct(&disk.file, directory);
     if (disk.file.direct_descriptor < 0) /* on a file system without O_DIRECT, the choice is still tested */
         disk.file.direct_descriptor = dup(disk.file.descriptor);

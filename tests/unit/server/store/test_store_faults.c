@@ -7,6 +7,8 @@
 #include "model.h"
 #include "tests/unit/seed.h"
 
+#include "server/store/store_lmdb.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
@@ -23,8 +25,9 @@
 
 /* ---------------------------------------------------------------- the disk */
 
-/** FULL lasts until it is disarmed, BROKEN is one error; a CUT takes all that was not flushed, and nothing works. */
-enum fault { FAULT_NONE, FAULT_FULL, FAULT_BROKEN, FAULT_CUT };
+/** FULL lasts until it is disarmed, BROKEN and FULL_ONCE are one error; a CUT takes all that was not flushed, and
+ * nothing works. */
+enum fault { FAULT_NONE, FAULT_FULL, FAULT_FULL_ONCE, FAULT_BROKEN, FAULT_CUT };
 
 /** What a write that was not flushed yet has replaced. */
 struct undo {
@@ -91,14 +94,14 @@ static void power_cut(void)
 
 static bool must_fail(void)
 {
-    if (disk.fault == FAULT_NONE || (disk.has_failed && disk.fault == FAULT_BROKEN))
+    if (disk.fault == FAULT_NONE || (disk.has_failed && (disk.fault == FAULT_BROKEN || disk.fault == FAULT_FULL_ONCE)))
         return false;
     if (!disk.has_failed && disk.calls_before-- > 0)
         return false;
     if (!disk.has_failed && disk.fault == FAULT_CUT)
         power_cut();
     disk.has_failed = true;
-    errno = disk.fault == FAULT_FULL ? disk.full_code : EIO;
+    errno = disk.fault == FAULT_FULL || disk.fault == FAULT_FULL_ONCE ? disk.full_code : EIO;
     return true;
 }
 
@@ -485,6 +488,72 @@ static void a_lazy_commit_is_seen_at_once_and_shares_the_write_of_the_next(void 
     store_close(store);
 }
 
+static void a_commit_that_was_refused_at_its_flush_does_not_come_back(void **state)
+{
+    struct store *store = open_store(*state);
+    assert_int_equal(write_small(store, 0, 3, 1, store_commit), AREG_OK);
+    arm(FAULT_FULL_ONCE, 1);
+    disk.flush_count = 0;
+    assert_int_equal(write_small(store, 0, 3, 2, store_commit), AREG_EFULL);
+    assert_int_equal(disk.flush_count, 1); /* of the zeroes that replace it */
+    expect_small(store, 0, 3, 1);
+    store = restart(store, *state);
+    expect_small(store, 0, 3, 1);
+    store_close(store);
+}
+
+/* The kernel may have dropped the pages that it could not write, and a second flush would report success. */
+static void after_one_error_of_the_disk_nothing_is_written_any_more(void **state)
+{
+    struct store *store = open_store(*state);
+    assert_int_equal(write_generation(store, 1), AREG_OK);
+    for (unsigned n = 0;; n++) {
+        struct store_txn *txn;
+        assert_int_equal(store_checkpoint(store), AREG_OK);
+        assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_OK);
+        struct stored_register now = {.entry_count = 1, .entries = {entry_make((struct tag){n + 1, 1}, 9000)}};
+        assert_int_equal(store_register_put(txn, 2, slice_borrow("k", 1), &now), AREG_OK);
+        slice_unref(&now.entries[0].payload);
+        arm(FAULT_BROKEN, n);
+        enum areg_error error = store_commit(txn);
+        if (error == AREG_OK)
+            error = store_checkpoint(store);
+        disk.fault = FAULT_NONE;
+        if (!disk.has_failed)
+            break;
+        if (error == AREG_OK) /* only headroom was refused */
+            continue;
+        assert_int_equal(store_begin(store, STORE_WRITE, &txn), AREG_EIO);
+        assert_int_equal(store_checkpoint(store), AREG_EIO);
+        store = restart(store, *state);
+    }
+    store_close(store);
+}
+
+static void an_interrupted_checkpoint_needs_both_generations_of_the_log(void **state)
+{
+    char why[STORE_WHY_BYTES];
+    struct store *store = open_store(*state);
+    assert_int_equal(write_small(store, 0, SMALL_COUNT, 1, store_commit), AREG_OK);
+    for (unsigned n = 0; ((struct lmdb_store *)store)->applied_count == 0; n++) {
+        store = restart(store, *state);
+        arm(FAULT_CUT, n);
+        assert_int_equal(store_checkpoint(store), AREG_EIO);
+    }
+    const struct lmdb_store *const lmdb = (struct lmdb_store *)store;
+    const int log = dup(lmdb->wal.files[lmdb->wal.generation % 2].descriptor);
+    store_close(store);
+    disk.fault = FAULT_NONE;
+    static const uint8_t zeroes[WAL_OPENING_BYTES];
+    assert_int_equal(pwrite(log, zeroes, sizeof zeroes, 0), sizeof zeroes);
+    close(log);
+    for (unsigned drops_log = 0; drops_log < 2; drops_log++) {
+        const struct store_options options = {.path = *state, .drops_log = drops_log};
+        assert_int_equal(store_lmdb_open(&store, &options, why), AREG_ECORRUPT);
+        assert_non_null(strstr(why, "a checkpoint cannot be completed"));
+    }
+}
+
 /* ---------------------------------------------------------------- main */
 
 static int setup(void **state)
@@ -513,6 +582,9 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_checkpoint_of_several_commits_may_be_cut_or_find_the_disk_full_anywhere,
                                         setup, teardown),
+        cmocka_unit_test_setup_teardown(a_commit_that_was_refused_at_its_flush_does_not_come_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(after_one_error_of_the_disk_nothing_is_written_any_more, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_interrupted_checkpoint_needs_both_generations_of_the_log, setup, teardown),
         cmocka_unit_test_setup_teardown(a_store_whose_creation_failed_in_any_place_starts_normally, setup, teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_in_any_place_changes_nothing_and_passes, setup, teardown),
         cmocka_unit_test_setup_teardown(a_quota_that_is_used_up_is_a_full_disk, setup, teardown),

@@ -1,0 +1,185 @@
+/* The rules for room (docs/internals/store.md, "Free space"), to the byte, on a backend whose usage the test sets. */
+#include "server/store/backend.h"
+#include "server/store/record.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#define MIB (UINT64_C(1) << 20)
+#define PLENTY (UINT64_C(1) << 40)
+
+struct room {
+    struct store store;
+    struct usage usage;
+    enum areg_error error;
+    struct store_txn txn;
+};
+
+static enum areg_error usage_of(struct store_txn *txn, struct usage *usage)
+{
+    const struct room *const room = (struct room *)txn->store;
+    *usage = room->usage;
+    return room->error;
+}
+
+static struct store_txn *begin(struct room *room, uint64_t quota_bytes, uint64_t reserve_bytes, struct usage usage)
+{
+    static const struct backend backend = {.usage = usage_of};
+    *room = (struct room){.store.backend = &backend, .usage = usage, .txn = {&room->store, STORE_WRITE}};
+    room->usage.growth_bytes = usage.growth_bytes ? usage.growth_bytes : PLENTY;
+    store_set_quota(&room->store, quota_bytes, reserve_bytes);
+    return &room->txn;
+}
+
+static void expect_most(bool (*has_room)(struct store_txn *, uint64_t), struct store_txn *txn, uint64_t bytes)
+{
+    assert_true(bytes == 0 || has_room(txn, bytes));
+    assert_false(has_room(txn, bytes + 1));
+}
+
+static void expect_free(struct store_txn *txn, uint64_t bytes, enum store_limit limit)
+{
+    struct store_stats stats;
+    assert_int_equal(store_stats_get(txn, &stats), AREG_OK);
+    assert_int_equal(stats.free_bytes, bytes);
+    assert_int_equal(stats.limit, limit);
+    assert_int_equal(stats.is_full, bytes == 0);
+    expect_most(store_has_room, txn, bytes);
+}
+
+static void the_free_space_is_the_least_that_disk_quota_and_file_size_leave(void **state)
+{
+    (void)state;
+    struct room room;
+    struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 100 * MIB};
+    expect_free(begin(&room, 0, 30 * MIB, usage), 70 * MIB, STORE_LIMIT_DISK);
+    expect_free(begin(&room, 0, 0, usage), 96 * MIB, STORE_LIMIT_DISK);
+    expect_free(begin(&room, 0, 101 * MIB, usage), 0, STORE_LIMIT_DISK);
+    expect_free(begin(&room, 60 * MIB, 0, usage), 10 * MIB, STORE_LIMIT_QUOTA);
+    expect_free(begin(&room, 40 * MIB, 0, usage), 0, STORE_LIMIT_QUOTA);
+    expect_free(begin(&room, 200 * MIB, 0, usage), 96 * MIB, STORE_LIMIT_DISK);
+    usage.block_headroom_bytes = 3 * MIB;
+    usage.reusable_bytes = usage.free_block_bytes = 7 * MIB;
+    expect_free(begin(&room, 0, 30 * MIB, usage), 80 * MIB, STORE_LIMIT_DISK);
+    expect_free(begin(&room, 0, 200 * MIB, usage), 7 * MIB, STORE_LIMIT_DISK);
+    usage.growth_bytes = 20 * MIB;
+    expect_free(begin(&room, 0, 30 * MIB, usage), 27 * MIB, STORE_LIMIT_FILE_SIZE);
+}
+
+static void on_a_full_disk_each_file_keeps_half_of_its_headroom(void **state)
+{
+    (void)state;
+    struct room room;
+    struct usage usage = {.reusable_bytes = 50 * MIB,
+                          .spare_page_bytes = 2 * MIB,
+                          .free_block_bytes = 9 * MIB,
+                          .scattered_bytes = MIB,
+                          .block_headroom_bytes = 4 * MIB};
+    expect_free(begin(&room, 0, 0, usage), 10 * MIB, STORE_LIMIT_DISK);
+    usage.free_block_bytes = usage.block_headroom_bytes = 0;
+    expect_free(begin(&room, 0, 0, usage), FRAGMENT_INLINE_BYTES_MAX, STORE_LIMIT_DISK);
+    usage.spare_page_bytes--;
+    expect_free(begin(&room, 0, 0, usage), 0, STORE_LIMIT_DISK);
+    assert_false(store_has_room(&room.txn, 0));
+}
+
+static void an_empty_value_needs_some_quota_but_may_use_the_reserve(void **state)
+{
+    (void)state;
+    struct room room;
+    const struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 100 * MIB};
+    assert_false(store_has_room(begin(&room, 50 * MIB, 0, usage), 0));
+    assert_true(store_has_room(begin(&room, 50 * MIB + 1, 0, usage), 0));
+    assert_true(store_has_room(begin(&room, 0, 200 * MIB, usage), 0));
+}
+
+static void a_write_that_may_exceed_the_quota_leaves_a_quarter_of_the_headroom(void **state)
+{
+    (void)state;
+    struct room room;
+    struct usage usage = {.used_bytes = 50 * MIB, .disk_free_bytes = 10 * MIB, .block_headroom_bytes = 4 * MIB};
+    expect_most(store_has_disk_room, begin(&room, MIB, 100 * MIB, usage), 13 * MIB);
+    usage.growth_bytes = 2 * MIB;
+    usage.reusable_bytes = MIB;
+    expect_most(store_has_disk_room, begin(&room, MIB, 100 * MIB, usage), 3 * MIB);
+    assert_true(store_has_disk_room(begin(&room, 0, 0, (struct usage){.spare_page_bytes = MIB}), 0));
+    assert_false(store_has_disk_room(begin(&room, 0, 0, (struct usage){.spare_page_bytes = MIB - 1}), 0));
+}
+
+static void a_compaction_ignores_the_space_in_use_and_half_of_the_reserve(void **state)
+{
+    (void)state;
+    struct room room;
+    const struct usage usage = {.used_bytes = 500 * MIB, .disk_free_bytes = 30 * MIB};
+    expect_most(store_has_room_to_compact, begin(&room, 100 * MIB, 40 * MIB, usage), 10 * MIB);
+    expect_most(store_has_room_to_compact, begin(&room, 0, 0, usage), 28 * MIB);
+    assert_false(store_has_room_to_compact(begin(&room, 0, 60 * MIB, usage), 0));
+}
+
+static void expect_room(struct store_txn *txn, uint64_t fragment_bytes, enum store_room expected)
+{
+    const struct stored_register held = {
+        .entry_count = 3, .entries = {{.fragment_bytes = 10}, {.fragment_bytes = 3 * MIB}, {.fragment_bytes = 20}}};
+    assert_int_equal(store_room_for(txn, &held, fragment_bytes), expected);
+    assert_int_equal(store_room_for(txn, &(struct stored_register){0}, fragment_bytes),
+                     expected == STORE_ROOM_FREE ? expected : STORE_ROOM_NONE);
+}
+
+static void a_full_host_replaces_its_largest_fragment_and_lets_a_write_finish_within_the_margin(void **state)
+{
+    (void)state;
+    struct room room;
+    for (unsigned i = 0; i < 4; i++) {
+        const uint64_t used_bytes = i % 2 ? 80 * MIB : 8 * MIB;
+        const uint64_t margin_bytes = i % 2 ? 2 * MIB : MIB;
+        const struct usage usage = {.used_bytes = used_bytes, .disk_free_bytes = 100 * MIB};
+        struct store_txn *const txn =
+            i / 2 ? begin(&room, used_bytes + 5, 0, usage) : begin(&room, 0, 100 * MIB - 5, usage);
+        expect_room(txn, 5, STORE_ROOM_FREE);
+        expect_room(txn, 6, STORE_ROOM_TO_REPLACE);
+        expect_room(txn, 3 * MIB, STORE_ROOM_TO_REPLACE);
+        expect_room(txn, 3 * MIB + 1, STORE_ROOM_TO_FINISH);
+        expect_room(txn, 3 * MIB + margin_bytes + 5, STORE_ROOM_TO_FINISH);
+        expect_room(txn, 3 * MIB + margin_bytes + 6, STORE_ROOM_NONE);
+    }
+}
+
+static void a_replacement_needs_room_on_the_disk_unless_it_fits_its_record(void **state)
+{
+    (void)state;
+    struct room room;
+    begin(&room, 0, 0, (struct usage){.disk_free_bytes = 1, .free_block_bytes = 20, .block_headroom_bytes = MIB});
+    expect_room(&room.txn, MIB + 21, STORE_ROOM_TO_REPLACE);
+    expect_room(&room.txn, MIB + 22, STORE_ROOM_NONE);
+    begin(&room, 0, 0, (struct usage){0});
+    expect_room(&room.txn, FRAGMENT_INLINE_BYTES_MAX, STORE_ROOM_TO_REPLACE);
+    expect_room(&room.txn, FRAGMENT_INLINE_BYTES_MAX + 1, STORE_ROOM_NONE);
+}
+
+static void a_disk_whose_space_is_unknown_has_no_room(void **state)
+{
+    (void)state;
+    struct room room;
+    struct store_txn *const txn = begin(&room, 0, 0, (struct usage){.disk_free_bytes = PLENTY});
+    room.error = AREG_EIO;
+    assert_false(store_has_room(txn, 1) || store_has_disk_room(txn, 1) || store_has_room_to_compact(txn, 1));
+    expect_room(txn, 1, STORE_ROOM_NONE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_free_space_is_the_least_that_disk_quota_and_file_size_leave),
+        cmocka_unit_test(on_a_full_disk_each_file_keeps_half_of_its_headroom),
+        cmocka_unit_test(an_empty_value_needs_some_quota_but_may_use_the_reserve),
+        cmocka_unit_test(a_write_that_may_exceed_the_quota_leaves_a_quarter_of_the_headroom),
+        cmocka_unit_test(a_compaction_ignores_the_space_in_use_and_half_of_the_reserve),
+        cmocka_unit_test(a_full_host_replaces_its_largest_fragment_and_lets_a_write_finish_within_the_margin),
+        cmocka_unit_test(a_replacement_needs_room_on_the_disk_unless_it_fits_its_record),
+        cmocka_unit_test(a_disk_whose_space_is_unknown_has_no_room),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
