@@ -4,8 +4,8 @@ areg_unit_tests(LIBRARIES areg_server_store PkgConfig::LMDB Threads::Threads)
 foreach(test store_damage store_lmdb store_log store_thread)
     areg_threads_test(unit.server.store.${test})
 endforeach()
-foreach(test fragment_file register store store_damage store_faults store_lmdb store_log store_memory store_mirror
-             store_power store_rot store_systems store_thread)
+foreach(test fragment_file register store store_checkpoints store_damage store_faults store_lmdb store_log
+             store_memory store_mirror store_power store_rot store_systems store_thread)
     target_sources(test_server_store_${test} PRIVATE bench.c model.c)
 endforeach()
 target_sources(test_server_store_store_power PRIVATE tape.c)

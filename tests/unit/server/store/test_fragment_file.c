@@ -32,6 +32,8 @@ static struct {
     int direct_errno; /* with which direct writes fail; 0: they work */
     int punch_errno;  /* likewise */
     unsigned punch_count;
+    size_t write_bytes_max; /* of one call, and every second call is interrupted; 0: no limit */
+    bool was_interrupted;
     bool is_full; /* only blocks from `headroom_begin` on, and those with data, can be written */
     off_t headroom_begin;
     uint64_t now_ns;
@@ -52,6 +54,13 @@ __attribute__((visibility("default"))) ssize_t pwritev(int descriptor, const str
     if (disk.is_full && offset < disk.headroom_begin && lseek(descriptor, offset, SEEK_DATA) != offset) {
         errno = ENOSPC;
         return -1;
+    }
+    if (disk.write_bytes_max > 0) {
+        const struct iovec *const part = parts[0].iov_len > 0 ? &parts[0] : &parts[1];
+        const size_t bytes = part->iov_len < disk.write_bytes_max ? part->iov_len : disk.write_bytes_max;
+        disk.was_interrupted = !disk.was_interrupted;
+        errno = EINTR;
+        return disk.was_interrupted ? -1 : syscall(SYS_pwrite64, descriptor, part->iov_base, bytes, offset);
     }
     const ssize_t written = syscall(SYS_pwritev, descriptor, parts, count, offset, (off_t)0);
     disk.direct_count += is_direct && written > 0;
@@ -122,6 +131,39 @@ static void errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the
     disk.direct_errno = EINVAL;
     assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
     assert_reads_back(LARGE_BYTES);
+}
+
+static void a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block(void **state)
+{
+    (void)state;
+    enum { BYTES = 2 * BLOCK_BYTES + 5, REST_BYTES = BLOCK_BYTES - 5 };
+    static const uint8_t zeroes[REST_BYTES];
+    disk.write_bytes_max = 1001;
+    assert_int_equal(overwrite(BYTES), AREG_OK);
+    assert_reads_back(BYTES);
+    assert_int_equal(pread(disk.file.descriptor, disk.read, BLOCK_BYTES, BYTES), REST_BYTES);
+    assert_memory_equal(disk.read, zeroes, REST_BYTES);
+    assert_int_equal(fragment_file_read(&disk.file, disk.extents, 1, disk.read, 3 * BLOCK_BYTES + 1), AREG_ECORRUPT);
+}
+
+static void the_scrub_reads_the_disk_and_ends_no_stream(void **state)
+{
+    (void)state;
+    uint32_t checksum;
+    const uint32_t count = 1;
+    assert_int_equal(overwrite(LARGE_BYTES - 1), AREG_OK);
+    const uint32_t written = checksum_fragment(slice_borrow(fragment, LARGE_BYTES - 1));
+    assert_int_equal(fragment_file_checksum(&disk.file, disk.extents, count, LARGE_BYTES - 1, &checksum), AREG_OK);
+    assert_int_equal(checksum, written);
+    assert_int_equal(disk.file.unread_bytes, LARGE_BYTES - 1);
+    close(disk.file.direct_descriptor);
+    disk.file.direct_descriptor = open("/dev/zero", O_RDONLY); /* Only the cache has the fragment. */
+    assert_int_equal(fragment_file_checksum(&disk.file, disk.extents, count, LARGE_BYTES - 1, &checksum), AREG_OK);
+    assert_int_not_equal(checksum, written);
+    close(disk.file.direct_descriptor);
+    disk.file.direct_descriptor = open(disk.path, O_RDONLY); /* Each read fails. */
+    assert_int_equal(fragment_file_checksum(&disk.file, disk.extents, count, LARGE_BYTES - 1, &checksum),
+                     AREG_ECORRUPT);
 }
 
 static void probes_vouch_only_for_fragments_that_the_disk_has_intact(void **state)
@@ -320,6 +362,7 @@ static int set_up(void **state)
     disk.direct_errno = 0;
     disk.punch_errno = 0;
     disk.is_full = false;
+    disk.write_bytes_max = 0;
     return close(directory);
 }
 
@@ -340,6 +383,8 @@ int main(void)
         WITH_FILE(a_stream_of_large_fragments_bypasses_the_cache_until_one_is_read),
         WITH_FILE(a_read_never_returns_cached_blocks_that_a_direct_write_has_replaced),
         WITH_FILE(errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the_cache),
+        WITH_FILE(a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block),
+        WITH_FILE(the_scrub_reads_the_disk_and_ends_no_stream),
         WITH_FILE(probes_vouch_only_for_fragments_that_the_disk_has_intact),
         WITH_FILE(blocks_return_to_the_file_system_when_their_last_reader_has_ended),
         WITH_FILE(a_write_during_the_punching_gets_other_blocks),

@@ -6,6 +6,7 @@
 #include "tests/unit/seed.h"
 
 #include "server/store/backend.h"
+#include "server/store/record.h"
 #include "server/store/store_memory.h"
 
 #include <setjmp.h>
@@ -404,6 +405,116 @@ static void an_aborted_transaction_leaves_no_trace_in_the_figures(void **state)
     store_abort(txn);
 }
 
+static void names_are_listed_in_order_and_only_with_their_prefix(void **state)
+{
+    static const char *const names[] = {"h", "h-", "h.", "h.1", "h.10", "h.2", "h/", "i"};
+    char name[META_NAME_BYTES_MAX] = "";
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        assert_int_equal(store_meta_put(txn, names[i], text("v")), AREG_OK);
+    for (size_t i = 2; i < 6; i++) {
+        assert_int_equal(store_meta_next(txn, "h.", name), AREG_OK);
+        assert_string_equal(name, names[i]);
+    }
+    assert_int_equal(store_meta_next(txn, "h.", name), AREG_ENOTFOUND);
+    store_abort(txn);
+}
+
+static void expect_marks(struct store_txn *txn, uint32_t slot, bool are_there)
+{
+    struct slice found;
+    struct link link;
+    assert_int_equal(store_kept_get(txn, slot, &found), are_there ? AREG_OK : AREG_ENOTFOUND);
+    assert_true(!are_there || slice_equal(found, text("successor")));
+    assert_int_equal(store_rescue_order_get(txn, slot, &found), AREG_OK);
+    assert_true(slice_equal(found, text(are_there ? "order" : "")));
+    assert_int_equal(store_link_get(txn, slot, &link), AREG_OK);
+    assert_int_equal(link.status, are_there ? LINK_PENDING : LINK_NONE);
+}
+
+static void marks_and_orders_go_one_by_one_or_with_their_configuration(void **state)
+{
+    uint64_t count;
+    struct store_txn *txn = bench_begin(*state, STORE_WRITE);
+    for (uint32_t slot = 1; slot <= 3; slot++) {
+        assert_int_equal(store_kept_put(txn, slot, text("successor")), AREG_OK);
+        assert_int_equal(store_rescue_order_put(txn, slot, text("order")), AREG_OK);
+        assert_int_equal(store_link_put(txn, slot, &(struct link){.status = LINK_PENDING}), AREG_OK);
+        assert_int_equal(tombstones_add(txn, slot, slot), AREG_OK);
+    }
+    assert_int_equal(store_config_delete(txn, id_of(1), 1), AREG_OK);
+    assert_int_equal(store_kept_delete(txn, 2), AREG_OK);
+    assert_int_equal(store_rescue_order_put(txn, 2, text("")), AREG_OK);
+    assert_int_equal(store_link_delete(txn, 2), AREG_OK);
+    bench_commit(txn);
+    bench_reopen(*state);
+    txn = bench_begin(*state, STORE_WRITE);
+    for (uint32_t slot = 1; slot <= 3; slot++) {
+        expect_marks(txn, slot, slot == 3);
+        assert_int_equal(store_tombstones_get(txn, slot, &count), AREG_OK);
+        assert_int_equal(count, slot == 1 ? 0 : slot);
+    }
+    assert_int_equal(txn->state.tombstone_count, 2 + 3);
+    store_abort(txn);
+}
+
+static void the_mark_of_a_transactional_store_stays(void **state)
+{
+    for (unsigned i = 0; i < 3; i++) {
+        struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+        assert_int_equal(txn->state.format, i ? STORE_FORMAT_TRANSACTIONAL : STORE_FORMAT);
+        if (i == 0)
+            store_mark_transactional(txn);
+        bench_commit(txn);
+        bench_reopen(*state);
+    }
+}
+
+static void the_stored_time_never_goes_back(void **state)
+{
+    static const uint64_t times_ms[] = {5000, 7000, 0, 6000};
+    struct lineage lineage;
+    struct stored_register now = {.entry_count = 1, .entries = {entry_make((struct tag){1, 1}, 0)}};
+    slice_unref(&now.entries[0].payload);
+    lineage_init_root(&lineage, (struct tag){1, 1});
+    lineage_add_attributes(&lineage, &(struct attributes){.ttl_ms = 900});
+    now.entries[0].entry.lineage = lineage_slice(&lineage);
+    for (size_t i = 0; i < sizeof times_ms / sizeof *times_ms; i++) {
+        struct store_txn *txn = bench_begin(*state, STORE_WRITE);
+        store_time_set(txn, times_ms[i]);
+        if (i == 0)
+            assert_int_equal(store_register_put(txn, 1, text("k"), &now), AREG_OK);
+        if (i == 2) /* The time outlasts the last timer. */
+            assert_int_equal(store_register_delete(txn, 1, text("k")), AREG_OK);
+        store_time_keep(txn);
+        bench_commit(txn);
+        txn = bench_begin(*state, STORE_WRITE);
+        assert_int_equal(store_time_ms(txn), times_ms[i]);
+        assert_int_equal(store_time_stored_ms(txn), i ? 7000 : 5000);
+        store_abort(txn);
+    }
+}
+
+static void a_fragment_that_is_inline_or_damaged_is_not_shared(void **state)
+{
+    (void)state;
+    assert_int_equal(store_share_of(&(struct stored_entry){.place = 7}), 7);
+    assert_int_equal(store_share_of(&(struct stored_entry){.place = PLACE_INLINE}), 0);
+    assert_int_equal(store_share_of(&(struct stored_entry){.place = 7, .entry.flags = ENTRY_DAMAGED}), 0);
+}
+
+static void a_promise_is_stored_with_its_register(void **state)
+{
+    struct stored_register found;
+    struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
+    assert_int_equal(store_register_put(txn, 1, text("k"), &(struct stored_register){.promised = {4, 2}}), AREG_OK);
+    assert_int_equal(store_register_get(txn, 1, text("k"), &found), AREG_OK);
+    assert_true(tag_equal(found.promised, (struct tag){4, 2}));
+    assert_int_equal(store_register_get(txn, 1, text("other"), &found), AREG_ENOTFOUND);
+    assert_true(tag_is_zero(found.promised));
+    store_abort(txn);
+}
+
 /* ---------------------------------------------------------------- main */
 
 int main(void)
@@ -416,6 +527,12 @@ int main(void)
         BENCH_CASES(a_transfer_is_all_zero_until_it_is_put_and_is_found_by_whoever_looks_for_work),
         BENCH_CASES(incarnations_are_zero_until_they_are_put),
         BENCH_CASES(a_deleted_configuration_leaves_nothing_and_its_slot_to_nobody),
+        BENCH_CASES(names_are_listed_in_order_and_only_with_their_prefix),
+        BENCH_CASES(marks_and_orders_go_one_by_one_or_with_their_configuration),
+        BENCH_CASES(the_mark_of_a_transactional_store_stays),
+        BENCH_CASES(the_stored_time_never_goes_back),
+        BENCH_CASES(a_promise_is_stored_with_its_register),
+        cmocka_unit_test(a_fragment_that_is_inline_or_damaged_is_not_shared),
         BENCH_CASES(rotten_records_are_noticed),
         BENCH_CASES(a_quota_bounds_what_is_stored_and_can_be_changed_at_any_time),
         BENCH_CASES(an_aborted_transaction_leaves_no_trace_in_the_figures),

@@ -259,7 +259,9 @@ static void the_long_key_of_a_rotten_register_is_known_unless_it_has_rotted_too(
         edit(path, "registers", table_key, sizeof table_key, is_key_rotten ? flip_a_bit : flip_a_bit_of_the_end);
         store = open_at(path, true);
         struct store_txn *const txn = begin(store, STORE_READ);
-        assert_int_equal(store_register_scan(txn, 1, none, none, note_key, &is_known), AREG_OK);
+        bool has_gap = !is_key_rotten;
+        assert_int_equal(store_register_list(txn, 1, none, none, note_key, &is_known, &has_gap), AREG_OK);
+        assert_int_equal(has_gap, is_key_rotten);
         assert_int_equal(is_known, !is_key_rotten);
         store_abort(txn);
         store_close(store);

@@ -258,6 +258,41 @@ static void a_log_that_is_missing_empty_or_cut_off_is_damage(void **state)
     close(directory);
 }
 
+static void a_record_of_the_host_that_has_rotted_in_both_copies_is_damage(void **state)
+{
+    struct site *const site = *state;
+    static uint8_t blocks[8 * WAL_BLOCK_BYTES];
+    struct store_txn *const txn = bench_begin(&site->original, STORE_WRITE);
+    assert_int_equal(store_meta_put(txn, "name", slice_borrow("rotten", 6)), AREG_OK);
+    bench_commit(txn);
+    commit_one(site, 1);
+    site_copy(site);
+    const int file = file_open(site->path, ACTIVE_LOG, O_RDWR);
+    assert_int_equal(pread(file, blocks, sizeof blocks, 0), sizeof blocks);
+    for (uint8_t *at; (at = memmem(blocks, sizeof blocks, "rotten", 6)) != NULL;)
+        *at ^= 1;
+    assert_int_equal(pwrite(file, blocks, sizeof blocks, 0), sizeof blocks);
+    close(file);
+    expect_refusal(site, "a record of the host or of a fragment is corrupt");
+}
+
+static void the_start_verifies_fragments_that_only_the_log_names(void **state)
+{
+    struct site *const site = *state;
+    struct store_txn *const txn = bench_begin(&site->original, STORE_WRITE);
+    assert_int_equal(put(txn, 9, 1, 5000), AREG_OK);
+    bench_commit(txn);
+    for (unsigned is_lost = 0; is_lost < 2; is_lost++) {
+        struct store *store;
+        site_copy(site);
+        close(file_open(site->path, "fragments", is_lost ? O_WRONLY | O_TRUNC : O_RDONLY));
+        assert_int_equal(store_lmdb_open(&store, &(struct store_options){.path = site->path}, site->why), AREG_OK);
+        assert_int_equal(store_fragments_match(store), !is_lost);
+        assert_false(store_was_upgraded(store));
+        store_close(store);
+    }
+}
+
 static void a_log_of_another_time_or_store_is_damage(void **state)
 {
     struct site *const site = *state;
@@ -486,6 +521,8 @@ int main(void)
         ON_A_SITE(a_lost_block_before_the_last_commit_is_damage_unless_it_has_a_copy),
         ON_A_SITE(without_its_log_a_store_can_go_back_to_its_last_checkpoint),
         ON_A_SITE(a_log_that_is_missing_empty_or_cut_off_is_damage),
+        ON_A_SITE(a_record_of_the_host_that_has_rotted_in_both_copies_is_damage),
+        ON_A_SITE(the_start_verifies_fragments_that_only_the_log_names),
         ON_A_SITE(a_log_of_another_time_or_store_is_damage),
         BENCH_CASES(each_transaction_keeps_its_view_through_commits_aborts_and_checkpoints),
         ON_DISK(scans_see_whole_commits_while_the_thread_keeps_the_log_short),

@@ -45,6 +45,7 @@ struct step {
     uint32_t filler_count;     /* further registers, which make the commit large */
     uint32_t filler_bytes;
     bool changes_host;
+    bool keeps_time;
     bool is_lazy;
 };
 
@@ -82,6 +83,8 @@ static enum areg_error change(struct store_txn *txn, const struct step *step, ui
     }
     for (uint32_t i = 0; i < step->filler_count && error == AREG_OK; i++)
         error = put(txn, FILLER_SLOT, content->filler_count++, z, step->filler_bytes);
+    if (step->keeps_time)
+        store_time_keep(txn);
     return error == AREG_OK && step->changes_host ? store_meta_put(txn, "z", slice_borrow(&z, sizeof z)) : error;
 }
 
@@ -100,7 +103,7 @@ static bool try_commit(struct story *story, struct step step)
     if ((step.is_lazy ? store_commit_lazily(txn) : store_commit(txn)) != AREG_OK)
         return false;
     story->last++;
-    if (!step.is_lazy || step.changes_host)
+    if (!step.is_lazy || step.changes_host || step.keeps_time)
         promise(story);
     return true;
 }
@@ -301,6 +304,7 @@ static void lazy_commits_with_all_that_makes_them_durable(void **state)
     promise(story);
 
     commit(story, (struct step){.changes_host = true, .is_lazy = true});
+    commit(story, (struct step){.keeps_time = true, .is_lazy = true});
     commit(story, (struct step){.filler_count = 200, .filler_bytes = 2000, .is_lazy = true}); /* too large to wait */
     promise(story);
     commit(story, (struct step){.bytes = {DELETED}, .is_lazy = true});
@@ -344,6 +348,8 @@ static void a_log_that_grows_and_shrinks_and_a_checkpoint_of_several_commits(voi
     const unsigned first = begin(story, (struct step){.bytes = {LARGE, SMALL}});
     commit(story, (struct step){.bytes = {SMALL, LARGE}, .filler_count = 1100, .filler_bytes = 950});
     assert_true(wal_extra_bytes(&((struct lmdb_store *)story->store)->wal) > 0);
+    commit(story,
+           (struct step){.bytes = {0, 0, SMALL}, .is_lazy = true}); /* The index must not get ahead of the log. */
     assert_true(try_checkpoint(story));
     commit(story, (struct step){.bytes = {LARGE}});
     assert_true(try_checkpoint(story)); /* The next commit lies over those of the first generation. */

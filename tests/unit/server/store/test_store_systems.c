@@ -280,7 +280,8 @@ static void delete_every_second_value(enum restart restart)
         store = open_store();
         return_blocks(store);
     }
-    assert_in_range(fill(store, 2, VALUE_BYTES, UINT32_MAX), count / 3, count * 2 / 3);
+    imitated.foreign_bytes = free_bytes() - RESERVE_BYTES + MIB / 4; /* Only room inside the file is left. */
+    assert_in_range(fill(store, 2, VALUE_BYTES, UINT32_MAX), count / 3, count / 2);
     store_close(store);
 }
 
