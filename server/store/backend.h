@@ -48,6 +48,7 @@ struct usage {
     uint64_t index_bytes;     /* of these, the tables */
     uint64_t file_bytes;      /* of the store's files */
     uint64_t reusable_bytes;  /* free space inside the files */
+    uint64_t free_page_bytes; /* of these, the part in the index */
     uint64_t disk_free_bytes; /* of the file system, for this process */
     uint64_t growth_bytes;    /* by which the files may grow, however large the disk is */
     /* What the files can take without any more of the disk. */

@@ -353,10 +353,19 @@ static bool usage_has_room(const struct store *store, const struct usage *usage,
            usage_fragment_bytes_max(usage) > 0;
 }
 
+/* A large fragment uses up no free pages. If they were room for it, such fragments would fill the whole reserve. */
+static enum areg_error usage_for(struct store_txn *txn, uint64_t fragment_bytes, struct usage *usage)
+{
+    const enum areg_error error = txn->store->backend->usage(txn, usage);
+    if (error == AREG_OK && fragment_bytes > FRAGMENT_INLINE_BYTES_MAX)
+        usage->reusable_bytes -= usage->free_page_bytes;
+    return error;
+}
+
 bool store_has_room(struct store_txn *txn, uint64_t more_bytes)
 {
     struct usage usage;
-    return txn->store->backend->usage(txn, &usage) == AREG_OK && usage_has_room(txn->store, &usage, more_bytes);
+    return usage_for(txn, more_bytes, &usage) == AREG_OK && usage_has_room(txn->store, &usage, more_bytes);
 }
 
 bool store_has_disk_room(struct store_txn *txn, uint64_t more_bytes)
@@ -382,7 +391,7 @@ bool store_has_room_to_compact(struct store_txn *txn, uint64_t more_bytes)
 enum store_room store_room_for(struct store_txn *txn, const struct stored_register *held, uint64_t fragment_bytes)
 {
     struct usage usage;
-    if (txn->store->backend->usage(txn, &usage) != AREG_OK)
+    if (usage_for(txn, fragment_bytes, &usage) != AREG_OK)
         return STORE_ROOM_NONE;
     if (usage_has_room(txn->store, &usage, fragment_bytes))
         return STORE_ROOM_FREE;

@@ -346,7 +346,7 @@ struct store_stats {
     bool is_checkpoint_stalled; /* the last one has failed, for lack of space or memory */
     uint64_t quota_bytes;
     uint64_t disk_free_bytes; /* of the file system, as far as the store's files may grow */
-    uint64_t free_bytes;      /* the most for which store_has_room() is true */
+    uint64_t free_bytes;      /* the most for which store_has_room() is true, and the index's free pages */
     enum store_limit limit;
     bool is_full; /* there is no room for even one more byte */
 };

@@ -147,6 +147,7 @@ enum areg_error lmdb_usage(struct store_txn *txn, struct usage *usage)
         /* The last eighth of free blocks may be too scattered to be used (blocks.c). */
         .reusable_bytes = pages_end_bytes - pages_bytes +
                           excess(blocks.file_bytes - blocks.file_bytes / BLOCK_SLACK_SHARE, blocks.used_bytes),
+        .free_page_bytes = pages_end_bytes - pages_bytes,
         .disk_free_bytes = excess(own->disk_bytes, blocks.file_bytes + excess(pages_end_bytes, allocated_bytes)),
         .growth_bytes = excess(growth_bytes, HEADROOM_BYTES),
         .spare_page_bytes = store->base.is_stalled ? 0 : excess(allocated_bytes, pages_bytes),

@@ -159,6 +159,18 @@ static void a_replacement_needs_room_on_the_disk_unless_it_fits_its_record(void 
     expect_room(&room.txn, FRAGMENT_INLINE_BYTES_MAX + 1, STORE_ROOM_NONE);
 }
 
+static void free_pages_of_the_index_are_room_only_for_fragments_that_fit_their_record(void **state)
+{
+    (void)state;
+    struct room room;
+    struct usage usage = {.disk_free_bytes = 100 * MIB, .reusable_bytes = 9 * MIB, .free_page_bytes = 9 * MIB};
+    expect_most(store_has_room, begin(&room, 0, 100 * MIB, usage), FRAGMENT_INLINE_BYTES_MAX);
+    expect_room(&room.txn, FRAGMENT_INLINE_BYTES_MAX, STORE_ROOM_FREE);
+    expect_room(&room.txn, FRAGMENT_INLINE_BYTES_MAX + 1, STORE_ROOM_TO_REPLACE);
+    usage.reusable_bytes += MIB;
+    expect_most(store_has_room, begin(&room, 0, 98 * MIB, usage), 3 * MIB);
+}
+
 static void a_disk_whose_space_is_unknown_has_no_room(void **state)
 {
     (void)state;
@@ -179,6 +191,7 @@ int main(void)
         cmocka_unit_test(a_compaction_ignores_the_space_in_use_and_half_of_the_reserve),
         cmocka_unit_test(a_full_host_replaces_its_largest_fragment_and_lets_a_write_finish_within_the_margin),
         cmocka_unit_test(a_replacement_needs_room_on_the_disk_unless_it_fits_its_record),
+        cmocka_unit_test(free_pages_of_the_index_are_room_only_for_fragments_that_fit_their_record),
         cmocka_unit_test(a_disk_whose_space_is_unknown_has_no_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

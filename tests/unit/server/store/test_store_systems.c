@@ -330,9 +330,10 @@ static void headroom_that_was_not_reserved_does_not_count_as_free_space(void **s
     (void)state;
     imitate_zfs(32 * MIB);
     struct store *const store = open_store();
+    delete_every(store, 1, fill(store, 1, 400, 2000)); /* Nor do the free pages of the index, for large values. */
     fill(store, 1, VALUE_BYTES, UINT32_MAX);
     assert_int_equal(store_checkpoint(store), AREG_OK);
-    assert_in_range(free_bytes(), RESERVE_BYTES - MIB / 2, RESERVE_BYTES + MIB);
+    assert_in_range(free_bytes(), RESERVE_BYTES - MIB / 2, RESERVE_BYTES + 2 * MIB);
     assert_int_equal(size_of(BALLAST_NAME), BALLAST_BYTES);
     store_close(store);
 }
