@@ -144,7 +144,7 @@ static void expect_only_prefix(const struct grant_limits *limits, uint32_t shard
         }
         key[i] = right;
     }
-    memmove(key + 1, key, end);
+    memmove(key + 1, key, sizeof key - 1);
     key[0] = '#';
     expect(limits, shard, slice_borrow(key, end + 1), OUTSIDE);
 }

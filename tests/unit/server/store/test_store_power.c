@@ -8,6 +8,7 @@
 #include "tape.h"
 #include "tests/unit/seed.h"
 
+#include "core/check.h"
 #include "server/store/store_lmdb.h"
 
 #include <setjmp.h>
@@ -62,6 +63,7 @@ static enum areg_error put(struct store_txn *txn, uint32_t slot, uint32_t key, u
     static _Alignas(DIRECT_ALIGNMENT_BYTES) uint8_t aligned[2 * STREAMED];
     struct stored_register now = {.entry_count = 1, .entries = {entry_make((struct tag){z, key}, bytes)}};
     struct slice *const payload = &now.entries[0].payload;
+    CHECK(payload->at && bytes <= sizeof aligned);
     memcpy(aligned, payload->at, bytes);
     slice_unref(payload);
     *payload = slice_borrow(aligned, bytes);

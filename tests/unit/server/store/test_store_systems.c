@@ -144,9 +144,9 @@ REPLACEMENT ssize_t writev(int file, const struct iovec *parts, int count)
 }
 /* NOLINTEND(readability-inconsistent-declaration-parameter-name,*-reserved-identifier,cert-dcl*,*-naming) */
 
-static void imitate_zfs(off_t size_bytes)
+static void imitate_zfs(off_t size_mib)
 {
-    imitated.size_bytes = size_bytes;
+    imitated.size_bytes = size_mib * MIB;
     imitated.unit_bytes = imitated.shown_unit_bytes = 128 << 10;
 }
 
@@ -266,7 +266,7 @@ enum restart { RESTART_NONE, RESTART_AFTERWARDS, RESTART_AS_UPGRADE };
 
 static void delete_every_second_value(enum restart restart)
 {
-    imitate_zfs(40 * MIB);
+    imitate_zfs(40);
     if (restart == RESTART_AS_UPGRADE) /* Release 0.2.0 punches each block. */
         imitated.shown_unit_bytes = BLOCK_BYTES;
     struct store *store = open_store();
@@ -306,7 +306,7 @@ static void holes_that_are_smaller_than_a_unit_count_as_room_after_an_upgrade(vo
 static void whole_units_return_to_the_file_system_and_are_counted_when_they_are_used_again(void **state)
 {
     (void)state;
-    imitate_zfs(64 * MIB);
+    imitate_zfs(64);
     struct store *const store = open_store();
     const struct fragment_file *const file = &((struct lmdb_store *)store)->fragments;
     const uint32_t count = fill(store, 1, 300000, 80);
@@ -328,7 +328,7 @@ static void whole_units_return_to_the_file_system_and_are_counted_when_they_are_
 static void headroom_that_was_not_reserved_does_not_count_as_free_space(void **state)
 {
     (void)state;
-    imitate_zfs(32 * MIB);
+    imitate_zfs(32);
     struct store *const store = open_store();
     delete_every(store, 1, fill(store, 1, 400, 2000)); /* Nor do the free pages of the index, for large values. */
     fill(store, 1, VALUE_BYTES, UINT32_MAX);
@@ -341,7 +341,7 @@ static void headroom_that_was_not_reserved_does_not_count_as_free_space(void **s
 static void deletes_and_starts_work_after_another_program_has_filled_a_disk_that_copies_on_write(void **state)
 {
     (void)state;
-    imitate_zfs(32 * MIB);
+    imitate_zfs(32);
     struct store *store = open_store();
     const uint32_t count = fill(store, 1, 400, 2000);
     imitated.foreign_bytes += free_bytes();
@@ -367,7 +367,7 @@ static void the_ballast_cannot_be_compressed_and_goes_when_the_directory_is_move
     bool is_seen[256] = {0};
     unsigned seen_count = 0;
     const bool needs_ballast = probe().cannot_reserve;
-    imitate_zfs(32 * MIB);
+    imitate_zfs(32);
     struct store *const store = open_store();
     const int file = openat(((struct lmdb_store *)store)->directory.descriptor, BALLAST_NAME, O_RDONLY | O_CLOEXEC);
     assert_int_equal(pread(file, block, sizeof block, BALLAST_BYTES - sizeof block), sizeof block);

@@ -73,8 +73,8 @@ static bool has_ballast_of(const struct bench *bench, uint64_t bytes)
 static void write_slot(struct bench *bench, struct model *model, uint32_t slot, uint64_t z)
 {
     struct store_txn *const txn = bench_begin(bench, STORE_WRITE);
-    for (uint8_t i = 0; i < KEY_COUNT; i++) {
-        const struct slice key = slice_borrow(&i, 1);
+    for (uint32_t i = 0; i < KEY_COUNT; i++) {
+        const struct slice key = slice_borrow(&i, sizeof i);
         if (z == 0) {
             assert_int_equal(store_register_delete(txn, slot, key), AREG_OK);
             model_delete(model, slot, key);
