@@ -245,7 +245,9 @@ uint64_t list_payload_late_ns(const struct ask *ask, unsigned member_index, uint
     const uint64_t sent_ns = ask->members[member_index].sent_ns;
     if (sent_ns == 0)
         return 0; /* the member is down */
-    return sent_ns + ask_limit_patience_ns(ask, ask->hedge_ns + payload_bytes * ask->hedge_kib_ns / 1024);
+    const uint64_t usual_ns = ask->hedge_ns + payload_bytes * ask->hedge_kib_ns / 1024;
+    /* The deadline moves while the member delivers, so it need not cut the wait short. */
+    return sent_ns + (voters_has(ask->delivering, member_index) ? usual_ns : ask_limit_patience_ns(ask, usual_ns));
 }
 
 bool list_awaits_payload(struct ask *ask, unsigned member_index, uint64_t payload_bytes, uint64_t now_ns)

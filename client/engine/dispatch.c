@@ -210,10 +210,13 @@ static void follow_link(const struct client *client, struct operation *operation
         return;
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         const struct client_peer *peer = &client->peers[operation->view->peers[i]];
-        if (!ask->members[i].is_awaited || !peer->is_up || peer->payload_ns <= ask->members[i].sent_ns)
+        const struct ask_member *member = &ask->members[i];
+        const bool is_busy = member->status == REPLY_BUSY; /* It may have too many replies queued for this client. */
+        const uint64_t since_ns = is_busy ? operation->entered_ns : member->sent_ns;
+        if (!(member->is_awaited || is_busy) || !peer->is_up || peer->payload_ns <= since_ns)
             continue;
-        if (now_ns >=
-            ask->members[i].sent_ns + operation->stall_ns / 4) /* Fast rounds without a result do not count. */
+        /* Fast rounds without a result do not count. */
+        if (now_ns >= since_ns + operation->stall_ns / 4)
             operation->deadline_ns = u64_max(operation->deadline_ns, peer->payload_ns + operation->stall_ns);
         if (now_ns < peer->payload_ns + operation->stall_ns / 2)
             voters_add(&ask->delivering, i);
@@ -233,6 +236,8 @@ void dispatch_tick(struct client *client, struct operation *operation, uint64_t 
     }
     if (op_is_errand(operation->kind))
         operation->hint_ns = UINT64_MAX;
+    else if (now_ns >= operation->hint_ns && operation->ask.config && operation->ask.delivering.bits)
+        operation->hint_ns = now_ns + HINT_NS_AGAIN; /* Its members are there, and their link is busy enough. */
     else if (now_ns >= operation->hint_ns)
         locate_stalled(client, operation, now_ns);
     if (operation->ask.config && gives_up_on_absent(&operation->ask))

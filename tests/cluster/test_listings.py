@@ -84,17 +84,17 @@ class LongKeys(unittest.TestCase):
 
 
 class SlowLink(unittest.TestCase):
-    """All values together take several times as long as the timeout."""
+    """All values together take several times as long as the timeout, and a host queues only half of them."""
 
     TIMEOUT_SECONDS = 2
 
     @classmethod
     def setUpClass(cls):
         cls.cluster = cls.enterClassContext(proxy.ProxiedCluster("slow-link", hosts=1, code="repl:1"))
-        cls.values = {b"%02d" % i: b"%02d" % i * 50_000 for i in range(16)}
+        cls.values = {b"%02d" % i: b"%02d" % i * 500_000 for i in range(16)}
         with areg.Client(cls.cluster.seeds, timeout=30) as client:
             fill(client, cls.values)
-        cls.cluster.proxies["s1"].slow(350_000)
+        cls.cluster.proxies["s1"].slow(3_500_000)
 
     def open(self):
         return self.enterContext(areg.Client(self.cluster.seeds, timeout=self.TIMEOUT_SECONDS))
@@ -110,12 +110,12 @@ class SlowLink(unittest.TestCase):
     def test_an_export_has_all_values(self):
         path = self.cluster.dir / "export"
         harness.must(self.cluster.areg("export", "-o", path, "--timeout", f"{self.TIMEOUT_SECONDS}s"))
-        self.assertGreater(path.stat().st_size, 1_600_000)
+        self.assertGreater(path.stat().st_size, 16_000_000)
 
     def test_a_batch_of_gets_has_all_values(self):
         keys = b"".join(key + b"\n" for key in self.values)
         result = harness.must(self.cluster.areg("get", "--stdin", "--timeout", f"{self.TIMEOUT_SECONDS}s", stdin=keys))
-        self.assertGreater(len(result.stdout), 1_600_000)
+        self.assertGreater(len(result.stdout), 16_000_000)
 
 
 class SlowestLink(unittest.TestCase):

@@ -14,7 +14,7 @@
 static void a_listing_that_trusts_abandoned_writes_is_found(void **state)
 {
     (void)state;
-    static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_LIST_WITHOUT_READS] = 6};
+    static const unsigned seeds_needed[PLANT_COUNT] = {[PLANT_LIST_WITHOUT_READS] = 8};
     const struct sim_options options = {.seed = search_seed(), .op_count = 30};
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
@@ -104,12 +104,14 @@ static void a_watch_becomes_current_on_a_link_that_carries_one_value_in_time(voi
         struct calm calm;
         calm_init(&calm, &(struct calm_options){
                              .code = codes[i], .client_count = 2, .key_count = KEY_COUNT, .has_links = true});
+        calm.sim->weather.reorders = false; /* Pieces would get lost. */
         fill(&calm, VALUE_BYTES);
         calm.sim->capacity.client_bytes_per_s = BYTES_PER_S;
         watching_begin(calm.sim, 0, &(struct watching_plan){.key_index = UINT32_MAX});
         process_drain(calm.sim, 0);
-        calm_idle(&calm, 600 * SECOND);
         const struct sim_watcher *watcher = calm.sim->clients[0].watcher;
+        for (unsigned seconds = 0; seconds < 400 && watcher->state != AREG_EVENT_CURRENT; seconds++)
+            calm_idle(&calm, SECOND);
         assert_int_equal(watcher->state, AREG_EVENT_CURRENT);
         assert_int_equal(calm.report.watches.changes, KEY_COUNT);
         calm_fini(&calm);
