@@ -24,6 +24,7 @@ struct line {
     bool is_due;                /* there are requests to send */
     uint64_t left_bytes;        /* dealers_left_bytes() at the last tick */
     uint64_t gathered_bytes;    /* dealers_gathered_bytes(), likewise */
+    uint64_t slow_until_ns;     /* until then, its silence does not count */
     uint64_t delivered_ns;      /* when the engines were last told of a payload */
     uint32_t connection_count;
     enum denial denial; /* of the last refused attempt since the last connection */
