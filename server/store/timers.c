@@ -73,7 +73,7 @@ static uint64_t earlier_ms(uint64_t a_ms, uint64_t b_ms)
 }
 
 /* The time is rounded down, so one more millisecond keeps the timer from being early. 0: the entry has no timer. */
-uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added)
+static uint64_t due_ms_of(const struct store_txn *txn, const struct entry *added)
 {
     const struct attributes attributes = lineage_attributes(added->lineage);
     const uint64_t ttl_ms = attributes.intent.timer_ms ? attributes.intent.timer_ms : attributes.ttl_ms;
@@ -84,7 +84,7 @@ uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added)
 void timers_set_due(const struct store_txn *txn, const struct stored_register *before, struct stored_entry *added)
 {
     const struct entry *entry = &added->entry;
-    added->due_ms = timers_due_ms(txn, entry);
+    added->due_ms = due_ms_of(txn, entry);
     added->locked_due_ms = 0;
     if (added->due_ms == 0)
         return;

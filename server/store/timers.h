@@ -7,7 +7,6 @@
 /** A key of TABLE_REGISTERS begins with the slot, big-endian. */
 enum { SLOT_BYTES = 4 };
 
-uint64_t timers_due_ms(const struct store_txn *txn, const struct entry *added);
 /** Set the due times of an entry that is now added to the register `before`. */
 void timers_set_due(const struct store_txn *txn, const struct stored_register *before, struct stored_entry *added);
 /** Fill in `ttl_left_ms` of the entries. */

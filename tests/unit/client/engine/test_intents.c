@@ -141,6 +141,68 @@ static void a_rollback_restores_the_tag_but_not_the_version(void **state)
     assert_int_equal(world_do(op, "k"), AREG_OK);
 }
 
+static void put_for(uint64_t ttl_ms)
+{
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = old_value, .ttl_ms = ttl_ms}, "k"),
+                     AREG_OK);
+}
+
+/* Each step takes 100 ms, of which the client knows nothing. Returns the time that is left. */
+static uint64_t lock_and_roll_back(void)
+{
+    const struct state before = read_state();
+    const uint64_t left_ms = world.done.ttl_left_ms;
+    world.now_ns += 100 * MS;
+    struct client_op op = rollback_op(lock(before));
+    op.ttl_ms = left_ms;
+    world.now_ns += 100 * MS;
+    assert_int_equal(world_do(op, "k"), AREG_OK);
+    read_state();
+    return world.done.ttl_left_ms;
+}
+
+static void a_ttl_runs_on_under_locks_that_are_rolled_back(void **state)
+{
+    (void)state;
+    put_for(2100);
+    for (uint64_t left_ms = 1900; left_ms >= 200; left_ms -= 200)
+        assert_in_range(lock_and_roll_back(), left_ms - 5, left_ms + 5);
+    lock_and_roll_back();
+    assert_in_range(lock_and_roll_back(), 1, 2);
+}
+
+static bool puts_miss_host_0(unsigned host_index, const struct request *request)
+{
+    return host_index != 0 || (request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_CONFIRM);
+}
+
+static void a_host_that_has_missed_a_renewal_does_not_go_on_with_the_old_ttl(void **state)
+{
+    (void)state;
+    put_for(1000);
+    const struct client_op renewal = {.kind = CLIENT_PUT,
+                                      .value = old_value,
+                                      .ttl_ms = 9000,
+                                      .is_renewal = true,
+                                      .is_conditional = true,
+                                      .expected_tag = world.done.tag};
+    world.on_request = puts_miss_host_0;
+    assert_int_equal(world_do(renewal, "k"), AREG_OK);
+    world.on_request = NULL;
+    lock_and_roll_back();
+    assert_in_range(world_newest(0, 0, "k")->ttl_left_ms, 8800, 9005);
+}
+
+static void an_intent_shows_what_is_left_of_its_timer(void **state)
+{
+    (void)state;
+    lock(put_old());
+    world.now_ns += 300 * MS;
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = old_value}, "other"), AREG_OK);
+    read_state();
+    assert_in_range(world.done.ttl_left_ms, 695, 705);
+}
+
 static void a_second_lock_is_stale_at_once(void **state)
 {
     (void)state;
@@ -433,6 +495,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_rollback_restores_the_tag_but_not_the_version),
+        TEST(a_ttl_runs_on_under_locks_that_are_rolled_back),
+        TEST(a_host_that_has_missed_a_renewal_does_not_go_on_with_the_old_ttl),
+        TEST(an_intent_shows_what_is_left_of_its_timer),
         TEST(a_second_lock_is_stale_at_once),
         TEST(attributes_that_hosts_would_refuse_are_invalid),
         TEST(full_hosts_refuse_a_lock_but_accept_its_commit),

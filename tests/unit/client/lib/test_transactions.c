@@ -287,6 +287,30 @@ static void a_lock_that_fails_in_one_shard_frees_the_other_keys(void **state)
     EXPECT(AREG_ENOTFOUND, GET, "x");
 }
 
+static void commits_in_a_dead_pool_leave_tickets_to_those_of_another(void **state)
+{
+    (void)state;
+    enum { STUCK_COUNT = 12 };
+    struct areg_txn *stuck[STUCK_COUNT];
+    reopen(2 * SHARD_COUNT);
+    for (unsigned i = 0; i < 2 * STUCK_COUNT; i++) {
+        char key[16];
+        struct areg_value *value;
+        snprintf(key, sizeof key, "b/%u", i);
+        if (i % 2 == 0)
+            assert_ok(areg_txn_begin(client, &stuck[i / 2]));
+        assert_int_equal(areg_txn_get(stuck[i / 2], key, strlen(key), &value, NULL), AREG_ENOTFOUND);
+        assert_ok(put(stuck[i / 2], key, "v"));
+    }
+    set_faults(LOCAL_NO_POOL_B);
+    for (unsigned i = 0; i < STUCK_COUNT; i++) {
+        areg_call_free(BEGIN(TXN_COMMIT, "", .txn = stuck[i]));
+        areg_txn_free(stuck[i]);
+    }
+    assert_ok(finish(begin_commit(3, "v")));
+    set_faults(0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +324,7 @@ int main(void)
         TEST(an_interrupt_ends_a_transaction_whose_function_ignores_it),
         TEST(two_pools_and_too_many_bytes_are_refused_without_a_write),
         TEST(a_lock_that_fails_in_one_shard_frees_the_other_keys),
+        TEST(commits_in_a_dead_pool_leave_tickets_to_those_of_another),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
