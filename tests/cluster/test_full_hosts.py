@@ -23,7 +23,8 @@ class FullHosts(unittest.TestCase):
         cls.cluster = cls.enterClassContext(harness.Clients("full-hosts", secure=False))
         stack = cls.enterClassContext(contextlib.ExitStack())
         addresses = {host: f"tcp://127.0.0.1:{harness.free_port()}" for host in ("s1", "s2", "s3")}
-        hosts = harness.start_genesis(stack, cls.cluster, addresses, "--sync", "none", code="rs:3,2", transactional=True)
+        pool = {"code": "rs:3,2", "transactional": True}
+        hosts = harness.start_genesis(stack, cls.cluster, addresses, "--sync", "none", **pool)
         cls.client = cls.enterClassContext(areg.Client(cls.cluster.seeds, timeout=60))
         for key in "abcdefghijk":
             cls.client[key] = VALUE
