@@ -226,10 +226,10 @@ class Closed(KeysTest):
 
     def test_a_new_member_needs_a_listed_key_and_a_removed_one_keeps_it(self) -> None:
         output = self.admin("plan", "replace", "s3", f"s4@tcp://127.0.0.1:{harness.free_port()}", code=9)
-        self.assertIn("areg-reconfig allow add s4 KEY --role host", output)
+        self.assertRegex(output, "areg-reconfig allow add --seeds .* s4 KEY --role host")
         self.admin("allow", "add", "s4", self.keygen("s4"), "--role", "host")
         host = self.stack.enter_context(Newcomer(self, "s4", "--secret", str(self.dir / "s4.secret")))
-        self.assertIn("allow del HOST", self.admin("apply", "replace", "s3", f"s4@{host.address}"))
+        self.assertRegex(self.admin("apply", "replace", "s3", f"s4@{host.address}"), "allow del --seeds .* HOST")
         self.assertEqual(self.document("status")["security"]["listed_non_members"], ["s3"])
         self.assertIn("from the hosts' allow files", self.admin("allow", "del", "s3"))
         self.assertNotIn("warning", self.admin("status"))
