@@ -88,6 +88,16 @@ static void a_host_name_as_long_as_a_key_is_no_key(void **state)
     }
 }
 
+static void an_address_that_is_too_long_is_refused_before_it_is_copied(void **state)
+{
+    (void)state;
+    struct seed seed;
+    char text[ADDRESS_BYTES_MAX + 1];
+    memset(text, 'a', sizeof text);
+    assert_false(seed_parse(text, sizeof text, &seed));
+    assert_string_equal(seed.address, "");
+}
+
 static void only_the_roles_of_keys_are_parsed(void **state)
 {
     (void)state;
@@ -140,6 +150,7 @@ int main(void)
         cmocka_unit_test(a_seed_is_an_address_with_or_without_a_key),
         cmocka_unit_test(a_damaged_key_never_makes_an_open_seed),
         cmocka_unit_test(a_host_name_as_long_as_a_key_is_no_key),
+        cmocka_unit_test(an_address_that_is_too_long_is_refused_before_it_is_copied),
         cmocka_unit_test(only_the_roles_of_keys_are_parsed),
         cmocka_unit_test(grants_differ_by_role_and_by_the_prefixes_in_use),
         cmocka_unit_test(every_denial_has_a_sentence_of_its_own),

@@ -279,6 +279,18 @@ static void clients_see_no_admin_and_each_record_counts_for_the_next_version(voi
     }
 }
 
+static void a_list_stays_until_its_last_reference_is_dropped(void **state)
+{
+    (void)state;
+    struct allow_list *list = list_of(samples, 3, (struct allow_closing){0});
+    assert_null(allow_ref(NULL));
+    assert_ptr_equal(allow_ref(list), list);
+    assert_int_equal(list->reference_count, 2);
+    allow_unref(list);
+    assert_true(list->reference_count == 1 && is_accepted(list->encoded.at, list->encoded.bytes));
+    allow_unref(list);
+}
+
 static void a_full_list_takes_no_new_key_but_still_removals(void **state)
 {
     (void)state;
@@ -318,6 +330,7 @@ int main(void)
         cmocka_unit_test(a_key_that_differs_in_one_byte_is_another_key),
         cmocka_unit_test(the_later_closing_counts_and_at_equal_versions_the_closed_one),
         cmocka_unit_test(clients_see_no_admin_and_each_record_counts_for_the_next_version),
+        cmocka_unit_test(a_list_stays_until_its_last_reference_is_dropped),
         cmocka_unit_test(a_full_list_takes_no_new_key_but_still_removals),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

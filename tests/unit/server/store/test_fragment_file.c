@@ -131,6 +131,12 @@ static void errors_of_direct_writes_are_reported_but_a_refusal_falls_back_to_the
     disk.direct_errno = EINVAL;
     assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
     assert_reads_back(LARGE_BYTES);
+    close(disk.file.direct_descriptor); /* as on a file system without O_DIRECT */
+    disk.file.direct_descriptor = -1;
+    disk.direct_errno = 0;
+    atomic_store(&disk.file.unread_bytes, STREAM_BYTES_MIN);
+    assert_int_equal(overwrite(LARGE_BYTES), AREG_OK);
+    assert_reads_back(LARGE_BYTES);
 }
 
 static void a_write_goes_on_where_the_kernel_has_stopped_and_fills_its_last_block(void **state)

@@ -259,7 +259,7 @@ static void a_lazy_commit_that_the_log_cannot_take_is_refused(void **state)
     stall();
     site.is_log_full = true;
     uint32_t count = 1;
-    for (; write_batch(count, VALUE_BYTES, store_commit_lazily) == AREG_OK; count++)
+    for (; write_batch(count, 1500, store_commit_lazily) == AREG_OK; count++)
         assert_true(wal_has_room(&site.lmdb->wal, 0) && count < 100);
     site.is_index_full = false;
     assert_int_equal(store_checkpoint(site.store), AREG_OK);

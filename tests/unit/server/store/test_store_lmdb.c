@@ -185,6 +185,22 @@ static void a_file_that_is_no_data_base_is_refused(void **state)
     expect_refusal(path, AREG_ECORRUPT, "database");
 }
 
+static void an_index_that_has_lost_its_first_pages_is_no_unfinished_one_even_without_the_other_files(void **state)
+{
+    static const uint8_t zeroes[64 << 10];
+    const char *const path = *state;
+    store_close(open_at(path, true));
+    const int directory = open(path, O_RDONLY | O_DIRECTORY);
+    const int file = openat(directory, "data.mdb", O_WRONLY);
+    assert_int_equal(unlinkat(directory, "fragments", 0), 0);
+    assert_int_equal(unlinkat(directory, "lock", 0), 0);
+    assert_int_equal(pwrite(file, zeroes, sizeof zeroes, 0), sizeof zeroes);
+    expect_refusal(path, AREG_ECORRUPT, "database");
+    assert_true(lseek(file, 0, SEEK_END) >= (off_t)sizeof zeroes);
+    close(file);
+    close(directory);
+}
+
 static void fragments_that_claim_each_others_blocks_are_refused(void **state)
 {
     const char *const path = *state;
@@ -626,6 +642,7 @@ int main(void)
         IN_A_DIRECTORY(another_format_is_refused),
         IN_A_DIRECTORY(a_rotten_state_is_refused),
         IN_A_DIRECTORY(a_file_that_is_no_data_base_is_refused),
+        IN_A_DIRECTORY(an_index_that_has_lost_its_first_pages_is_no_unfinished_one_even_without_the_other_files),
         IN_A_DIRECTORY(fragments_that_claim_each_others_blocks_are_refused),
         IN_A_DIRECTORY(a_rotten_register_is_noticed_by_get_and_put_and_a_scan_steps_over_it),
         IN_A_DIRECTORY(the_long_key_of_a_rotten_register_is_known_unless_it_has_rotted_too),
