@@ -145,12 +145,12 @@ static bool is_left_to_log(struct exporter *exporter, struct slice key)
 }
 
 /* Only decided registers have a stored tag. Transactions lock no head. */
-static bool may_need_others(const struct listed_key *listed)
+static bool may_need_others(const struct pool *pool, const struct listed_key *listed)
 {
     if (listed->is_tombstone || tag_is_zero(listed->stored_tag))
         return false;
-    if (listed->has_summary)
-        return summary_decode(listed->summary).has_pieces || listed->is_intent;
+    if (pool->has_objects)
+        return !listed->has_summary || listed->is_intent || summary_decode(listed->summary).has_pieces;
     return !listed->is_intent && (!listed->has_size || is_size_of_part(listed->value_bytes));
 }
 
@@ -175,8 +175,8 @@ static void add_next(struct exporter *exporter)
         order >= 0 && !exporter->is_paused ? export_take_earlier(exporter) : (struct earlier){0};
     const bool is_inner = !exporter->backup->pool.has_objects && is_left_to_log(exporter, listed.key);
     if (!is_inner && !(listed.is_tombstone && journal_owns(listed.key))) {
-        const bool needs_value =
-            exporter->only_checks ? may_need_others(&listed) : !export_is_unchanged(&earlier, listed.tag);
+        const bool needs_value = exporter->only_checks ? may_need_others(&exporter->backup->pool, &listed)
+                                                       : !export_is_unchanged(&earlier, listed.tag);
         struct read *read = reads_add(&exporter->reads, &listed, needs_value);
         read->earlier = earlier;
         read->is_log = exporter->is_paused;
