@@ -181,6 +181,11 @@ class FormerFiles(Case):
             self.assertRaisesRegex(areg.Busy, "another export", self.client.export_to, self.dir / "file", self.prefix)
             self.assertEqual((self.names(), (self.dir / "file.partial").read_bytes()), (["file.partial"], b"running"))
 
+    def test_an_export_that_runs_out_of_space_removes_the_files_of_interrupted_ones(self):
+        (self.dir / "file.partial").write_bytes(b"interrupted")
+        command = ["prlimit", "--fsize=100", harness.program("areg"), "export", self.prefix, "-o", self.dir / "file"]
+        self.assertEqual((harness.run(command, self.cluster.seeds).returncode, self.names()), (1, []))
+
     def test_an_export_goes_on_from_the_longer_of_two_interrupted_ones_and_only_from_its_users(self):
         for i in range(3):
             self.client[self.prefix + str(i)] = b"1"

@@ -277,6 +277,22 @@ class Imports(Case):
         self.client.import_from(full)
         self.assertEqual(len(list(log)), 4)
 
+    def test_a_log_that_changes_during_its_import_keeps_its_records(self):
+        log = self.client.log(self.a)
+        log.append(b"first")
+        log.append(bytes(5000))
+        data = self.export("full", client=self.client).read_bytes()
+        del self.client[record := self.client.list_keys(self.a + b"\0")[0].key]
+        del self.client[self.a]
+        cut = [offset for offset, _ in frames(data)][-2]
+        command, variables = [harness.program("areg"), "import", "-"], harness.environment(self.cluster.seeds)
+        with subprocess.Popen(command, 0, stdin=subprocess.PIPE, stderr=subprocess.PIPE, env=variables) as process:
+            process.stdin.write(data[:cut])
+            harness.wait_until(lambda: record in self.client, 30, "the import has read the head")
+            log.append(b"meanwhile")
+            self.assertIn(b"has changed during the import", process.communicate(data[cut:], 30)[1])
+        self.assertEqual((process.returncode, [record.data for record in log]), (5, [b"meanwhile"]))
+
     def test_an_incremental_export_frees_what_was_trimmed_or_deleted(self):
         copy, last = self.connect(self.plain), None
         log = self.client.log(self.a)
