@@ -153,7 +153,7 @@ struct client_op {
     bool has_visible_tag;      /* if `is_on_version`: the new version shows `visible_tag` instead of itself */
     struct tag visible_tag;    /* a `tag` or `version` of this key, at most `expected_tag` */
     struct intent_mark intent; /* PUT, if `is_on_version`: the value is an intent */
-    bool is_unlocking;         /* PUT: it frees a lock or garbage, so full hosts accept it like a delete */
+    bool is_unlocking;         /* PUT: it frees space, or takes it only briefly, so full hosts accept it */
     bool may_trail;            /* if `is_on_version`: it may answer AREG_EMAYBE at once, and go on (follow_up.h) */
     bool is_stored;            /* it belongs to a transaction, whose values bypass the handle's encryption */
     /*
@@ -311,7 +311,7 @@ struct client_done {
     enum client_op_kind kind;
     enum areg_error error;
     struct tag tag;       /* as in struct areg_result */
-    uint64_t ttl_left_ms; /* GET, STAT: at least 1 if the key has a TTL; else 0 */
+    uint64_t ttl_left_ms; /* GET, STAT: of the TTL, or of an intent's timer; 1: it is over; 0: there is none */
     /*
      * GET, STAT and AREG_ESTALE in a decided pool: the version that was found, or the floor tag of an absent key. A
      * client that may only read can get `tag` instead. A write with AREG_OK: its own version.
