@@ -605,7 +605,8 @@ static bool has_unsent(const struct areg_client *client)
     for (unsigned i = 0; i < client->seat.line_count; i++) {
         const uint16_t line_index = client->seat.lines[i];
         if (line_index != LINE_NONE && dealers_is_up(hub->dealers, line_index) &&
-            link_queued_bytes(hub->lines[line_index].link) + dealers_queued_bytes(hub->dealers, line_index) > 0 &&
+            link_queued_bytes(hub->lines[line_index].link) + dealers_progress(hub->dealers, line_index).queued_bytes >
+                0 &&
             is_last_user(hub, line_index))
             return true;
     }

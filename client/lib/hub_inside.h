@@ -20,12 +20,11 @@ struct line {
     unsigned user_count;           /* handles; 0: the line is free */
     const struct keyring *keyring; /* of these handles */
     struct peer_link *link;
-    struct areg_client *opener; /* the handle whose request comes first in the next packet */
-    bool is_due;                /* there are requests to send */
-    uint64_t left_bytes;        /* dealers_left_bytes() at the last tick */
-    uint64_t gathered_bytes;    /* dealers_gathered_bytes(), likewise */
-    uint64_t slow_until_ns;     /* until then, its silence does not count */
-    uint64_t delivered_ns;      /* when the engines were last told of a payload */
+    struct areg_client *opener;      /* the handle whose request comes first in the next packet */
+    bool is_due;                     /* there are requests to send */
+    struct dealer_progress progress; /* at the last tick */
+    uint64_t slow_until_ns;          /* until then, its silence does not count */
+    uint64_t delivered_ns;           /* when the engines were last told of a payload */
     uint32_t connection_count;
     enum denial denial; /* of the last refused attempt since the last connection */
     char address[ADDRESS_BYTES_MAX + 1];

@@ -406,18 +406,16 @@ static void tell_lost(struct hub *hub, unsigned line_index, uint64_t before_ns)
 static void tick_line(struct hub *hub, uint16_t line_index, uint64_t now_ns)
 {
     struct line *line = &hub->lines[line_index];
-    const uint64_t left_bytes = dealers_left_bytes(hub->dealers, line_index);
-    const uint64_t gathered_bytes = dealers_gathered_bytes(hub->dealers, line_index);
-    const bool is_gathering = gathered_bytes > line->gathered_bytes;
+    const struct dealer_progress progress = dealers_progress(hub->dealers, line_index);
+    const bool is_gathering = progress.gathered_bytes > line->progress.gathered_bytes;
     if (is_gathering)
         tell_delivery(hub, line_index, now_ns);
     /* One packet outlasts a ping. On so slow a link, TCP also pauses for seconds after a loss. */
     if (is_gathering && link_is_pinged(line->link))
         line->slow_until_ns = now_ns + SLOW_GRACE_NS;
-    if (left_bytes != line->left_bytes || is_gathering || now_ns < line->slow_until_ns)
+    if (progress.left_bytes != line->progress.left_bytes || is_gathering || now_ns < line->slow_until_ns)
         link_note_left(line->link, now_ns);
-    line->left_bytes = left_bytes;
-    line->gathered_bytes = gathered_bytes;
+    line->progress = progress;
     if (link_is_crowded(line->link))
         drop_unneeded(hub, line_index, now_ns);
     uint64_t lost_before_ns = 0;

@@ -466,25 +466,15 @@ bool dealers_are_starved(const struct dealers *dealers)
     return false;
 }
 
-uint64_t dealers_queued_bytes(const struct dealers *dealers, unsigned peer_index)
-{
-    CHECK(peer_index < dealers->count);
-    const struct stream *stream = dealers->peers[peer_index].stream;
-    return stream ? stream_queued_bytes(stream) : 0;
-}
-
-uint64_t dealers_gathered_bytes(const struct dealers *dealers, unsigned peer_index)
-{
-    CHECK(peer_index < dealers->count);
-    const struct stream *stream = dealers->peers[peer_index].stream;
-    return stream ? stream_gathered_bytes(stream) : 0;
-}
-
-uint64_t dealers_left_bytes(const struct dealers *dealers, unsigned peer_index)
+struct dealer_progress dealers_progress(const struct dealers *dealers, unsigned peer_index)
 {
     CHECK(peer_index < dealers->count);
     const struct dealer *peer = &dealers->peers[peer_index];
-    return peer->left_bytes + (peer->stream ? stream_released_bytes(peer->stream) : 0);
+    if (!peer->stream)
+        return (struct dealer_progress){.left_bytes = peer->left_bytes};
+    return (struct dealer_progress){.queued_bytes = stream_queued_bytes(peer->stream),
+                                    .left_bytes = peer->left_bytes + stream_released_bytes(peer->stream),
+                                    .gathered_bytes = stream_gathered_bytes(peer->stream)};
 }
 
 /* ---------------------------------------------------------------- changes */

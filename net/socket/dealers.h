@@ -94,12 +94,14 @@ void dealers_wait(struct dealers *dealers, int wait_ms);
 
 /** Whether a connection attempt has failed for lack of a descriptor, a thread or memory. */
 bool dealers_are_starved(const struct dealers *dealers);
-/** Bytes queued for a peer that the kernel has not accepted yet. */
-uint64_t dealers_queued_bytes(const struct dealers *dealers, unsigned peer_index);
-/** stream_gathered_bytes() of the present connection. While this grows, a large packet is arriving. */
-uint64_t dealers_gathered_bytes(const struct dealers *dealers, unsigned peer_index);
-/** Total bytes that the kernel accepted after its buffer had been full. While this grows, the peer is alive. */
-uint64_t dealers_left_bytes(const struct dealers *dealers, unsigned peer_index);
+
+struct dealer_progress {
+    uint64_t queued_bytes; /* for the peer, that the kernel has not accepted yet */
+    /* While these totals grow, the peer is alive. */
+    uint64_t left_bytes;     /* that the kernel accepted after its buffer had been full */
+    uint64_t gathered_bytes; /* stream_gathered_bytes() of the present connection */
+};
+struct dealer_progress dealers_progress(const struct dealers *dealers, unsigned peer_index);
 
 /*
  * Several threads may take turns with one set of dealers, under a lock of theirs. A thread sleeps without the lock:

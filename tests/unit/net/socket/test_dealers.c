@@ -415,7 +415,7 @@ static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **state)
         make_packet(&packet, 200, 1, 5000);
         assert_true(dealers_send(dealers, 0, &packet));
     }
-    assert_int_equal(dealers_left_bytes(dealers, 0), 0);
+    assert_int_equal(dealers_progress(dealers, 0).left_bytes, 0);
     enum { BYTES = 16 << 20 }; /* more than any socket takes at once */
     make_packet(&packet, 200, 1, BYTES);
     assert_true(dealers_send(dealers, 0, &packet));
@@ -423,7 +423,7 @@ static void only_what_had_to_wait_for_room_is_a_sign_of_life(void **state)
         await_at_server(server, dealers, &from, &packet);
         packet_fini(&packet);
     }
-    assert_in_range(dealers_left_bytes(dealers, 0), 1, BYTES);
+    assert_in_range(dealers_progress(dealers, 0).left_bytes, 1, BYTES);
     dealers_destroy(dealers, 0);
     tcp_server_close(server, 0);
 }
