@@ -66,6 +66,14 @@ class LongKeys(unittest.TestCase):
         listed = harness.must(self.cluster.areg("ls", "-q", "--start", start.decode(), "-n", "10")).stdout
         self.assertEqual(listed.split(), self.keys[18:28])
 
+    def test_a_continued_export_has_each_key_once(self):
+        path = self.cluster.dir / "export"
+        self.client.export_to(path, b"x")
+        whole = path.read_bytes()
+        path.with_suffix(".partial").write_bytes(whole[: len(whole) // 2])
+        self.assertGreater(self.client.export_to(path, b"x").resumed_count, 0)
+        self.assertEqual([path.read_bytes().count(key) for key in self.keys], [1] * len(self.keys))
+
     def test_objects_and_their_directories_come_once(self):
         harness.must(self.cluster.reconfig("pool", "create", "media", "--objects", "--code", "repl:3"))
         client = self.enterContext(areg.Client(self.cluster.seeds, pool="media", timeout=30))
