@@ -369,8 +369,8 @@ AREG_API const char *areg_detail(const struct areg_client *client);
 /** One listed key; lent to the callback until it returns. */
 typedef bool areg_key_fn(const void *key, size_t key_bytes, struct areg_tag tag, void *arg);
 /**
- * List the keys that begin with `prefix`, in the order of their bytes. Exception: keys above 463 bytes that share their
- * first 448 bytes have a fixed, but different order. `each` returns false to stop.
+ * List the keys that begin with `prefix`, in the order of their bytes. Long keys that share their first 448 bytes are
+ * all fetched before the first of them is shown. `each` returns false to stop.
  *
  * The list is not a snapshot: keys being written or deleted during the call may or may not be listed.
  * Returns AREG_OK, AREG_EUNAVAIL, AREG_EACCES, AREG_EINVAL, AREG_ENOMEM, AREG_EIO, AREG_ECANCELED. The deadline is for
@@ -397,7 +397,7 @@ typedef bool areg_entry_fn(const struct areg_entry *entry, void *arg);
 /** Options of a scan; NULL or zeroed for the defaults. */
 struct areg_scan_options {
     size_t struct_bytes; /* its size, since later releases add fields; 0 = its first size */
-    const void *start;   /* leave out the keys before this one; borrowed */
+    const void *start;   /* leave out the keys before this one; borrowed. Next page: the last key and a zero byte */
     size_t start_bytes;
     uint32_t limit;      /* of entries; 0 = none */
     uint32_t timeout_ms; /* for each page of keys, and each value */

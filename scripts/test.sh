@@ -196,7 +196,7 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
         -R '^cluster[.](absence|advice|objects_hosts|old_copies|rebalancer|recover|rescue)$'
     run_long manual env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
         python3 -B tests/cluster/test_readme.py
-    run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]programs$'
+    run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](languages|programs)$'
     run_long watch env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]watch(_costs)?$'
     run_long exceptions env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_exceptions$'
     run_long requests env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_transactions$'
