@@ -26,8 +26,8 @@ enum areg_error record_unseal(struct slice record, struct slice *body)
 
 /*
  *   seal  shape  [key]  [entry count]  entry...  [trimmed]  [confirmed]  [promised]  inline fragment...
- *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [[0  locked due]  due
- * time]
+ *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [times]
+ *   times:  [0  due time of the locked value]  due time
  *
  * A shape is one byte of the flags below, and says which fields follow. The key has a length of 16 bits. Digest,
  * checksum and the `w` of a tag are random, and have their full width. All other numbers are varints (LEB128).

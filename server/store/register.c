@@ -352,6 +352,9 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
 
     struct state *const state = &txn->state;
     txn->state_changed = true;
+    for (uint32_t i = 0; i < change.after.entry_count; i++)
+        if (change.after.entries[i].locked_due_ms > 0 && state->format < STORE_FORMAT_LOCKED_DUE)
+            state->format = STORE_FORMAT_LOCKED_DUE;
     state->fragment_next = change.fragment_next;
     state->register_count += !change.was_there;
     state->entry_count += change.after.entry_count - (uint64_t)change.before.entry_count;

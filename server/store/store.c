@@ -116,7 +116,7 @@ enum areg_error state_decode(struct slice body, struct state *state)
     state->format = bytes_get_u32(&reader);
     if (reader.failed)
         return AREG_ECORRUPT;
-    if (state->format < 1 || state->format > STORE_FORMAT_TRANSACTIONAL)
+    if (state->format < 1 || state->format > STORE_FORMAT_MAX)
         return AREG_EVERSION;
     state->fragment_next = bytes_get_u64(&reader);
     state->slot_next = bytes_get_u32(&reader);
@@ -169,7 +169,8 @@ static enum areg_error state_raise(struct store_txn *txn, const struct tombstone
 void store_mark_transactional(struct store_txn *txn)
 {
     CHECK(txn->mode == STORE_WRITE);
-    txn->state.format = STORE_FORMAT_TRANSACTIONAL;
+    if (txn->state.format < STORE_FORMAT_TRANSACTIONAL)
+        txn->state.format = STORE_FORMAT_TRANSACTIONAL;
     txn->state_changed = true;
 }
 

@@ -26,6 +26,8 @@ struct store_txn;
 enum { STORE_FORMAT = 2 };
 /* The same records, in a store that has had a transactional configuration. */
 enum { STORE_FORMAT_TRANSACTIONAL = 3 };
+/* From the first lock on a value with a TTL, whose record has two due times. Release 0.2.0 would call it corrupt. */
+enum { STORE_FORMAT_LOCKED_DUE = 4, STORE_FORMAT_MAX = STORE_FORMAT_LOCKED_DUE };
 
 /* ---------------------------------------------------------------- open, close */
 

@@ -167,7 +167,7 @@ static enum areg_error file_check(int file, bool is_expected, const struct guard
     else if (error == AREG_EVERSION)
         snprintf(why, STORE_WHY_BYTES,
                  "%.150s: has a newer format than %d; start the release that wrote it (nothing was changed)",
-                 guard->path, STORE_FORMAT_TRANSACTIONAL);
+                 guard->path, STORE_FORMAT_MAX);
     else if (error)
         snprintf(why, STORE_WHY_BYTES, "%.200s: cannot check the database: out of memory", guard->path);
     return error;

@@ -110,6 +110,25 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
             must(new.reconfig("scrub"))
             self.assertEqual({row["status"]["scrub"]["damaged"] for row in new.status().values()}, {0})
 
+    def test_the_old_release_refuses_a_directory_with_records_that_it_would_misread(self):
+        with harness.Workspace("upgrade-format") as workspace:
+            host = upgrades.LoneHost(workspace.dir)
+            with host.running(harness.BIN_DIR):
+                switch = [harness.program("areg-reconfig"), "pool", "set", "default", "--transactional", "--force"]
+                must(harness.run(switch, host.address))
+                must(harness.run([harness.program("areg"), "put", "a", "1", "b", "1", "--ttl", "1h"], host.address))
+            with host.running(self.old):
+                self.assert_values(host.address, {b"a": b"1", b"b": b"1"})
+            with host.running(harness.BIN_DIR):
+                must(harness.run([harness.program("areg"), "txn", "put", "a", "2", "put", "b", "2"], host.address))
+            for words in b"another version", b"has a newer format than 3":  # after a kill, and after a clean stop
+                refusal = harness.run(host.command(self.old))
+                self.assertNotEqual(refusal.returncode, 0)
+                self.assertIn(words, refusal.stderr)
+                with host.running(harness.BIN_DIR) as process:
+                    self.assert_values(host.address, {b"a": b"2", b"b": b"2"})
+                    self.assertEqual(process.stop(), 0)
+
     def test_an_old_export_restores_every_kind_of_data(self):
         with self.old_application(sync="none") as (cluster, application):
             files = [self.installed.dir / name for name in ("full.areg", "next.areg")]

@@ -147,7 +147,7 @@ static void edit(const char *path, const char *table, const void *key, size_t ke
 
 static void make_later_format(uint8_t *record, size_t record_bytes)
 {
-    record[RECORD_SEAL_BYTES] = STORE_FORMAT_TRANSACTIONAL + 1;
+    record[RECORD_SEAL_BYTES] = STORE_FORMAT_MAX + 1;
     record_seal(record, record_bytes - RECORD_SEAL_BYTES);
 }
 
