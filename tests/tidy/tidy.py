@@ -472,6 +472,9 @@ def rule_lint(tree):
     """clang-tidy finds nothing in the C files and headers that are new since release 0.1.0."""
     if not tree.build:
         return
+    if not is_reference("clang-tidy"):
+        tree.notices.append(f"this clang-tidy is not version {LLVM_VERSION}: not run")
+        return
     exempt = set(tree.text.get(LINT_EXEMPT, "").split("\n"))
     paths = [path for path in tree.files(C_NAMES) if path not in exempt]
 
@@ -486,9 +489,7 @@ def rule_lint(tree):
         for path, result in zip(paths, pool.map(lint, paths)):
             findings = re.findall(r"^(.+?):(\d+):\d+: (?:error|warning): (.*)", result.stdout, re.MULTILINE)
             for file, line, message in findings:
-                if not is_reference("clang-tidy"):
-                    tree.notices.append(f"{file}:{line}: {message}")
-                elif file.endswith(path):
+                if file.endswith(path):
                     yield path, int(line), message
                 else:
                     yield path, 0, f"{file}:{line}: {message}"
