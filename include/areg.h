@@ -374,7 +374,8 @@ typedef bool areg_key_fn(const void *key, size_t key_bytes, struct areg_tag tag,
  *
  * The list is not a snapshot: keys being written or deleted during the call may or may not be listed.
  * Returns AREG_OK, AREG_EUNAVAIL, AREG_EACCES, AREG_EINVAL, AREG_ENOMEM, AREG_EIO, AREG_ECANCELED. The deadline is for
- * each page of keys.
+ * each page of keys. Here, and in scans, watches, exports and reads of objects, many reads share the link: their
+ * deadlines start again while the hosts deliver other replies.
  */
 AREG_API enum areg_error areg_list(struct areg_client *client, const void *prefix, size_t prefix_bytes,
                                    const struct areg_op_options *options, areg_key_fn *each, void *arg) AREG_MUST_USE;

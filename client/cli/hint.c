@@ -91,6 +91,16 @@ static bool is_in_word_of_user(const struct hint_flags *hint, const char *text, 
     return false;
 }
 
+/* Whether the clause that leads to `at` is addressed to an admin, who has another key than this command. */
+static bool is_for_admin(const char *text, const char *at)
+{
+    static const char words[] = "an admin";
+    const char *clause = at;
+    while (clause > text && !strchr(";\n", clause[-1]))
+        clause--;
+    return memmem(clause, (size_t)(at - clause), words, sizeof words - 1) != NULL;
+}
+
 /* The flags that the command at `at` takes, and the length of its name. 0: no command is suggested there. */
 static unsigned find_command(const struct hint_flags *hint, const char *text, const char *at, size_t *bytes)
 {
@@ -109,6 +119,8 @@ static unsigned find_command(const struct hint_flags *hint, const char *text, co
     if (!flags || is_usage || (at > text && is_in_name(at[-1])) || has_flag(at + *bytes, "help") ||
         is_in_word_of_user(hint, text, at, *bytes))
         return 0;
+    if (is_for_admin(text, at))
+        flags &= ~(1U << HINT_SECRET);
     /* For areg, the empty name overrides AREG_POOL. areg-reconfig has no pool of that name. */
     const bool is_default_pool = hint->values[HINT_POOL] && !hint->values[HINT_POOL][0];
     return is_default_pool && at[strlen("areg")] == '-' ? flags & ~(unsigned)POOL : flags;

@@ -16,8 +16,6 @@ SOURCE_DIR = pathlib.Path(__file__).parents[2]
 README = (SOURCE_DIR / "README.md").read_text()
 DOCS_DIR = SOURCE_DIR / "docs"
 
-# The manual must stay short enough to be read. The pages that are made from the product's tables do not count.
-
 
 def boxes(page, language):
     """The code blocks of a language in the text of a page."""

@@ -109,11 +109,11 @@ struct slice shown_key(struct slice key, bool is_of_object)
     return is_of_object && object_key_parse(key, &place) ? place.name : key;
 }
 
-/* A command that deletes must not run in another pool than the problem's. */
+/* A command that changes data must not run in another pool than the problem's. */
 static void name_pool_in_commands(char *text, size_t room_bytes, const char *pool)
 {
-    static const char *const commands[] = {"areg del", "areg log del", "areg log trim", "areg queue del",
-                                           "areg queue drop"};
+    static const char *const commands[] = {"areg del",       "areg log del",    "areg log trim",
+                                           "areg queue del", "areg queue drop", "areg import"};
     char flag[sizeof " --pool " + POOL_NAME_BYTES_MAX];
     const size_t flag_bytes = (size_t)snprintf(flag, sizeof flag, " --pool %s", pool);
     for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {

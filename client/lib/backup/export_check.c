@@ -107,7 +107,7 @@ static bool check_encrypted(struct log_export *log)
     if (hole_count > 0) {
         backup_problem(log->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, log->name),
                        "the encrypted log or queue has lost %" PRIu64 " of its registers since the last export. Take "
-                       "them from there with the value keys and \"areg import --keep-existing --force FILE\"",
+                       "them from there with the value keys and " HOLES_IMPORT,
                        hole_count);
     } else if (has_deletion && !exporter->has_asked_for_keys) {
         exporter->has_asked_for_keys = true;
@@ -129,8 +129,7 @@ bool export_note_headless(struct exporter *exporter, struct slice name)
     exporter->lacks_former_head |= recall_former(exporter, name, NULL).is_known;
     backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_DOUBT, name),
                    "this log or queue has parts, but no head, so it reads as empty. Take the head from an earlier "
-                   "export with \"areg import --keep-existing --force FILE\", or remove the parts with \"areg log "
-                   "del\"");
+                   "export with " HOLES_IMPORT ", or remove the parts with \"areg log del\"");
     return !exporter->backup->error;
 }
 

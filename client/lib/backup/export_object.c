@@ -4,12 +4,14 @@
  */
 #include "client/lib/backup/export.h"
 
+#include "client/lib/backup/holes.h"
+
 #include <stdio.h>
 
 enum { TRY_COUNT_MAX = 4 };
 
-static const char lacks_piece[] = "a piece is missing. Take the object from an earlier export with \"areg import "
-                                  "--keep-existing --force FILE\", write it anew, or delete it with \"areg del\"";
+static const char lacks_piece[] = "a piece is missing. Take the object from an earlier export with " HOLES_IMPORT
+                                  ", write it anew, or delete it with \"areg del\"";
 
 /* The register's tag also changes with uploads and garbage, and an id never returns. */
 static struct tag tag_of_id(struct areg_id id)

@@ -180,7 +180,7 @@ const char *holes_describe(const struct holes *holes, struct slice name, char te
         return NULL;
     snprintf(text, HOLES_TEXT_BYTES,
              "the %s lacks %" PRIu64 " of its registers, from position %" PRIu64
-             " on. Take them from an earlier export with \"areg import --keep-existing --force FILE\", or ",
+             " on. Take them from an earlier export with " HOLES_IMPORT ", or ",
              kind, holes->count, holes->first);
     if (holes->is_of_queue) {
         text_append(text, HOLES_TEXT_BYTES, "give up their jobs whenever a take fails, with: areg queue drop ");

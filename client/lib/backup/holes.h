@@ -9,7 +9,10 @@
 #include "client/lib/backup/logs.h"
 #include "client/lib/backup/reads.h"
 
-enum { HOLES_TEXT_BYTES = 440 };
+enum { HOLES_TEXT_BYTES = 470 };
+
+/** The command that fills holes, for messages. */
+#define HOLES_IMPORT "\"areg import --keep-existing --force FILE\" (it also restores deleted keys)"
 
 /** A large record, as a part refers to it. */
 struct reference {

@@ -44,6 +44,15 @@ static void a_flag_that_the_message_gives_stays(void **state)
                      "areg del --config c --pool p k, or export with --pool");
 }
 
+static void a_command_for_an_admin_gets_no_key_of_the_application(void **state)
+{
+    (void)state;
+    const struct hint_flags hint = {.values = {[HINT_SEEDS] = "h", [HINT_SECRET] = "k"}};
+    assert_completed(&hint, "denied; an admin adds it with areg-reconfig allow add; then areg ping",
+                     "denied; an admin adds it with areg-reconfig allow add --seeds h; then areg ping --seeds h "
+                     "--secret k");
+}
+
 static void other_text_stays_as_it_is(void **state)
 {
     (void)state;
@@ -74,6 +83,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_command_gets_the_flags_that_it_takes),
         cmocka_unit_test(a_flag_that_the_message_gives_stays),
+        cmocka_unit_test(a_command_for_an_admin_gets_no_key_of_the_application),
         cmocka_unit_test(other_text_stays_as_it_is),
         cmocka_unit_test(values_are_quoted_for_a_shell),
     };
