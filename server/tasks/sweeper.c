@@ -19,6 +19,17 @@
 #define COUNT_NS_PER_TIMER (SECOND_NS / 2000)
 enum { STEP_TIMER_COUNT = 512 };
 
+/* Each pool has its own, so that one without a quorum delays no other. */
+struct sweep {
+    bool is_asked;
+    uint32_t slot; /* it goes on in the pool's first configuration from this one on; 0: none runs */
+    uint32_t shard;
+    unsigned silent_count; /* of the first members of that shard */
+    struct member greeted;
+    uint64_t greeting_id;
+    struct collection *collection;
+};
+
 struct object_pool {
     bool is_joined;
     bool is_restored; /* the host has served a configuration from before --accept-data */
@@ -27,6 +38,7 @@ struct object_pool {
     uint64_t look_ns;
     struct pool_garbage shown;
     struct pool_garbage counted; /* so far */
+    struct sweep sweep;
 };
 
 struct sweeper {
@@ -38,22 +50,7 @@ struct sweeper {
     struct store_timer timer;
     uint64_t timer_count;
     uint64_t count_ns;
-    /* The sweep. */
-    uint32_t slot; /* it goes on in the first configuration from this one on; 0: none runs */
-    uint32_t shard;
-    unsigned silent_count; /* of the first members of that shard */
-    struct member greeted;
-    uint64_t greeting_id;
-    struct collection *collection;
 };
-
-static void fini(struct task *task)
-{
-    struct sweeper *self = (struct sweeper *)task;
-    config_snapshot_unref(self->configs);
-    shard_table_fini(&self->pools);
-    collection_destroy(self->collection);
-}
 
 static uint32_t first_shard_of(uint32_t shard)
 {
@@ -63,6 +60,15 @@ static uint32_t first_shard_of(uint32_t shard)
 static struct object_pool *pool_at(const struct sweeper *self, uint32_t position)
 {
     return self->pools.entries[position].slot;
+}
+
+static void fini(struct task *task)
+{
+    struct sweeper *self = (struct sweeper *)task;
+    config_snapshot_unref(self->configs);
+    for (uint32_t i = 0; i < self->pools.count; i++)
+        collection_destroy(pool_at(self, i)->sweep.collection);
+    shard_table_fini(&self->pools);
 }
 
 static enum areg_error load(struct task *task, const struct task_input *input, struct store_txn *txn)
@@ -189,54 +195,83 @@ static void count_garbage(struct task *task, const struct task_turn *turn, struc
 
 /* ---------------------------------------------------------------- sweeping */
 
-static void leave_shard(struct sweeper *self)
+static void leave_shard(struct sweep *sweep)
 {
-    self->slot++;
-    self->silent_count = 0;
+    sweep->slot++;
+    sweep->silent_count = 0;
 }
 
 /* A shard is left to the first of its members that is up. One that fails waits for the next scrub. */
-static void enter_shard(struct sweeper *self, struct client *client, uint64_t now_ns)
+static void enter_shard(struct sweeper *self, uint32_t position, struct client *client, uint64_t now_ns)
 {
+    struct sweep *sweep = &pool_at(self, position)->sweep;
+    const uint32_t first = self->pools.entries[position].shard;
     const struct config_entry *entry = self->configs->joined;
     const struct config_entry *const end = entry + self->configs->joined_count;
-    while (entry < end && (entry->slot < self->slot || !entry->is_final || !entry->has_objects ||
-                           sweeper_holds(&self->task, entry->shard)))
+    while (entry < end && (entry->slot < sweep->slot || !entry->is_final || !entry->has_objects ||
+                           first_shard_of(entry->shard) != first || sweeper_holds(&self->task, entry->shard)))
         entry++;
-    self->silent_count = entry < end && entry->slot == self->slot ? self->silent_count : 0;
-    self->slot = entry < end ? entry->slot : 0;
+    sweep->silent_count = entry < end && entry->slot == sweep->slot ? sweep->silent_count : 0;
+    sweep->slot = entry < end ? entry->slot : 0;
     if (entry == end)
         return;
-    self->shard = entry->shard;
+    sweep->shard = entry->shard;
     const struct map_pool *pool = map_pool_of_shard(self->configs->map, entry->shard);
-    if (self->silent_count < entry->member_index) {
+    if (sweep->silent_count < entry->member_index) {
         struct config config;
         config_entry_decode(entry, &config);
-        self->greeted = config.members[self->silent_count];
+        sweep->greeted = config.members[sweep->silent_count];
         const struct client_op op = {
-            .kind = CLIENT_VISIT, .host = &self->greeted, .deadline_ns = now_ns + TIMEOUT_NS, .context = &self->task};
-        if (client_submit(client, now_ns, &op, &self->greeting_id) != AREG_OK)
-            self->greeting_id = 0;
+            .kind = CLIENT_VISIT, .host = &sweep->greeted, .deadline_ns = now_ns + TIMEOUT_NS, .context = &self->task};
+        if (client_submit(client, now_ns, &op, &sweep->greeting_id) != AREG_OK)
+            sweep->greeting_id = 0;
     } else if (pool) {
-        self->collection = collection_create_sweep(&pool->pool, entry->shard, now_ns);
+        sweep->collection = collection_create_sweep(&pool->pool, entry->shard, now_ns);
     }
-    if (self->greeting_id == 0 && !self->collection)
-        leave_shard(self);
+    if (sweep->greeting_id == 0 && !sweep->collection)
+        leave_shard(sweep);
 }
 
-static void end_sweep(struct sweeper *self, enum areg_error error)
+static void end_sweep(struct sweeper *self, struct sweep *sweep, enum areg_error error)
 {
-    const struct areg_call *result = collection_result(self->collection);
+    const struct areg_call *result = collection_result(sweep->collection);
     struct task_effect line = {.kind = error ? TASK_EFFECT_WARNING : TASK_EFFECT_INFO};
     char bytes[UNITS_TEXT_BYTES];
-    snprintf(line.text, sizeof line.text, "shard %" PRIu32 ": collected %s of garbage%s%s", self->shard,
+    snprintf(line.text, sizeof line.text, "shard %" PRIu32 ": collected %s of garbage%s%s", sweep->shard,
              units_print_bytes(result->freed_bytes, bytes), error ? "; the rest waits for the next scrub: " : "",
              error ? result->detail : "");
     if (error || result->count > 0)
         task_emit(&self->task, &line);
-    collection_destroy(self->collection);
-    self->collection = NULL;
-    leave_shard(self);
+    collection_destroy(sweep->collection);
+    sweep->collection = NULL;
+    leave_shard(sweep);
+}
+
+static void step_sweep(struct sweeper *self, uint32_t position, struct client *client, uint64_t now_ns)
+{
+    struct sweep *sweep = &pool_at(self, position)->sweep;
+    while (sweep->greeting_id == 0 && (sweep->slot > 0 || sweep->is_asked)) {
+        enum areg_error error;
+        if (sweep->slot == 0) {
+            sweep->slot = 1;
+            sweep->is_asked = false;
+        }
+        if (!sweep->collection)
+            enter_shard(self, position, client, now_ns);
+        else if (collection_step(sweep->collection, &self->task, client, now_ns, &error))
+            end_sweep(self, sweep, error);
+        else
+            return;
+    }
+}
+
+static void take_greeting(struct sweep *sweep, const struct client_done *done)
+{
+    sweep->greeting_id = 0;
+    if (shard_moves_standing(&sweep->greeted.id, sweep->greeted.incarnation, done) == STANDING_UP)
+        leave_shard(sweep);
+    else
+        sweep->silent_count++;
 }
 
 /* ---------------------------------------------------------------- the task */
@@ -245,38 +280,27 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
 {
     struct sweeper *self = (struct sweeper *)task;
     look_at_holds(self, client, now_ns);
-    while (self->greeting_id == 0 && (self->slot > 0 || task->is_asked)) {
-        enum areg_error error;
-        if (self->slot == 0) {
-            self->slot = 1;
-            task->is_asked = false;
-        }
-        if (!self->collection)
-            enter_shard(self, client, now_ns);
-        else if (collection_step(self->collection, task, client, now_ns, &error))
-            end_sweep(self, error);
-        else
-            return;
+    for (uint32_t i = 0; i < self->pools.count; i++) {
+        pool_at(self, i)->sweep.is_asked |= task->is_asked;
+        step_sweep(self, i, client, now_ns);
     }
+    task->is_asked = false;
 }
 
 static void take_outcome(struct task *task, uint64_t now_ns, const struct client_done *done)
 {
     struct sweeper *self = (struct sweeper *)task;
-    if (collection_take(self->collection, now_ns, done))
-        return;
-    for (uint32_t i = 0; i < self->pools.count; i++)
-        if (pool_at(self, i)->id == done->id)
-            take_hold(pool_at(self, i), now_ns, done);
+    for (uint32_t i = 0; i < self->pools.count; i++) {
+        struct object_pool *pool = pool_at(self, i);
+        if (collection_take(pool->sweep.collection, now_ns, done))
+            return;
+        if (pool->id == done->id)
+            take_hold(pool, now_ns, done);
+        if (pool->sweep.greeting_id == done->id)
+            take_greeting(&pool->sweep, done);
+    }
     if (done->kind == CLIENT_PUT)
         note_holds(self);
-    if (done->id != self->greeting_id)
-        return;
-    self->greeting_id = 0;
-    if (shard_moves_standing(&self->greeted.id, self->greeted.incarnation, done) == STANDING_UP)
-        leave_shard(self);
-    else
-        self->silent_count++;
 }
 
 static void show_status(const struct task *task, struct task_status *status)
