@@ -68,6 +68,7 @@ class Proxy:
     def __init__(self, target_port):
         self._target = ("127.0.0.1", target_port)
         self._swallowed_after = None  # bytes of one connection, from client to host; None: none are
+        self._marker = None
         self._stalled = ()
         self._bytes_per_second = None  # of each connection, each way
         self._flips = []  # (direction, offset, bit), for the next bytes in that direction
@@ -105,6 +106,11 @@ class Proxy:
         """From now on the host sees only so many bytes of a connection; the rest vanishes. None: all of them."""
         with self._lock:
             self._swallowed_after = bytes_max
+
+    def swallow_from(self, marker):
+        """A connection passes nothing more to the host once it has carried these bytes. None: no marker."""
+        with self._lock:
+            self._marker = marker
 
     def stall(self, directions=BOTH_WAYS):
         """Pass nothing on in these directions, and lose nothing."""
@@ -265,6 +271,8 @@ class Proxy:
             return
         if rate:
             self._slowed[flow] = time.monotonic() + len(data) / rate
+        if self._marker and flow.direction == TO_HOST and self._marker in data:
+            flow.is_forgotten = True
         if not flow.is_forgotten:
             flow.pending = self._spoil(flow, data)
             with contextlib.suppress(BlockingIOError):
