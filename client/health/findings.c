@@ -38,6 +38,18 @@ enum health findings_worst_health(const struct cluster_view *view)
     return worst;
 }
 
+bool findings_is_only_full(const struct cluster_view *view)
+{
+    bool is_full = false;
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
+        if (shard->is_selected && health.health == HEALTH_STOPPED && !health.is_only_full)
+            return false;
+        is_full |= shard->is_selected && health.is_only_full;
+    }
+    return is_full;
+}
+
 static void add_findings(struct host_findings *findings, const struct shard *shard, const struct config *config,
                          const struct host_asked *host)
 {

@@ -13,6 +13,8 @@ bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *ma
 bool shards_have_unfinished_rescue(const struct shards *shards);
 /** The worst health of the selected shards. An unfinished rescue holds up the rebalancer, so it counts as degraded. */
 enum health findings_worst_health(const struct cluster_view *view);
+/** Whether some selected shards are stopped, and all of these only because they are full. */
+bool findings_is_only_full(const struct cluster_view *view);
 
 /** What the selected shards have found out about one host. */
 struct host_findings {

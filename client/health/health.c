@@ -224,6 +224,7 @@ struct shard_health shard_health(const struct shard *shard, const struct host_as
     if (shard->error)
         health.read_spare_count = health.write_spare_count = -1;
     health.has_lost_values = shard->has_lost || health.current.losing.bits || health.pending.losing.bits;
+    health.is_only_full = health.write_spare_count < 0 && health.read_spare_count >= 0 && !health.has_lost_values;
     if (health.write_spare_count < 0 || health.change == CHANGE_STUCK || health.has_lost_values)
         health.health = HEALTH_STOPPED;
     else if (health.write_spare_count == 0 || health.read_spare_count == 0)
@@ -294,6 +295,11 @@ const char *health_name(enum health health)
 {
     static const char *const names[] = {"healthy", "degraded", "at risk", "unavailable"};
     return names[health];
+}
+
+const char *health_word(enum health health, bool is_only_full)
+{
+    return is_only_full ? "full" : health_name(health);
 }
 
 const char *health_json_name(enum health health)

@@ -48,6 +48,7 @@ struct shard_health {
     int write_spare_count; /* so do cuts; full members may take it below 0 */
     bool is_split;         /* no quorum of members all reach each other, though clients may reach one */
     bool has_lost_values;
+    bool is_only_full; /* HEALTH_STOPPED, but all values can be read */
     enum change_state change;
 };
 
@@ -79,6 +80,8 @@ uint64_t health_needed_bytes(struct code code, unsigned member_index, const stru
 
 /** "healthy", "degraded", "at risk", "unavailable". */
 const char *health_name(enum health health);
+/** The same for people: "full" in place of "unavailable" if that is the only cause. */
+const char *health_word(enum health health, bool is_only_full);
 /** The name in JSON documents: "at_risk". */
 const char *health_json_name(enum health health);
 /** "moving". */

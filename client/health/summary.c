@@ -59,6 +59,8 @@ static struct member_summary summarize_member(const struct cluster_view *view, c
 
 static void add_shard(struct pool_summary *pool, struct shard_health shard)
 {
+    if (shard.health == HEALTH_STOPPED)
+        pool->is_only_full = shard.is_only_full && (pool->is_only_full || pool->health != HEALTH_STOPPED);
     if (shard.health > pool->health)
         pool->health = shard.health;
     if (shard.read_spare_count < pool->read_spare_count)
@@ -128,6 +130,7 @@ void health_summarize(const struct cluster_view *view, struct health_summary *su
     census_take(view, &census);
     rebalancing_take(view, &rebalancing);
     *summary = (struct health_summary){.health = findings_worst_health(view),
+                                       .is_only_full = findings_is_only_full(view),
                                        .lost_count = census.lost.count,
                                        .lacking_count = census.lacking.count,
                                        .waiting_count = rebalancing.waiting_count,

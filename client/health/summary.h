@@ -43,6 +43,7 @@ struct garbage {
 struct pool_summary {
     struct pool pool;
     enum health health;
+    bool is_only_full; /* as are all its stopped shards */
     int read_spare_count;
     int write_spare_count;
     unsigned change_counts[CHANGE_STATE_COUNT]; /* of shards */
@@ -54,6 +55,7 @@ struct pool_summary pool_summarize(const struct cluster_view *view, const struct
 
 struct health_summary {
     enum health health;
+    bool is_only_full;
     uint64_t lost_count;
     uint64_t lacking_count;
     bool has_scrub_age;

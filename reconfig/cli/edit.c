@@ -205,7 +205,8 @@ static enum exit_code prepare(struct edit *edit)
         code = check_pool(edit);
     if (!code)
         code = make(edit, newcomers);
-    if (edit->made.short_pool && findings_worst_health(&edit->view) == HEALTH_STOPPED)
+    if (edit->made.short_pool && findings_worst_health(&edit->view) == HEALTH_STOPPED &&
+        !findings_is_only_full(&edit->view))
         call_warn(admin->call, "some shards are unavailable, and may need a rescue; see: areg-reconfig status");
     if (!code && edit->is_apply)
         code = check_as_apply(edit);
@@ -243,7 +244,7 @@ static void begin_json(const struct edit *edit)
         proposal_print_json(&edit->proposal, stdout);
         putchar(',');
     }
-    outlook_print_json(&edit->outlook, stdout);
+    outlook_print_json(&edit->outlook, edit->admin->call, stdout);
     putchar(',');
 }
 
@@ -257,7 +258,7 @@ static enum exit_code show_plan(struct edit *edit)
         problems_add(problems, EXIT_CODE_DENIED, "the change needs an admin's key");
     if (edit->admin->call->flags.json) {
         begin_json(edit);
-        problems_print_json(problems);
+        problems_print_json(edit->admin->call, problems);
     } else {
         outlook_print(&edit->outlook, edit->admin->call, stdout);
         problems_print(edit->admin, problems, edit->is_apply ? edit->proposal.id : NULL, is_kept);

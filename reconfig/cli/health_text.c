@@ -41,8 +41,8 @@ static void print_lacking(FILE *to, const struct shard *shard, const struct shar
 
 void findings_print_shard(FILE *to, const struct shard *shard, const struct shard_health *health)
 {
-    fprintf(to, "%s: %u of %u members up", health_name(health->health), voters_count(health->current.up),
-            shard->current.member_count);
+    fprintf(to, "%s: %u of %u members up", health_word(health->health, health->is_only_full),
+            voters_count(health->current.up), shard->current.member_count);
     if (health->read_spare_count >= 0)
         fprintf(to, ", tolerates the loss of %d more", health->read_spare_count);
     if (health->write_spare_count >= 0 && health->write_spare_count < health->read_spare_count)

@@ -65,7 +65,7 @@ static void print_json(const struct follow *follow)
         if (map->hosts[i].is_leaving)
             printf("%s\"%s\"", count++ > 0 ? "," : "", map->hosts[i].id.text);
     fputs("],", stdout);
-    problems_print_json(&follow->obstacles);
+    problems_print_json(follow->admin->call, &follow->obstacles);
 }
 
 /* A host's copy will do if the register cannot be read. */

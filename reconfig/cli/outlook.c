@@ -325,7 +325,7 @@ static void print_cost_json(const struct move_cost *cost, FILE *to)
             cost->slot_count, cost->moved_bytes, cost->sent_bytes);
 }
 
-void outlook_print_json(const struct outlook *outlook, FILE *to)
+void outlook_print_json(const struct outlook *outlook, const struct call *call, FILE *to)
 {
     const struct map *after = outlook->after;
     const struct host_load *fullest = &outlook->hosts[outlook->fullest];
@@ -345,5 +345,5 @@ void outlook_print_json(const struct outlook *outlook, FILE *to)
         fputc('}', to);
     }
     fputs("],\"notes\":", to);
-    problems_print_texts_json(&outlook->notes, to);
+    problems_print_texts_json(call, &outlook->notes, to);
 }

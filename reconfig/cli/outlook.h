@@ -42,6 +42,6 @@ enum areg_error outlook_make(struct outlook *outlook, struct inquiry *inquiry, c
 
 void outlook_print(const struct outlook *outlook, const struct call *call, FILE *to);
 /** Print members of a JSON object, without enclosing braces. */
-void outlook_print_json(const struct outlook *outlook, FILE *to);
+void outlook_print_json(const struct outlook *outlook, const struct call *call, FILE *to);
 
 #endif

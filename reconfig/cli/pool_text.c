@@ -159,12 +159,13 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     const unsigned host_count = count_hosts(view, first);
     const int spare_count =
         summary->read_spare_count < summary->write_spare_count ? summary->read_spare_count : summary->write_spare_count;
+    const char *word = health_word(summary->health, summary->is_only_full);
     char code[CODE_TEXT_BYTES];
     code_print(pool.code, code);
     if (first->shard == MAP_SHARD)
-        fprintf(to, "map %" PRIu64 ": %s, %s", view->shards.map->serial, health_name(summary->health), code);
+        fprintf(to, "map %" PRIu64 ": %s, %s", view->shards.map->serial, word, code);
     else
-        fprintf(to, "pool %s: %s, %s%s, %u shard%s", pool.name, health_name(summary->health), code,
+        fprintf(to, "pool %s: %s, %s%s, %u shard%s", pool.name, word, code,
                 pool.has_objects        ? ", objects"
                 : pool.is_transactional ? ", transactional"
                 : pool.is_decided       ? ", decided"
@@ -178,7 +179,7 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     if (spare_count > 0 && rack)
         fprintf(to, ", but not of rack %s", rack);
     if (summary->health == HEALTH_STOPPED && pool.shard_count > 1)
-        fprintf(to, "; unavailable shards: %u", summary->health_counts[HEALTH_STOPPED]);
+        fprintf(to, "; %s shards: %u", word, summary->health_counts[HEALTH_STOPPED]);
     fputc('\n', to);
 }
 

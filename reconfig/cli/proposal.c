@@ -271,20 +271,23 @@ void problems_print(const struct admin *admin, const struct problems *problems, 
         printf("plan %s\n", plan_id);
 }
 
-void problems_print_texts_json(const struct problems *problems, FILE *to)
+void problems_print_texts_json(const struct call *call, const struct problems *problems, FILE *to)
 {
     fputc('[', to);
     for (unsigned i = 0; i < problems->count; i++) {
         fputs(i > 0 ? "," : "", to);
-        json_print_string(to, problems->texts[i], strlen(problems->texts[i]));
+        char *completed = call_complete(call, problems->texts[i]);
+        const char *text = completed ? completed : areg_strerror(AREG_ENOMEM);
+        json_print_string(to, text, strlen(text));
+        free(completed);
     }
     fputc(']', to);
 }
 
-void problems_print_json(const struct problems *problems)
+void problems_print_json(const struct call *call, const struct problems *problems)
 {
     fputs("\"problems\":", stdout);
-    problems_print_texts_json(problems, stdout);
+    problems_print_texts_json(call, problems, stdout);
     puts("}");
 }
 

@@ -68,9 +68,9 @@ enum exit_code problems_fail(const struct admin *admin, const struct problems *p
 /** The end of `plan`: a line for each problem, and one for the plan's id, unless that is NULL. */
 void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool is_kept);
 /** The same with --json: the last member of the document. */
-void problems_print_json(const struct problems *problems);
-/** `["...","..."]`. */
-void problems_print_texts_json(const struct problems *problems, FILE *to);
+void problems_print_json(const struct call *call, const struct problems *problems);
+/** `["...","..."]`. The commands in the texts get the seeds and settings of `call`. */
+void problems_print_texts_json(const struct call *call, const struct problems *problems, FILE *to);
 
 /** Check a host that is to enter the map, or to be rebuilt. `list` is the hosts' allow-list, or NULL. */
 void problems_check_newcomer(struct problems *problems, const struct host_asked *host, const struct allow_list *list,

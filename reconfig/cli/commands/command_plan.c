@@ -55,7 +55,7 @@ static enum exit_code show(struct admin *admin, const struct shards *shards, str
         fputs("{\"v\":1,", stdout);
         proposal_print_json(proposal, stdout);
         putchar(',');
-        problems_print_json(&problems);
+        problems_print_json(admin->call, &problems);
     } else {
         proposal_print(shards, proposal, stdout);
         problems_print(admin, &problems, proposal->id, is_kept);

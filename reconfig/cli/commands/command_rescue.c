@@ -633,7 +633,7 @@ static enum exit_code show_plan(struct rescuer *rescuer)
     if (admin->call->flags.json) {
         fputs("{\"v\":1,", stdout);
         if (outlook.after)
-            outlook_print_json(&outlook, stdout);
+            outlook_print_json(&outlook, admin->call, stdout);
         else if (rescuer->proposal.plan_count > 0)
             proposal_print_json(&rescuer->proposal, stdout);
         printf("%s\"rescued_shards\":%u,\"forced_shards\":%u,\"lost_shards\":%u}\n",

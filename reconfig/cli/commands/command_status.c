@@ -285,7 +285,7 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
                role_name(hosts_role(view->hosts, view->host_count)));
     printf("%s %s: %s\n", admin->inquiry->pool ? "pool" : "cluster",
            admin->inquiry->pool ? admin->inquiry->pool->name : admin->inquiry->cluster->name,
-           health_name(findings_worst_health(view)));
+           health_word(findings_worst_health(view), findings_is_only_full(view)));
 }
 
 /* ---------------------------------------------------------------- JSON */
@@ -445,7 +445,7 @@ const struct command command_status = {
         "something needs an admin, the line \"next\" names the step that keeps the most data.\n\n"
         "Exit code: 0 healthy, 10 degraded (tolerates fewer failures than the code, or lacks fragments), 11 at risk\n"
         "(the next failure may stop reads or writes, or lose a value), 12 unavailable (something cannot be read or\n"
-        "written now, lost values included). For all others see areg-reconfig --help.",
+        "written now, lost values included) or full. For all others see areg-reconfig --help.",
     .examples = "  areg-reconfig status\n"
                 "  areg-reconfig status meta\n"
                 "  areg-reconfig status --json | jq '.shards[] | select(.pending) | .shard'\n",
@@ -515,9 +515,9 @@ static enum exit_code check_stop(const struct admin *admin, struct cluster_view 
     if (admin->call->flags.json)
         printf("{\"v\":1,\"ok\":true,\"health\":\"%s\"}\n", health_json_name(worst));
     else if (worst == HEALTH_STOPPED)
-        call_print(
-            admin->call, stdout,
-            "yes: something is unavailable already (see areg-reconfig status), and no shard loses what it needs\n");
+        call_print(admin->call, stdout,
+                   "yes: something is %s already (see areg-reconfig status), and no shard loses what it needs\n",
+                   health_word(worst, findings_is_only_full(view)));
     else
         printf("yes: all shards stay available; meanwhile the cluster is %s\n", health_name(worst));
     return EXIT_CODE_OK;
