@@ -217,7 +217,7 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
 }
 
 /* The rescue of all selected shards; `needs_rescue` is false if none of them allows one. */
-static struct remedy rescue_of_all(const struct cluster_view *view)
+static struct remedy rescue_of_all(const struct cluster_view *view, bool *has_unrescuable)
 {
     struct remedy all = {.step = REMEDY_RESCUE};
     for (unsigned i = 0; i < view->shards.count; i++) {
@@ -229,6 +229,7 @@ static struct remedy rescue_of_all(const struct cluster_view *view)
         const struct remedy rescue = remedy_rescue(&facts);
         remedy_add(&all, &rescue);
         all.needs_rescue |= remedy_can_rescue(&facts);
+        *has_unrescuable |= !remedy_can_rescue(&facts);
         if (shard->is_guess || !remedy_can_rescue(&facts)) {
             const struct remedy leavers = start_leavers(view);
             remedy_add(&all, &leavers);
@@ -289,7 +290,7 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
     }
     if (next->if_gone.step == REMEDY_START_HOSTS)
         next->if_gone = (struct remedy){.step = REMEDY_NONE};
-    next->rescue = rescue_of_all(view);
+    next->rescue = rescue_of_all(view, &next->has_unrescuable);
     if (next->remedy.needs_rescue)
         remedy_add(&next->remedy, &next->rescue);
     if (next->if_gone.needs_rescue)
@@ -538,14 +539,6 @@ static void print_accept(FILE *to, const struct cluster_view *view, const struct
                     "  reads may then return older values; status shows the next step\n");
 }
 
-/* Their disks may only not be mounted. */
-static void print_old_directories(FILE *to, const struct remedy *rescue)
-{
-    if (count_with(rescue, SUCCESSOR_ITSELF) > 0)
-        fputs("  if the hosts that run empty still have their old data directories, start them with those instead\n",
-              to);
-}
-
 static void print_start_over(FILE *to, const struct next_step *next)
 {
     struct remedy rescue = next->rescue;
@@ -562,8 +555,26 @@ static void print_start_over(FILE *to, const struct next_step *next)
     fputs(" --on-lost delete\n", to);
 }
 
+/* The hosts that run empty, if the step may give up data that their old directories have. */
+static struct remedy emptied_hosts(const struct next_step *next, const struct remedy *remedy)
+{
+    const bool gives_up = remedy->step == REMEDY_START_OVER ||
+                          (remedy->step == REMEDY_RESCUE && (remedy->needs_force || next->has_unrescuable) &&
+                           !shards_have_unfinished_rescue(&next->view->shards));
+    struct remedy emptied = {0};
+    for (unsigned i = 0; gives_up && i < next->rescue.host_count; i++)
+        if (next->rescue.hosts[i].successor == SUCCESSOR_ITSELF)
+            emptied.hosts[emptied.host_count++] = next->rescue.hosts[i];
+    return emptied;
+}
+
 static void print_remedy(FILE *to, const struct next_step *next, const struct remedy *remedy)
 {
+    const struct remedy emptied = emptied_hosts(next, remedy);
+    if (emptied.host_count > 0)
+        print_hosts(to, "restart", &emptied,
+                    " with the old data directories (a volume may not be mounted); this keeps their data\n"
+                    "  if that is impossible: ");
     switch (remedy->step) {
     case REMEDY_NONE:
         break;
@@ -585,8 +596,6 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
                   to);
         else if (remedy->needs_force)
             fputs("  this keeps the newest values that are left; acknowledged writes may be missing\n", to);
-        if (remedy->needs_force && !shards_have_unfinished_rescue(&next->view->shards))
-            print_old_directories(to, remedy);
         if (remedy->may_hide_lost)
             fputs("  if it lists lost registers, repeat it with --on-lost older, or --on-lost delete\n", to);
         break;
@@ -600,7 +609,6 @@ static void print_remedy(FILE *to, const struct next_step *next, const struct re
         break;
     case REMEDY_START_OVER:
         print_start_over(to, next);
-        print_old_directories(to, &next->rescue);
         break;
     case REMEDY_ACCEPT_DATA:
         print_accept(to, next->view, remedy);
@@ -716,6 +724,9 @@ static void begin_remedy_json(FILE *to, const struct next_step *next, const stru
     };
     fprintf(to, "{\"step\":\"%s\"", names[remedy->step]);
     print_hosts_json(to, "hosts", remedy, NULL);
+    const struct remedy first = emptied_hosts(next, remedy);
+    if (first.host_count > 0)
+        print_hosts_json(to, "old_directories_first", &first, NULL);
     if (!has_command(next, remedy))
         return;
     const struct rescue_advice advice = advice_of(next, remedy);

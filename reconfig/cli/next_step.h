@@ -14,6 +14,7 @@ struct next_step {
     struct remedy remedy;
     struct remedy if_gone;   /* after REMEDY_START_HOSTS: the step if those hosts cannot be started */
     struct remedy rescue;    /* names the hosts that any shard has lost */
+    bool has_unrescuable;    /* some shard has no survivor */
     bool is_pending;         /* some change is pending */
     const char *pool;        /* the commands are limited to this pool; NULL: to none */
     const struct call *call; /* the caller may set it: JSON commands then get its seeds and settings */

@@ -13,9 +13,11 @@ import pathlib
 import shlex
 import signal
 import sys
+import time
 import unittest
 
 import harness
+import s3_harness
 from harness import must, wait_until
 
 os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
@@ -117,6 +119,30 @@ class Clones(unittest.TestCase):
         for name in "async.areg", "idle.areg":
             self.assertIn(b"moved", (cluster.dir / name).read_bytes())
 
+    def test_a_lease_is_kept_while_the_cluster_moves(self):
+        cluster = self.enterContext(harness.Cluster(3, "repl:3", name="lease", sync="none", transactional=True))
+        client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
+        with client.lease("held", b"mine", ttl=15) as held:
+            move(cluster)
+            cluster.stop(*FIRST)
+            with client.lease("later", b"mine", ttl=15) as later:
+                old_end = time.monotonic() + 15
+                wait_until(lambda: time.monotonic() + min(held.lease_left, later.lease_left) > old_end, 30, "renewals")
+                self.assertFalse(held.lost.is_set() or later.lost.is_set())
+
+
+class MovedGateway(s3_harness.S3Test):
+    def test_a_gateway_follows_a_cluster_that_has_moved(self):
+        self.start(cluster=self.enterContext(s3_harness.new_cluster(3, "repl:3", name="gateway")))
+        self.s3.put(self.path, s3_harness.SMALL).expect()
+        move(self.cluster)
+        self.cluster.stop(*FIRST)
+        self.assert_holds(s3_harness.SMALL)
+        self.s3.put(self.path, s3_harness.LARGE).expect()
+        self.assert_holds(s3_harness.LARGE)
+        self.assertEqual(self.s3.get(self.bucket).expect().texts("Contents/Key"), ["key"])
+        self.new_bucket()
+
 
 class EmptiedPool(unittest.TestCase):
     """All members of the pool meta start with empty directories."""
@@ -170,6 +196,8 @@ class EmptiedPool(unittest.TestCase):
         self.signal_others(signal.SIGCONT)
         self.await_refusal()
         self.assert_unavailable()
+        advice = self.cluster.reconfig("status", "--timeout", "2s").stdout.decode().partition("\nnext: ")[2]
+        self.assertRegex(advice, "^restart s1 s2 s3 with the old data directories.*\n  if that is impossible: ")
 
         def bring_back(directory):
             directory.rename(directory.with_suffix(".empty"))
@@ -186,14 +214,19 @@ class EmptiedPool(unittest.TestCase):
         self.restart_meta()
         self.assert_unavailable()
 
-    def test_the_map_of_other_hosts_refuses_it_also_late(self):
+    def test_the_map_of_other_hosts_refuses_it_also_late_until_an_admin_accepts_its_data(self):
         self.start(LATER, "repl:3", FIRST)
         self.found_map()
         self.signal_others(signal.SIGSTOP)
         self.empty_meta()
+        must(through(self.cluster, *FIRST).areg("put", "meta/owner", "bob", *PATIENT))
         self.signal_others(signal.SIGCONT)
         self.await_refusal()
         self.assert_unavailable()
+        self.restart_meta()
+        self.assert_unavailable()
+        self.restart_meta(lambda path: must(harness.run([harness.program("aregd"), "--accept-data", path])))
+        self.assertEqual(must(self.cluster.areg("get", "meta/owner", *PATIENT)).stdout, b"bob")
 
     @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "each command waits for the pool in vain")
     def test_it_never_serves_beside_hosts_with_the_map_and_the_advice_of_status_leads_on(self):

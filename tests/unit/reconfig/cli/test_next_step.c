@@ -79,7 +79,8 @@ static void a_rescue_names_the_hosts_that_any_shard_has_lost(void **state)
     cluster.hosts[2].is_up = false;
     assert_string_equal(printed_by(next_step_print_json, "p"),
                         "\"next\":{\"step\":\"start_hosts\",\"hosts\":[\"s2\"],\"if_gone\":{\"step\":\"rescue\","
-                        "\"hosts\":[\"s0\",\"s1\",\"s2\"],\"empty_first\":[],\"command\":\"areg-reconfig rescue s0=s0 "
+                        "\"hosts\":[\"s0\",\"s1\",\"s2\"],\"old_directories_first\":[\"s0\",\"s1\"],"
+                        "\"empty_first\":[],\"command\":\"areg-reconfig rescue s0=s0 "
                         "s1=s1 s2=NEW@ADDRESS --pool p --force\"}}");
 }
 
@@ -102,8 +103,21 @@ static void a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up(void **st
         lose_disk(0, i);
     assert_non_null(strstr(text(), "next: wait for s0 s1 to start"));
     reported_set(&cluster, 1, "", "", "\"has_lost_data\":true");
-    assert_non_null(strstr(text(), "next: some shards cannot be rescued"));
-    assert_non_null(strstr(text(), "still have their old data directories, start them with those"));
+    assert_non_null(strstr(text(), "some shards cannot be rescued"));
+}
+
+static void old_directories_come_before_any_step_that_gives_up_data(void **state)
+{
+    (void)state;
+    reported_init(&cluster, "repl:3");
+    lose_disk(0, 0);
+    lose_disk(0, 1);
+    assert_non_null(strstr(text(), "next: restart s0 s1 with the old data directories"));
+    assert_non_null(strstr(text(), "\n  if that is impossible: run: areg-reconfig rescue s0=s0 s1=s1 --force\n"));
+    lose_disk(0, 2);
+    reported_set(&cluster, 1, "", "", "\"has_lost_data\":true");
+    assert_non_null(strstr(text(), "next: restart s0 s1 s2 with the old data directories"));
+    assert_non_null(strstr(text(), "\n  if that is impossible: some shards cannot be rescued"));
 }
 
 int main(void)
@@ -115,6 +129,7 @@ int main(void)
         cmocka_unit_test(a_rescue_names_the_hosts_that_any_shard_has_lost),
         cmocka_unit_test(no_change_is_advised_while_one_is_pending_in_another_shard),
         cmocka_unit_test(a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up),
+        cmocka_unit_test(old_directories_come_before_any_step_that_gives_up_data),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
