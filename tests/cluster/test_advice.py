@@ -1,5 +1,6 @@
 """Commands check what they have promised, and the commands that they suggest lead on."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -12,6 +13,7 @@ import harness
 import test_objects_hosts
 from disasters import LARGE, QUICK, DisasterTest, slow, value_of
 from harness import must, wait_until
+from proxy import Proxy
 
 UNAVAILABLE, CONFLICT, UNFINISHED, REFUSED = 4, 5, 6, 9
 
@@ -131,6 +133,9 @@ class Commands(DisasterTest):
         command = json.loads(harness.run([program, "status", "--json", *flags]).stdout)["next"]["command"]
         self.assertIn(f"next: run: {command}\n", status)
         self.assertEqual(shlex.split(command), ["areg-reconfig", "apply", *flags[:2], "replace", "s3", "s3"])
+        unlisted = ["plan", "add", f"s9@tcp://127.0.0.1:{harness.free_port()}", "recode", "repl:4", "--timeout", "1s"]
+        problems = json.loads(harness.run([program, *unlisted, "--json", *flags]).stdout)["problems"]
+        self.assertIn("areg-reconfig allow add --config ", " ".join(problems))
         plan = must(harness.run([program, "plan", "replace", "s3", "s3", *flags])).stdout.decode()
         must(harness.run([program, *shlex.split(plan.split("carry it out with: ")[1])[1:]]))
         self.assert_recovered()
@@ -237,6 +242,28 @@ class Holds(test_objects_hosts.ObjectTest):
         text = self.admin(0, *words, "--force", "--on-lost", "delete")
         self.assertRegex(text, "(?s)created anew: pool default, shard 0, empty.* areg-reconfig scrub")
         self.await_status(r": healthy\n$")
+
+    def test_a_rescue_that_cannot_put_its_hold_changes_no_name(self) -> None:
+        self.cluster = self.enterContext(harness.Clients("holds", secure=False))
+        ports = {f"s{i}": harness.free_port() for i in (1, 2, 3)}
+        proxies = {host: self.enterContext(Proxy(port)) for host, port in ports.items()}
+        addresses = {host: proxy.address for host, proxy in proxies.items()}
+        listen = {host: f"tcp://127.0.0.1:{port}" for host, port in ports.items()}
+        stack = self.enterContext(contextlib.ExitStack())
+        harness.start_genesis(stack, self.cluster, addresses, "--sync", "none", listen=listen, code="repl:3")
+        self.create("media", shard_count=1)
+        self.write("a")
+        for proxy in proxies.values():
+            proxy.swallow_from(b"hold/")
+        words = ["rescue", "--force", "--pool", "media"]
+        self.assertIn("has not put the collection of objects on hold", self.admin(UNFINISHED, *words))
+        for proxy in proxies.values():
+            proxy.swallow_from(None)
+            proxy.cut()
+        self.assertEqual((self.media()["config"]["index"], self.media()["pending"]), (0, None))
+        self.admin(0, *words)
+        self.await_pool(held=True)
+        self.assert_objects()
 
     def test_a_rescue_that_is_killed_has_put_its_hold_before_it_changed_a_name(self) -> None:
         self.start_objects(shard_count=1)
