@@ -105,9 +105,9 @@ class SharedCluster(unittest.TestCase):
         for flags, usual_s in (([], 0), (["--ttl", "3h"], 10800)):
             self.assertEqual(self.areg("put", "--stdin-json", *flags, stdin=text).stderr, b"")
             self.assertEqual([self.ttl_s(f"f/{i}") for i in range(1, 5)], [3600, 7200, usual_s, usual_s])
-        refused = self.areg("put", "--stdin-json", stdin=b'{"key":"f/5","value":"v","ttl":60}', exit_code=2)
-        self.assertIn(b'like "30s"', refused.stderr)
-        self.assertEqual(self.keys("f/5"), [])
+        said = self.areg("put", "--stdin-json", stdin=b'{"key":"f/5","value":"v","ttl":60,"base":"main"}').stderr
+        self.assertRegex(said, b'(?s)"ttl" is ignored.* like "30s".*"base" is ignored')
+        self.assertEqual(self.ttl_s("f/5"), 0)
 
     def test_a_line_has_its_own_base(self) -> None:
         for command, more in (("put", {}), ("put", {"ttl": "1h"}), ("del", {})):

@@ -351,8 +351,9 @@ static void warn_of_member(struct batch *batch, uint64_t line_number, struct sli
             return;
     batch->unknown_count++;
     static const char *const members[] = {[AREG_GET] = "\"key\"",
-                                          [AREG_PUT] = "\"key\", \"value\", \"ttl\" and \"base\"",
-                                          [AREG_DEL] = "\"key\" and \"base\""};
+                                          [AREG_PUT] =
+                                              "\"key\", \"value\", a \"ttl\" like \"30s\", and a tag as \"base\"",
+                                          [AREG_DEL] = "\"key\", and a tag as \"base\""};
     call_warn(batch->call, "warning: line %" PRIu64 ": the field \"%s\" is ignored; this command takes %s", line_number,
               name, members[batch->op]);
 }

@@ -67,30 +67,28 @@ static bool decode_string(char *line, const struct json_field *field, bool is_ba
     return true;
 }
 
-/* The functions from here on return what is wrong, or NULL. */
-static const char *parse_ttl(const struct json_field *field, struct input_item *item)
+static bool take_ttl(const struct json_field *field, struct input_item *item)
 {
     enum { NS_PER_MS = 1000000 };
     char text[UNITS_TEXT_BYTES];
     uint64_t ttl_ns;
     if (item->ttl_ms > 0)
-        return "give only one \"ttl\" or \"ttl_ms\"";
+        return false;
     if (json_name_is(field, "ttl_ms"))
-        return json_get_count(field, &item->ttl_ms) && item->ttl_ms > 0 ? NULL
-                                                                        : "\"ttl_ms\" must be a whole number above 0";
+        return json_get_count(field, &item->ttl_ms) && item->ttl_ms > 0;
     if (!json_get_string(field, text, sizeof text) || units_parse_duration(text, &ttl_ns) != AREG_OK || ttl_ns == 0)
-        return "\"ttl\" must be a time above 0 with a unit, like \"30s\"";
+        return false;
     item->ttl_ms = (ttl_ns - 1) / NS_PER_MS + 1;
-    return NULL;
+    return true;
 }
 
-static const char *parse_base(const struct json_field *field, struct input_item *item)
+static bool take_base(const struct json_field *field, struct input_item *item)
 {
     char text[AREG_TAG_TEXT_BYTES];
     if (item->has_base || !json_get_string(field, text, sizeof text) || areg_tag_parse(text, &item->base) != AREG_OK)
-        return "\"base\" must be one tag in quotes, as put, stat and get --json print it";
+        return false;
     item->has_base = true;
-    return NULL;
+    return true;
 }
 
 /* The members of areg's own output, and those that another of the three commands takes. */
@@ -104,6 +102,7 @@ static bool is_known(const struct json_field *field)
     return false;
 }
 
+/* The functions from here on return what is wrong, or NULL. */
 static const char *parse_member(const struct batch_input *input, char *line, const struct json_field *field,
                                 struct input_item *item)
 {
@@ -119,11 +118,11 @@ static const char *parse_member(const struct batch_input *input, char *line, con
                    : "the value must be one valid string, in \"value\" or \"value_base64\"";
     if (field->kind == JSON_NULL)
         return NULL;
-    if (input->has_values && (json_name_is(field, "ttl") || json_name_is(field, "ttl_ms")))
-        return parse_ttl(field, item);
-    if (input->has_bases && json_name_is(field, "base"))
-        return parse_base(field, item);
-    if (item->unknown_count < INPUT_UNKNOWN_COUNT_MAX && !is_known(field))
+    /* In another form, these may be the application's own fields, which release 0.2.0 ignored. */
+    const bool is_ttl = input->has_values && (json_name_is(field, "ttl") || json_name_is(field, "ttl_ms"));
+    const bool is_base = input->has_bases && json_name_is(field, "base");
+    const bool is_understood = is_ttl ? take_ttl(field, item) : is_base ? take_base(field, item) : is_known(field);
+    if (!is_understood && item->unknown_count < INPUT_UNKNOWN_COUNT_MAX)
         item->unknown[item->unknown_count++] = slice_borrow(field->name, field->name_bytes);
     return NULL;
 }
