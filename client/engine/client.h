@@ -24,7 +24,8 @@
 #include "core/summary.h"
 
 #define NO_OBJECT_POOL_TEXT                                                                                            \
-    "objects need an object pool; choose one by its name, or make one: areg-reconfig pool create NAME --objects "      \
+    "objects need an object pool; choose one by its name, or make one as an admin: areg-reconfig pool create NAME "    \
+    "--objects "                                                                                                       \
     "--code CODE"
 
 struct client;

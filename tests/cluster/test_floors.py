@@ -175,7 +175,7 @@ class Floors(Case):
         must(cluster.areg("export", "-o", cluster.dir / "export"))
         last_id = [queue.push(job) for job in jobs[30:]][-1]
         refusal = cluster.areg("import", cluster.dir / "export")
-        self.assert_fails(refusal, SKIPPED, '"areg queue del", and run "areg-reconfig pool compact" twice')
+        self.assert_fails(refusal, SKIPPED, '"areg queue del", and as an admin run "areg-reconfig pool compact" twice')
         self.assertEqual([job.data for job in queue.jobs()], jobs)
         must(cluster.areg("queue", "del", "jobs"))
         for _ in range(2):

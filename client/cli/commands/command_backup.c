@@ -272,7 +272,8 @@ static enum exit_code fail_export(const struct call *call, const struct areg_bac
                                   enum areg_error error, const char *path)
 {
     if (error == AREG_ECORRUPT)
-        return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, run: areg-reconfig scrub", report->detail);
+        return call_fail(call, EXIT_CODE_STOPPED, "%s. For their repair, as an admin, run: areg-reconfig scrub",
+                         report->detail);
     const char *remedy = error == AREG_EACCES ? ". With a limited key, give its prefix and its --pool" : "";
     if (error == AREG_EUNAVAIL)
         remedy = ". If hosts stay down, see \"areg-reconfig status\", or export other pools with --pool";

@@ -19,7 +19,7 @@
 
 static const char has_later_parts[] =
     "the cluster has later parts of this log or queue, and an import never sets one back; import it into another "
-    "pool, or, in a transactional pool, remove it with \"areg log del\" or \"areg queue del\", and run "
+    "pool, or, in a transactional pool, remove it with \"areg log del\" or \"areg queue del\", and as an admin run "
     "\"areg-reconfig pool compact\" twice";
 static const char is_ahead[] = "the cluster has later records or trims of this log" SKIP_REMEDY;
 static const char has_encrypted_parts[] =

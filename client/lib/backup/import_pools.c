@@ -41,10 +41,11 @@ static const struct pool *find_target(struct backup *backup, const struct export
         backup_problem(backup, problem, "the export's pool %s has keys of its own, but here it is in the cluster file",
                        source->name);
     else if (!backup->error && source->shard_count > 0)
-        backup_problem(backup, problem,
-                       "the cluster has no pool %s; run: areg-reconfig pool create %s --code %s --shards %u --%s",
-                       source->name, source->name, code_print(source->code, code), source->shard_count,
-                       source->has_objects ? "objects" : pool_kind_name(source->is_decided, source->is_transactional));
+        backup_problem(
+            backup, problem,
+            "the cluster has no pool %s; as an admin, run: areg-reconfig pool create %s --code %s --shards %u --%s",
+            source->name, source->name, code_print(source->code, code), source->shard_count,
+            source->has_objects ? "objects" : pool_kind_name(source->is_decided, source->is_transactional));
     return NULL;
 }
 

@@ -143,7 +143,7 @@ static bool mark_pool(struct writes *writes, const struct pool *pool, struct sli
     if (writes_finish(writes, UINT64_MAX) && backup_known_floor(writes->backup, pool).is_transactional)
         backup_problem(writes->backup, (struct areg_problem){.kind = AREG_PROBLEM_POOL},
                        "locks, leases and queues that are not in the export may repeat their tokens; after the last "
-                       "import, run: areg-reconfig pool compact %s",
+                       "import, as an admin, run: areg-reconfig pool compact %s",
                        pool->name);
     return !writes->backup->error;
 }
