@@ -96,7 +96,7 @@ static void print_heading(struct page *page)
     const char *subject = frame->pool_name ? frame->pool_name : frame->cluster->name;
     print_line(page, colour_of(summary->health), "%s %s: %s, %u of %u members up, at %s",
                frame->pool_name ? "pool" : "cluster", shorten(subject, name_columns(page, BESIDE_NAME_COLUMNS), name),
-               health_name(summary->health), up_count, summary->member_count,
+               health_word(summary->health, summary->is_only_full), up_count, summary->member_count,
                print_time(frame->time_ns, time) + (page->is_screen ? strlen("2026-07-30T") : 0));
     if (summary->lost_count > 0)
         print_line(page, RED, "lost values: at least %" PRIu64, summary->lost_count);
@@ -165,7 +165,7 @@ static void print_pool(struct page *page, unsigned index)
     print_line(page, summary->health == HEALTH_GOOD ? PLAIN : colour_of(summary->health), "%s%s (%s): %s, %s",
                is_map ? "" : "pool ",
                is_map ? "map" : shorten(summary->pool.name, name_columns(page, BESIDE_NAME_COLUMNS), name),
-               code_print(pool->code, code), health_name(summary->health), tolerance);
+               code_print(pool->code, code), health_word(summary->health, summary->is_only_full), tolerance);
     if (pool->change.state != CHANGE_NONE)
         print_change(page, &pool->change);
 }
@@ -380,8 +380,12 @@ static void print_footer(struct page *page, const struct top_window *window)
                  window->first_host + window->host_count, summary->member_count);
     while (page->rows_left > 1)
         print_line(page, PLAIN, "%s", "");
-    print_line(page, PLAIN, "q: quit%s%s", range,
-               summary->health == HEALTH_GOOD ? "" : "  what to do: areg-reconfig status");
+    char text[LINE_BYTES];
+    snprintf(text, sizeof text, "q: quit%s%s", range, summary->health == HEALTH_GOOD ? "" : "  what to do: ");
+    /* A command that is cut off would reach another cluster, or none. */
+    const char *command = window->status_command;
+    const bool fits = command && strlen(text) + strlen(command) <= u64_min(page->columns, LINE_BYTES - 1);
+    print_line(page, PLAIN, "%s%s", text, summary->health == HEALTH_GOOD ? "" : (fits ? command : "see status"));
 }
 
 void top_print(FILE *to, const struct top_frame *frame, struct top_window *window)

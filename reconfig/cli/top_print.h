@@ -10,8 +10,9 @@
 struct top_window {
     struct terminal_size size; /* zeroed: plain text, of which nothing is cut off */
     bool has_colours;
-    unsigned first_host; /* to scroll; top_print() brings it into range */
-    unsigned host_count; /* set by top_print(): how many are shown */
+    const char *status_command; /* for the footer, with the seeds and settings; may be NULL */
+    unsigned first_host;        /* to scroll; top_print() brings it into range */
+    unsigned host_count;        /* set by top_print(): how many are shown */
 };
 
 void top_print(FILE *to, const struct top_frame *frame, struct top_window *window);

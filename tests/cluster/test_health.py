@@ -73,7 +73,11 @@ class Health(unittest.TestCase):
 
         for host in ("s2", "s3"):
             self.set_quota(host, "1 MiB")
+        self.assertRegex(self.admin(12, "status"), r"\ncluster \S+: full\n$")
+        for words in (["status"], ["top", "-n", 1, "-i", "100ms"], ["ok-to-stop", "s1"]):
+            self.assertNotIn(b"unavailable", self.cluster.reconfig(*words).stdout)
         document = json.loads(self.admin(12, "status", "--json"))
+        self.assertEqual(document["health"], "unavailable")
         (shard,) = document["shards"]
         self.assertEqual([shard[name] for name in ("can_read", "can_write", "tolerance_now")], [True, False, 1])
         self.assertEqual([host["id"] for host in document["hosts"] if host["full"]], ["s1", "s2", "s3"])

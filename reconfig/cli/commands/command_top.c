@@ -146,7 +146,10 @@ static enum exit_code watch_live(struct top *top)
         return code;
     if (!terminal_open(&top->terminal))
         return fail_to(top, "watch for signals", errno);
+    char *status_command = call_complete(top->admin->call, "areg-reconfig status");
+    top->window.status_command = status_command;
     code = watch_attended(top);
+    free(status_command);
     terminal_close(&top->terminal);
     /* The first message has gone with the screen. */
     if (code && top->shown)

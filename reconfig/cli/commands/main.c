@@ -18,7 +18,7 @@ static const struct program program = {
         "exit codes: 0 ok, 1 error, 2 usage or settings, 3 not found, 4 unavailable, 5 conflict (the configuration\n"
         "            changed after the plan was made), 6 outcome unknown, 7 denied, 8 version mismatch,\n"
         "            9 refused as unsafe;\n"
-        "            status, scrub, repair, rescue: 10 degraded, 11 at risk, 12 unavailable\n\n"
+        "            status, scrub, repair, rescue: 10 degraded, 11 at risk, 12 unavailable or full\n\n"
         "examples:\n"
         "  export AREG_SEEDS=tcp://127.0.0.1:7601,tcp://127.0.0.1:7602\n"
         "  areg-reconfig status\n"

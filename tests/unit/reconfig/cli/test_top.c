@@ -131,6 +131,17 @@ static void eighty_columns_show_every_figure_and_what_needs_attention(void **sta
     free(text);
 }
 
+static void the_footer_has_the_whole_command_or_none(void **state)
+{
+    (void)state;
+    static const char command[] = "areg-reconfig status --seeds tcp://127.0.0.1:7600";
+    for (unsigned columns = 80; columns <= 120; columns += 40) {
+        char *text = screen_of(&(struct top_window){.size = {columns, 24}, .status_command = command});
+        assert_non_null(strstr(text, columns == 80 ? "what to do: see status\n" : command));
+        free(text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +149,7 @@ int main(void)
         cmocka_unit_test(another_run_of_the_host_gives_no_rates),
         cmocka_unit_test(the_screen_fits_a_terminal_of_any_size),
         cmocka_unit_test(eighty_columns_show_every_figure_and_what_needs_attention),
+        cmocka_unit_test(the_footer_has_the_whole_command_or_none),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
