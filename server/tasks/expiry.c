@@ -443,6 +443,9 @@ static void end_deletion(struct expiry *expiry, struct deletion *deletion, enum 
     slice_unref(&deletion->key);
     while (expiry->end_index > 0 && expiry->deletions[expiry->end_index - 1].state == DELETION_FREE)
         expiry->end_index--;
+    /* Beside a pool that is down, a backlog may have only this place. It must not wait for the next beat. */
+    if (expiry->backlogs.count > 0)
+        task_wake_at(&expiry->task, 0);
 }
 
 static void submit_delete(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)

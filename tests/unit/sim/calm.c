@@ -44,7 +44,7 @@ void calm_init(struct calm *calm, const struct calm_options *options)
         .has_spares = options->editor_count > 0,
         .spare_count = options->spare_count,
         .roles = options->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF,
-        .pool_count = 1,
+        .pool_count = options->pool_count ? options->pool_count : 1,
         .shard_count = options->shard_count ? options->shard_count : 1,
         .depth = 1,
         .key_count = options->key_count ? options->key_count : 1,

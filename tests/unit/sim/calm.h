@@ -45,6 +45,7 @@ struct calm_options {
     bool has_fences;
     unsigned editor_count; /* of the reconfigurers; with any, the run has a map */
     unsigned spare_count;  /* with a map: hosts outside the cluster file */
+    unsigned pool_count;   /* default: 1; the seed chooses the further pools */
     unsigned shard_count;  /* default: 1 */
     bool has_roles;
     bool has_links;        /* with flow control and pings; then no message can be held */
