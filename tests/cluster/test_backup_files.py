@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import re
+import struct
 import unittest
 import zlib
 
@@ -76,6 +77,24 @@ class Replacing(Case):
                 elif name in ("export", "values", "users"):
                     self.assertEqual(status.st_mode & 0o777, 0o600)
         self.assertEqual(sorted(os.listdir(self.dir / "real")), ["allow", "export", "get", "users", "values"])
+
+    def test_a_replaced_file_gets_no_reader_from_the_default_list_of_its_directory(self):
+        owner, user, group, mask, other = 1, 2, 4, 16, 32
+        entries = ((owner, 6, -1), (user, 4, os.geteuid() + 1), (group, 0, -1), (mask, 4, -1), (other, 0, -1))
+        acl = struct.pack("<I", 2) + b"".join(struct.pack("<HHi", *entry) for entry in entries)
+        for exists, name, command in self.commands():
+            if not exists:
+                self.run_in_dir(*command, name)
+                (self.dir / name).chmod(0o640)
+                continue
+            try:
+                os.setxattr(self.dir, "system.posix_acl_default", acl)
+            except OSError:
+                self.skipTest("the file system has no access control lists")
+            with self.subTest(name):
+                self.run_in_dir(*command, name)
+                self.assertNotIn("system.posix_acl_access", os.listxattr(self.dir / name))
+                self.assertEqual((self.dir / name).stat().st_mode & 0o777, 0o640)
 
     def test_keygen_and_init_create_the_target_of_a_link(self):
         for name, words in ("key", ["keygen", "name"]), ("setup", ["init", "10.0.0.1", "10.0.0.2", "10.0.0.3"]):
