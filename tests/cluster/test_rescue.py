@@ -85,6 +85,26 @@ class Rescues(DisasterTest):
         self.assertNotIn("restored", self.admin(0, "rescue", "--force"))
         self.assertGreater(self.version("k1"), 2**32)
 
+    def test_a_restored_pool_without_the_named_host_keeps_its_code(self) -> None:
+        stack = self.enterContext(contextlib.ExitStack())
+        self.cluster = stack.enter_context(harness.Clients("apart"))
+        addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(4)}
+        apart = '{ name = "apart"; prefix = "apart/"; code = "rs:3,1"; on = [ "s1", "s2", "s3" ]; }'
+        hosts = harness.start_genesis(stack, self.cluster, addresses, code="repl:4", more_pools=[apart])
+        self.values = {}
+        self.put({"k": "one", "apart/k": "other"})
+        self.admin(0, "repair")
+        for host in hosts.values():
+            host.stop()
+        for host in ("s1", "s2", "s3"):
+            self.accept(host)
+            hosts[host].start()
+        self.admin(0, "rescue", "s4", "--code", "repl:3", "--force")
+        shards = json.loads(must(self.cluster.reconfig("status", "--json")).stdout)["shards"]
+        self.assertEqual([(shard["pool"], shard["config"]["index"], shard["config"]["code"]) for shard in shards],
+                         [("default", 1, "repl:3"), ("apart", 1, "rs:3,1")])  # fmt: skip
+        self.assert_values()
+
     @slow
     def test_a_lost_register_can_return_to_an_older_value(self) -> None:
         self.start(5, "repl:5")
