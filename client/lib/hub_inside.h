@@ -23,8 +23,9 @@ struct line {
     struct areg_client *opener;      /* the handle whose request comes first in the next packet */
     bool is_due;                     /* there are requests to send */
     struct dealer_progress progress; /* at the last tick */
-    uint64_t slow_until_ns;          /* until then, its silence does not count */
-    uint64_t delivered_ns;           /* when the engines were last told of a payload */
+    uint64_t tick_ns;
+    uint64_t grace_ns;     /* so much silence does not count */
+    uint64_t delivered_ns; /* when the engines were last told of a payload */
     uint32_t connection_count;
     enum denial denial; /* of the last refused attempt since the last connection */
     char address[ADDRESS_BYTES_MAX + 1];

@@ -319,6 +319,8 @@ static void take_change(struct hub *hub, unsigned line_index, bool is_up)
     if (is_up) {
         line->connection_count++;
         line->denial = DENIAL_NONE;
+        line->progress = dealers_progress(hub->dealers, line_index);
+        line->grace_ns = 0;
         link_connect(line->link, clock_now_ns());
     }
     tell_all(hub, line_index, is_up ? LINE_UP : LINE_DOWN, DENIAL_NONE);
@@ -400,22 +402,46 @@ static void tell_lost(struct hub *hub, unsigned line_index, uint64_t before_ns)
     }
 }
 
-/* The silence of a slow connection counts only after this time. A new one would have to fetch all its replies again. */
-#define SLOW_GRACE_NS UINT64_C(7500000000)
+/*
+ * While one packet outlasts pings, a connection earns as much time of silence: on so slow a link, TCP pauses for
+ * seconds after a loss, and a new connection would have to fetch all replies again. Returns whether it has some left.
+ */
+static bool settle_grace(struct line *line, bool is_slow, uint64_t now_ns)
+{
+    const uint64_t step_ns_max = 500000000; /* A stall that ends in a burst earns no more. */
+    const uint64_t grace_ns_max = 7500000000;
+    const uint64_t passed_ns = now_ns - line->tick_ns;
+    line->tick_ns = now_ns;
+    if (is_slow)
+        line->grace_ns = u64_min(line->grace_ns + u64_min(passed_ns, step_ns_max), grace_ns_max);
+    else
+        line->grace_ns -= u64_min(line->grace_ns, passed_ns);
+    return line->grace_ns > 0;
+}
+
+/* Small amounts prove nothing: a frame with a damaged size swallows replies, and a frozen host's kernel takes pings. */
+static void note_progress(struct hub *hub, uint16_t line_index, uint64_t now_ns)
+{
+    enum { GATHERED_BYTES_MIN = 1 << 10, UNCONFIRMED_BYTES_MIN = 4 << 10 };
+    struct line *line = &hub->lines[line_index];
+    const struct dealer_progress before = line->progress;
+    line->progress = dealers_progress(hub->dealers, line_index);
+    const bool is_gathering = line->progress.gathered_bytes >= before.gathered_bytes + GATHERED_BYTES_MIN;
+    if (is_gathering)
+        tell_delivery(hub, line_index, now_ns);
+    else
+        line->progress.gathered_bytes = before.gathered_bytes;
+    const bool is_sending =
+        line->progress.left_bytes != before.left_bytes || (before.unconfirmed_bytes >= UNCONFIRMED_BYTES_MIN &&
+                                                           line->progress.unconfirmed_bytes < before.unconfirmed_bytes);
+    if (settle_grace(line, is_gathering && link_is_pinged(line->link), now_ns) || is_gathering || is_sending)
+        link_note_left(line->link, now_ns);
+}
 
 static void tick_line(struct hub *hub, uint16_t line_index, uint64_t now_ns)
 {
     struct line *line = &hub->lines[line_index];
-    const struct dealer_progress progress = dealers_progress(hub->dealers, line_index);
-    const bool is_gathering = progress.gathered_bytes > line->progress.gathered_bytes;
-    if (is_gathering)
-        tell_delivery(hub, line_index, now_ns);
-    /* One packet outlasts a ping. On so slow a link, TCP also pauses for seconds after a loss. */
-    if (is_gathering && link_is_pinged(line->link))
-        line->slow_until_ns = now_ns + SLOW_GRACE_NS;
-    if (progress.left_bytes != line->progress.left_bytes || is_gathering || now_ns < line->slow_until_ns)
-        link_note_left(line->link, now_ns);
-    line->progress = progress;
+    note_progress(hub, line_index, now_ns);
     if (link_is_crowded(line->link))
         drop_unneeded(hub, line_index, now_ns);
     uint64_t lost_before_ns = 0;

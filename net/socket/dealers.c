@@ -473,6 +473,7 @@ struct dealer_progress dealers_progress(const struct dealers *dealers, unsigned 
     if (!peer->stream)
         return (struct dealer_progress){.left_bytes = peer->left_bytes};
     return (struct dealer_progress){.queued_bytes = stream_queued_bytes(peer->stream),
+                                    .unconfirmed_bytes = stream_unconfirmed_bytes(peer->stream),
                                     .left_bytes = peer->left_bytes + stream_released_bytes(peer->stream),
                                     .gathered_bytes = stream_gathered_bytes(peer->stream)};
 }

@@ -96,7 +96,8 @@ void dealers_wait(struct dealers *dealers, int wait_ms);
 bool dealers_are_starved(const struct dealers *dealers);
 
 struct dealer_progress {
-    uint64_t queued_bytes; /* for the peer, that the kernel has not accepted yet */
+    uint64_t queued_bytes;      /* for the peer, that the kernel has not accepted yet */
+    uint64_t unconfirmed_bytes; /* stream_unconfirmed_bytes() */
     /* While these totals grow, the peer is alive. */
     uint64_t left_bytes;     /* that the kernel accepted after its buffer had been full */
     uint64_t gathered_bytes; /* stream_gathered_bytes() of the present connection */

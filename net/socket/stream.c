@@ -220,16 +220,21 @@ void stream_forget(struct stream *stream)
     stream->fd = -1;
 }
 
+uint64_t stream_unconfirmed_bytes(const struct stream *stream)
+{
+    int bytes = 0;
+    return ioctl(stream->fd, SIOCOUTQ, &bytes) == 0 ? (uint64_t)bytes : 0;
+}
+
 /*
  * Input on a closed socket makes the kernel discard its unsent bytes. So only shut down our side, and wait until the
  * host has read everything and closes its side.
  */
 bool stream_end(struct stream *stream)
 {
-    int unconfirmed_bytes = 0;
     if (stream->is_ended || stream->part_count > 0)
         return false;
-    if (ioctl(stream->fd, SIOCOUTQ, &unconfirmed_bytes) != 0 || unconfirmed_bytes == 0)
+    if (stream_unconfirmed_bytes(stream) == 0)
         return true;
     stream->is_ended = true;
     return shutdown(stream->fd, SHUT_WR) != 0;

@@ -73,6 +73,8 @@ uint64_t stream_queued_bytes(const struct stream *stream);
  * accepted at once may never leave.
  */
 uint64_t stream_released_bytes(const struct stream *stream);
+/** Bytes that the kernel has accepted, and the other end has not confirmed. This is a system call. */
+uint64_t stream_unconfirmed_bytes(const struct stream *stream);
 
 /** See zmtp_reader_offer(). */
 void stream_offer(struct stream *stream, struct slice place);
