@@ -289,7 +289,9 @@ static void what_an_editor_has_spoiled_is_explained(void **state)
     char text[64];
     assert_int_equal(parse_content("\xff\xfes\0e\0", 6, path), AREG_EINVAL);
     assert_non_null(strstr(why, "UTF-16"));
-    assert_int_equal(parse_text("\r\ntimeout = 5 µs;", path), AREG_EINVAL);
+    assert_int_equal(parse_text("seeds = [\"tcp://h:1\"]; timeout = 5000 µs;", path), AREG_OK);
+    assert_int_equal(where.timeout_ms, 5);
+    assert_int_equal(parse_text("\r\ntimeout = 5 秒;", path), AREG_EINVAL);
     assert_non_null(strstr(why, ":2: only ASCII"));
     assert_int_equal(parse_text("\033[32mtimeout = \"5 s\";", path), AREG_EINVAL);
     assert_non_null(strstr(why, "control character"));
