@@ -3,6 +3,8 @@
  *
  * Outcomes of reads wait in their slots until the next MACHINE_CONSULT. A slot is free again when its event has been
  * delivered, so a paused watch holds at most READ_COUNT_MAX values.
+ *
+ * Hints have no sizes, so a watch finds out by trying how many reads its link carries at once: its window.
  */
 #include "client/call/inside.h"
 
@@ -14,9 +16,17 @@
 
 enum { READ_COUNT_MAX = 16, EVENT_BYTES_MAX = 1 << 20 };
 
+/* All slots together may read values of this size on any link. */
+enum { SMALL_VALUE_BYTES = 4 << 10 };
+/* A read that takes this much longer than the fastest one has waited behind others. */
+#define QUEUED_NS UINT64_C(500000000)
+/* If nothing arrives for this long, the reads are waiting for something else than the link. */
+#define QUIET_NS UINT64_C(1000000000)
+
 struct read_slot {
     enum { SLOT_FREE, SLOT_CHOSEN, SLOT_READING, SLOT_READ, SLOT_SHOWN } state;
     struct watch_read read;
+    uint64_t begin_ns;
     uint64_t deadline_ns;
     struct slice key; /* counted, like the next two */
     struct slice value;
@@ -26,6 +36,9 @@ struct read_slot {
 struct watcher {
     enum watch_state told;
     unsigned slot_count;
+    unsigned window;           /* so many slots may be reading */
+    uint64_t fastest_ns;       /* of the reads of values that are not small */
+    uint64_t active_ns;        /* when a read last began */
     unsigned turn;             /* the slot whose outcome goes first, so that small batches starve none */
     struct areg_event *events; /* one for each slot, and one more */
     struct read_slot slots[];
@@ -75,6 +88,20 @@ static void keep_outcome(struct read_slot *slot, uint64_t now_ns, const struct m
         slot->detail = slice_copy(slice_borrow(outcome->detail, strlen(outcome->detail) + 1));
 }
 
+static void fit_window(struct watcher *watcher, const struct read_slot *slot, uint64_t now_ns)
+{
+    const uint64_t took_ns = now_ns - u64_min(now_ns, slot->begin_ns);
+    const bool is_small = slot->value.bytes <= SMALL_VALUE_BYTES;
+    if (!is_small)
+        watcher->fastest_ns = u64_min(watcher->fastest_ns, took_ns);
+    /* A value that is slow by itself gains nothing from company. */
+    const uint64_t usual_ns = u64_min(watcher->fastest_ns, 2 * QUEUED_NS);
+    if (is_small || took_ns < usual_ns + QUEUED_NS)
+        watcher->window += watcher->window < watcher->slot_count;
+    else
+        watcher->window -= watcher->window > 1;
+}
+
 /* Submit the next read that was chosen; false: there is none. */
 static bool submit_read(struct machine *machine)
 {
@@ -84,6 +111,7 @@ static bool submit_read(struct machine *machine)
             continue;
         machine->step.slot = i;
         machine_restart_timeout(machine);
+        slot->begin_ns = machine->watcher->active_ns = machine->time.now_ns;
         slot->deadline_ns = machine->deadline_ns;
         machine_submit(machine,
                        (struct client_op){.kind = slot->read.needs_value ? CLIENT_GET : CLIENT_STAT, .key = slot->key},
@@ -149,12 +177,21 @@ static void make_batch(struct machine *machine, struct client *engine)
 }
 
 /* Returns when to choose again. */
-static uint64_t choose_reads(struct machine *machine)
+static uint64_t choose_reads(struct machine *machine, const struct client *engine)
 {
-    for (struct read_slot *slot = machine->watcher->slots;
-         slot < machine->watcher->slots + machine->watcher->slot_count; slot++) {
+    struct watcher *watcher = machine->watcher;
+    unsigned reading_count = 0;
+    for (unsigned i = 0; i < watcher->slot_count; i++)
+        reading_count += watcher->slots[i].state == SLOT_CHOSEN || watcher->slots[i].state == SLOT_READING;
+    /* A key whose read is stuck must not hold up the others. */
+    const uint64_t quiet_ns = u64_max(watcher->active_ns, client_watch_delivered_ns(engine, machine->watch)) + QUIET_NS;
+    const bool is_stuck = machine->time.now_ns >= quiet_ns;
+    const uint64_t count_max = u64_max(watcher->window, is_stuck ? 4 * reading_count : 0);
+    for (struct read_slot *slot = watcher->slots; slot < watcher->slots + watcher->slot_count; slot++) {
         if (slot->state != SLOT_FREE)
             continue;
+        if (reading_count++ >= count_max)
+            return u64_max(client_watch_due_ns(machine->watch), quiet_ns);
         if (!client_watch_begin_read(machine->watch, machine->time.now_ns, &slot->read))
             return client_watch_due_ns(machine->watch);
         slot->state = SLOT_CHOSEN;
@@ -182,7 +219,7 @@ static void take_consultation(struct machine *machine, struct client *engine)
     } else if (status->error) {
         machine_end(machine, status->error, status->detail);
     } else {
-        const uint64_t due_ns = choose_reads(machine);
+        const uint64_t due_ns = choose_reads(machine, engine);
         if (machine->step.kind != MACHINE_DONE && !submit_read(machine)) {
             machine_sleep(machine, due_ns, after_step);
             machine->step.takes_news = true;
@@ -198,8 +235,10 @@ static void after_step(struct machine *machine, const struct machine_outcome *ou
         take_consultation(machine, outcome->engine);
         return;
     }
-    if (outcome->done || (kind == MACHINE_SUBMIT && !machine->is_canceled))
+    if (outcome->done || (kind == MACHINE_SUBMIT && !machine->is_canceled)) {
         keep_outcome(&watcher->slots[outcome->slot], machine->time.now_ns, outcome);
+        fit_window(watcher, &watcher->slots[outcome->slot], machine->time.now_ns);
+    }
     if (outcome->done && (kind == MACHINE_PAUSE || kind == MACHINE_SUBMIT))
         return;
     for (unsigned i = 0; i < watcher->slot_count; i++)
@@ -227,6 +266,8 @@ static void after_pool(struct machine *machine, const struct machine_outcome *ou
         return;
     }
     watcher->slot_count = slot_count;
+    watcher->window = 1;
+    watcher->fastest_ns = UINT64_MAX;
     machine->result.events = watcher->events = events;
     machine->watcher = watcher;
     consult(machine, after_step);

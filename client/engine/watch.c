@@ -220,6 +220,9 @@ static void settle(struct client *client, struct watch *watch, uint64_t now_ns)
 {
     excuse_absence(watch, now_ns);
     for (struct watch_feed *feed = watch->feeds; feed < watch->feeds + watch->feed_count; feed++) {
+        /* On a slow link, the page waits behind values. */
+        if (feed->is_awaited && now_ns >= silence_ns(feed))
+            feed->heard_ns = u64_max(feed->heard_ns, client->peers[feed->peer_index].payload_ns);
         if (feed->is_withheld && watch->unread_count < WATCH_UNREAD_COUNT_MAX / 2) {
             feed->is_withheld = false;
             feed->due_ns = feed->heard_ns = now_ns;
@@ -331,6 +334,14 @@ void *client_next_watch(struct client *client)
 const struct watch_status *client_watch_status(const struct watch *watch)
 {
     return &watch->status;
+}
+
+uint64_t client_watch_delivered_ns(const struct client *client, const struct watch *watch)
+{
+    uint64_t delivered_ns = 0;
+    for (uint32_t i = 0; i < watch->feed_count; i++)
+        delivered_ns = u64_max(delivered_ns, client->peers[watch->feeds[i].peer_index].payload_ns);
+    return delivered_ns;
 }
 
 enum areg_event_kind client_watch_end_read(struct client *client, struct watch *watch, uint64_t now_ns,

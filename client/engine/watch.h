@@ -55,6 +55,8 @@ struct watch_read {
 
 /** When the next key is to be read; UINT64_MAX: all keys are clean, or are being read. */
 uint64_t client_watch_due_ns(const struct watch *watch);
+/** When a host of the watch last delivered a payload, or a piece of one; 0: never. */
+uint64_t client_watch_delivered_ns(const struct client *client, const struct watch *watch);
 /** Take a key that is due; false: there is none. */
 bool client_watch_begin_read(struct watch *watch, uint64_t now_ns, struct watch_read *read);
 /** Returns the event that the outcome means for the key; 0: none. `detail` is that of the error. */

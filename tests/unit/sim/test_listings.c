@@ -94,7 +94,7 @@ static void a_listing_needs_no_reads_after_a_change_to_a_grid(void **state)
 
 /* ---------------------------------------------------------------- a slow link */
 
-/* One value takes 3 s of the watcher's timeout of 10 s. */
+/* One value takes 3 s of the watcher's timeout of 10 s. So the watch reads one at a time. */
 static void a_watch_becomes_current_on_a_link_that_carries_one_value_in_time(void **state)
 {
     (void)state;
@@ -110,10 +110,13 @@ static void a_watch_becomes_current_on_a_link_that_carries_one_value_in_time(voi
         watching_begin(calm.sim, 0, &(struct watching_plan){.key_index = UINT32_MAX});
         process_drain(calm.sim, 0);
         const struct sim_watcher *watcher = calm.sim->clients[0].watcher;
-        for (unsigned seconds = 0; seconds < 400 && watcher->state != AREG_EVENT_CURRENT; seconds++)
+        for (unsigned seconds = 0; seconds < 400 && watcher->state != AREG_EVENT_CURRENT; seconds++) {
             calm_idle(&calm, SECOND);
+            assert_int_equal(watcher->reads[1].engine_id, 0);
+        }
         assert_int_equal(watcher->state, AREG_EVENT_CURRENT);
         assert_int_equal(calm.report.watches.changes, KEY_COUNT);
+        assert_int_equal(watcher->outage_count, 0);
         calm_fini(&calm);
     }
 }
