@@ -1,4 +1,4 @@
-"""Listings agree with reads, page through long keys, and end on slow links."""
+"""Listings agree with reads, page through long keys, and end on slow links, as batches of writes do."""
 
 import importlib
 import itertools
@@ -124,6 +124,30 @@ class SlowLink(unittest.TestCase):
         keys = b"".join(key + b"\n" for key in self.values)
         result = harness.must(self.cluster.areg("get", "--stdin", "--timeout", f"{self.TIMEOUT_SECONDS}s", stdin=keys))
         self.assertGreater(len(result.stdout), 16_000_000)
+
+
+class SlowUplink(unittest.TestCase):
+    """One write takes a tenth of the timeout, and all together twice the timeout."""
+
+    def setUp(self):
+        self.cluster = self.enterContext(proxy.ProxiedCluster("slow-uplink", hosts=1, code="repl:1"))
+        value = self.cluster.dir / "value"
+        value.write_bytes(b"v" * 50_000)
+        self.pairs = [word for i in range(20) for word in (str(i), f"@{value}")]
+
+    def test_a_batch_of_puts_writes_all_values(self):
+        self.cluster.proxies["s1"].slow(250_000)
+        harness.must(self.cluster.areg("put", *self.pairs, "--timeout", "2s"))
+
+    def test_an_import_sends_each_value_once(self):
+        path = self.cluster.dir / "export"
+        harness.must(self.cluster.areg("put", *self.pairs))
+        harness.must(self.cluster.areg("export", "-o", path))
+        link, sizes = self.cluster.proxies["s1"], []
+        link.meddle(proxy.TO_HOST, lambda _, data: sizes.append(len(data)) or data)
+        link.slow(250_000)
+        harness.must(self.cluster.areg("import", path, "--timeout", "2s"))
+        self.assertLess(sum(sizes), 1_200_000)
 
 
 class SlowestLink(unittest.TestCase):

@@ -7,6 +7,8 @@
 #include "client/lib/handle.h"
 #include "core/key.h"
 #include "core/minmax.h"
+#include "core/os/clock.h"
+#include "core/pace.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
 
@@ -54,6 +56,7 @@ struct batch {
     bool has_ttl;
     size_t value_bytes;
     size_t value_bytes_max; /* of the recent gets */
+    struct pace pace;       /* of puts and deletes; a group is a round */
 
     uint64_t tried_count;
     uint64_t failed_count;
@@ -247,10 +250,12 @@ static void run_operations(struct batch *batch)
 
 static void run_group(struct batch *batch)
 {
+    const uint64_t begin_ns = clock_now_ns();
     if (batch->has_ttl)
         put_expiring(batch);
     else
         run_operations(batch);
+    pace_end_round(&batch->pace, clock_now_ns() - begin_ns, batch->client->timeout_ms);
     if (batch->op == AREG_GET)
         size_next_gets(batch);
     const bool is_refused = batch->tried_count == 0 && batch->count > 0 &&
@@ -272,7 +277,9 @@ static void run_group(struct batch *batch)
 static bool add(struct batch *batch, const struct input_item *given, struct areg_value *value)
 {
     const size_t value_bytes = value ? areg_value_bytes(value) : 0;
-    if (batch->count == batch->count_max || batch->value_bytes + value_bytes > GROUP_BYTES)
+    const uint64_t paced_bytes = pace_bytes_of(given->key.bytes, value_bytes);
+    if (batch->count == batch->count_max || batch->value_bytes + value_bytes > GROUP_BYTES ||
+        !pace_has_room(&batch->pace, paced_bytes))
         run_group(batch);
     if (batch->is_stopped) {
         areg_value_free(value);
@@ -289,6 +296,8 @@ static bool add(struct batch *batch, const struct input_item *given, struct areg
     batch->has_ttl |= item->ttl_ms > 0;
     item->value = value;
     batch->value_bytes += value_bytes;
+    if (batch->op != AREG_GET)
+        pace_add(&batch->pace, paced_bytes);
     return true;
 }
 

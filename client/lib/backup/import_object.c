@@ -144,6 +144,7 @@ static bool give_pieces(struct importer *importer, struct slice table)
             return !areg_call_cancel(importer->backup->client, write->call) || backup_fail_memory(importer->backup);
         }
         importer->backup->report.value_bytes += record->value.bytes;
+        writes->pace.bytes += record->value.bytes;
         if ((record->value.bytes != walk.bytes && !writes_may_move(writes, record->value)) ||
             !give(writes, write, record->value) || !reader_advance(reader))
             return false;

@@ -3,6 +3,7 @@
 #include "client/lib/backup/logs.h"
 #include "client/lib/envelope.h"
 #include "core/minmax.h"
+#include "core/os/clock.h"
 
 #include <stdio.h>
 
@@ -269,12 +270,29 @@ bool writes_may_move(struct writes *writes, struct slice value)
                        "the value keys");
 }
 
+/* On a fast link, a round is many windows long. */
+static bool keep_pace(struct writes *writes, uint64_t bytes)
+{
+    const struct backup *backup = writes->backup;
+    if (!pace_has_room(&writes->pace, bytes)) {
+        if (!writes_finish(writes, UINT64_MAX))
+            return false;
+        pace_end_round(&writes->pace, clock_now_ns() - writes->round_ns,
+                       backup->timeout_ms ? backup->timeout_ms : backup->client->timeout_ms);
+    }
+    if (writes->pace.count == 0)
+        writes->round_ns = clock_now_ns();
+    pace_add(&writes->pace, bytes);
+    return true;
+}
+
 /* A value keeps the bytes around it in memory, so the window is limited by its span in the file. */
 bool writes_add(struct writes *writes, const struct export_record *record, uint64_t offset, enum write_rule rule,
                 struct tag base)
 {
     const uint64_t end_offset = offset + record->value.bytes;
     if (!writes_may_move(writes, record->value) ||
+        !keep_pace(writes, pace_bytes_of(record->key.bytes, record->value.bytes)) ||
         !writes_finish(writes, end_offset - u64_min(end_offset, BACKUP_WINDOW_BYTES)) ||
         (writes->end - writes->first == BACKUP_WINDOW_COUNT && !finish_first(writes)))
         return false;

@@ -5,6 +5,7 @@
 #define CLIENT_LIB_BACKUP_WRITES_H
 
 #include "client/lib/backup/reads.h"
+#include "core/pace.h"
 
 enum write_rule {
     WRITE_ALWAYS,
@@ -40,6 +41,8 @@ struct writes {
     uint64_t conflict_count;    /* writes on a base that the register no longer had */
     enum areg_error skip_error; /* why the first register or log was skipped */
     uint64_t warned_pools;      /* one bit for each of the cluster file, or bit 0 for the call's pool */
+    struct pace pace;
+    uint64_t round_ns; /* when its round began */
     struct write window[BACKUP_WINDOW_COUNT];
 };
 
