@@ -160,7 +160,7 @@ static void tombstone_is_dropped_during_a_read(struct world *world, uint64_t see
     write_to(world, CLIENT_PUT, 0, S1 | S2);
     write_to(world, CLIENT_PUT, 1, S1 | S2);
     world->watches = S1 | S2 | S3;
-    calm_idle(&world->calm, 10 * MS);
+    calm_idle(&world->calm, 1500 * MS); /* until the second read has begun */
     world->reads = 0;
     for (uint32_t i = 0; i < 3; i++)
         release(sim, WATCHER, i);
@@ -324,6 +324,23 @@ static void an_outage_is_reported_within_7_s_and_so_is_its_end(void **state)
     calm_fini(&world.calm);
 }
 
+static void reads_that_are_stuck_do_not_hold_up_other_keys(void **state)
+{
+    (void)state;
+    struct world world = {0};
+    begin(&world, (struct calm_options){.key_count = 10});
+    for (uint32_t i = 0; i < 10; i++)
+        write_to(&world, CLIENT_PUT, i, ALL);
+    world.reads = ALL;
+    watch(&world, (struct watching_plan){.key_index = UINT32_MAX});
+    calm_idle(&world.calm, 1100 * MS);
+    for (unsigned i = 0; i < 10; i++)
+        assert_int_not_equal(world.calm.sim->clients[WATCHER].watcher->reads[i].engine_id, 0);
+    world.reads = 0;
+    watching_await(world.calm.sim, WRITER);
+    calm_fini(&world.calm);
+}
+
 /* Its application is outside the library, while replies wait in the sockets. */
 static void stay_away(struct world *world, uint64_t time_ns)
 {
@@ -424,6 +441,7 @@ int main(void)
         cmocka_unit_test(every_planted_bug_is_found_by_its_schedule),
         cmocka_unit_test(the_schedules_pass_without_their_bugs),
         cmocka_unit_test(an_outage_is_reported_within_7_s_and_so_is_its_end),
+        cmocka_unit_test(reads_that_are_stuck_do_not_hold_up_other_keys),
         cmocka_unit_test(a_slow_consumer_is_told_only_of_real_outages),
         cmocka_unit_test(hosts_with_damaged_stores_do_not_end_a_watch),
         cmocka_unit_test(an_event_costs_one_read_and_an_idle_watch_one_request_in_5_s),
