@@ -27,7 +27,8 @@ class Up(unittest.TestCase):
         with harness.Cluster(hosts=3, code="repl:3", name="no-objects", sync="none") as cluster:
             result = lab("up", "--objects", "--dir", cluster.dir)
             self.assertEqual(result.returncode, 2)
-            harness.must(cluster.reconfig(*result.stderr.decode().split("run: areg-reconfig ")[1].split()))
+            command = f'PATH="$0:$PATH"; {result.stderr.decode().split("run: ")[1]}'
+            harness.must(harness.run(["bash", "-c", command, harness.BIN_DIR], cwd=cluster.dir))
 
 
 class Bench(unittest.TestCase):
