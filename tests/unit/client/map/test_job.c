@@ -578,6 +578,7 @@ static void only_a_rescue_changes_a_restored_shard(void **state)
         struct store_txn *txn = test_host_begin(world_host(i), STORE_WRITE);
         assert_int_equal(keep_accept(txn, &revived_count), AREG_OK);
         assert_int_equal(store_commit(txn), AREG_OK);
+        world_restart(i); /* Data is accepted only while its host is stopped. */
     }
     world_clear_log();
     assert_int_equal(change("123", 2), AREG_EINVAL);
