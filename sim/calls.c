@@ -308,7 +308,8 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
         return;
     call->engine_ids[slot] = 0;
     if (done->error == AREG_ECORRUPT && call->key_indexes[slot] != UINT32_MAX)
-        call->has_met_loss |= losses_have_rot_beside_fence(sim, call->key_indexes[slot], call->begin_ns);
+        call->has_met_loss |= losses_may_be_lost(sim, call->key_indexes[slot]) ||
+                              losses_have_rot_beside_fence(sim, call->key_indexes[slot], call->begin_ns);
     if (done->kind == CLIENT_GET && !done->error)
         CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &value) == AREG_OK);
     if (sim->objects)
