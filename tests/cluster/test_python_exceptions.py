@@ -161,6 +161,7 @@ CASES: dict[str, list[Case]] = {
     "Upload.abort": [Case()],
     "ObjectWriter.write": [Case((b"",), 0)],
     "ObjectWriter.tell": [Case((), 5)],
+    "ObjectWriter.writable": [Case((), True)],
     "ObjectWriter.info": [Case()],
     "ObjectWriter.commit": [Case((), has_size)],
     "ObjectWriter.abort": [Case()],
