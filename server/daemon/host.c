@@ -417,6 +417,15 @@ static struct machine_moment read_moment(void)
     return moment;
 }
 
+static void finish_sweeps(struct host *host)
+{
+    const enum areg_error error =
+        host_may_serve(host) ? replica_sweep_at_stop(host->replica, host->store, clock_now_ns()) : AREG_OK;
+    if (error != AREG_OK)
+        log_write(host->log, LOG_WARN, "cannot drop the last replaced values, so they keep their space: %s",
+                  store_error_sentence(error));
+}
+
 static void keep_time(struct host *host)
 {
     struct store_txn *txn = NULL;
@@ -587,8 +596,10 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
 
 void host_close(struct host *host)
 {
-    if (host->replica)
+    if (host->replica) {
+        finish_sweeps(host);
         keep_time(host);
+    }
     close_parts(host);
 }
 

@@ -148,4 +148,10 @@ void replica_counters(const struct replica *replica, struct replica_counters *co
 /** The damaged fragments that replica_write() has found in the open transaction. */
 uint64_t replica_uncommitted_damage(const struct replica *replica);
 
+/**
+ * After the last batch: drop the entries that wait for their grace time. Their confirmations are only in memory, so
+ * they would otherwise stay until their registers are written again.
+ */
+enum areg_error replica_sweep_at_stop(struct replica *replica, struct store *store, uint64_t now_ns) MUST_USE;
+
 #endif

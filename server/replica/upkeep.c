@@ -104,10 +104,10 @@ static void report_missed(struct replica *replica, struct membership *membership
     suspects_add(&replica->suspects, membership->slot, (struct slice){0});
 }
 
-static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn, uint64_t now_ns)
+static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn, uint64_t now_ns, bool is_stopping)
 {
     for (unsigned taken = 0; taken < SWEEP_PER_TICK; taken++) {
-        const struct sweep_item *item = sweep_take(&replica->sweep, now_ns);
+        const struct sweep_item *item = sweep_take(&replica->sweep, is_stopping ? UINT64_MAX - 1 : now_ns);
         if (!item)
             break;
         struct membership *membership = memberships_from(&replica->memberships, item->slot);
@@ -125,6 +125,23 @@ static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn,
             report_missed(replica, membership, now_ns);
     }
     return AREG_OK;
+}
+
+enum areg_error replica_sweep_at_stop(struct replica *replica, struct store *store, uint64_t now_ns)
+{
+    enum areg_error error = AREG_OK;
+    while (error == AREG_OK && sweep_wake_ns(&replica->sweep) != UINT64_MAX) {
+        struct store_txn *txn;
+        error = store_begin(store, STORE_WRITE, &txn);
+        if (error != AREG_OK)
+            break;
+        error = sweep_due(replica, txn, now_ns, true);
+        if (error == AREG_OK)
+            error = store_commit(txn);
+        else
+            store_abort(txn);
+    }
+    return error;
 }
 
 struct recovery_visit {
@@ -319,7 +336,7 @@ enum areg_error replica_tick(struct replica *replica, struct store_txn *txn, uin
 {
     replica->tick_ns = now_ns;
     running_time_tick(&replica->time, txn, now_ns);
-    enum areg_error error = sweep_due(replica, txn, now_ns);
+    enum areg_error error = sweep_due(replica, txn, now_ns, false);
     if (error == AREG_OK && replica->deletion.remove_ns <= now_ns)
         error = remove_some(replica, txn, now_ns);
     if (error == AREG_OK && replica->map.has_to_forget)

@@ -9,6 +9,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -35,6 +36,27 @@ static void superseded_entries_stay_for_the_grace_time_and_then_go(void **state)
     assert_true(tag_equal(reply.data.trimmed, tag_of(2)));
     assert_int_equal(test_host_counters(&host).trims, 2);
     assert_int_equal(replica_wake_ns(host.replica), UINT64_MAX);
+    test_host_close(&host);
+}
+
+static void a_stop_within_the_grace_time_drops_the_superseded_entries(void **state)
+{
+    (void)state;
+    enum { KEY_COUNT = 300 }; /* more than one commit sweeps */
+    struct test_host host;
+    char key[16];
+    open_host(&host, TWO_POOLS, 1);
+    for (unsigned i = 0; i < KEY_COUNT; i++) {
+        snprintf(key, sizeof key, "k%u", i);
+        write_one(&host, put_to(0, key, tag_of(1), 100));
+        write_one(&host, put_to(0, key, tag_of(2), 100));
+        write_one(&host, confirm_to(0, key, tag_of(2)));
+    }
+    assert_int_equal(list(&host, 0, key)->entry_count, 2);
+    assert_int_equal(replica_sweep_at_stop(host.replica, host.store, host.now_ns), AREG_OK);
+    test_host_restart(&host);
+    assert_int_equal(list(&host, 0, "k0")->entry_count, 1);
+    assert_int_equal(list(&host, 0, key)->entry_count, 1);
     test_host_close(&host);
 }
 
@@ -206,6 +228,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(superseded_entries_stay_for_the_grace_time_and_then_go),
+        cmocka_unit_test(a_stop_within_the_grace_time_drops_the_superseded_entries),
         cmocka_unit_test(a_late_put_below_what_is_confirmed_goes_after_the_grace_time),
         cmocka_unit_test(absurd_confirmations_are_not_remembered),
         cmocka_unit_test(what_was_superseded_before_a_crash_is_swept_after_it),
