@@ -49,6 +49,20 @@ static void hear_acceptance(struct scrub_run *run, enum reply_status status, uin
     }
     run->state = SCRUB_RUNNING;
     run->accepted_ns = run->progress_ns = now_ns;
+    run->idle_compared_count = 0;
+}
+
+/* A host that cannot catch up surveys its other shards again and again. Only two rounds of that are progress. */
+static bool take_comparisons(struct scrub_run *run, const struct host_asked *host)
+{
+    const uint64_t before = run->compared_count;
+    uint64_t register_count;
+    if (!update(host, FIGURE_REPAIR_COMPARED, &run->compared_count))
+        return false;
+    if (before > 0 && run->compared_count > before)
+        run->idle_compared_count += run->compared_count - before;
+    return !host_number(host, FIGURE_REGISTER_COUNT, &register_count) ||
+           run->idle_compared_count <= 2 * (register_count + lack_in_all(host).missing_count);
 }
 
 /* Counters begin again at 0 when the host restarts. Returns whether there was progress. */
@@ -61,7 +75,9 @@ static bool take_figures(struct scrub_run *run, const struct host_asked *host)
     const bool has_restarted = run->uptime_s < uptime_s || run->repaired_count < repaired_count;
     run->rebuilt_count += run->repaired_count - (has_restarted ? 0 : repaired_count);
     run->has_restarted |= has_restarted || run->is_away;
-    const bool has_compared = update(host, FIGURE_REPAIR_COMPARED, &run->compared_count);
+    if (has_moved || has_restarted || (run->reads_fragments && host_says(host, FIGURE_SCRUB_IS_RUNNING, "true")))
+        run->idle_compared_count = 0;
+    const bool has_compared = take_comparisons(run, host);
     if (!run->reads_fragments)
         return has_moved || has_compared;
     /* Periodic surveys go on while a scrub hangs. */

@@ -35,6 +35,8 @@ struct scrub_run {
     uint64_t rebuilt_count;
     uint64_t left_count; /* damaged or missing after the last round of repairs; UINT64_MAX before the first */
 
+    uint64_t idle_compared_count; /* by surveys, since the host last scrubbed or rebuilt anything */
+
     uint64_t uptime_s; /* this and the following ones: as the host last reported them */
     uint64_t repaired_count;
     uint64_t compared_count;

@@ -20,6 +20,7 @@ struct figures {
     unsigned damaged_count;
     unsigned missing_count;
     unsigned lost_count;
+    unsigned compared_count;
     const char *fence; /* NULL: none */
 };
 
@@ -28,11 +29,11 @@ static struct host_asked host_with(struct figures figures)
     static char text[512];
     snprintf(text, sizeof text,
              "{\"uptime_s\":%u,\"scrub\":{\"is_running\":%s,\"registers\":%u,\"age_s\":%u},"
-             "\"repair\":{\"is_running\":%s,\"fragments\":%u,"
+             "\"store\":{\"register_count\":50},\"repair\":{\"is_running\":%s,\"fragments\":%u,\"compared\":%u,"
              "\"shards\":{\"0\":{\"damaged\":%u,\"missing\":%u,\"lost\":%u}}},\"fence\":{\"state\":\"%s\"}}",
              figures.uptime_s, figures.is_scrubbing ? "true" : "false", figures.register_count, figures.age_s,
-             figures.is_repairing ? "true" : "false", figures.repaired_count, figures.damaged_count,
-             figures.missing_count, figures.lost_count, figures.fence ? figures.fence : "none");
+             figures.is_repairing ? "true" : "false", figures.repaired_count, figures.compared_count,
+             figures.damaged_count, figures.missing_count, figures.lost_count, figures.fence ? figures.fence : "none");
     struct host_asked host = {.id = {"s1"}, .hello.host = {"s1"}, .is_up = true, .has_answered = true, .text = text};
     hosts_take_facts(&host, 1);
     return host;
@@ -66,6 +67,19 @@ static void the_timeout_counts_lack_of_progress(void **state)
     figures.register_count = 5;
     assert_int_equal(hear(&run, 145 + TIMEOUT_S, host_with(figures)), SCRUB_RUNNING);
     assert_int_equal(hear(&run, 146 + TIMEOUT_S, host_with(figures)), SCRUB_STALLED);
+}
+
+static void surveys_that_only_repeat_are_no_progress(void **state)
+{
+    (void)state;
+    struct scrub_run run = accepted((struct scrub){.reads_fragments = true});
+    struct figures figures = {.uptime_s = 100, .is_repairing = true, .repaired_count = 10};
+    for (unsigned round = 1; round <= 5; round++) {
+        figures.compared_count = 25 * round;
+        assert_int_equal(hear(&run, TIMEOUT_S * round, host_with(figures)), SCRUB_RUNNING);
+    }
+    figures.compared_count += 25;
+    assert_int_equal(hear(&run, TIMEOUT_S * 6 + 1, host_with(figures)), SCRUB_STALLED);
 }
 
 static void a_repair_does_not_wait_for_a_periodic_scrub(void **state)
@@ -134,6 +148,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_timeout_counts_lack_of_progress),
+        cmocka_unit_test(surveys_that_only_repeat_are_no_progress),
         cmocka_unit_test(a_repair_does_not_wait_for_a_periodic_scrub),
         cmocka_unit_test(failed_repairs_are_repeated_and_awaited_as_long_as_fewer_remain),
         cmocka_unit_test(after_a_restart_a_host_is_asked_for_what_it_has_not_done),
