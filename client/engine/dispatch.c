@@ -50,7 +50,7 @@ static enum areg_error refuse_kind(const struct client *client, struct operation
     char *detail = operation->outcome.detail;
     if (client->pool.has_objects)
         snprintf(detail, sizeof operation->outcome.detail,
-                 "pool %s holds only objects; use areg_object_*(), client.open(), or areg put, get, ls and del",
+                 "pool %s holds only objects; use areg_object_*(), client.open(), or areg put (also get, ls and del)",
                  client->pool.name);
     else
         snprintf(detail, sizeof operation->outcome.detail, NO_OBJECT_POOL_TEXT);

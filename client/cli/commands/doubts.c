@@ -10,8 +10,8 @@
 const char *doubt_of_begin(struct slice text)
 {
     if (saved_mark_bytes((const char *)text.at, text.bytes))
-        return "begins with a byte-order mark, which counts as a part of it; to remove the mark: "
-               "sed 's/^\\xef\\xbb\\xbf//'";
+        return "begins with a byte-order mark, which counts as a part of it; to remove the mark, and any "
+               "CRLF: sed 's/^\\xef\\xbb\\xbf//; s/\\r$//'";
     if (saved_has_utf16_mark((const char *)text.at, text.bytes))
         return "begins like a text in UTF-16, and is taken as it is; if it is one, " UTF16_REMEDY;
     return NULL;

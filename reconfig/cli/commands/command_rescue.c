@@ -502,8 +502,10 @@ static enum exit_code report(struct rescuer *rescuer)
     if (rescuer->deleted.count > 0 && !results->was_interrupted && !call->flags.json)
         printf("lost registers deleted: %s%zu\n", rescuer->deleted.has_more ? "more than " : "",
                rescuer->deleted.count);
-    if (!is_unfinished && has_changed && (rescuer->has_warned_of_force || rescuer->triage.on_lost != ON_LOST_KEEP))
+    if (!is_unfinished && has_changed && (rescuer->has_warned_of_force || rescuer->triage.on_lost != ON_LOST_KEEP)) {
+        call_say(call, "import your last backup before the next export replaces it: docs/operate/backup.md");
         call_say(call, "to find logs, queues and objects that have lost a part, run: areg-reconfig scrub");
+    }
     if (rescuer->triage.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
     if (!is_unfinished && !has_changed && !call->flags.json)
