@@ -195,7 +195,10 @@ bool pools_try_next(struct sim *sim, uint32_t client_index)
         if (!client->binding.record)
             pools_use(sim, client_index, OBJECT_POOL_NAME);
     } else if (is_stray(sim, client_index) && !client->binding.is_finding) {
-        pools_use(sim, client_index, maps->pools[maps->pool_count - 1].pool.name);
+        if (expiry_is_running(sim, client_index))
+            end_stray(sim); /* A client cannot change its pool during an operation. */
+        else
+            pools_use(sim, client_index, maps->pools[maps->pool_count - 1].pool.name);
     } else if (client->outstanding_count == 0 && try_stray(sim, client_index)) {
         return true;
     } else if (client->outstanding_count == 0 && !expiry_is_running(sim, client_index) &&
