@@ -147,7 +147,10 @@ static bool try_stray(struct sim *sim, uint32_t client_index)
     sim->maps.stray_count++;
     trace_note(sim, "c%u reaches only hosts without a map", client_index + 1);
     process_crash(sim, client_index);
-    client_destroy(sim->clients[client_index].engine); /* Its seeds may lack those hosts. */
+    /* The new process may have begun some work, and its seeds may lack those hosts. */
+    expiry_client_died(sim, client_index);
+    watching_stop(sim, client_index);
+    client_destroy(sim->clients[client_index].engine);
     process_open(sim, client_index, seeds, sim->host_count);
     for (unsigned i = 0; i < sim->options.depth; i++)
         workload_think(sim, client_index);
