@@ -167,16 +167,17 @@ void admission_leave(struct handle_call *call)
 void admission_take_cluster(struct calls *calls)
 {
     const struct cluster *cluster = calls->cluster;
-    calls->lanes = calloc(2 * (size_t)lane_count_of(calls), sizeof *calls->lanes);
+    const unsigned lane_count = lane_count_of(calls);
+    calls->lanes = calloc(2 * (size_t)lane_count, sizeof *calls->lanes);
     if (!calls->lanes)
         return;
-    for (unsigned i = 0; i < 2 * lane_count_of(calls); i++) {
+    for (unsigned i = 0; i < 2 * lane_count; i++) {
         struct lane *lane = &calls->lanes[i];
         lane_init(lane);
-        lane->is_for_locks = i >= lane_count_of(calls);
+        lane->is_for_locks = i >= lane_count;
         if (calls->pool.shard_count > 0 || cluster->pool_count == 1)
             continue;
-        const struct pool *pool = cluster_pool_of_shard(cluster, i % lane_count_of(calls));
+        const struct pool *pool = cluster_pool_of_shard(cluster, lane->is_for_locks ? i - lane_count : i);
         lane->pool_ticket_count = &calls->pool_ticket_counts[lane->is_for_locks][pool - cluster->pools];
     }
     struct ring waiting;
