@@ -28,8 +28,8 @@ def quota(size: str) -> Any:
     return unittest.mock.patch("harness.environment", lambda seeds=None: usual(seeds) | {"AREG_STORAGE_QUOTA": size})
 
 
-def await_rescue(cluster: Any, pool: str, bytes_per_s: int) -> None:
-    """Until the workers of a pending rescue in this pool have that limit."""
+def await_rescue(cluster: Any, pool: str, bytes_per_s: int, command: Any = None) -> None:
+    """Until the workers of a pending rescue in this pool have that limit, or until this command has ended."""
 
     def shows() -> bool:
         pending = json.loads(cluster.reconfig("progress", "--json", *QUICK).stdout).get("pending", [])
@@ -39,7 +39,7 @@ def await_rescue(cluster: Any, pool: str, bytes_per_s: int) -> None:
             for row in pending for worker in row["workers"]
         )  # fmt: skip
 
-    wait_until(shows, 90, f"a rescue runs at {bytes_per_s} B/s")
+    wait_until(lambda: (command and command.poll() is not None) or shows(), 90, f"a rescue runs at {bytes_per_s} B/s")
 
 
 class Results(DisasterTest):
@@ -271,7 +271,13 @@ class Holds(test_objects_hosts.ObjectTest):
             self.write(f"a{name}")
         for flags, advised in ((["--force"], ["--force"]), (["--on-lost", "older", "--pool", "media"], [])):
             rescue = self.cluster.reconfig_begin("rescue", *flags, "--rate", "20kB/s")
-            await_rescue(self.cluster, "media", 20_000)
+            await_rescue(self.cluster, "media", 20_000, rescue)
+            if rescue.poll() == CONFLICT:  # The hosts' map has moved on meanwhile. The advice must lead on at once.
+                self.assertIn(b"repeat the command", rescue.communicate()[1])
+                print("the rescue is repeated after a conflict")
+                rescue = self.cluster.reconfig_begin("rescue", *flags, "--rate", "20kB/s")
+                await_rescue(self.cluster, "media", 20_000, rescue)
+            self.assertIsNone(rescue.poll())
             rescue.kill()
             self.await_pool(held=True)
             self.assertEqual(self.advised(self.await_status("the rescue that has begun")), ["rescue", *advised])
