@@ -290,6 +290,8 @@ static const struct plant_info plants[] = {
                                .has_own_test = true},
     [PLANT_AUTOPILOT_WHILE_DEGRADED] = {"autopilot-while-degraded", "the autopilot changes a pool that has a host down",
                                         .scenario = "test", .has_own_test = true},
+    [PLANT_LATE_WAIT_FIXED] = {"late-wait-fixed", "a read's wait for late fragments does not grow",
+                               .scenario = "scenario", .has_own_test = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

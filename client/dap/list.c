@@ -8,6 +8,7 @@
 #include "core/key.h"
 #include "core/key_page.h"
 #include "core/minmax.h"
+#include "core/plant.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -273,7 +274,7 @@ bool list_awaits_late(struct ask *ask, unsigned missing_count, uint64_t payload_
     }
     if (count < missing_count)
         return false;
-    ask->late_ns = ask->late_ns ? ask->late_ns : ask->quorum_ns;
+    ask->late_ns = ask->late_ns && !PLANTED(PLANT_LATE_WAIT_FIXED) ? ask->late_ns : ask->quorum_ns;
     const uint64_t first_ns = ask_limit_patience_ns(ask, payload_bytes * ASK_SLOW_BYTE_NS);
     uint64_t until_ns = ask->quorum_ns + u64_max(first_ns, ask->quorum_ns - ask->late_ns);
     if (now_ns >= until_ns && delivering_count >= missing_count)
