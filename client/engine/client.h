@@ -327,6 +327,7 @@ struct client_done {
     unsigned piece_count; /* GET, AREG_OK: the value; the driver takes over one reference of each piece */
     struct slice pieces[MEMBER_COUNT_MAX];
     uint32_t rounds;
+    uint64_t round_ns_min;  /* in a decided pool: of the rounds that have ended; 0: none has */
     uint32_t configuration; /* index of the newest one that was asked */
     bool wrote_back;        /* a read that needed a second round */
     bool is_decided;        /* the operation has reached a decided configuration */

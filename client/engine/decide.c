@@ -572,10 +572,12 @@ static void end_step(struct client *client, struct operation *operation, uint64_
 {
     struct decision *decision = &operation->decision;
     const bool is_overtaken = operation->ask.error == AREG_ESTALE;
-    if (now_ns - decision->step_ns > decision->round_ns)
-        decision->round_ns = now_ns - decision->step_ns;
+    const uint64_t round_ns = now_ns - decision->step_ns;
+    decision->round_ns = u64_max(decision->round_ns, round_ns);
+    if (operation->outcome.round_ns_min == 0 || round_ns < operation->outcome.round_ns_min)
+        operation->outcome.round_ns_min = round_ns;
     if (is_overtaken) {
-        decision->put_ns = now_ns - decision->step_ns;
+        decision->put_ns = round_ns;
     } else if (operation->ask.state == ASK_FAILED) {
         keep_lost(operation);
     } else {

@@ -23,7 +23,6 @@
 #include <stdio.h>
 
 #define MS UINT64_C(1000000)
-#define DELETE_TIMEOUT_NS (2000 * MS)
 
 enum { TURN_COUNT = 3, RETRY_WALK = TURN_COUNT, WALK_COUNT };
 enum {
@@ -38,7 +37,9 @@ enum {
     PAUSE_MS_MAX = 10000,
     PAUSE_MS_PER_FAILURE = 10,
     VISITS_PER_PAUSE_MS = 10,
-    CLEANUP_TIMEOUT_MS_MAX = 16000, /* of each operation */
+    TIMEOUT_MS_MIN = 2000, /* of each operation */
+    TIMEOUT_MS_MAX = 16000,
+    CONTENDED_ROUND_COUNT = 24, /* A delete that meets those of other members may last so long, with its pauses. */
 };
 
 struct cleanup {
@@ -56,7 +57,8 @@ struct deletion {
     enum { DELETION_FREE, DELETION_WAITING, DELETION_RUNNING } state;
     bool is_retry;
     bool is_intent;
-    uint64_t id; /* RUNNING: of the engine's operation */
+    uint64_t id;         /* RUNNING: of the engine's operation */
+    uint64_t timeout_ms; /* of a delete */
     uint32_t shard;
     struct slice key; /* counted */
     struct tag tag;
@@ -324,7 +326,7 @@ static bool visit(struct expiry *expiry, struct store_txn *txn, unsigned walk, c
     const uint32_t pool_first = joined ? places_for(expiry->configs->map, joined->shard).pool_first : UINT32_MAX;
     if (is_collector(expiry) != (joined && joined->has_objects) || (backlog && backlog->shard != pool_first))
         return true;
-    struct deletion wanted = {.timer = *timer};
+    struct deletion wanted = {.timeout_ms = TIMEOUT_MS_MIN, .timer = *timer};
     if (!inspect(expiry, txn, walk, joined, &wanted) || is_planned(expiry, &wanted))
         return true;
     struct silence *silence = shard_table_find(&expiry->silences, wanted.shard);
@@ -458,7 +460,7 @@ static void submit_delete(struct expiry *expiry, struct deletion *deletion, stru
                                  .tag_floor = deletion->tag,
                                  .is_in_shard = true,
                                  .shard = deletion->shard,
-                                 .deadline_ns = now_ns + DELETE_TIMEOUT_NS,
+                                 .deadline_ns = now_ns + deletion->timeout_ms * MS,
                                  .context = &expiry->task};
     const enum areg_error error = client_submit(client, now_ns, &op, &deletion->id);
     if (error == AREG_OK)
@@ -467,6 +469,13 @@ static void submit_delete(struct expiry *expiry, struct deletion *deletion, stru
         task_wake_at(&expiry->task, now_ns + TASK_RETRY_NS);
     if (error == AREG_EINVAL) /* Its tag is too large. It must not keep the place from other keys. */
         end_deletion(expiry, deletion, error);
+}
+
+/* The shard answers, but so slowly that each try of the same length could time out, and hinder the next one. */
+static bool needs_more_time(const struct deletion *deletion, const struct client_done *done)
+{
+    return !deletion->is_intent && is_timeout(done->error) && deletion->timeout_ms < TIMEOUT_MS_MAX &&
+           deletion->timeout_ms * MS < CONTENDED_ROUND_COUNT * done->round_ns_min;
 }
 
 /* ---------------------------------------------------------------- cleaning up */
@@ -498,8 +507,8 @@ static void submit_for_cleanup(struct expiry *expiry, struct deletion *deletion,
     op.is_in_shard = true;
     op.shard = cleanup->shard;
     /* With large values or slow links, each try of the same length would time out. */
-    const uint64_t late_ms = u64_min(ago_ms(expiry, deletion->timer.due_ms), CLEANUP_TIMEOUT_MS_MAX);
-    op.deadline_ns = now_ns + u64_max(DELETE_TIMEOUT_NS, late_ms * MS);
+    const uint64_t late_ms = u64_min(ago_ms(expiry, deletion->timer.due_ms), TIMEOUT_MS_MAX);
+    op.deadline_ns = now_ns + u64_max(TIMEOUT_MS_MIN, late_ms) * MS;
     op.context = &expiry->task;
     const bool is_placed = pool || slice_equal(op.key, deletion->key);
     const bool must_wait = cleanup->shard != deletion->shard && shard_table_find(&expiry->silences, cleanup->shard) &&
@@ -608,6 +617,12 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     struct deletion *deletion = expiry->deletions;
     while (deletion->state != DELETION_RUNNING || deletion->id != done->id)
         deletion++;
+    if (needs_more_time(deletion, done)) {
+        expiry->status.failed_count++;
+        deletion->timeout_ms *= 2;
+        deletion->state = DELETION_WAITING;
+        return;
+    }
     note_answer(expiry, asked_shard(deletion), done->error);
     if (!deletion->is_intent) {
         expiry->status.deleted_count += done->error == AREG_OK;

@@ -511,7 +511,24 @@ static void a_backlog_delays_no_other_key_of_its_shard(void **state)
     pass_until(&calm, due_ns + 2000 * MS);
     assert_int_equal(get(&calm, LAST), AREG_ENOTFOUND);
     assert_true(timer_count(&calm) > LAST);
-    pass_ms(&calm, 12000);
+    /* The backlog takes 4 s. The members then compete for its last keys, which costs a try of 2 s and one of 4 s. */
+    pass_until(&calm, due_ns + (4 + 2 + 4) * SECOND);
+    assert_int_equal(timer_count(&calm), 0);
+    end(&calm);
+}
+
+/* A round takes longer than the delay between two turns, so all members compete for each key. */
+static void keys_expire_where_a_delete_outlasts_its_first_timeout(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin_with_shards(&calm, 1);
+    const uint64_t due_ns = calm.sim->now_ns + SECOND;
+    for (unsigned i = 0; i < 20; i++)
+        put_until(&calm, EXPIRY_KEY_COUNT + i, due_ns);
+    pass_until(&calm, due_ns - 200 * MS);
+    calm.sim->weather.delay_min_ns = calm.sim->weather.delay_max_ns = 600 * MS;
+    pass_until(&calm, due_ns + (2 + 4 + 8 + 16) * SECOND);
     assert_int_equal(timer_count(&calm), 0);
     end(&calm);
 }
@@ -582,6 +599,7 @@ int main(void)
         cmocka_unit_test(every_planted_bug_fails_its_schedule),
         cmocka_unit_test(keys_expire_on_time_while_other_shards_do_not_answer),
         cmocka_unit_test(a_backlog_delays_no_other_key_of_its_shard),
+        cmocka_unit_test(keys_expire_where_a_delete_outlasts_its_first_timeout),
         cmocka_unit_test(registers_that_do_not_answer_leave_probes_to_the_other_keys_of_their_shard),
         cmocka_unit_test(keys_and_leases_expire_under_random_faults),
         cmocka_unit_test(keys_expire_after_disasters),
