@@ -152,6 +152,12 @@ struct accept {
     struct ballot ballot;
 };
 
+/** See docs/internals/protocol.md, "A finalization names the run". Hosts before 0.3.0 skip it. */
+struct finalize {
+    bool names_run; /* false in notes, for a shard's first configuration, and from releases before 0.3.0 */
+    uint64_t run;   /* of the receiver, as it was before the sender asked the workers; 0: not known */
+};
+
 struct adopt {
     struct entry entry; /* fragment_checksum is ignored */
 };
@@ -280,6 +286,7 @@ struct request {
         struct list_keys list_keys;
         struct prepare prepare;
         struct accept accept;
+        struct finalize finalize;
         struct adopt adopt;
         struct transfer transfer;
         struct transferred transferred;
@@ -420,7 +427,8 @@ struct reply {
         struct watch_reply watch;
         bool is_restored;    /* READ_CONFIG: the host's data of this configuration comes from an accepted copy */
         uint64_t map_serial; /* REPLY_OLD_MAP */
-        enum denial denial;  /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
+        uint64_t run; /* of the host. JOIN: 0 before 0.3.0. FINALIZE: 0 if it is recorded; else it must name this */
+        enum denial denial; /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
     };
     struct slice payload; /* STATUS: a JSON object */
 };

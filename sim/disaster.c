@@ -283,6 +283,7 @@ void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted)
 {
     losses_allow_restore(sim);
     sim->losses.has_struck = true;
+    sim->losses.restored |= hosts;
     sim->losses.set_back |= hosts & ~accepted;
     for (uint32_t i = 0; i < sim->host_count; i++) {
         if (!(hosts >> i & 1))
@@ -407,7 +408,8 @@ void disaster_strike(struct sim *sim)
         damage(sim);
     if (harms & HARM_HOSTS)
         lose_hosts(sim, harms != HARM_HOSTS);
-    losses_find_remnants(sim, disaster_absent(sim), filled);
+    const bool is_all_restored = copied != 0 && sim->losses.restored == copied;
+    losses_find_remnants(sim, disaster_absent(sim), is_all_restored ? CONFIG_NONE : filled);
 }
 
 void disaster_calm(struct sim *sim)

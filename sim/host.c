@@ -267,6 +267,8 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
         item->is_granted = reply->consensus.is_granted;
     else if (reply->status == REPLY_OK && kind == MESSAGE_ADOPT)
         item->is_granted = reply->adopt.is_adopted;
+    else if (reply->status == REPLY_OK && kind == MESSAGE_FINALIZE)
+        item->is_granted = reply->run == 0;
     else if (reply->status == REPLY_OK && kind == MESSAGE_CLAIM)
         item->promised = reply->data.promised;
     item->told = watch_answer(sim, host_index, sim->hosts[host_index].txn, &item->request, reply);
@@ -331,8 +333,8 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             losses_watch_request(sim, &job->items[i].request);
         losses_watch_reply(sim, &reply);
         decisions_handled(sim, host_index, &job->items[i], before);
-        if (job->items[i].request.kind == MESSAGE_FINALIZE) {
-            losses_watch_finalize(sim, &job->items[i].request);
+        if (job->items[i].request.kind == MESSAGE_FINALIZE && job->items[i].is_granted) {
+            losses_watch_finalize(sim, host_index, &job->items[i].request);
             host->finalizer = job->caller.client_index;
             host->finalizer_life = job->caller.client_life;
         }
@@ -552,6 +554,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     heartbeats_end_copy(sim, host_index);
     const struct replica_options options = {.host = host->id,
                                             .incarnation = host->incarnation,
+                                            .run = host->life + UINT64_C(1),
                                             .must_register = agent_of_host(sim, host_index) != PROCESS_NONE,
                                             .cluster = &sim->cluster};
     host->has_links = connection_draw_links(sim);

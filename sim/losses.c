@@ -194,7 +194,7 @@ void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled)
 {
     struct losses *losses = &sim->losses;
     struct sim_view view = disaster_view_of(sim, ~absent);
-    if (view.pending == filled)
+    if (filled != CONFIG_NONE && view.pending == filled)
         view = (struct sim_view){filled, CONFIG_NONE};
     losses->struck_ns = sim->now_ns;
     for (uint32_t i = 0; i < sim->key_count; i++)
@@ -223,14 +223,15 @@ void losses_watch_request(struct sim *sim, const struct request *request)
 }
 
 /*
- * A FINALIZE from before the restore makes hosts serve a configuration that lacks registers. Accepted ones keep the
- * predecessor, but the simulator's admin does not go back to kept data.
+ * A host that was not restored cannot tell that the others were. If it takes a FINALIZE from before their restore, the
+ * result is as if it had taken it just before: they have lost what was moved to them.
  */
-void losses_watch_finalize(struct sim *sim, const struct request *request)
+void losses_watch_finalize(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     struct losses *losses = &sim->losses;
     const struct sim_config *undone = losses->undone ? sim->configs[losses->undone - 1] : NULL;
-    if (!undone || !config_id_equal(undone->config.id, request->config) || undone->parts_moved == UINT32_MAX)
+    if (!undone || losses->restored & disaster_bit(host_index) ||
+        !config_id_equal(undone->config.id, request->config) || undone->parts_moved == UINT32_MAX)
         return;
     for (uint32_t i = 0; i < sim->key_count; i++) {
         losses->remnants[i].version = TAG_ZERO;

@@ -47,6 +47,7 @@ struct losses {
     uint32_t first_op;  /* the history begins anew with this operation */
     uint64_t abandoned; /* hosts that a forced rescue has left behind; their disks are not checked */
     uint64_t named;     /* by a forced rescue, which may fence them */
+    uint64_t restored;  /* hosts that got a copy back */
     uint64_t set_back;  /* hosts that run on an old copy which was not accepted */
     uint64_t healed_ns; /* when the cluster was healthy again */
     uint64_t full_ns;   /* when a host last replied that it is full; 0: never */
@@ -71,12 +72,13 @@ void losses_allow_rescue(struct sim *sim, const struct rescue *rescue);
 /**
  * Right after the disaster: find the values that must survive, without counting on the `absent` hosts. `filled` is the
  * last configuration whose transfer was complete before: its finalization may be on the way, and delete the source.
+ * It is CONFIG_NONE after a restore of all hosts.
  */
 void losses_find_remnants(struct sim *sim, uint64_t absent, uint32_t filled);
 /** A host handles this request of a client. */
 void losses_watch_request(struct sim *sim, const struct request *request);
-/** A host handles this FINALIZE. */
-void losses_watch_finalize(struct sim *sim, const struct request *request);
+/** A host takes this FINALIZE. */
+void losses_watch_finalize(struct sim *sim, uint32_t host_index, const struct request *request);
 /** A worker reports slices as moved into this configuration. In a rescue, check that all survivors were closed (I4). */
 void losses_watch_source(struct sim *sim, uint32_t number);
 /** Check that some client has written the value of a read. */

@@ -718,7 +718,7 @@ static bool is_kept(const struct sim *sim, const struct config_shadow *shadow, u
     case MESSAGE_FINALIZE: {
         const uint32_t number = sequence_find(sim, request->config);
         const uint32_t final = number == CONFIG_NONE ? CONFIG_NONE : sequence_of(sim, number)->hosts[host_index].final;
-        return final != CONFIG_NONE && index_of(sim, final) >= index_of(sim, number);
+        return !item->is_granted || (final != CONFIG_NONE && index_of(sim, final) >= index_of(sim, number));
     }
     case MESSAGE_TRANSFER:
         return shadow && (request->transfer.parts & ~shadow->transfer.parts_given) == 0;

@@ -26,6 +26,40 @@ bool config_is_founding(const struct config *config, struct slice descriptor)
            first.index == 0 && first.is_decided && config_id_equal(first.cluster, config->cluster);
 }
 
+/* ---------------------------------------------------------------- runs */
+
+static struct host_run *find_run(const struct ask *ask, unsigned member_index)
+{
+    struct host_runs *runs = ask->question->runs;
+    for (unsigned i = 0; i < runs->count; i++)
+        if (host_id_equal(&runs->items[i].host, &ask->config->members[member_index].id))
+            return &runs->items[i];
+    return NULL;
+}
+
+/* A run that was learned in this ask is later than the workers' reports, so no request may name it yet. */
+static struct finalize name_run(const struct ask *ask, unsigned member_index)
+{
+    if (!ask->question->runs)
+        return (struct finalize){0};
+    const struct host_run *known = ask->question->has_new_run ? NULL : find_run(ask, member_index);
+    return (struct finalize){.names_run = true, .run = known ? known->run : 0};
+}
+
+static void note_run(struct ask *ask, unsigned member_index, uint64_t run)
+{
+    struct host_runs *runs = ask->question->runs;
+    if (!runs || run == 0)
+        return;
+    struct host_run *known = find_run(ask, member_index);
+    if (!known) {
+        runs->count %= sizeof runs->items / sizeof runs->items[0]; /* Hosts show a forgotten run again. */
+        known = &runs->items[runs->count++];
+    }
+    *known = (struct host_run){ask->config->members[member_index].id, run};
+    ask->question->has_new_run |= ask->kind == ASK_FINALIZE;
+}
+
 /* ---------------------------------------------------------------- beginning and requests */
 
 /* REGISTER: the member that registers. */
@@ -109,6 +143,7 @@ static enum areg_error question_request(struct ask *ask, unsigned member_index, 
     case ASK_FINALIZE:
         request->config = question->config; /* The target's id, even when the old members are asked. */
         request->descriptor = question->descriptor;
+        request->finalize = name_run(ask, member_index);
         break;
     case ASK_PREPARE:
         request->prepare.ballot = question->ballot;
@@ -221,6 +256,10 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
         ask->question->hello.numbers = (struct slice){0};
         if (ask->question->needs_maps && !reply->hello.knows_maps)
             ask_fail(ask, AREG_EVERSION);
+        break;
+    case ASK_JOIN:
+    case ASK_FINALIZE:
+        note_run(ask, member_index, reply->run);
         break;
     case ASK_READ_CONFIG:
         ask->question->is_restored |= reply->is_restored;
@@ -408,6 +447,14 @@ enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *opti
     if (kind == ASK_FINALIZE || kind == ASK_REGISTER)
         ask->patience_ns = ASK_PATIENCE_NS;
     return error;
+}
+
+void config_ask_forget_progress(struct config_question *question)
+{
+    memset(question->parts_given, 0, sizeof question->parts_given);
+    memset(question->heard_ns, 0, sizeof question->heard_ns);
+    question->parts_moved = 0;
+    question->sets_pace = question->has_new_run = false;
 }
 
 struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count)

@@ -8,6 +8,15 @@
 
 #include "client/dap/ask.h"
 
+/** The runs that hosts have shown in replies to JOIN and FINALIZE. A change concerns up to three configurations. */
+struct host_runs {
+    unsigned count;
+    struct host_run {
+        struct host_id host;
+        uint64_t run;
+    } items[3 * MEMBER_COUNT_MAX];
+};
+
 /** The arguments and results of a question. The caller keeps it for the life of the ask. */
 struct config_question {
     /* Borrowed. WRITE_CONFIG, ACCEPT, JOIN, FINALIZE: the configuration to send. TRANSFER: the source. */
@@ -15,6 +24,9 @@ struct config_question {
     struct config_id config; /* FINALIZE: its id */
     struct ballot ballot;    /* PREPARE, ACCEPT */
     uint64_t map_serial;     /* JOIN, PREPARE, ACCEPT, READ_MAP */
+
+    struct host_runs *runs; /* JOIN, FINALIZE: borrowed; NULL: requests name no run */
+    bool has_new_run;       /* FINALIZE: a member has recorded nothing, and has shown its run instead */
 
     /* PREPARE, ACCEPT: results. */
     struct ballot promised;                                /* the largest that some member has promised */
@@ -69,6 +81,9 @@ struct config_question {
  */
 enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *options, enum ask_kind kind,
                                  struct config_question *question, uint64_t now_ns) MUST_USE;
+
+/** Prepare a TRANSFER that has ended for another ask, which counts only what the workers report from now on. */
+void config_ask_forget_progress(struct config_question *question);
 
 /** The combined progress of all workers. */
 struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count);

@@ -22,6 +22,7 @@ enum step {
     STEP_FINALIZE_EARLIER,
     STEP_FINALIZE_CURRENT, /* first tell the current members, which redirect clients; */
     STEP_FINALIZE_TARGET,  /* then the new members, which new clients ask */
+    STEP_CHECK_TRANSFER,   /* a member has shown a new run: has a restore undone the transfer? */
 };
 
 struct reconfiguration {
@@ -44,6 +45,7 @@ struct reconfiguration {
     bool is_chosen;   /* consensus has chosen `own` */
     unsigned refusal_count;
     struct config_question question;
+    struct host_runs runs;
 
     struct list_keys scanned; /* the next page; `after` is counted */
     bool is_scanned;
@@ -76,6 +78,10 @@ uint64_t floor_choose(const struct reconfiguration *reconfiguration);
 /** End the operation. Its outcome always names the end of the sequence, as far as it is known. */
 void reconfigure_end(struct client *client, struct operation *operation, enum areg_error error);
 void reconfigure_end_stale(struct client *client, struct operation *operation);
+/** The survivors of the configuration that was asked are too few for a rescue without force. */
+void reconfigure_refuse_without_force(struct client *client, struct operation *operation);
+/** End an unattended change of a restored configuration. False: the operation goes on. */
+bool reconfigure_refuse_if_restored(struct client *client, struct operation *operation);
 /** Consensus has chosen the founding in `question.descriptor`. */
 void reconfigure_end_founded(struct client *client, struct operation *operation);
 /**

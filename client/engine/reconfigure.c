@@ -13,6 +13,7 @@
  * (docs/internals/protocol.md, "Rescue"). If that one has lost its quorum, it goes on with GREET, JOIN and TRANSFER.
  * A founding goes from LOOK to PREPARE, and ends after ACCEPT (docs/internals/map.md, "Founding").
  * A change that only compacts has a SCAN for each page of keys before JOIN.
+ * A FINALIZE that meets a new run of a host is repeated after a CHECK_TRANSFER.
  * A worker that serves a SETTLE only looks and installs (RECONFIGURE_LINK).
  */
 #include "client/engine/reconfiguration.h"
@@ -58,6 +59,7 @@ static const struct {
     [STEP_FINALIZE_EARLIER] = {ASK_FINALIZE, EARLIER, finalize_current, RECONFIGURE_FINALIZING},
     [STEP_FINALIZE_CURRENT] = {ASK_FINALIZE, CURRENT, finalize_target, RECONFIGURE_FINALIZING},
     [STEP_FINALIZE_TARGET] = {ASK_FINALIZE, TARGET, finish, RECONFIGURE_FINALIZING},
+    [STEP_CHECK_TRANSFER] = {ASK_TRANSFER, TARGET, after_transfer, RECONFIGURE_FINALIZING},
 };
 
 /* Backoff between attempts at consensus: a few round trips, doubling, with jitter so that one proposer wins. */
@@ -143,6 +145,7 @@ static void begin(struct client *client, struct operation *operation, enum step 
     if (steps[step].shown != RECONFIGURE_PROPOSING || reconfiguration->refusal_count == 0)
         extend(operation, now_ns);
     reconfiguration->question.map_serial = reconfiguration->map_serial;
+    reconfiguration->question.runs = &reconfiguration->runs;
     reconfiguration->question.needs_maps = reconfiguration->map_serial > 0;
     const enum areg_error error =
         step == STEP_SCAN
@@ -203,7 +206,7 @@ static void look(struct client *client, struct operation *operation, uint64_t no
     view_set(&reconfiguration->target, NULL);
     view_set(&reconfiguration->earlier, NULL);
     reconfiguration->order = (struct rescue_order){0};
-    reconfiguration->question.is_restored = false;
+    reconfiguration->question.is_restored = reconfiguration->question.has_new_run = false;
     if (is_linked(reconfiguration, reconfiguration->current))
         reconfigure_end(client, operation, AREG_OK);
     else if (reconfiguration->is_rescue && reconfiguration->current)
@@ -495,6 +498,15 @@ static void finalize_target(struct client *client, struct operation *operation, 
     begin_with_target(client, operation, STEP_FINALIZE_TARGET, now_ns);
 }
 
+/* The member may have started from an old copy (docs/internals/protocol.md, "A finalization names the run"). */
+static void check_transfer(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    struct reconfiguration *reconfiguration = operation->reconfiguration;
+    config_ask_forget_progress(&reconfiguration->question);
+    reconfiguration->question.descriptor = reconfiguration->current->descriptor;
+    begin(client, operation, STEP_CHECK_TRANSFER, now_ns);
+}
+
 /* The target is finalized. */
 static void finish(struct client *client, struct operation *operation, uint64_t now_ns)
 {
@@ -511,15 +523,6 @@ static void finish(struct client *client, struct operation *operation, uint64_t 
 }
 
 /* ---------------------------------------------------------------- results of a roll call */
-
-static void refuse_without_force(struct client *client, struct operation *operation)
-{
-    const struct config *config = &operation->view->config;
-    snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "only %u of the %u members of c%u survive",
-             voters_count(operation->reconfiguration->question.present), config->member_count, config->index);
-    operation->outcome.needs_force = true;
-    reconfigure_end(client, operation, AREG_EINVAL);
-}
 
 /*
  * Force fences the gone members, except those that the rescue may still need. After a restore, a host may lack this
@@ -557,7 +560,7 @@ static void after_roll_call(struct client *client, struct operation *operation, 
     if (is_safe || rescue->may_force || rescue->must_force)
         excuse(client, operation, STEP_EXCUSE, now_ns);
     else
-        refuse_without_force(client, operation);
+        reconfigure_refuse_without_force(client, operation);
 }
 
 /*
@@ -571,7 +574,7 @@ static void after_pending_roll_call(struct client *client, struct operation *ope
     if (code_is_quorum(pending->code, QUORUM_WRITE, reconfiguration->question.present)) {
         transfer(client, operation, now_ns);
     } else if (!reconfiguration->rescue.may_force && !reconfiguration->rescue.must_force) {
-        refuse_without_force(client, operation);
+        reconfigure_refuse_without_force(client, operation);
     } else if (reconfiguration->goal == RECONFIGURE_FINISH) {
         reconfigure_end(client, operation, AREG_OK);
     } else if (!config_id_equal(pending->id, reconfiguration->expected)) {
@@ -705,23 +708,6 @@ static bool look_again_if_retired(struct client *client, struct operation *opera
     return is_late;
 }
 
-/*
- * An ordinary change would end the restore without raising the versions (docs/internals/map.md, "Rescue"). Map 1 only
- * sweeps, and a rescue needs the founding to be complete before it can renew the map's shard.
- */
-static bool refuse_if_restored(struct client *client, struct operation *operation)
-{
-    const struct reconfiguration *reconfiguration = operation->reconfiguration;
-    const bool is_unattended = reconfiguration->map_serial > 1 || config_is_compaction(&reconfiguration->wanted);
-    if (!is_unattended || reconfiguration->is_rescue || operation->ask.state != ASK_DONE ||
-        !reconfiguration->question.is_restored)
-        return false;
-    snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
-             "it was restored from copies, and waits for areg-reconfig rescue --force");
-    reconfigure_end(client, operation, AREG_EINVAL);
-    return true;
-}
-
 void reconfigure_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
@@ -736,7 +722,7 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
             operation_settle(client, operation);
         return;
     }
-    if (look_again_if_retired(client, operation, now_ns) || refuse_if_restored(client, operation) ||
+    if (look_again_if_retired(client, operation, now_ns) || reconfigure_refuse_if_restored(client, operation) ||
         (ask->next.bytes > 0 && follow_next(client, operation, now_ns)))
         return;
     if ((reconfiguration->step == STEP_GREET || reconfiguration->step == STEP_JOIN) &&
@@ -747,14 +733,17 @@ void reconfigure_proceed(struct client *client, struct operation *operation, uin
     if (reconfiguration->step == STEP_SCAN && ask->state != ASK_WAITING)
         floor_keep_scanned(operation);
     if (ask->state == ASK_WAITING) {
-        if (reconfiguration->step == STEP_TRANSFER)
+        if (ask->kind == ASK_TRANSFER)
             extend_while_heard(operation);
         operation_settle(client, operation);
     } else if (ask->state == ASK_FAILED && reconfiguration->step != STEP_SCAN) {
         after_failure(client, operation, now_ns);
     } else {
         operation_close_ask(client, operation);
-        steps[reconfiguration->step].then(client, operation, now_ns);
+        if (reconfiguration->question.has_new_run)
+            check_transfer(client, operation, now_ns);
+        else
+            steps[reconfiguration->step].then(client, operation, now_ns);
     }
 }
 

@@ -1,6 +1,8 @@
 /* How a reconfiguration ends: what it reports of the sequence, and whether its own change has taken effect. */
 #include "client/engine/reconfiguration.h"
 
+#include "core/compaction.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -123,4 +125,30 @@ bool reconfigure_meets_fence(const struct client *client, struct operation *oper
         return true;
     }
     return false;
+}
+
+void reconfigure_refuse_without_force(struct client *client, struct operation *operation)
+{
+    const struct config *config = &operation->view->config;
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "only %u of the %u members of c%u survive",
+             voters_count(operation->reconfiguration->question.present), config->member_count, config->index);
+    operation->outcome.needs_force = true;
+    reconfigure_end(client, operation, AREG_EINVAL);
+}
+
+/*
+ * An ordinary change would end the restore without raising the versions (docs/internals/map.md, "Rescue"). Map 1 only
+ * sweeps, and a rescue needs the founding to be complete before it can renew the map's shard.
+ */
+bool reconfigure_refuse_if_restored(struct client *client, struct operation *operation)
+{
+    const struct reconfiguration *reconfiguration = operation->reconfiguration;
+    const bool is_unattended = reconfiguration->map_serial > 1 || config_is_compaction(&reconfiguration->wanted);
+    if (!is_unattended || reconfiguration->is_rescue || operation->ask.state != ASK_DONE ||
+        !reconfiguration->question.is_restored)
+        return false;
+    snprintf(operation->outcome.detail, sizeof operation->outcome.detail,
+             "it was restored from copies, and waits for areg-reconfig rescue --force");
+    reconfigure_end(client, operation, AREG_EINVAL);
+    return true;
 }

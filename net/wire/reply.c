@@ -355,6 +355,17 @@ static void get_ttl(struct field_reader *reader, struct reply *reply)
         reply->settle.ttl_left_ms = field_get_number(reader, TTL_MS_MAX, "the time that is left is out of range");
 }
 
+/* These may end with the host's run, which older releases skip. */
+static bool may_show_run(const struct reply *reply)
+{
+    return reply->status == REPLY_OK && (reply->kind == MESSAGE_JOIN || reply->kind == MESSAGE_FINALIZE);
+}
+
+static bool shows_run(const struct reply *reply)
+{
+    return may_show_run(reply) && reply->run != 0;
+}
+
 void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
     CHECK(reply_problem(reply) == NULL);
@@ -365,7 +376,7 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
                                 late_count + kind->has_payload_seal + has_flag(reply) + has_ttl(reply) + fence_count +
-                                has_empty_vote_field(reply));
+                                has_empty_vote_field(reply) + shows_run(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
@@ -391,6 +402,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_bool(writer, true);
     if (has_ttl(reply))
         field_put_number(writer, reply->settle.ttl_left_ms);
+    if (shows_run(reply))
+        field_put_number(writer, reply->run);
     if (fence_count > 0)
         field_put_number(writer,
                          reply->fence == FENCE_NONE && reply->hello.is_outvoted ? OUTVOTED_NUMBER : reply->fence);
@@ -435,6 +448,8 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
     get_flag(reader, reply);
     get_ttl(reader, reply);
+    if (may_show_run(reply) && field_has_more(reader))
+        reply->run = field_get_number(reader, UINT64_MAX, "the run is not a number");
     get_fence(reader, reply);
     get_empty_vote(reader, reply);
     field_close_array(reader);

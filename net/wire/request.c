@@ -274,6 +274,12 @@ static bool shows_map(const struct request *request)
     return may_show_map(request) && request->knows_maps;
 }
 
+/* A FINALIZE may end with the receiver's run, which older releases skip. */
+static bool names_run(const struct request *request)
+{
+    return request->kind == MESSAGE_FINALIZE && request->finalize.names_run;
+}
+
 /* A worker's listing ends with two more fields, which older releases skip. */
 static const struct body_field parts_body[] = {
     FIELD(list_keys.parts, "the slices to be listed are not a 32-bit number"),
@@ -335,7 +341,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
                                 has_corrupt_flag(request) + has_quota_flag(request) + has_due(request) +
                                 body_field_count(parts_of(request)) + body_field_count(objects_of(request)) +
-                                shows_map(request));
+                                shows_map(request) + names_run(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -357,6 +363,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
         field_put_number(writer, request->due_ms);
     if (shows_map(request))
         field_put_number(writer, request->map_serial);
+    if (names_run(request))
+        field_put_number(writer, request->finalize.run);
 }
 
 static void get_config_id(struct field_reader *reader, struct config_id *id)
@@ -401,6 +409,8 @@ void request_get(struct field_reader *reader, struct request *request)
     request->knows_maps = may_show_map(request) && field_has_more(reader);
     if (request->knows_maps)
         request->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
+    if (request->kind == MESSAGE_FINALIZE && field_has_more(reader))
+        request->finalize = (struct finalize){true, field_get_number(reader, UINT64_MAX, "the run is not a number")};
     field_close_array(reader);
     const char *problem = reader->why ? NULL : request_problem(request);
     if (problem)

@@ -443,8 +443,11 @@ static void keep_time(struct host *host)
 
 static enum areg_error create_replica(struct host *host, struct store_txn *txn)
 {
-    const struct replica_options options = {
-        .host = host->id, .incarnation = host->incarnation, .must_register = true, .cluster = host->cluster};
+    const struct replica_options options = {.host = host->id,
+                                            .incarnation = host->incarnation,
+                                            .run = host->run,
+                                            .must_register = true,
+                                            .cluster = host->cluster};
     const enum areg_error error = replica_create(&host->replica, &options, txn);
     if (error == AREG_OK)
         running_time_resume(host->replica, txn, read_moment());
@@ -462,11 +465,9 @@ static enum areg_error create_heartbeat(struct host *host, struct store_txn *txn
         .list = host->first_list,
     };
     struct seed seed;
-    enum areg_error error = draw_id(&host->run);
     options.fence.run = host->run;
     options.wall_ns = clock_wall_ns();
-    if (error == AREG_OK)
-        error = heartbeat_create(&host->heartbeat, &options, txn, clock_now_ns());
+    const enum areg_error error = heartbeat_create(&host->heartbeat, &options, txn, clock_now_ns());
     if (error != AREG_OK)
         return error;
     for (const char *rest = host->seeds; settings_next_seed(&rest, &seed);)
@@ -585,7 +586,9 @@ enum areg_error host_open(struct host *host, const struct settings *settings, st
     if (error != AREG_OK)
         return error;
     why[0] = 0;
-    error = open_parts(host, settings, &credentials, why);
+    error = draw_id(&host->run);
+    if (error == AREG_OK)
+        error = open_parts(host, settings, &credentials, why);
     if (error == AREG_ECORRUPT)
         error = open_damaged(host, settings, &credentials, why);
     credentials_fini(&credentials);

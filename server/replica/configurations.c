@@ -134,6 +134,8 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
     struct config_effect effect;
     uint32_t slot;
     enum areg_error error = config_validate_join(txn, &joiner, request, reply, &joined, &effect);
+    if (reply->status == REPLY_OK)
+        reply->run = replica->run;
     if (error != AREG_OK || !effect.is_news)
         return error;
     if (memberships->count + memberships->joining_count >= MEMBERSHIP_COUNT_MAX) {
@@ -180,6 +182,20 @@ static struct slice copy_final(struct store_txn *txn, uint32_t shard, uint8_t ro
     return slice_borrow(room, final.descriptor.bytes);
 }
 
+/*
+ * Whether a restore may have undone the transfer since the sender of this FINALIZE saw it complete. It has not if the
+ * host has been running since before then, which the request or the host's membership in the predecessor may show.
+ */
+static bool may_be_undone(const struct replica *replica, const struct request *request)
+{
+    struct config final;
+    if (!request->finalize.names_run || request->finalize.run == replica->run ||
+        config_decode(request->descriptor, &final) != AREG_OK)
+        return false;
+    const struct membership *parent = memberships_find(&replica->memberships, request->shard, final.parent);
+    return !parent || parent->slot <= replica->found_slot || atomic_load(&parent->is_silent);
+}
+
 static enum areg_error finalize(struct replica *replica, struct store_txn *txn, const struct request *request,
                                 struct reply *reply)
 {
@@ -188,6 +204,10 @@ static enum areg_error finalize(struct replica *replica, struct store_txn *txn, 
     struct config_effect effect;
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];
     const struct slice earlier = copy_final(txn, request->shard, room);
+    const bool is_refused = !slice_equal(earlier, request->descriptor) && may_be_undone(replica, request);
+    reply->run = is_refused ? replica->run : 0;
+    if (is_refused)
+        return AREG_OK;
     /* The one that is about to be replaced may have found no room, or an older release. */
     enum areg_error error = history_keep_final(txn, request->shard);
     if (error == AREG_OK)

@@ -73,6 +73,7 @@ struct counters {
 struct replica {
     struct host_id host;
     uint64_t incarnation;
+    uint64_t run;
     bool must_register;
     const struct cluster *cluster;
     uint64_t grace_ns;

@@ -57,6 +57,7 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
         return AREG_ENOMEM;
     created->host = options->host;
     created->incarnation = options->incarnation;
+    created->run = options->run;
     created->must_register = options->must_register;
     created->cluster = options->cluster;
     created->grace_ns = options->grace_ns ? options->grace_ns : REPLICA_GRACE_NS;

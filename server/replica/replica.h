@@ -29,6 +29,7 @@ struct replica;
 struct replica_options {
     struct host_id host;
     uint64_t incarnation; /* random, drawn at the first start of the data directory */
+    uint64_t run;         /* random, drawn at each start; not 0 */
     /*
      * Do not serve a genesis configuration, which names no incarnations, until the worker has registered this host
      * there (docs/internals/protocol.md, "Who may answer"). False only in tests without a worker.

@@ -290,6 +290,8 @@ void random_request(struct message_source *source, enum message_kind kind, size_
         request->knows_maps = random_bool(source);
     if (request->knows_maps)
         request->map_serial = random_number(source, UINT64_MAX);
+    if (kind == MESSAGE_FINALIZE && random_bool(source))
+        request->finalize = (struct finalize){.names_run = true, .run = random_number(source, UINT64_MAX)};
     random_request_body(source, payload_bytes_max, request);
 }
 
@@ -386,6 +388,10 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->keys.has_more = random_bool(source);
         reply->keys.has_gap = reply->kind == MESSAGE_LIST_KEYS && random_bool(source);
         reply->payload = random_payload(source, KEY_PAGE_BYTES_MAX, payload_bytes_max);
+        break;
+    case MESSAGE_JOIN:
+    case MESSAGE_FINALIZE:
+        reply->run = random_bool(source) ? random_number(source, UINT64_MAX) : 0;
         break;
     case MESSAGE_READ_CONFIG:
         reply->is_restored = random_bool(source);
@@ -505,6 +511,10 @@ static void assert_request_body_equal(const struct request *actual, const struct
 {
     assert_int_equal(actual->due_ms, expected->due_ms);
     switch (expected->kind) {
+    case MESSAGE_FINALIZE:
+        assert_int_equal(actual->finalize.names_run, expected->finalize.names_run);
+        assert_true(actual->finalize.run == expected->finalize.run);
+        break;
     case MESSAGE_HELLO:
         assert_int_equal(actual->hello.wants_cluster, expected->hello.wants_cluster);
         break;
@@ -669,6 +679,8 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_int_equal(actual->keys.has_gap, expected->keys.has_gap);
     } else if (expected->kind == MESSAGE_PREPARE || expected->kind == MESSAGE_ACCEPT) {
         assert_consensus_equal(&actual->consensus, &expected->consensus);
+    } else if (expected->kind == MESSAGE_JOIN || expected->kind == MESSAGE_FINALIZE) {
+        assert_true(actual->run == expected->run);
     } else if (expected->kind == MESSAGE_READ_CONFIG) {
         assert_int_equal(actual->is_restored, expected->is_restored);
     } else if (expected->kind == MESSAGE_ADOPT) {
