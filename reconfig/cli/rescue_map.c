@@ -15,6 +15,7 @@ void rescue_map_fini(struct rescue_map *rescue)
 {
     hosts_fini(rescue->successors, CHANGE_HOST_COUNT_MAX);
     map_unref(rescue->draft);
+    map_unref(rescue->redraft);
 }
 
 /* ---------------------------------------------------------------- the edit */
@@ -179,6 +180,47 @@ enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struc
     }
     plan_settle(plan);
     return map_is_content_with(rescue->draft, last) ? CHANGE_NOTHING : CHANGE_POSSIBLE;
+}
+
+/* ---------------------------------------------------------------- later maps */
+
+/* Hosts write maps by themselves, and they may learn of one from the register only after the command's look. */
+static void draft_again(struct rescue_map *rescue, struct runs *runs, uint64_t serial)
+{
+    const struct map_outcome read =
+        map_access(rescue->admin, (struct map_job_options){.goal = MAP_READ, .serial = serial});
+    map_unref(read.map);
+    struct map *later = handle_map(rescue->admin->inquiry->client); /* Without the register, a copy may have come. */
+    if (later->bytes_per_s != (rescue->redraft ? rescue->redraft : rescue->draft)->bytes_per_s)
+        runs->bytes_per_s = later->bytes_per_s;
+    struct map_edit edit;
+    map_unref(rescue->redraft);
+    rescue->redraft = make_edit(rescue, later, &edit) ? map_ref(edit.map) : NULL;
+    rescue->serial = u64_max(serial, later->serial);
+    map_edit_fini(&edit);
+    map_unref(later);
+}
+
+static bool wants_the_same(const struct map *draft, const struct map *redraft, uint32_t shard)
+{
+    struct config wanted;
+    if (map_has_dropped(redraft, shard) || !map_wanted_config(draft, shard, &wanted))
+        return false;
+    wanted.index = UINT32_MAX; /* A compaction may follow the rescue. */
+    return map_is_content_with(redraft, &wanted);
+}
+
+uint64_t rescue_map_readmit(const struct run *run, void *arg)
+{
+    struct rescue_map *rescue = arg;
+    if (!rescue->draft)
+        return 0;
+    if (run->later_serial > rescue->serial)
+        draft_again(rescue, run->all, run->later_serial);
+    const struct map *redraft = rescue->redraft;
+    if (!redraft || redraft->serial < run->later_serial || (redraft->is_paused && !rescue->draft->is_paused))
+        return 0;
+    return wants_the_same(rescue->draft, redraft, run->shard->shard) ? redraft->serial : 0;
 }
 
 /* ---------------------------------------------------------------- writing */

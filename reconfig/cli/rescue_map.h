@@ -8,6 +8,7 @@
 
 #include "client/health/view.h"
 #include "reconfig/cli/program.h"
+#include "reconfig/cli/runs.h"
 #include "reconfig/cli/triage.h"
 #include "reconfig/plan/change.h"
 #include "reconfig/plan/plan.h"
@@ -20,6 +21,7 @@ struct rescue_map {
 
     struct map *draft;   /* one reference; NULL: no map is founded */
     uint64_t serial;     /* the largest that any host has seen */
+    struct map *redraft; /* one reference: the same edit of a later map, with its number; NULL: there is none */
     enum exit_code code; /* of the write */
     struct host_asked successors[CHANGE_HOST_COUNT_MAX];
 };
@@ -30,6 +32,9 @@ void rescue_map_fini(struct rescue_map *rescue);
 
 /** Like rescue_plan(), for a shard with a named member. */
 enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struct config *last, struct plan *plan);
+
+/** The `readmit` of runs. A later map stops a run only if the same words now mean something else for its shard. */
+uint64_t rescue_map_readmit(const struct run *run, void *arg);
 
 /** Make the same edit in the map's register. With force, the newest copy of any host is written there first. */
 enum exit_code rescue_map_write(struct rescue_map *rescue, const struct triage *triage) MUST_USE;

@@ -50,7 +50,21 @@ static void follow_throttle(const struct run *run, uint64_t bytes_per_s)
 static bool is_overtaken_after_rescue(const struct run *run)
 {
     const bool has_finalized = run->shard->current.index > run->before.index && !run->shard->has_pending;
-    return run->rescue && !run->plan && run->all->map_serial > 0 && run->has_met_map && has_finalized;
+    return run->rescue && !run->plan && run->all->map_serial > 0 && run->later_serial > 0 && has_finalized;
+}
+
+bool run_has_made(const struct run *run, const struct config *config)
+{
+    return run->plan && config->time_ns == run->plan->wanted.time_ns &&
+           strcmp(config->author, run->plan->wanted.author) == 0;
+}
+
+/* The engine takes the proposal of an earlier attempt for another admin's. */
+static enum areg_error error_after_proposal(const struct run *run)
+{
+    if (run_has_made(run, &run->shard->current))
+        return AREG_OK;
+    return !run->shard->has_pending && run->shard->current.index < run->plan->wanted.index ? AREG_EMAYBE : run->error;
 }
 
 static void end_run(struct areg_client *client, struct client_done *done, void *arg)
@@ -73,12 +87,14 @@ static void end_run(struct areg_client *client, struct client_done *done, void *
     /* With a higher limit, the run may have ended before the next poll. */
     if (done->error == AREG_OK && done->moved_count > 0)
         follow_throttle(run, done->bytes_per_s);
-    run->has_met_map = done->later_serial > 0;
+    run->later_serial = done->later_serial;
     run->needs_force = done->needs_force;
-    run->is_forced = done->is_forced;
+    run->is_forced |= done->is_forced;
     shard_take(run->shard, done);
     if (is_overtaken_after_rescue(run))
         run->error = AREG_OK;
+    else if (run->error && run->was_proposed)
+        run->error = error_after_proposal(run);
 }
 
 static void begin_run(struct runs *runs, struct run *run)
@@ -90,7 +106,7 @@ static void begin_run(struct runs *runs, struct run *run)
         .deadline_ns = clock_now_ns() + runs->admin->inquiry->timeout_ns,
         .is_held = run->plan != NULL,
         .bytes_per_s = runs->bytes_per_s,
-        .map_serial = runs->map_serial,
+        .map_serial = u64_max(runs->map_serial, run->map_serial),
         .rescue = run->rescue,
     };
     if (run->plan) {
@@ -103,6 +119,22 @@ static void begin_run(struct runs *runs, struct run *run)
     run->bytes_per_s = runs->bytes_per_s;
     run->error = ticket_begin(runs->admin->inquiry->client, &op, &how, &run->ticket);
     run->state = run->error ? RUN_ENDED : RUN_UNDER_WAY;
+}
+
+/* This needs no limit: each refusal means that another edit of the map has succeeded. */
+static void begin_again_if_readmitted(struct runs *runs, struct run *run)
+{
+    if (run->state != RUN_ENDED || !run->error || run->end != RUN_END_OWN || run->later_serial <= run->map_serial ||
+        !runs->readmit || runs->was_interrupted)
+        return;
+    const uint64_t serial = runs->readmit(run, runs->readmit_arg);
+    run->map_serial = u64_max(serial, run->later_serial); /* It is asked once for each refusal. */
+    if (serial == 0)
+        return;
+    run->was_proposed |= run->plan && run->error == AREG_EMAYBE;
+    run->progress = (struct reconfigure_progress){0};
+    run->detail[0] = 0;
+    begin_run(runs, run);
 }
 
 static void give_up(struct runs *runs, struct run *run, enum run_end end, const char *why)
@@ -328,7 +360,7 @@ static bool is_stalled(const struct runs *runs, struct run *run, uint64_t now_ns
 bool runs_have_met_map(const struct runs *runs)
 {
     for (unsigned i = 0; i < runs->count; i++)
-        if (runs->at[i].has_met_map)
+        if (runs->at[i].later_serial > 0)
             return true;
     return false;
 }
@@ -359,6 +391,20 @@ static void check_patience(struct runs *runs, struct run *run, uint64_t now_ns)
         give_up(runs, run, stall.end, stall.text);
 }
 
+/* `throttle` misses a shard that becomes pending after its look. That one still has the limit that it began with. */
+static void pass_on_throttle(const struct runs *runs, struct run *run)
+{
+    if (!run->rescue || !run->plan || run->progress.step != RECONFIGURE_TRANSFERRING ||
+        run->progress.bytes_per_s != run->bytes_per_s || run->bytes_per_s == runs->bytes_per_s)
+        return;
+    const struct shard shard = shard_of(run);
+    const struct pace pace = {.sets_rate = true, .bytes_per_s = runs->bytes_per_s};
+    struct workers workers;
+    run->bytes_per_s = pace.bytes_per_s;
+    const enum areg_error error = workers_set_pace(runs->admin, &shard, &pace, &workers);
+    (void)error; /* Workers that do not answer end the run with their own message. */
+}
+
 static void look_at_run(struct runs *runs, struct run *run)
 {
     struct ticket *ticket = ticket_find(runs->admin->inquiry->client, run->ticket);
@@ -379,6 +425,7 @@ static void look_at_run(struct runs *runs, struct run *run)
     if (runs->is_trial && progress.step > RECONFIGURE_JOINING)
         give_up(runs, run, RUN_END_INTERRUPTED, ""); /* It has met another change, and would complete it. */
     check_patience(runs, run, now_ns);
+    pass_on_throttle(runs, run);
 }
 
 void run_skip(struct run *run)
@@ -418,6 +465,7 @@ void runs_run(struct runs *runs)
         unsigned active_count = 0;
         bool is_paused = false;
         for (struct run *run = runs->at; run < runs->at + begun_count; run++) {
+            begin_again_if_readmitted(runs, run);
             active_count += run->state == RUN_UNDER_WAY;
             is_paused |= run->state == RUN_UNDER_WAY ? run->progress.is_paused : run->end == RUN_END_PAUSED;
             if (run->state == RUN_UNDER_WAY)

@@ -30,7 +30,9 @@ struct run {
     enum run_state state;
     struct runs *all; /* set when it begins */
     uint64_t ticket;
-    uint64_t bytes_per_s; /* the rate limit that it began with */
+    uint64_t bytes_per_s;  /* the rate limit that this command has given it */
+    uint64_t map_serial;   /* after a refusal: the later map that `readmit` has checked; else 0 */
+    uint64_t later_serial; /* hosts have refused it, because they have seen this map; 1 also stands for a founding */
     enum run_end end;
     enum areg_error error; /* AREG_ECANCELED: interrupted */
     char detail[512];
@@ -39,7 +41,7 @@ struct run {
     uint64_t stored_count; /* registers on the new members at the last check; only with workers of older releases */
     bool needs_force;      /* a rescue has found too few survivors */
     bool is_forced;        /* a rescue has used force */
-    bool has_met_map;      /* hosts have refused it, because a map is founded, or its founding has begun */
+    bool was_proposed;     /* before it began again: hosts may have accepted its plan */
     bool is_decided;       /* the decision has been printed */
     bool is_told;          /* the end has been printed */
 };
@@ -55,6 +57,9 @@ struct runs {
     /* Called periodically; returning false interrupts all runs. May be NULL. */
     bool (*watch)(struct runs *runs, void *arg);
     void *arg;
+    /* Hosts have refused a run for its map. Returns the later one under which it begins again, or 0. May be NULL. */
+    uint64_t (*readmit)(const struct run *run, void *arg);
+    void *readmit_arg;
     uint64_t changed_ns; /* when any run last made progress */
     bool was_interrupted;
     const uint32_t *recreated; /* for the report: the shards that a rescue has created anew, without a run */
@@ -67,6 +72,8 @@ enum exit_code runs_init(struct runs *runs, struct admin *admin, unsigned count_
 void runs_fini(struct runs *runs);
 /** Add a run; without a `plan`, it completes the pending change. `shard` and `plan` are borrowed until runs_fini(). */
 void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan);
+/** Whether the run's plan has become this configuration. */
+bool run_has_made(const struct run *run, const struct config *config);
 /** Record that a run was interrupted before it began. */
 void run_skip(struct run *run);
 

@@ -3,14 +3,10 @@
 #include "client/health/findings.h"
 #include "reconfig/cli/rescue_advice.h"
 
-#include <string.h>
-
 /* Whether the shard's pending configuration is the one that this run proposed or was completing. */
 static bool is_ours(const struct run *run)
 {
-    const struct config *pending = &run->shard->pending;
-    return run->shard->has_pending && (!run->plan || (pending->time_ns == run->plan->wanted.time_ns &&
-                                                      strcmp(pending->author, run->plan->wanted.author) == 0));
+    return run->shard->has_pending && (!run->plan || run_has_made(run, &run->shard->pending));
 }
 
 /* Whether the proposal may have reached acceptors. If so it may be decided, however the run ended. */

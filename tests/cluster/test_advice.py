@@ -28,8 +28,8 @@ def quota(size: str) -> Any:
     return unittest.mock.patch("harness.environment", lambda seeds=None: usual(seeds) | {"AREG_STORAGE_QUOTA": size})
 
 
-def await_rescue(cluster: Any, pool: str, bytes_per_s: int, command: Any = None) -> None:
-    """Until the workers of a pending rescue in this pool have that limit, or until this command has ended."""
+def await_rescue(cluster: Any, pool: str, bytes_per_s: int) -> None:
+    """Until the workers of a pending rescue in this pool have that limit."""
 
     def shows() -> bool:
         pending = json.loads(cluster.reconfig("progress", "--json", *QUICK).stdout).get("pending", [])
@@ -39,7 +39,7 @@ def await_rescue(cluster: Any, pool: str, bytes_per_s: int, command: Any = None)
             for row in pending for worker in row["workers"]
         )  # fmt: skip
 
-    wait_until(lambda: (command and command.poll() is not None) or shows(), 90, f"a rescue runs at {bytes_per_s} B/s")
+    wait_until(shows, 90, f"a rescue runs at {bytes_per_s} B/s")
 
 
 class Results(DisasterTest):
@@ -216,6 +216,54 @@ class InterruptedRescues(DisasterTest):
                 self.doCleanups()
 
 
+class LaterMaps(test_objects_hosts.ObjectTest):
+    """The map changes while a rescue is slow, and has runs that have not begun."""
+
+    def index(self) -> Any:
+        return json.loads(self.admin(0, "status", "media", "--json"))["shards"][0]["config"]["index"]
+
+    def test_a_rescue_goes_on_under_a_later_map_unless_that_wants_something_else_for_the_shard(self) -> None:
+        self.start_objects(shard_count=1)
+        self.create("other", shard_count=1)
+        for name in range(8):
+            self.write(f"a{name}")
+        for edit, exit_code in (
+            (["pool", "delete", "other", "--yes"], 0),  # Hosts then free its name, in a map of their own.
+            (["pool", "set", "media", "--code", "rs:3,2", "--force", "--no-wait"], CONFLICT),
+        ):
+            index = self.index()
+            first = self.cluster.reconfig_begin("rescue", "--on-lost", "older", "--pool", "media", "--rate", "2kB/s")
+            await_rescue(self.cluster, "media", 2000)
+            first.kill()
+            # It completes the first rescue, and only then proposes its own change.
+            rescue = self.cluster.reconfig_begin("rescue", "--force", "--pool", "media", "--rate", "1kB/s")
+            await_rescue(self.cluster, "media", 1000)
+            self.admin(0, *edit)
+            self.admin(0, "throttle", "none")
+            result = harness.finish(rescue, 60)
+            self.assertEqual(result.returncode, exit_code, result.stderr)
+            if exit_code == 0:
+                self.assertEqual(self.index(), index + 2)
+        self.admin(0, "resume")
+        self.assert_objects()
+
+    def test_throttle_does_not_turn_away_the_shards_that_wait_for_their_turn(self) -> None:
+        def count_limited() -> int:
+            pending = json.loads(self.cluster.reconfig("progress", "--json").stdout).get("pending", [])
+            return sum(any(worker.get("bytes_per_s") == 1000 for worker in row["workers"]) for row in pending)
+
+        self.start(shards=20, sync="none")
+        self.admin(0, "host", "set", "s1", "--rack", "r1")
+        self.put(large("a", 200))
+        self.admin(0, "repair")
+        self.empty("s5")
+        rescue = self.cluster.reconfig_begin("rescue", "s5=s5", "--rate", "1kB/s")
+        wait_until(lambda: count_limited() == 16, 90, "as many shards as possible are being rescued")
+        self.admin(0, "throttle", "1GB/s")
+        self.assertIn(b"20 of 20 shards rescued", must(harness.finish(rescue, 60)).stdout)
+        self.assert_recovered()
+
+
 class Holds(test_objects_hosts.ObjectTest):
     def media(self) -> Any:
         return json.loads(self.cluster.reconfig("status", "media", "--json").stdout)["shards"][0]
@@ -271,13 +319,7 @@ class Holds(test_objects_hosts.ObjectTest):
             self.write(f"a{name}")
         for flags, advised in ((["--force"], ["--force"]), (["--on-lost", "older", "--pool", "media"], [])):
             rescue = self.cluster.reconfig_begin("rescue", *flags, "--rate", "20kB/s")
-            await_rescue(self.cluster, "media", 20_000, rescue)
-            if rescue.poll() == CONFLICT:  # The hosts' map has moved on meanwhile. The advice must lead on at once.
-                self.assertIn(b"repeat the command", rescue.communicate()[1])
-                print("the rescue is repeated after a conflict")
-                rescue = self.cluster.reconfig_begin("rescue", *flags, "--rate", "20kB/s")
-                await_rescue(self.cluster, "media", 20_000, rescue)
-            self.assertIsNone(rescue.poll())
+            await_rescue(self.cluster, "media", 20_000)
             rescue.kill()
             self.await_pool(held=True)
             self.assertEqual(self.advised(self.await_status("the rescue that has begun")), ["rescue", *advised])

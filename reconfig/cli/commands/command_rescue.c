@@ -591,6 +591,8 @@ static enum exit_code carry_out(struct rescuer *rescuer)
         return code;
     rescuer->finishes.bytes_per_s = choose_rate(rescuer);
     rescuer->finishes.map_serial = rescuer->changes.map_serial = rescuer->map.serial;
+    rescuer->finishes.readmit = rescuer->changes.readmit = rescue_map_readmit;
+    rescuer->finishes.readmit_arg = rescuer->changes.readmit_arg = &rescuer->map;
     warn(rescuer);
     signals_exit_with("areg-reconfig: rescue: interrupted; to complete the rescue, repeat the command\n");
     if (finish_pending(rescuer)) {
