@@ -4,6 +4,11 @@
 
 #include <string.h>
 
+bool config_is_of_rescue(const struct config *config)
+{
+    return strcmp(config->reason, RESCUE_REASON) == 0 || strcmp(config->reason, RESCUE_REASON_FORCED) == 0;
+}
+
 struct slice rescue_order_encode(const struct rescue_order *order, uint8_t room[RESCUE_ORDER_BYTES_MAX])
 {
     uint8_t digest[DIGEST_BYTES];

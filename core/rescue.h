@@ -11,6 +11,7 @@
 /* The reasons of the configurations that a rescue makes. Only a rescue should complete these. */
 #define RESCUE_REASON "rescue"
 #define RESCUE_REASON_FORCED "rescue --force"
+bool config_is_of_rescue(const struct config *config);
 
 /** What a worker writes in place of a lost value. The numbers are those in the encoding. */
 enum on_lost {

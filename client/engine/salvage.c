@@ -2,11 +2,13 @@
  * What a move takes from the survivors during a rescue, and what it puts in place of a lost value
  * (docs/internals/protocol.md, "Rescue"). move.c asks the questions.
  */
-#include "client/engine/engine.h"
+#include "client/engine/salvage.h"
 
 #include "client/dap/excuse.h"
+#include "client/engine/engine.h"
 #include "codec/checksum.h"
 #include "core/floor.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 /*
@@ -84,4 +86,14 @@ bool salvage_substitute(struct operation *operation)
         carried_take(&operation->carried, operation->target, &tombstone);
     return operation->carried.view &&
            (operation->order.on_lost != ON_LOST_KEEP || operation->order.is_forced || operation->move.takes_older);
+}
+
+uint64_t client_known_rescue_ns(const struct client *client, const struct pool *pool)
+{
+    uint64_t time_ns = 0;
+    for (uint32_t i = 0; i < pool->shard_count; i++)
+        for (const struct view *view = sequence_known(client, pool->shard_first + i); view; view = view->successor)
+            if (config_is_of_rescue(&view->config))
+                time_ns = u64_max(time_ns, view->config.time_ns);
+    return time_ns;
 }

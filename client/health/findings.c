@@ -3,13 +3,6 @@
 #include "core/minmax.h"
 #include "core/rescue.h"
 
-#include <string.h>
-
-bool config_is_of_rescue(const struct config *config)
-{
-    return strcmp(config->reason, RESCUE_REASON) == 0 || strcmp(config->reason, RESCUE_REASON_FORCED) == 0;
-}
-
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map)
 {
     if (!shard->has_current)

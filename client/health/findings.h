@@ -6,7 +6,6 @@
 #include "client/health/lack.h"
 #include "client/health/view.h"
 
-bool config_is_of_rescue(const struct config *config);
 /** Whether a rescue is pending, or has not written the founded `map`, which is its last step. `map` may be NULL. */
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map);
 /** The same for any selected shard. */

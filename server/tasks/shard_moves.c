@@ -286,11 +286,6 @@ static void add_load(struct shard_moves *moves, const struct shard_work *work)
         moves->hosts[work->wanted[i]].received_count += voters_has(work->receivers, i);
 }
 
-static bool is_of_rescue(const struct config *config)
-{
-    return strcmp(config->reason, RESCUE_REASON) == 0 || strcmp(config->reason, RESCUE_REASON_FORCED) == 0;
-}
-
 static void begin(struct shard_moves *moves, struct client *client, uint64_t now_ns, struct shard_work *work,
                   enum reconfigure_goal goal)
 {
@@ -300,7 +295,7 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
         return;
     struct config wanted;
     CHECK(map_wanted_config(map, work->shard, &wanted));
-    if (is_of_rescue(&wanted))
+    if (config_is_of_rescue(&wanted))
         snprintf(wanted.reason, sizeof wanted.reason, "after a rescue");
     const struct client_op op = {.kind = CLIENT_RECONFIGURE,
                                  .goal = goal,
@@ -493,7 +488,7 @@ static void take_run(struct shard_moves *moves, uint64_t now_ns, const struct sh
     struct config pending;
     work->is_running = false;
     work->state = take_config(moves->map, work, done->current);
-    if (config_decode(done->pending, &pending) == AREG_OK && is_of_rescue(&pending)) {
+    if (config_decode(done->pending, &pending) == AREG_OK && config_is_of_rescue(&pending)) {
         work->state = SHARD_UNKNOWN; /* Its workers need the rescue's order and pace. */
         put_off(moves, work, now_ns, "a rescue is pending: repeat it if it was interrupted");
         return;

@@ -193,6 +193,20 @@ class FormerFiles(Case):
             (self.dir / "file").write_bytes(data)
             self.assertEqual(bool(self.kept_by("file", None)), is_kept)
 
+    def test_only_the_first_export_after_a_rescue_keeps_the_former_file(self):
+        self.cluster = self.enterContext(harness.Cluster(3, "repl:3", name="backup-files", sync="none"))
+        for before, words in (
+            (["apply", "delta", 2], ["--on-lost", "delete"]),
+            (["pool", "create", "p", "--code", "repl:3", "--objects", "--shards", 1], ["--force", "--pool", "p"]),
+        ):
+            self.export("file")
+            harness.must(self.cluster.reconfig(*before))
+            self.assertIsNone(self.kept_by("file", None))
+            former = (self.dir / "file").read_bytes()
+            harness.must(self.cluster.reconfig("rescue", *words))
+            self.assertEqual(self.kept_by("file", None).read_bytes(), former)
+            self.assertIsNone(self.kept_by("file", None))
+
     def test_an_export_leaves_the_partial_file_of_a_running_one_alone(self):
         with open(self.dir / "file.partial", "wb", 0) as partial:
             partial.write(b"running")

@@ -1,6 +1,7 @@
 #include "client/lib/backup/backup.h"
 
 #include "client/call/object_stored.h"
+#include "client/engine/salvage.h"
 #include "client/lib/calls.h"
 #include "core/check.h"
 #include "core/journal_key.h"
@@ -290,6 +291,18 @@ struct known_floor backup_known_floor(struct backup *backup, const struct pool *
     const struct known_floor known = client_known_floor(backup->client->engine, pool);
     hub_unlock(backup->client);
     return known;
+}
+
+uint64_t backup_known_rescue_ns(struct backup *backup)
+{
+    unsigned count;
+    const struct pool *pools = backup_pools(backup, &count);
+    uint64_t time_ns = 0;
+    hub_lock(backup->client);
+    while (count-- > 0)
+        time_ns = u64_max(time_ns, client_known_rescue_ns(backup->client->engine, &pools[count]));
+    hub_unlock(backup->client);
+    return time_ns;
 }
 
 int64_t backup_shard_of_key(const struct backup *backup, struct slice key)

@@ -95,6 +95,8 @@ struct slice backup_key_prefix(const struct pool *pool, struct slice prefix, str
 /** After backup_cluster(): the call's pool, or else all those of the cluster file. */
 const struct pool *backup_pools(const struct backup *backup, unsigned *count);
 struct known_floor backup_known_floor(struct backup *backup, const struct pool *pool);
+/** client_known_rescue_ns() for backup_pools(). */
+uint64_t backup_known_rescue_ns(struct backup *backup);
 /** After backup_cluster(); -1: no pool matches the key. */
 int64_t backup_shard_of_key(const struct backup *backup, struct slice key);
 /** Fail with the error of a listing. Returns false. */

@@ -254,7 +254,10 @@ static bool write_registers(struct exporter *exporter)
     struct read *read;
     while (fill_window(exporter) && (read = reads_first(&exporter->reads)) && write_register(exporter, read))
         reads_drop_first(&exporter->reads);
-    return !exporter->backup->error;
+    if (exporter->backup->error)
+        return false;
+    exporter->rescue_ns = u64_max(exporter->rescue_ns, backup_known_rescue_ns(exporter->backup));
+    return true;
 }
 
 /* Without these records, an import of the chain would bring back the values of a deleted pool. */
@@ -549,6 +552,8 @@ static const char *why_former_is_kept(const struct exporter *exporter)
         return "is of another prefix";
     if (exporter->lacks_former_head)
         return "has the missing head of a log or queue";
+    if (exporter->rescue_ns / 1000000 > former->header.begin_ms)
+        return "may hold values that a rescue has given up since";
     return has_other_pools(exporter, former) ? "is of other pools" : NULL;
 }
 

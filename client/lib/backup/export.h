@@ -23,6 +23,7 @@ struct exporter {
     unsigned pool_count;
     struct pool pools[EXPORT_POOL_COUNT_MAX + 1]; /* to export, in the file's order, as in struct backup */
     uint64_t floor_z;                             /* the highest of their shards */
+    uint64_t rescue_ns;                           /* the latest rescue of those that are written, since 1970 */
 
     struct listing *listing;
     bool has_listed;
