@@ -134,6 +134,14 @@ static void inherit(struct client *client, struct operation *operation, uint64_t
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
+/* A write may have wanted a value that is no longer found. It must not fail because the predecessor's is lost. */
+static void begin_inheriting(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    if (operation_is_write(operation))
+        operation->decision.wants_value = false;
+    inherit(client, operation, now_ns);
+}
+
 static unsigned doublings_of(const struct decision *decision)
 {
     return decision->pause_count < BACKOFF_DOUBLINGS_MAX ? decision->pause_count : BACKOFF_DOUBLINGS_MAX;
@@ -594,7 +602,7 @@ static void end_step(struct client *client, struct operation *operation, uint64_
         pause_before(client, operation, decision->pause_count < POLITE_PAUSE_COUNT ? DECISION_LOOK : DECISION_CLAIM,
                      now_ns);
     else if (!operation->carried.view && decision->parent && !decision->is_inherited)
-        inherit(client, operation, now_ns);
+        begin_inheriting(client, operation, now_ns);
     else
         choose_step(client, operation, now_ns);
 }
