@@ -142,6 +142,19 @@ class Signals(unittest.TestCase):
         self.assertEqual(self.process.wait(60), -signal.SIGALRM)
         self.assertEqual(cluster.areg("stat", self.id()).returncode, 3)
 
+    def test_areg_stops_again_if_the_job_has_continued_and_stopped_before_the_guard_looks(self):
+        self.start(self.lease_run("sh", "-c", "echo $$; exec sleep 600"), stdin=subprocess.DEVNULL, process_group=0)
+        self.find_processes()
+        os.killpg(self.holder, signal.SIGTSTP)
+        os.waitpid(self.holder, os.WUNTRACED)
+        os.kill(self.guard, signal.SIGSTOP)
+        harness.wait_until(lambda: stat_of(self.guard)[0] == "T", 60, "the guard stops")
+        os.killpg(self.holder, signal.SIGCONT)
+        os.killpg(self.holder, signal.SIGTSTP)
+        harness.wait_until(lambda: stat_of(self.command)[0] == "T", 60, "the command stops again")
+        os.kill(self.guard, signal.SIGCONT)
+        harness.wait_until(lambda: stat_of(self.holder)[0] == "T", 60, "areg stops again")
+
 
 if __name__ == "__main__":
     harness.main()

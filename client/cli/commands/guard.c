@@ -181,6 +181,8 @@ static bool has_ended(struct supervisor *self, int *status)
         if (!WIFSTOPPED(*status) && !WIFCONTINUED(*status))
             return true;
         self->stop_signal = WIFSTOPPED(*status) ? WSTOPSIG(*status) : 0;
+        /* A new stop hides that the job has continued in between, so the owner needs a new notice. */
+        self->is_owner_stopped &= !self->stop_signal;
     }
     return false;
 }
