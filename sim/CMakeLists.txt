@@ -1,2 +1,3 @@
 # Links the build of the engines that contains the planted bugs (core/plant.h).
-areg_folder(LIBRARIES areg_sim_history areg_reconfig_plan areg_server_tasks_planted areg_client_call_planted m)
+areg_folder(SUBFOLDERS disaster study subjects
+            LIBRARIES areg_sim_history areg_reconfig_plan areg_server_tasks_planted areg_client_call_planted m)

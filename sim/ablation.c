@@ -3,7 +3,7 @@
  */
 #include "core/ablation.h"
 
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 #include <string.h>
 

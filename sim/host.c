@@ -5,7 +5,7 @@
 #include "sim/inside.h"
 
 #include "server/replica/note.h"
-#include "sim/watch_hosts.h"
+#include "sim/subjects/watch_hosts.h"
 
 #include <stdlib.h>
 #include <string.h>

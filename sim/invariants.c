@@ -5,7 +5,7 @@
 #include "sim/inside.h"
 
 #include "core/ablation.h"
-#include "sim/floors.h"
+#include "sim/subjects/floors.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -394,7 +394,7 @@ void watch_turn(struct sim *sim, const struct sim_op *op)
     struct tag *last = &sim->clients[op->client_index].written[op->key_index];
     if (!op_is_write(op->kind) || (op->error != AREG_OK && op->error != AREG_EMAYBE) || tag_is_zero(op->tag))
         return;
-    /* Ballots start anew in each configuration, so sim/decisions.c compares only writes that take effect. */
+    /* Ballots start anew in each configuration, so sim/subjects/decisions.c compares only writes that take effect. */
     if (op->is_decided)
         return;
     if (tag_compare(op->tag, *last) <= 0)

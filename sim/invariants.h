@@ -6,7 +6,7 @@
 
 #include "core/quorum.h"
 #include "server/store/store.h"
-#include "sim/decisions.h"
+#include "sim/subjects/decisions.h"
 
 struct sim;
 struct sim_op;

@@ -4,7 +4,7 @@
 #include "client/engine/moved.h"
 #include "client/engine/watch.h"
 #include "sim/inside.h"
-#include "sim/listings.h"
+#include "sim/subjects/listings.h"
 
 #include <string.h>
 

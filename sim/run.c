@@ -5,11 +5,11 @@
 #include "server/replica/keep.h"
 #include "sim/inside.h"
 
-#include "sim/admin.h"
+#include "sim/disaster/admin.h"
 #include "sim/history/atomicity.h"
 #include "sim/history/timeline.h"
-#include "sim/listings.h"
-#include "sim/sessions.h"
+#include "sim/subjects/listings.h"
+#include "sim/subjects/sessions.h"
 
 /* After the faults end, operations must end within this time. It covers several of a client's longest waits, with its
  * clock at half speed. */

@@ -5,7 +5,7 @@
  */
 #include "core/compaction.h"
 #include "sim/inside.h"
-#include "sim/layout.h"
+#include "sim/study/layout.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -36,7 +36,7 @@ struct sim_config {
     struct config_shadow *shadows; /* by member */
     struct voters rotted;          /* members that may have corrupted fragments */
     struct voters unjudged;        /* members that have started with it, until they may vote there */
-    uint32_t removals;             /* bitmap of the removals of admins that were done here (sim/allow_lists.h) */
+    uint32_t removals; /* bitmap of the removals of admins that were done here (sim/subjects/allow_lists.h) */
     /* The remaining fields accumulate everything seen on disks, including disks that were lost later. */
     struct voters joined;
     struct voters linked; /* members that stored a successor, pending or finalized */

@@ -87,7 +87,8 @@ enum sim_restores {
 
 enum sim_call_use {
     SIM_CALLS_OFF,
-    SIM_CALLS_ON,  /* clients also run calls (sim/calls.h) once the pool is decided, unless the run has a disaster */
+    SIM_CALLS_ON,  /* clients also run calls (sim/subjects/calls.h) once the pool is decided, unless the run has a
+                      disaster */
     SIM_CALLS_ANY, /* the seed chooses */
 };
 
@@ -118,14 +119,14 @@ struct sim_options {
     uint64_t seed;
     enum sim_pool pool;
     bool is_transactional; /* pools that are not plain are transactional, or become so by a further switch */
-    bool has_ttls;         /* in these, clients also use keys that expire (sim/expiry.h) */
+    bool has_ttls;         /* in these, clients also use keys that expire (sim/subjects/expiry.h) */
     enum sim_roles roles;
     enum sim_repairs repairs;
     enum sim_restores restores;
     enum sim_call_use calls;
-    enum sim_call_use watchers;     /* some clients watch keys (sim/watching.h), in any pool */
-    enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/transactions.h) */
-    bool has_sessions;              /* clients have caches, and chains of sessions use them (sim/sessions.h) */
+    enum sim_call_use watchers;     /* some clients watch keys (sim/subjects/watching.h), in any pool */
+    enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/subjects/transactions.h) */
+    bool has_sessions;              /* clients have caches, and chains of sessions use them (sim/subjects/sessions.h) */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */
     enum sim_map_use map;

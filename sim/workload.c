@@ -1,8 +1,8 @@
 /*
  * The clients' workload: random operations on a few registers, with unique values, and the record of their outcomes.
  */
-#include "sim/floors.h"
 #include "sim/inside.h"
+#include "sim/subjects/floors.h"
 
 #include "codec/checksum.h"
 #include "codec/codec.h"

@@ -2,7 +2,7 @@
  * The simulated world: random numbers, virtual time, the event loop, and creation from the options and the seed.
  */
 #include "sim/inside.h"
-#include "sim/layout.h"
+#include "sim/study/layout.h"
 
 #include <stdlib.h>
 #include <string.h>

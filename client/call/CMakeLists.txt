@@ -1,1 +1,2 @@
-areg_folder(PLANTED LIBRARIES areg_client_engine areg_client_log areg_client_txn)
+areg_folder(PLANTED SUBFOLDERS coordination listing object watch
+            LIBRARIES areg_client_engine areg_client_log areg_client_txn)

@@ -3,8 +3,8 @@
  */
 #include "client/call/inside.h"
 
-#include "client/call/object.h"
-#include "client/call/transaction.h"
+#include "client/call/coordination/transaction.h"
+#include "client/call/object/object.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/minmax.h"

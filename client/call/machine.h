@@ -9,7 +9,7 @@
 #ifndef CLIENT_CALL_MACHINE_H
 #define CLIENT_CALL_MACHINE_H
 
-#include "client/call/stored.h"
+#include "client/call/coordination/stored.h"
 #include "client/engine/client.h"
 #include "core/random.h"
 

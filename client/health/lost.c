@@ -1,6 +1,6 @@
 #include "client/health/lost.h"
 
-#include "client/call/object_stored.h"
+#include "client/call/object/stored.h"
 #include "client/map/job.h"
 #include "core/key.h"
 #include "core/key_page.h"

@@ -34,7 +34,7 @@ struct member_summary {
 /** What the names of an object pool list. Sizes are those of objects, not of their fragments. */
 struct garbage {
     bool is_known;
-    bool is_held; /* client/call/object_hold.h */
+    bool is_held; /* client/call/object/hold.h */
     double bytes;
     double upload_count;
 };

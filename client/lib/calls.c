@@ -1,6 +1,6 @@
 #include "client/lib/calls.h"
 
-#include "client/call/transaction.h"
+#include "client/call/coordination/transaction.h"
 #include "client/engine/watch.h"
 #include "client/lib/encryption.h"
 #include "core/minmax.h"

@@ -1,5 +1,5 @@
 #include "client/lib/encryption.h"
-#include "client/call/stored.h"
+#include "client/call/coordination/stored.h"
 
 #include "client/lib/envelope.h"
 #include "client/lib/handle.h"

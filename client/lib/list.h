@@ -1,5 +1,5 @@
 /*
- * A listing for a thread that waits for each key (client/call/listing.c). areg_list() is built on it.
+ * A listing for a thread that waits for each key (client/call/listing/listing.c). areg_list() is built on it.
  */
 #ifndef CLIENT_LIB_LIST_H
 #define CLIENT_LIB_LIST_H

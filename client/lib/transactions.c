@@ -3,7 +3,7 @@
  */
 #include "client/lib/calls.h"
 
-#include "client/call/transaction.h"
+#include "client/call/coordination/transaction.h"
 #include "client/lib/value.h"
 
 #include <stdio.h>

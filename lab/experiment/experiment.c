@@ -8,7 +8,7 @@
 #include "lab/experiment/targets.h"
 #include "lab/remote/running.h"
 #include "lab/report/figure_spec.h"
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 #include <errno.h>
 #include <libgen.h>

@@ -6,7 +6,7 @@
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "lab/experiment/events.h"
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 #include <inttypes.h>
 #include <limits.h>

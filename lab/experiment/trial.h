@@ -9,7 +9,7 @@
 #include "lab/load/histogram.h"
 #include "lab/load/load.h"
 #include "lab/scale/scale.h"
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 enum {
     TRIAL_EVENT_MAX = 32,
@@ -54,7 +54,7 @@ struct trial {
     bool is_secure;                 /* hosts and clients have keys */
     bool syncs;                     /* hosts sync to disk before they answer */
     uint64_t delay_min_ns;          /* one-way delay of a message, added to the machine's own */
-    uint64_t delay_max_ns;          /* in the simulator the whole delay; both 0: STUDY_DELAY_* of sim/study.h */
+    uint64_t delay_max_ns;          /* in the simulator the whole delay; both 0: STUDY_DELAY_* of sim/study/study.h */
     uint64_t bandwidth_bytes_per_s; /* of each host, each way; 0: without limit */
     uint64_t disk_bytes_per_s;      /* simulator only: of each host; 0: STUDY_DISK_BYTES_PER_S */
     uint64_t processing_ns;         /* simulator only: a host's CPU time for each request */
@@ -86,7 +86,8 @@ struct trial {
     char group[TRIAL_GROUP_NAME_BYTES]; /* the fields above describe the load of this group; "": no groups */
     char swept[64];                     /* the values of the sweeps of groups, joined by "/" */
 
-    char switched_off[TRIAL_NAME_BYTES]; /* an optimisation, by its name in sim/study.h; "": none. Simulator only */
+    char switched_off[TRIAL_NAME_BYTES]; /* an optimisation, by its name in sim/study/study.h; "": none. Simulator only
+                                          */
     unsigned event_count;
     struct trial_event events[TRIAL_EVENT_MAX];
     const struct testbed *testbed; /* NULL: all runs on this machine */

@@ -6,7 +6,7 @@
 #include "lab/scale/field.h"
 #include "lab/scale/study.h"
 #include "reconfig/plan/latency.h"
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -90,7 +90,7 @@ struct scale_result {
     struct scale_check checks[SCALE_CHECK_MAX];
 };
 
-/** The defaults: 1,000 hosts with the hardware figures of sim/study.h. */
+/** The defaults: 1,000 hosts with the hardware figures of sim/study/study.h. */
 void scale_defaults(struct scale_options *options);
 /** Check the options; AREG_EINVAL with a message. */
 enum areg_error scale_validate(const struct scale_options *options, char why[WHY_TEXT_BYTES]) MUST_USE;

@@ -7,7 +7,7 @@
 #include "core/os/clock.h"
 #include "lab/scale/study.h"
 #include "lab/scale/traffic.h"
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -8,7 +8,7 @@
 #include "client/cli/program.h"
 #include "core/histogram.h"
 #include "core/text/why.h"
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 extern const struct command command_env;
 

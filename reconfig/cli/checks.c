@@ -2,7 +2,7 @@
 
 #include "core/text/append.h"
 #include "core/text/suggest.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 
 enum exit_code shards_check_access(const struct admin *admin, const struct shards *shards)
 {

@@ -5,9 +5,9 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/map_access.h"
-#include "reconfig/cli/map_print.h"
 #include "reconfig/cli/overflow.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/map_print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/watch.h"
 

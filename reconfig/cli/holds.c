@@ -1,6 +1,6 @@
 #include "reconfig/cli/holds.h"
 
-#include "client/call/object_hold.h"
+#include "client/call/object/hold.h"
 #include "core/os/clock.h"
 
 /* Short, because the map's shard may still be waiting for its own rescue. */

@@ -1,4 +1,4 @@
-/* Puts the holds of object pools (client/call/object_hold.h) for a rescue. */
+/* Puts the holds of object pools (client/call/object/hold.h) for a rescue. */
 #ifndef RECONFIG_CLI_HOLDS_H
 #define RECONFIG_CLI_HOLDS_H
 

@@ -4,7 +4,7 @@
 #include "core/digest.h"
 #include "core/text/append.h"
 #include "core/text/units.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,8 +1,8 @@
 #include "reconfig/cli/map_history.h"
 
 #include "core/text/json.h"
-#include "reconfig/cli/map_print.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/map_print.h"
+#include "reconfig/cli/print/print.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_access.h"
-#include "reconfig/cli/map_print.h"
+#include "reconfig/cli/print/map_print.h"
 
 #include <inttypes.h>
 

@@ -4,7 +4,7 @@
 #include "client/lib/moved.h"
 #include "core/compaction.h"
 #include "core/os/clock.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
 

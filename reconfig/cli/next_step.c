@@ -8,7 +8,7 @@
 #include "core/map_pools.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
-#include "reconfig/cli/hinted.h"
+#include "reconfig/cli/print/hinted.h"
 #include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/tombstones.h"
 

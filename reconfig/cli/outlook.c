@@ -4,8 +4,8 @@
 #include "client/health/health.h"
 #include "core/map_pools.h"
 #include "core/text/units.h"
-#include "reconfig/cli/map_print.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/map_print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/sizes.h"
 
 #include <inttypes.h>

@@ -7,9 +7,9 @@
 #include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
-#include "reconfig/cli/allow_edit.h"
+#include "reconfig/cli/keys/allow_edit.h"
 #include "reconfig/cli/moves.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/tombstones.h"
 

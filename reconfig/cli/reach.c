@@ -2,7 +2,7 @@
 
 #include "core/text/append.h"
 #include "core/text/json_reader.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -5,7 +5,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/reach.h"
 #include "reconfig/cli/workers.h"
 

@@ -9,7 +9,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/overflow.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/verdict.h"
 

@@ -1,7 +1,7 @@
 #include "reconfig/cli/workers.h"
 
 #include "core/text/append.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 #include "server/tasks/collection.h"
 
-#include "client/call/object_hold.h"
+#include "client/call/object/hold.h"
 #include "core/key.h"
 
 #include <stdlib.h>

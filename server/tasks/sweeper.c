@@ -1,6 +1,6 @@
 #include "server/tasks/sweeper.h"
 
-#include "client/call/object_hold.h"
+#include "client/call/object/hold.h"
 #include "core/text/units.h"
 #include "server/replica/keep.h"
 #include "server/tasks/collection.h"

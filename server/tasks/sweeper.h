@@ -1,6 +1,6 @@
 /*
  * The task that looks after a host's object pools, apart from the timers of names (expiry.c). It follows their holds
- * (client/call/object_hold.h), counts the garbage that their names list, and sweeps their shards after each scrub.
+ * (client/call/object/hold.h), counts the garbage that their names list, and sweeps their shards after each scrub.
  */
 #ifndef SERVER_TASKS_SWEEPER_H
 #define SERVER_TASKS_SWEEPER_H

@@ -2,7 +2,7 @@
  * The keys, names, bodies and summaries of an object pool. What is accepted keeps its meaning when it is encoded again,
  * and the pieces of a table add up to its size.
  */
-#include "client/call/object_stored.h"
+#include "client/call/object/stored.h"
 #include "core/check.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -2,7 +2,7 @@
  * What the library stores in registers: counters, locks, fenced values, queues and parts of logs. Whatever is accepted
  * encodes to the same bytes again, and no operation on a log crashes, whatever its registers hold.
  */
-#include "client/call/stored.h"
+#include "client/call/coordination/stored.h"
 
 #include "client/log/log.h"
 #include "client/log/part.h"

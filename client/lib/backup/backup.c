@@ -1,6 +1,6 @@
 #include "client/lib/backup/backup.h"
 
-#include "client/call/object_stored.h"
+#include "client/call/object/stored.h"
 #include "client/engine/salvage.h"
 #include "client/lib/calls.h"
 #include "core/check.h"

@@ -5,7 +5,7 @@
 #ifndef CLIENT_LIB_BACKUP_HOLES_H
 #define CLIENT_LIB_BACKUP_HOLES_H
 
-#include "client/call/object_stored.h"
+#include "client/call/object/stored.h"
 #include "client/lib/backup/logs.h"
 #include "client/lib/backup/reads.h"
 

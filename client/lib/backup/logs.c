@@ -1,6 +1,6 @@
 #include "client/lib/backup/logs.h"
 
-#include "client/call/stored.h"
+#include "client/call/coordination/stored.h"
 #include "client/lib/encryption.h"
 #include "client/lib/envelope.h"
 #include "client/log/log.h"

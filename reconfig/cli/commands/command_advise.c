@@ -9,7 +9,7 @@
 #include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

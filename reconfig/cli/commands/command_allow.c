@@ -4,10 +4,10 @@
 #include "core/grant_limits.h"
 #include "core/text/json.h"
 #include "core/text/suggest.h"
-#include "reconfig/cli/allow_edit.h"
-#include "reconfig/cli/allow_place.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/keys/allow_edit.h"
+#include "reconfig/cli/keys/allow_place.h"
+#include "reconfig/cli/print/print.h"
 
 #include <assert.h>
 #include <glob.h>

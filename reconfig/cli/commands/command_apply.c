@@ -6,7 +6,7 @@
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_apply.h"
 #include "reconfig/cli/moves.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/watch.h"
 
 #include <string.h>

@@ -11,7 +11,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/past.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/plan/autopilot.h"
 

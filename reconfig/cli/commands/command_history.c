@@ -5,7 +5,7 @@
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_history.h"
 #include "reconfig/cli/past.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

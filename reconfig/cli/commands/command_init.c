@@ -5,7 +5,7 @@
 #include "core/text/json.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/setup_files.h"
+#include "reconfig/cli/keys/setup_files.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "core/text/json.h"
 #include "net/crypto/key_file.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 
 #include <limits.h>
 #include <string.h>

@@ -9,8 +9,8 @@
 #include "reconfig/cli/edit.h"
 #include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_access.h"
-#include "reconfig/cli/map_print.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/map_print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/sizes.h"
 

@@ -8,7 +8,7 @@
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_progress.h"
 #include "reconfig/cli/overflow.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"

@@ -9,9 +9,9 @@
 #include "reconfig/cli/broken.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/health_text.h"
 #include "reconfig/cli/next_step.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/health_text.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/scrubs.h"
 #include "reconfig/cli/signals.h"
 

@@ -12,12 +12,12 @@
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/exposure.h"
-#include "reconfig/cli/health_text.h"
-#include "reconfig/cli/hinted.h"
+#include "reconfig/cli/keys/exposure.h"
 #include "reconfig/cli/next_step.h"
-#include "reconfig/cli/pool_text.h"
-#include "reconfig/cli/print.h"
+#include "reconfig/cli/print/health_text.h"
+#include "reconfig/cli/print/hinted.h"
+#include "reconfig/cli/print/pool_text.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/tombstones.h"
 
 #include <inttypes.h>

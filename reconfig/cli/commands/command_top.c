@@ -5,7 +5,7 @@
 #include "core/cli/table.h"
 #include "core/os/clock.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/top_print.h"
+#include "reconfig/cli/print/top_print.h"
 
 #include <errno.h>
 #include <pthread.h>

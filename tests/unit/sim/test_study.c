@@ -1,7 +1,7 @@
 /*
  * Studies are deterministic, follow the documented model, and measure the costs that the protocol promises.
  */
-#include "sim/study.h"
+#include "sim/study/study.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>

@@ -1,7 +1,7 @@
 /* Transactions keep X1 to X5 on the real protocol, in fixed schedules and under random faults. */
 #include "calm.h"
 #include "plant_find.h"
-#include "sim/transaction_log.h"
+#include "sim/subjects/transaction_log.h"
 #include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>

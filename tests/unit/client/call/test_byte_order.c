@@ -1,5 +1,5 @@
 /* Pages in the order of the hosts become pages in the order of the bytes, also if few keys may be held. */
-#include "client/call/byte_order.h"
+#include "client/call/listing/byte_order.h"
 #include "core/key.h"
 #include "tests/unit/seed.h"
 

@@ -1,5 +1,5 @@
 /* The keys and values of an object pool. */
-#include "client/call/object_stored.h"
+#include "client/call/object/stored.h"
 
 #include "core/key.h"
 

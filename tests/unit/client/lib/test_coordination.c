@@ -4,7 +4,7 @@
 #include "local_hosts.h"
 #include "setting.h"
 
-#include "client/call/stored.h"
+#include "client/call/coordination/stored.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -3,7 +3,7 @@
  */
 #include "calling.h"
 
-#include "client/call/stored.h"
+#include "client/call/coordination/stored.h"
 #include "core/os/clock.h"
 
 enum { HOUR_MS = 3600000 };

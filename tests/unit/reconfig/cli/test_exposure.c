@@ -1,5 +1,5 @@
 /* What the status of the hosts shows about the security of a cluster. */
-#include "reconfig/cli/exposure.h"
+#include "reconfig/cli/keys/exposure.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

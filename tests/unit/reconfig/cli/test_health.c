@@ -2,7 +2,7 @@
 #include "client/health/health.h"
 
 #include "client/health/findings.h"
-#include "reconfig/cli/health_text.h"
+#include "reconfig/cli/print/health_text.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>

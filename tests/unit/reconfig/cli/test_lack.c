@@ -2,7 +2,7 @@
 #include "client/health/lack.h"
 
 #include "client/health/findings.h"
-#include "reconfig/cli/health_text.h"
+#include "reconfig/cli/print/health_text.h"
 #include "tests/unit/client/health/reported.h"
 
 #include <setjmp.h>

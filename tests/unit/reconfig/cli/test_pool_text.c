@@ -1,5 +1,5 @@
 /* What status shows of a cluster at the limits, which is too large to start in a test. */
-#include "reconfig/cli/pool_text.h"
+#include "reconfig/cli/print/pool_text.h"
 
 #include "client/health/balance.h"
 #include "client/health/findings.h"

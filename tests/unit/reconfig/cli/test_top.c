@@ -1,5 +1,5 @@
 /* The rates of areg-reconfig top, and its screen for clusters that are too large to start in a test. */
-#include "reconfig/cli/top_print.h"
+#include "reconfig/cli/print/top_print.h"
 
 #include <math.h>
 #include <setjmp.h>

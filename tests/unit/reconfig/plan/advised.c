@@ -2,7 +2,7 @@
 
 #include "core/check.h"
 #include "core/random.h"
-#include "sim/study.h"
+#include "sim/study/study.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -2,7 +2,7 @@
 #include "server/tasks/collection.h"
 
 #include "client/call/machine.h"
-#include "client/call/object_stored.h"
+#include "client/call/object/stored.h"
 #include "core/key_page.h"
 
 #include <setjmp.h>

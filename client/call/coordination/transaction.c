@@ -1,0 +1,156 @@
+/*
+ * The functions of areg.h that only change a transaction in memory.
+ */
+#include "client/call/coordination/transaction.h"
+
+#include "client/call/coordination/stored.h"
+#include "codec/checksum.h"
+#include "core/bytes.h"
+
+#include <stdlib.h>
+
+_Static_assert(AREG_TXN_KEYS_MAX == TXN_KEY_COUNT_MAX && AREG_TXN_BYTES_MAX == TXN_VALUE_BYTES_MAX,
+               "areg.h states the limits");
+
+const char *areg_txn_detail(const struct areg_txn *txn)
+{
+    return txn->detail;
+}
+
+enum areg_error transaction_check(struct areg_txn *txn)
+{
+    if (txn->is_busy)
+        return transaction_detail(txn, AREG_EBUSY, "a call is using the transaction; wait until that call has ended");
+    if (txn->has_ended)
+        return transaction_detail(txn, AREG_EINVAL, "the transaction has ended; begin a new one");
+    if (txn->failure == AREG_ECANCELED)
+        return transaction_detail(txn, AREG_ECANCELED, "a read of the transaction was canceled; nothing was written");
+    if (txn->failure)
+        return transaction_detail(txn, txn->failure, "a condition of the transaction has failed; nothing was written");
+    if (txn->state->has_conflict)
+        return transaction_detail(txn, AREG_ESTALE, "a key of the transaction has changed; begin a new transaction");
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- writes */
+
+static enum areg_error change(struct areg_txn *txn, struct slice key, struct txn_value value)
+{
+    const char *detail = "";
+    enum areg_error error = transaction_check(txn);
+    if (error)
+        return error;
+    if (!key.at || (!value.bytes.at && value.bytes.bytes > 0))
+        return transaction_detail(txn, AREG_EINVAL, "the key or the value is missing");
+    if (value.ttl_ms == AREG_FOREVER)
+        return transaction_detail(txn, AREG_EINVAL, "to keep a key for ever, write it without a TTL");
+    error = txn_write(txn->state, key, value, &detail);
+    return transaction_detail(txn, error, detail);
+}
+
+enum areg_error areg_txn_put(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                             size_t data_bytes, uint64_t ttl_ms)
+{
+    const struct txn_value value = {.exists = true, .bytes = slice_borrow(data, data_bytes), .ttl_ms = ttl_ms};
+    return change(txn, slice_borrow(key, key_bytes), value);
+}
+
+enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, size_t key_bytes)
+{
+    return change(txn, slice_borrow(key, key_bytes), (struct txn_value){0});
+}
+
+enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t data_bytes)
+{
+    const enum areg_error error = transaction_check(txn);
+    if (error)
+        return error;
+    if (!data && data_bytes > 0)
+        return transaction_detail(txn, AREG_EINVAL, "the reply is missing");
+    if (data_bytes > AREG_TXN_BYTES_MAX)
+        return transaction_detail(txn, AREG_ETOOBIG,
+                                  "a reply can have at most 4 MiB; store it, and reply with its key");
+    const struct slice copy = stored_reply_encode(slice_borrow(data, data_bytes));
+    if (!copy.owner)
+        return transaction_detail(txn, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+    slice_unref(&txn->reply);
+    txn->reply = copy;
+    return AREG_OK;
+}
+
+struct slice transaction_reply(const struct areg_txn *txn)
+{
+    struct slice reply;
+    return stored_reply_decode(txn->reply, &reply) ? reply : (struct slice){0};
+}
+
+/* ---------------------------------------------------------------- beginning and end */
+
+/* The bytes of txn_save(), then the reply; each after its size. Last, the checksum of all that (u64). */
+enum areg_error transaction_save(struct areg_txn *txn, struct slice *saved)
+{
+    *saved = (struct slice){0};
+    const enum areg_error error = transaction_check(txn);
+    if (error)
+        return error;
+    struct slice keys = txn_save(txn->state);
+    const struct slice reply = transaction_reply(txn);
+    const size_t saved_bytes = 2 * sizeof(uint32_t) + keys.bytes + reply.bytes + sizeof(uint64_t);
+    struct buffer *buffer = keys.owner ? buffer_create(saved_bytes) : NULL;
+    if (buffer) {
+        struct bytes_writer writer = bytes_writer_on(buffer_at(buffer), saved_bytes);
+        bytes_put_u32(&writer, (uint32_t)keys.bytes);
+        bytes_put_raw(&writer, keys.at, keys.bytes);
+        bytes_put_u32(&writer, (uint32_t)reply.bytes);
+        bytes_put_raw(&writer, reply.at, reply.bytes);
+        bytes_put_u64(&writer, checksum_value(slice_borrow(writer.at, writer.used_bytes)));
+        *saved = slice_of(buffer, 0, saved_bytes);
+    }
+    slice_unref(&keys);
+    return buffer ? AREG_OK : transaction_detail(txn, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+}
+
+static enum areg_error load(struct areg_txn *txn, struct slice saved)
+{
+    struct bytes_reader reader = bytes_reader_on(saved.at, saved.bytes);
+    const struct slice keys = bytes_get_slice(&reader, bytes_get_u32(&reader));
+    const struct slice reply = bytes_get_slice(&reader, bytes_get_u32(&reader));
+    const uint64_t checksum = bytes_get_u64(&reader);
+    if (!bytes_reader_is_done(&reader) || reply.bytes > AREG_TXN_BYTES_MAX ||
+        checksum != checksum_value(slice_borrow(saved.at, saved.bytes - sizeof checksum)))
+        return AREG_EINVAL;
+    const enum areg_error error = txn_load(txn->state, keys);
+    return error ? error : areg_txn_reply(txn, reply.at, reply.bytes);
+}
+
+enum areg_error transaction_create(struct areg_client *client, struct slice saved, struct areg_txn **txn)
+{
+    struct areg_txn *made = calloc(1, sizeof *made);
+    *txn = NULL;
+    if (!made)
+        return AREG_ENOMEM;
+    made->reference_count = 1;
+    made->client = client;
+    made->state = txn_create();
+    const enum areg_error error = !made->state ? AREG_ENOMEM : saved.at ? load(made, saved) : AREG_OK;
+    if (error)
+        areg_txn_free(made);
+    else
+        *txn = made;
+    return error;
+}
+
+struct areg_txn *areg_txn_ref(struct areg_txn *txn)
+{
+    txn->reference_count++;
+    return txn;
+}
+
+void areg_txn_free(struct areg_txn *txn)
+{
+    if (!txn || atomic_fetch_sub(&txn->reference_count, 1) > 1)
+        return;
+    txn_destroy(txn->state);
+    slice_unref(&txn->reply);
+    free(txn);
+}

@@ -1,0 +1,42 @@
+/*
+ * A transaction as the application holds it. Until its commit, the new values in `state` are in the clear; the values
+ * that were read are stored bytes.
+ */
+#ifndef CLIENT_CALL_COORDINATION_TRANSACTION_H
+#define CLIENT_CALL_COORDINATION_TRANSACTION_H
+
+#include "client/call/machine.h"
+#include "client/txn/txn.h"
+
+#include <stdio.h>
+
+struct areg_txn {
+    atomic_uint reference_count;
+    struct areg_client *client; /* for the blocking functions; or NULL */
+    struct txn *state;
+    struct slice reply;      /* counted, in its stored form; empty: none was set */
+    uint64_t deadline_ns;    /* of the AREG_CALL_TRANSACT that owns it; 0: the application commits it */
+    uint32_t timeout_ms;     /* of the same call */
+    bool is_busy;            /* a call uses it */
+    bool has_ended;          /* its commit has begun, or its try is over */
+    enum areg_error failure; /* AREG_ESTALE: a condition has failed; AREG_ECANCELED: a read was canceled */
+    enum areg_error error;   /* the one that `detail` explains */
+    char detail[256];
+};
+
+/** Store the text for areg_txn_detail(); returns `error`. */
+static inline enum areg_error transaction_detail(struct areg_txn *txn, enum areg_error error, const char *detail)
+{
+    snprintf(txn->detail, sizeof txn->detail, "%s", detail);
+    txn->error = error;
+    return error;
+}
+
+/** AREG_OK if the transaction can go on; otherwise an error with a detail. */
+enum areg_error transaction_check(struct areg_txn *txn) MUST_USE;
+/** The reply as the application has set it; lent. */
+struct slice transaction_reply(const struct areg_txn *txn);
+/** The counted value of an entry of an AREG_CALL_TXN_GET; lent like that entry. */
+struct slice transact_value(const struct machine *machine, size_t index);
+
+#endif

@@ -1,0 +1,154 @@
+#include "reconfig/cli/keys/exposure.h"
+
+#include "core/minmax.h"
+#include "core/text/json_reader.h"
+#include "reconfig/cli/print/print.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+/* ---------------------------------------------------------------- open or closed */
+
+enum host_security host_security(const struct host_asked *host)
+{
+    struct json_field figure;
+    if (host->denial == DENIAL_HOST_OPEN)
+        return SECURITY_OFF;
+    if (host->denial == DENIAL_NO_KEY)
+        return SECURITY_CLOSED;
+    if (!host_is_there(host) || !host->text)
+        return SECURITY_UNKNOWN;
+    if (!json_find(host->text, FIGURE_SECURITY_STATE, &figure))
+        return SECURITY_OLDER;
+    if (host_says(host, FIGURE_SECURITY_STATE, "off"))
+        return SECURITY_OFF;
+    return host_says(host, FIGURE_SECURITY_STATE, "closed") ? SECURITY_CLOSED : SECURITY_OPEN;
+}
+
+const char *host_security_name(enum host_security security)
+{
+    static const char *const names[] = {"unknown", "older_release", "off", "open", "closed"};
+    return names[security];
+}
+
+enum exposure exposure_of(const struct host_asked *hosts, unsigned host_count)
+{
+    bool is_seen[SECURITY_CLOSED + 1] = {0};
+    for (unsigned i = 0; i < host_count; i++)
+        is_seen[host_security(&hosts[i])] |= hosts[i].membership_count > 0;
+    if (is_seen[SECURITY_OLDER] || is_seen[SECURITY_OFF])
+        return is_seen[SECURITY_OPEN] || is_seen[SECURITY_CLOSED] ? EXPOSURE_PARTLY_KEYED : EXPOSURE_NO_KEYS;
+    if (is_seen[SECURITY_OPEN])
+        return is_seen[SECURITY_CLOSED] ? EXPOSURE_PARTLY_CLOSED : EXPOSURE_NOT_CLOSED;
+    return is_seen[SECURITY_CLOSED] ? EXPOSURE_CLOSED : EXPOSURE_UNKNOWN;
+}
+
+static const struct {
+    const char *name;
+    const char *sentence;
+} exposures[] = {
+    [EXPOSURE_UNKNOWN] = {"unknown", "unknown, because no member has reported its state"},
+    [EXPOSURE_NO_KEYS] = {"no_keys", "open to everybody: the hosts have no keys, and nothing is encrypted"},
+    [EXPOSURE_PARTLY_KEYED] = {"partly_keyed", "open to everybody: some hosts have no key; see areg-reconfig secure"},
+    [EXPOSURE_NOT_CLOSED] = {"not_closed",
+                             "open to everybody: clients need no key until you run areg-reconfig secure --close"},
+    [EXPOSURE_PARTLY_CLOSED] = {"partly_closed",
+                                "open to everybody: only some hosts are closed; see areg-reconfig secure"},
+    [EXPOSURE_CLOSED] = {"closed", "closed: only listed keys get in, and all traffic is encrypted"},
+};
+
+const char *exposure_sentence(enum exposure exposure)
+{
+    return exposures[exposure].sentence;
+}
+
+void exposure_print_json(enum exposure exposure)
+{
+    const char *is_open = exposure == EXPOSURE_CLOSED ? "false" : "true";
+    printf("\"state\":\"%s\",\"open\":%s", exposures[exposure].name, exposure == EXPOSURE_UNKNOWN ? "null" : is_open);
+}
+
+/* ---------------------------------------------------------------- lists that differ */
+
+void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool is_adrift[DEALER_COUNT_MAX])
+{
+    char digests[DEALER_COUNT_MAX][2 * DIGEST_BYTES + 1];
+    unsigned known_count = 0;
+    for (unsigned i = 0; i < host_count; i++) {
+        if (!host_text(&hosts[i], FIGURE_SECURITY_LIST, digests[i], sizeof digests[i]))
+            digests[i][0] = 0;
+        known_count += digests[i][0] != 0;
+    }
+    for (unsigned i = 0; i < host_count; i++) {
+        unsigned same_count = 0;
+        for (unsigned j = 0; j < host_count; j++)
+            same_count += strcmp(digests[i], digests[j]) == 0;
+        is_adrift[i] = digests[i][0] && (same_count < quorum_majority(known_count) ||
+                                         host_says(&hosts[i], FIGURE_SECURITY_IS_CONFIRMED, "false"));
+    }
+}
+
+/* ---------------------------------------------------------------- open callers */
+
+static bool read_caller(const char *text, size_t text_bytes, struct open_caller *caller)
+{
+    struct json_reader reader = json_reader_on(text, text_bytes);
+    struct json_field field;
+    uint64_t number;
+    *caller = (struct open_caller){0};
+    while (json_next(&reader, &field)) {
+        if (json_name_is(&field, "address") && json_get_string(&field, caller->address, sizeof caller->address))
+            make_printable(caller->address);
+        else if (json_name_is(&field, "connections") && json_get_count(&field, &number) && number <= UINT32_MAX)
+            caller->connection_count = (unsigned)number;
+        else if (json_name_is(&field, "idle_s") && json_get_count(&field, &number) && number <= UINT32_MAX)
+            caller->idle_ms = number * 1000;
+    }
+    return !reader.failed && caller->address[0];
+}
+
+/* The array holds flat objects, and no address has a brace. Returns the number of callers. */
+static unsigned read_callers(const struct host_asked *host, struct open_caller callers[OPEN_CALLER_COUNT_MAX])
+{
+    struct json_field array;
+    unsigned count = 0;
+    if (!host_figure(host, FIGURE_OPEN_CALLERS, &array))
+        return 0;
+    const char *end = array.text + array.text_bytes;
+    for (const char *at = array.text; count < OPEN_CALLER_COUNT_MAX;) {
+        const char *first = memchr(at, '{', (size_t)(end - at));
+        const char *last = first ? memchr(first, '}', (size_t)(end - first)) : NULL;
+        if (!last)
+            break;
+        at = last + 1;
+        count += read_caller(first, (size_t)(at - first), &callers[count]);
+    }
+    return count;
+}
+
+static int compare_callers(const void *a, const void *b)
+{
+    return strverscmp(((const struct open_caller *)a)->address, ((const struct open_caller *)b)->address);
+}
+
+struct open_caller *open_callers_collect(const struct host_asked *hosts, unsigned host_count, unsigned *caller_count)
+{
+    struct open_caller *callers = calloc((size_t)host_count * OPEN_CALLER_COUNT_MAX + 1, sizeof *callers);
+    unsigned read_count = 0;
+    *caller_count = 0;
+    if (!callers)
+        return NULL;
+    for (unsigned i = 0; i < host_count; i++)
+        read_count += read_callers(&hosts[i], &callers[read_count]);
+    qsort(callers, read_count, sizeof *callers, compare_callers);
+    for (unsigned i = 0; i < read_count; i++) {
+        struct open_caller *last = *caller_count > 0 ? &callers[*caller_count - 1] : NULL;
+        if (!last || compare_callers(last, &callers[i]) != 0) {
+            callers[(*caller_count)++] = callers[i];
+            continue;
+        }
+        last->connection_count += callers[i].connection_count;
+        last->idle_ms = u64_min(last->idle_ms, callers[i].idle_ms);
+    }
+    return callers;
+}

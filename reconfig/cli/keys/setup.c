@@ -1,0 +1,282 @@
+#include "reconfig/cli/keys/setup.h"
+
+#include "core/address.h"
+#include "core/cli/cluster_file.h"
+#include "core/switch_command.h"
+
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define SCHEME "tcp://"
+#define HOST_PORT_DEFAULT "7600"
+#define METRICS_HOST_DEFAULT "127.0.0.1"
+#define METRICS_PORT_DEFAULT "9600"
+#define NAME_RULE "use 1 to %d letters, digits, '-', '_' and '.', and begin with a letter or digit"
+
+enum { HOST_WORD_BYTES_MAX = 2 * (HOST_ID_BYTES_MAX + 1) + ADDRESS_BYTES_MAX };
+
+_Static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must fit");
+
+/* ---------------------------------------------------------------- hosts */
+
+/* Add what people leave out: the scheme, the brackets of an IPv6 address, and the port. Returns the problem, or NULL.
+ */
+static const char *complete_address(const char *text, char address[ADDRESS_BYTES_MAX + 1], const char *port)
+{
+    if (strncmp(text, SCHEME, strlen(SCHEME)) == 0)
+        text += strlen(SCHEME);
+    if (strchr(text, '/'))
+        return "write HOST, HOST:PORT or " SCHEME "HOST:PORT";
+    if (text[0] == '-')
+        return "a name begins with a letter or digit";
+    const char *colon = strrchr(text, ':');
+    const bool lacks_brackets = text[0] != '[' && colon != strchr(text, ':');
+    const bool has_port = colon && !lacks_brackets && !strchr(colon, ']');
+    const int bytes = snprintf(address, ADDRESS_BYTES_MAX + 1, SCHEME "%s%s%s%s%s", lacks_brackets ? "[" : "", text,
+                               lacks_brackets ? "]" : "", has_port ? "" : ":", has_port ? "" : port);
+    return bytes > ADDRESS_BYTES_MAX ? "it is too long" : address_problem(address);
+}
+
+/* `word` is [RACK=][ID@]ADDRESS, and is changed. */
+static enum areg_error add_host(struct cluster *cluster, char *word, char why[WHY_TEXT_BYTES])
+{
+    if (cluster->host_count == HOST_COUNT_MAX)
+        return why_fail(why, AREG_EINVAL, "a cluster has at most %d hosts", HOST_COUNT_MAX);
+    struct cluster_host *host = &cluster->hosts[cluster->host_count++];
+    char *equals = strchr(word, '=');
+    if (equals) {
+        *equals = 0;
+        if (!name_is_valid(word, HOST_ID_BYTES_MAX))
+            return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid rack: " NAME_RULE, word, HOST_ID_BYTES_MAX);
+        memcpy(host->rack, word, strlen(word) + 1);
+        word = equals + 1;
+    }
+    char *at = strchr(word, '@');
+    const char *address = at ? at + 1 : word;
+    if (at)
+        *at = 0;
+    else
+        snprintf(host->id.text, sizeof host->id.text, "s%u", cluster->host_count);
+    if (at && !host_id_parse(word, &host->id))
+        return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid host id: " NAME_RULE, word, HOST_ID_BYTES_MAX);
+    if (strcmp(host->id.text, SETUP_ADMIN_NAME) == 0)
+        return why_fail(why, AREG_EINVAL, "the name " SETUP_ADMIN_NAME " is the admin's; give the host another id");
+    const char *problem = complete_address(address, host->address, HOST_PORT_DEFAULT);
+    if (problem)
+        return why_fail(why, AREG_EINVAL, "\"%s\" is not a valid address: %s", address, problem);
+    for (const struct cluster_host *other = cluster->hosts; other < host; other++) {
+        if (strcasecmp(other->address, host->address) == 0)
+            return why_fail(why, AREG_EINVAL, "%s is given twice; hosts on one machine need different ports",
+                            host->address);
+        if (host_id_equal(&other->id, &host->id))
+            return why_fail(why, AREG_EINVAL, "%s and %s both have the id %s; give each its own, as ID@ADDRESS",
+                            other->address, host->address, host->id.text);
+    }
+    return AREG_OK;
+}
+
+static enum areg_error add_hosts(struct cluster *cluster, const char *list, char why[WHY_TEXT_BYTES])
+{
+    static const char separators[] = ", \t\r\n";
+    enum areg_error error = AREG_OK;
+    for (list += strspn(list, separators); *list && !error; list += strspn(list, separators)) {
+        char word[HOST_WORD_BYTES_MAX + 1];
+        const size_t bytes = strcspn(list, separators);
+        if (bytes > HOST_WORD_BYTES_MAX)
+            return why_fail(why, AREG_EINVAL, "\"%.40s...\" is too long for an address", list);
+        snprintf(word, sizeof word, "%.*s", (int)bytes, list);
+        error = add_host(cluster, word, why);
+        list += bytes;
+    }
+    return error;
+}
+
+/* "repl:5" must not become a host named repl. */
+static bool looks_like_code(const char *word)
+{
+    for (unsigned i = 0; code_sample(i); i++)
+        if (strncmp(word, code_sample(i), strcspn(code_sample(i), ":") + 1) == 0)
+            return true;
+    return false;
+}
+
+static enum areg_error read_words(struct cluster *cluster, const struct setup_wish *wish, const char **code,
+                                  char why[WHY_TEXT_BYTES])
+{
+    *code = wish->code;
+    for (unsigned i = 0; i < wish->word_count; i++) {
+        const char *word = wish->words[i];
+        if (looks_like_code(word) && *code)
+            return why_fail(why, AREG_EINVAL, "give one code, not both %.40s and %.40s", *code, word);
+        if (looks_like_code(word))
+            *code = word;
+        else if (add_hosts(cluster, word, why) != AREG_OK)
+            return AREG_EINVAL;
+    }
+    return cluster->host_count ? AREG_OK : why_fail(why, AREG_EINVAL, "give the address of each host, like 10.0.0.1");
+}
+
+/* ---------------------------------------------------------------- pools */
+
+/* The cheapest code that tolerates one failure from 3 hosts on, and two from 7 on. A wider one would slow down clients.
+ */
+static struct code default_code(unsigned host_count)
+{
+    const unsigned n = host_count < 9 ? host_count : 9;
+    const unsigned tolerance = n < 7 ? 1 : 2;
+    return code_plain(n, n > 2 * tolerance ? n - 2 * tolerance : 1);
+}
+
+static enum areg_error choose_code(const char *text, unsigned host_count, struct code *code, char why[WHY_TEXT_BYTES])
+{
+    char fitting[CODE_TEXT_BYTES];
+    *code = default_code(host_count);
+    code_print(*code, fitting);
+    if (text && code_parse(text, code) != AREG_OK)
+        return why_fail(why, AREG_EINVAL, "a code is " CODE_FORMS ", like %s, not \"%.40s\"", fitting, text);
+    if (code->n > host_count)
+        return why_fail(why, AREG_EINVAL, "%s takes %u host%s, not %u: change the list of hosts, or use %s", text,
+                        code->n, code->n == 1 ? "" : "s", host_count, fitting);
+    return AREG_OK;
+}
+
+static enum areg_error add_pools(struct cluster *cluster, const struct setup_wish *wish, struct code code,
+                                 char why[WHY_TEXT_BYTES])
+{
+    const char *prefix = wish->meta_prefix ? wish->meta_prefix : META_POOL_PREFIX;
+    char command[SWITCH_COMMAND_BYTES];
+    if (!prefix[0] || strlen(prefix) > POOL_PREFIX_BYTES_MAX)
+        return why_fail(why, AREG_EINVAL,
+                        "--meta-prefix must have 1 to %d bytes; to make all keys transactional, start the cluster, "
+                        "then run: %s",
+                        POOL_PREFIX_BYTES_MAX, switch_command_print(PLAIN_POOL_NAME, code, command));
+    const unsigned shard_count =
+        wish->shard_count ? wish->shard_count : cluster_advised_shard_count(cluster->host_count, code);
+    const struct pool plain = {
+        .name = PLAIN_POOL_NAME, .code = code, .delta = DELTA_DEFAULT, .shard_count = (uint16_t)shard_count};
+    struct pool meta = {.name = META_POOL_NAME,
+                        .code = code_can_decide(code) ? code : default_code(code.n),
+                        .delta = DELTA_DEFAULT,
+                        .is_decided = true,
+                        .is_transactional = true,
+                        .shard_count = 1};
+    snprintf(meta.prefix, sizeof meta.prefix, "%s", prefix);
+    cluster_add_pool(cluster, &plain);
+    cluster_add_pool(cluster, &meta);
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- machines */
+
+static bool are_neighbours(const struct cluster_host *a, const struct cluster_host *b)
+{
+    char names[2][ADDRESS_BYTES_MAX + 1];
+    address_split(a->address, names[0]);
+    address_split(b->address, names[1]);
+    return strcasecmp(names[0], names[1]) == 0 ||
+           (address_scope(a->address) == ADDRESS_LOOPBACK && address_scope(b->address) == ADDRESS_LOOPBACK);
+}
+
+/* Whether a host on the machine of `host` listens on this port. */
+static bool is_port_taken(const struct cluster *cluster, const struct cluster_host *host, unsigned long port)
+{
+    char name[ADDRESS_BYTES_MAX + 1];
+    for (const struct cluster_host *other = cluster->hosts; other < cluster->hosts + cluster->host_count; other++)
+        if (are_neighbours(host, other) && strtoul(address_split(other->address, name), NULL, 10) == port)
+            return true;
+    return false;
+}
+
+/* Hosts on one machine take consecutive ports. `rank` counts those before this one. */
+static enum areg_error choose_metrics(struct setup *setup, unsigned index, const char *text, unsigned rank,
+                                      char why[WHY_TEXT_BYTES])
+{
+    const struct cluster *cluster = &setup->cluster;
+    struct setup_host *host = &setup->hosts[index];
+    if (strcmp(text, "none") == 0)
+        return AREG_OK;
+    char typed[HOST_WORD_BYTES_MAX + 1];
+    char address[ADDRESS_BYTES_MAX + 1];
+    const char *port_text = text + (text[0] == ':');
+    const bool is_port = !port_text[strspn(port_text, "0123456789")];
+    snprintf(typed, sizeof typed, "%s%s", is_port ? METRICS_HOST_DEFAULT ":" : "", is_port ? port_text : text);
+    const char *problem = complete_address(typed, address, METRICS_PORT_DEFAULT);
+    if (problem)
+        return why_fail(why, AREG_EINVAL, "--metrics takes HOST:PORT or none, not \"%.160s\": %s", text, problem);
+    if (address_scope(address) == ADDRESS_ANYWHERE && host->neighbour_count + 1 < cluster->host_count)
+        return why_fail(why, AREG_EINVAL,
+                        "--metrics is for every host, but %.160s is on one machine; to let other machines scrape, use "
+                        "0.0.0.0:" METRICS_PORT_DEFAULT,
+                        text);
+    char *colon = strrchr(address, ':');
+    const unsigned long port = strtoul(colon + 1, NULL, 10) + rank;
+    if (port > UINT16_MAX)
+        return why_fail(why, AREG_EINVAL, "hosts on one machine take consecutive ports: give --metrics a lower one");
+    if (is_port_taken(cluster, &cluster->hosts[index], port))
+        return why_fail(why, AREG_EINVAL, "%s would serve metrics on port %lu, where a host listens: change --metrics",
+                        cluster->hosts[index].id.text, port);
+    *colon = 0;
+    snprintf(host->metrics, sizeof host->metrics, "%s:%lu", address + strlen(SCHEME), port);
+    return AREG_OK;
+}
+
+/* For the unit, which has ProtectSystem=full. */
+static bool is_read_only(const char *path)
+{
+    static const char *const tops[] = {"", "usr", "etc", "boot", "efi"};
+    path += strspn(path, "/");
+    const size_t bytes = strcspn(path, "/");
+    for (size_t i = 0; i < sizeof tops / sizeof tops[0]; i++)
+        if (strlen(tops[i]) == bytes && strncmp(path, tops[i], bytes) == 0)
+            return true;
+    return false;
+}
+
+static enum areg_error place_hosts(struct setup *setup, const char *metrics, char why[WHY_TEXT_BYTES])
+{
+    const struct cluster *cluster = &setup->cluster;
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        struct setup_host *host = &setup->hosts[i];
+        unsigned rank = 0;
+        for (unsigned j = 0; j < cluster->host_count; j++)
+            if (j != i && are_neighbours(&cluster->hosts[i], &cluster->hosts[j])) {
+                host->neighbour_count++;
+                rank += j < i;
+            }
+        host->is_local = address_scope(cluster->hosts[i].address) == ADDRESS_LOOPBACK;
+        host->is_service = !host->is_local && host->neighbour_count == 0;
+        if (host->is_service && setup->data && is_read_only(setup->data))
+            return why_fail(why, AREG_EINVAL, "the service cannot write in %.200s; give --data a place like /srv/areg",
+                            setup->data);
+        if (choose_metrics(setup, i, metrics, rank, why) != AREG_OK)
+            return AREG_EINVAL;
+    }
+    return AREG_OK;
+}
+
+enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
+{
+    struct cluster *cluster = &setup->cluster;
+    if (!name_is_valid(wish->name, CLUSTER_NAME_BYTES_MAX))
+        return why_fail(why, AREG_EINVAL,
+                        "--name must have 1 to %d letters, digits, '-', '_' and '.', and begin with a letter or digit",
+                        CLUSTER_NAME_BYTES_MAX);
+    /* A host would take a relative path from /etc/areg, which the admin does not mean. */
+    if (wish->data && (wish->data[0] != '/' || strlen(wish->data) > PATH_MAX / 2))
+        return why_fail(why, AREG_EINVAL, "--data must be an absolute path of up to %d bytes, like /srv/areg",
+                        PATH_MAX / 2);
+    snprintf(cluster->name, sizeof cluster->name, "%s", wish->name);
+    setup->data = wish->data;
+    const char *code_text;
+    struct code code;
+    if (read_words(cluster, wish, &code_text, why) || choose_code(code_text, cluster->host_count, &code, why) ||
+        add_pools(cluster, wish, code, why) ||
+        place_hosts(setup, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why))
+        return AREG_EINVAL;
+    const enum areg_error error = cluster_settle(cluster, why);
+    if (error == AREG_ENOMEM)
+        return why_fail(why, error, "out of memory");
+    return error ? error : cluster_validate_addresses(cluster, why);
+}

@@ -1,0 +1,263 @@
+#include "reconfig/cli/keys/setup_files.h"
+
+#include "core/cli/allow_file.h"
+#include "core/cli/cluster_file.h"
+#include "core/cli/file.h"
+#include "core/os/replacement.h"
+#include "net/crypto/key_file.h"
+#include "net/crypto/secret_file.h"
+#include "reconfig/cli/signals.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <libgen.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define GENESIS_NAME "genesis.conf"
+#define ALLOW_NAME "allow.conf"
+#define HOST_KEY_NAME "host.secret"
+#define ADMIN_KEY_NAME SETUP_ADMIN_NAME ".secret"
+#define SERVICE_DATA "/var/lib/areg/data"
+
+/* What the draft's suffix, a folder and a file add to the directory's path. */
+enum { INNER_PATH_BYTES = 128 };
+
+/* The directory under its temporary name. The owners of its folders are the hosts, followed by the admin. */
+struct draft {
+    const struct setup *setup;
+    char dir[PATH_MAX];
+    struct seed seeds[HOST_COUNT_MAX];
+    struct allow_record records[HOST_COUNT_MAX + 1];
+    struct allow_list *allow;
+};
+
+/* ---------------------------------------------------------------- contents */
+
+/* Print one file of an owner. False: out of memory. */
+typedef bool print_fn(FILE *to, const struct draft *draft, unsigned owner);
+
+static bool print_genesis(FILE *to, const struct draft *draft, unsigned owner)
+{
+    (void)owner;
+    fputs("# The cluster file, the same on every host. Never edit it after the first start: use areg-reconfig.\n", to);
+    cluster_file_print(to, &draft->setup->cluster);
+    return true;
+}
+
+static bool print_allow(FILE *to, const struct draft *draft, unsigned owner)
+{
+    (void)owner;
+    fputs("# The first keys of the cluster. Add and remove keys with areg-reconfig allow.\n", to);
+    return allow_file_print(to, draft->allow);
+}
+
+static bool print_host_settings(FILE *to, const struct draft *draft, unsigned owner)
+{
+    const struct setup *setup = draft->setup;
+    const struct setup_host *host = &setup->hosts[owner];
+    const char *id = setup->cluster.hosts[owner].id.text;
+    const char *base = host->is_service ? SERVICE_DATA : "data";
+    const bool is_shared = setup->data && host->neighbour_count > 0;
+    char data[PATH_MAX];
+    snprintf(data, sizeof data, "%s%s%s", setup->data ? setup->data : base, is_shared ? "/" : "", is_shared ? id : "");
+    fprintf(to,
+            "# Host %s of the cluster %s. Relative paths start from the folder of this file.\n"
+            "# To check it, and to see all settings: aregd --check -c FILE\n"
+            "id = \"%s\";\ngenesis = \"" GENESIS_NAME "\";\ndata = ",
+            id, setup->cluster.name, id);
+    conf_print_text(to, data);
+    fputs(";\nsecurity = { secret = \"" HOST_KEY_NAME "\"; allow = \"" ALLOW_NAME "\"; };\n", to);
+    if (host->metrics[0])
+        fprintf(to, "metrics = { listen = \"%s\"; };\n", host->metrics);
+    return true;
+}
+
+static bool print_admin_settings(FILE *to, const struct draft *draft, unsigned owner)
+{
+    (void)owner;
+    const struct cluster *cluster = &draft->setup->cluster;
+    fprintf(to, "# The admin of the cluster %s. Name this file in AREG_SEEDS, or with --config.\n", cluster->name);
+    client_file_print(to, draft->seeds, cluster->host_count, ADMIN_KEY_NAME);
+    return true;
+}
+
+struct public_file {
+    const char *name;
+    print_fn *print;
+};
+
+static const struct public_file host_files[] = {
+    {SETUP_HOST_SETTINGS, print_host_settings}, {GENESIS_NAME, print_genesis}, {ALLOW_NAME, print_allow}, {0}};
+static const struct public_file admin_files[] = {{SETUP_ADMIN_SETTINGS, print_admin_settings}, {0}};
+
+/* ---------------------------------------------------------------- the draft */
+
+static const char *path_of(const struct draft *draft, unsigned owner, const char *name, char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%.*s/%s/%s", PATH_MAX - INNER_PATH_BYTES / 2, draft->dir, draft->records[owner].name,
+             name);
+    return path;
+}
+
+static enum areg_error write_key(struct draft *draft, unsigned owner, char why[WHY_TEXT_BYTES])
+{
+    const struct cluster *cluster = &draft->setup->cluster;
+    const bool is_host = owner < cluster->host_count;
+    struct allow_record *record = &draft->records[owner];
+    char path[PATH_MAX];
+    snprintf(record->name, sizeof record->name, "%s", is_host ? cluster->hosts[owner].id.text : SETUP_ADMIN_NAME);
+    if (mkdir(path_of(draft, owner, "", path), S_IRWXU) != 0)
+        return why_fail_io(why, "cannot create", path);
+    struct key_pair pair;
+    if (key_pair_generate(&pair, record->name) != AREG_OK)
+        return why_fail(why, AREG_EIO, "the kernel supplies no random numbers for keys");
+    record->key = pair.public;
+    record->grant.role = is_host ? ROLE_HOST : ROLE_ADMIN;
+    if (is_host) {
+        draft->seeds[owner] = (struct seed){.has_key = true, .key = pair.public};
+        memcpy(draft->seeds[owner].address, cluster->hosts[owner].address, sizeof draft->seeds[owner].address);
+    }
+    path_of(draft, owner, is_host ? HOST_KEY_NAME : ADMIN_KEY_NAME, path);
+    const enum areg_error error = key_file_write(path, &pair, why);
+    key_pair_wipe(&pair);
+    return error;
+}
+
+/* Only the folder hides these files, so that a copy of them is readable for a service. */
+static enum areg_error write_public(const struct draft *draft, unsigned owner, const struct public_file *public,
+                                    char why[WHY_TEXT_BYTES])
+{
+    char path[PATH_MAX];
+    FILE *file = fopen(path_of(draft, owner, public->name, path), "wxe");
+    if (!file)
+        return why_fail_io(why, "cannot write", path);
+    const bool is_written = public->print(file, draft, owner) && fflush(file) == 0 &&
+                            fchmod(fileno(file), S_IRUSR | S_IWUSR | S_IRGRP | S_IROTH) == 0 &&
+                            fsync(fileno(file)) == 0;
+    const enum areg_error error = is_written ? AREG_OK : why_fail_io(why, "cannot write", path);
+    return file_close(file) || error ? error : why_fail_io(why, "cannot write", path);
+}
+
+static enum areg_error write_draft(struct draft *draft, char why[WHY_TEXT_BYTES])
+{
+    const unsigned admin = draft->setup->cluster.host_count;
+    enum areg_error error = AREG_OK;
+    for (unsigned owner = 0; owner <= admin && !error; owner++)
+        error = write_key(draft, owner, why);
+    if (!error && allow_create(&draft->allow, draft->records, admin + 1, (struct allow_closing){.is_closed = true}))
+        return why_fail(why, AREG_ENOMEM, "out of memory");
+    for (unsigned owner = 0; owner <= admin && !error; owner++) {
+        char path[PATH_MAX];
+        for (const struct public_file *file = owner < admin ? host_files : admin_files; file->name && !error; file++)
+            error = write_public(draft, owner, file, why);
+        secret_file_flush_name(path_of(draft, owner, "", path));
+    }
+    allow_unref(draft->allow);
+    return error;
+}
+
+/* ---------------------------------------------------------------- the directory */
+
+static enum areg_error refuse_occupied(const char *dir, char why[WHY_TEXT_BYTES])
+{
+    return why_fail(why, AREG_EIO,
+                    "%.300s exists and may hold keys, so it is left as it is; name a new one with -o DIR", dir);
+}
+
+static bool is_empty_directory(const char *path)
+{
+    DIR *dir = opendir(path);
+    if (!dir)
+        return false;
+    const struct dirent *entry;
+    do
+        entry = readdir(dir); /* NOLINT(concurrency-mt-unsafe): the stream is this thread's */
+    while (entry && (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0));
+    const bool is_empty = !entry;
+    closedir(dir);
+    return is_empty;
+}
+
+/* The absolute path of a directory that is missing or empty. */
+static enum areg_error find_place(const char *dir, char path[PATH_MAX], char why[WHY_TEXT_BYTES])
+{
+    char text[PATH_MAX];
+    if (realpath(dir, path)) {
+        if (!is_empty_directory(path))
+            return refuse_occupied(dir, why);
+        /* Replacing it would leave the admin's shell in a deleted directory. */
+        if (getcwd(text, sizeof text) && strcmp(text, path) == 0)
+            return why_fail(why, AREG_EIO, "cannot replace the current directory; name a new one with -o DIR");
+    } else {
+        struct file_target target;
+        const bool is_found = replacement_find(dir, &target);
+        snprintf(text, sizeof text, "%s", is_found ? target.path : "");
+        /* NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread */
+        if (!is_found || !realpath(dirname(text), path))
+            return why_fail_io(why, "cannot create the directory", dir[0] ? dir : "\"\"");
+        snprintf(text, sizeof text, "%s", target.path);
+        const size_t bytes = strlen(path);
+        snprintf(path + bytes, PATH_MAX - bytes, "%s%s", bytes > 1 ? "/" : "", basename(text));
+    }
+    errno = ENAMETOOLONG;
+    return strlen(path) < PATH_MAX - INNER_PATH_BYTES ? AREG_OK : why_fail_io(why, "cannot create the directory", dir);
+}
+
+/* rename() refuses to replace anything but an empty directory, so that of two runs at once only one succeeds. */
+static enum areg_error publish(const struct draft *draft, const char *path, char why[WHY_TEXT_BYTES])
+{
+    char folder[PATH_MAX + sizeof "/"];
+    snprintf(folder, sizeof folder, "%s/", draft->dir);
+    struct stat old;
+    /* The mode stays private, because of the keys. Only root can give a directory away. */
+    if (stat(path, &old) == 0 && chown(draft->dir, old.st_uid, old.st_gid) != 0 && errno != EPERM && errno != EINVAL)
+        return why_fail_io(why, "cannot keep the owner of", path);
+    secret_file_flush_name(folder);
+    if (rename(draft->dir, path) != 0)
+        return errno == ENOTEMPTY || errno == EEXIST || errno == ENOTDIR || errno == EBUSY
+                   ? refuse_occupied(path, why)
+                   : why_fail_io(why, "cannot create the directory", path);
+    secret_file_flush_name(path);
+    return AREG_OK;
+}
+
+static enum areg_error write_and_publish(struct draft *draft, const char *path, int signal_fd, char why[WHY_TEXT_BYTES])
+{
+    snprintf(draft->dir, sizeof draft->dir, "%.*s.unfinished-XXXXXX", PATH_MAX - INNER_PATH_BYTES, path);
+    if (!mkdtemp(draft->dir))
+        return why_fail_io(why, "cannot create the directory", path);
+    enum areg_error error = write_draft(draft, why);
+    if (!error && signals_take(signal_fd))
+        error = why_fail(why, AREG_ECANCELED, "interrupted");
+    if (!error)
+        error = publish(draft, path, why);
+    if (error)
+        file_remove_tree(draft->dir);
+    return error;
+}
+
+enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX], char why[WHY_TEXT_BYTES])
+{
+    enum areg_error error = find_place(dir, path, why);
+    if (error)
+        return error;
+    struct draft *draft = calloc(1, sizeof *draft);
+    if (!draft)
+        return why_fail(why, AREG_ENOMEM, "out of memory");
+    draft->setup = setup;
+    /* The usual signals cancel the run. All others, like SIGQUIT, wait for its end. */
+    sigset_t all;
+    sigset_t before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, &before);
+    const int signal_fd = signals_open();
+    error = write_and_publish(draft, path, signal_fd, why);
+    signals_close(signal_fd);
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    free(draft);
+    return error;
+}

@@ -1,0 +1,26 @@
+/*
+ * Writes the directory of a new cluster, with new keys:
+ *
+ *     ID/      for each host: aregd.conf, genesis.conf, allow.conf, host.secret
+ *     admin/   client.conf, admin.secret
+ *
+ * The files name each other by relative paths, so each folder can be copied anywhere.
+ */
+#ifndef RECONFIG_CLI_KEYS_SETUP_FILES_H
+#define RECONFIG_CLI_KEYS_SETUP_FILES_H
+
+#include "reconfig/cli/keys/setup.h"
+
+#include <limits.h>
+
+#define SETUP_HOST_SETTINGS "aregd.conf"
+#define SETUP_ADMIN_SETTINGS "client.conf"
+
+/**
+ * Create `dir`, or replace it if it is empty. It appears whole or not at all: after an error, nothing is left. `path`
+ * gets the absolute path. AREG_EIO, AREG_ENOMEM, AREG_ECANCELED (a signal has arrived).
+ */
+enum areg_error setup_write(const struct setup *setup, const char *dir, char path[PATH_MAX],
+                            char why[WHY_TEXT_BYTES]) MUST_USE;
+
+#endif

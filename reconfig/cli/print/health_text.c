@@ -1,0 +1,279 @@
+#include "reconfig/cli/print/health_text.h"
+
+#include "client/health/balance.h"
+#include "core/text/escape.h"
+#include "core/text/units.h"
+#include "reconfig/cli/print/print.h"
+#include "reconfig/cli/tombstones.h"
+
+#include <inttypes.h>
+
+enum { FENCE_WHY_BYTES_MAX = 2048 };
+
+/* ---------------------------------------------------------------- shards */
+
+/* "; full: s1 s2", for members of the current configuration and of the pending one; nothing if there are none. */
+static void print_named(FILE *to, const char *name, const struct shard *shard, struct voters current,
+                        struct voters pending)
+{
+    for (unsigned i = 0; pending.bits && i < shard->current.member_count; i++) {
+        const int position = config_member_index(&shard->pending, &shard->current.members[i].id);
+        if (voters_has(current, i) && position >= 0)
+            voters_remove(&pending, (unsigned)position);
+    }
+    if (!current.bits && !pending.bits)
+        return;
+    fprintf(to, "; %s: ", name);
+    print_members(to, &shard->current, current, " ");
+    fputs(current.bits && pending.bits ? " " : "", to);
+    print_members(to, &shard->pending, pending, " ");
+}
+
+static void print_full(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    print_named(to, "full", shard, health->current.full, health->pending.full);
+}
+
+static void print_lacking(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    print_named(to, "lacking fragments", shard, health->current.lacking, health->pending.lacking);
+}
+
+void findings_print_shard(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    fprintf(to, "%s: %u of %u members up", health_word(health->health, health->is_only_full),
+            voters_count(health->current.up), shard->current.member_count);
+    if (health->read_spare_count >= 0)
+        fprintf(to, ", tolerates the loss of %d more", health->read_spare_count);
+    if (health->write_spare_count >= 0 && health->write_spare_count < health->read_spare_count)
+        fprintf(to, " for reads, and of %d for writes", health->write_spare_count);
+    else if (health->write_spare_count < health->read_spare_count)
+        fputs(" for reads, but cannot write values of every size", to);
+    if (health->has_lost_values)
+        fputs("; some values are lost", to);
+    print_full(to, shard, health);
+    print_lacking(to, shard, health);
+    print_named(to, "restored, and not yet rescued", shard, health->current.restored, health->pending.restored);
+    if (health->current.cut_off.bits || health->pending.cut_off.bits)
+        fputs("; some members cannot reach each other", to);
+    if (shard->error)
+        fprintf(to, " (%s%s%s)", areg_strerror(shard->error), shard->detail[0] ? ": " : "", shard->detail);
+}
+
+const char *findings_change_sentence(enum change_state change)
+{
+    switch (change) {
+    case CHANGE_IDLE:
+        return "no host is moving registers; unless an apply is running, run: areg-reconfig resume";
+    case CHANGE_PAUSED:
+        return "paused; to continue: areg-reconfig resume";
+    case CHANGE_BLOCKED:
+        return "blocked: too few hosts serve, have room, or reach each other";
+    case CHANGE_STUCK:
+        return "stuck: some registers are lost, or find no room";
+    case CHANGE_NONE:
+    case CHANGE_UNKNOWN:
+    case CHANGE_MOVING:
+        break;
+    }
+    return "to see its progress: areg-reconfig progress";
+}
+
+static void print_missing_quorum(FILE *to, const struct shard *shard, const struct shard_health *health)
+{
+    const struct code code = shard->current.code;
+    fprintf(to, "would become unavailable: %u of %u members would be up, and it needs ",
+            voters_count(health->current.up), shard->current.member_count);
+    if (code_counts(code))
+        fprintf(to, "%u", code_quorum(code));
+    else
+        fputs("others", to);
+    fputs(shard->has_pending ? ", and a quorum of its pending configuration" : "", to);
+}
+
+void findings_print_refusal(FILE *to, const struct shard *shard, const struct shard_health *health,
+                            enum shortage shortage)
+{
+    switch (shortage) {
+    case SHORTAGE_NONE:
+        break;
+    case SHORTAGE_MEMBERS:
+        print_missing_quorum(to, shard, health);
+        break;
+    case SHORTAGE_ROOM:
+        fputs("would have too few members with room to write values of every size", to);
+        print_full(to, shard, health);
+        break;
+    case SHORTAGE_LINKS:
+        fputs("would have no quorum of members that reach each other; to see which: areg-reconfig status", to);
+        break;
+    case SHORTAGE_RECORDS:
+        fputs("may have no quorum for some registers", to);
+        print_named(to, "corrupt records", shard, health->current.silent, health->pending.silent);
+        fputs("; for the remedy: areg-reconfig status", to);
+        break;
+    case SHORTAGE_FRAGMENTS:
+        fputs("may have too few fragments to read some values", to);
+        print_lacking(to, shard, health);
+        fputs("; first run: areg-reconfig repair", to);
+        break;
+    }
+}
+
+/* ---------------------------------------------------------------- hosts */
+
+const char *findings_state_text(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES])
+{
+    static const char *const texts[] = {
+        [MEMBER_UP] = "up",
+        [MEMBER_STALLED] = "not serving: stalled in a commit; check its disk",
+        [MEMBER_DOWN] = "down",
+        [MEMBER_STRANGER] = "another host answers at its address",
+        [MEMBER_SILENT] = "not serving: its data is gone, or it is still starting",
+        [MEMBER_WAITING] = "not serving: starting, and waiting for other members",
+        [MEMBER_FENCED] = "not serving: fenced",
+        [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
+    };
+    if (state == MEMBER_SILENT && host_says(host, FIGURE_HAS_LOST_DATA, "true"))
+        return "not serving: its data is gone";
+    if (state == MEMBER_SILENT && host_says(host, FIGURE_IS_READY, "false"))
+        return "not serving: starting with a new directory; stop no host until the other members have accepted it";
+    if (state != MEMBER_DENIED)
+        return texts[state];
+    snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
+    return text;
+}
+
+static void warn_of_cuts(FILE *to, const struct cluster_view *view, const struct host_asked *host)
+{
+    unsigned count = 0;
+    for (const struct host_asked *peer = view->hosts; peer < view->hosts + view->host_count; peer++)
+        if (findings_is_cut(view, host, peer)) {
+            if (count == 0)
+                fprintf(to, "warning: %s cannot reach", host->id.text);
+            fprintf(to, "%s %s at %s", count++ ? "," : "", peer->id.text, peer->address);
+        }
+    if (count > 0)
+        fputs("; changes and readers' keys depend on that: check firewalls, routes and names\n", to);
+}
+
+static void warn_of_fullness(FILE *to, const struct host_asked *host, uint64_t needed_bytes)
+{
+    /* An emptied store still uses some space, so deletions may never free enough on a small host. */
+    uint64_t used_bytes;
+    const bool is_small =
+        host_number(host, FIGURE_USED_BYTES, &used_bytes) && used_bytes + host->facts.free_bytes < 2 * needed_bytes;
+    char needed_text[UNITS_TEXT_BYTES];
+    char free_text[UNITS_TEXT_BYTES];
+    const char *remedy = "give it more space"; /* older releases do not report what limits them */
+    if (host_says(host, FIGURE_LIMITED_BY, "quota"))
+        remedy = "raise its storage.quota";
+    else if (host_says(host, FIGURE_LIMITED_BY, "disk"))
+        remedy = "free space on its disk (storage.reserve stays free)";
+    else if (host_says(host, FIGURE_LIMITED_BY, "file_size"))
+        remedy = "raise its limit on file sizes (ulimit -f)";
+    fprintf(to, "warning: %s is full: %s is free, and it needs at least %s; %s%s\n", host->id.text,
+            units_print_bytes(host->facts.free_bytes, free_text), units_print_bytes(needed_bytes, needed_text),
+            host_has_tombstone_pile(host) ? "drop its tombstones (see below), or "
+            : is_small                    ? ""
+                                          : "delete values, or ",
+            remedy);
+}
+
+static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack lack, bool is_full)
+{
+    const char *id = host->id.text;
+    char text[LACK_TEXT_BYTES];
+    char age[UNITS_TEXT_BYTES];
+    if (lack.damaged_count + lack.missing_count > 0) {
+        const struct lack rebuilt = {.damaged_count = lack.damaged_count, .missing_count = lack.missing_count};
+        fprintf(to, "warning: %s lacks fragments: %s", id, lack_print(rebuilt, text));
+        if (lack.missing_count > 0)
+            fprintf(to, " for %s", units_print_age(lack.missing_s, age));
+        fprintf(to, "; it rebuilds them %s%s\n", is_full ? "when it has room" : "from the other members",
+                lack.damaged_count > 0 ? ". Check its disk" : "");
+    }
+    if (lack.bad_record_count > 0)
+        fprintf(to, "warning: %s has corrupt records, and does not answer for %" PRIu64 " register%s; check its disk\n",
+                id, lack.bad_record_count, lack.bad_record_count == 1 ? "" : "s");
+}
+
+static void warn_of_fence(FILE *to, const struct host_asked *host)
+{
+    const char *id = host->id.text;
+    char why[FENCE_WHY_BYTES_MAX];
+    if (!host_text(host, FIGURE_FENCE_WHY, why, sizeof why) || !why[0])
+        snprintf(why, sizeof why, "%s",
+                 host->facts.is_fenced ? "see its log" : "in some shards, too few members have answered it");
+    fprintf(to, "warning: %s is %s: ", id, host->facts.is_fenced ? "fenced" : "starting");
+    escape_print_message(to, why);
+    fputc('\n', to);
+    if (host_says(host, FIGURE_FENCE, "went_back"))
+        fputs("  if the whole cluster was restored on purpose: stop it, run aregd --accept-data DIR, and start it\n",
+              to);
+}
+
+/* Whether more hosts have our cluster file than have this other one. */
+static bool is_outnumbered(const struct cluster *cluster, const struct cluster_view *view, struct config_id other)
+{
+    int lead = 0;
+    for (unsigned i = 0; i < view->host_count; i++) {
+        struct config_id digest;
+        if (host_genesis(&view->hosts[i], &digest))
+            lead += config_id_equal(digest, cluster->digest) - config_id_equal(digest, other);
+    }
+    return lead > 0;
+}
+
+/* Our cluster file is that of the first seed that has answered, which may be the wrong one. */
+static void warn_of_other_cluster(FILE *to, const struct cluster *cluster, const struct cluster_view *view,
+                                  const struct host_asked *host)
+{
+    struct config_id digest;
+    char text[CONFIG_ID_TEXT_BYTES];
+    char own_text[CONFIG_ID_TEXT_BYTES];
+    uint64_t register_count;
+    if (!host_genesis(host, &digest))
+        return;
+    fprintf(to, "warning: %s was started from another cluster file (genesis): its digest is %s, not %s\n",
+            host->id.text, config_id_print(digest, text), config_id_print(cluster->digest, own_text));
+    if (!is_outnumbered(cluster, view, digest))
+        fprintf(to, "  the seed that answered may be the host with the wrong file: ask again with %s as the seed\n",
+                host->address);
+    else if (host_number(host, FIGURE_REGISTER_COUNT, &register_count) && register_count == 0)
+        fprintf(to, "  stop %s, move its data directory aside, and start it with the cluster file of the others\n",
+                host->id.text);
+    else
+        fprintf(to, "  it holds registers of that cluster, so keep its data: to see that cluster, use %s as the seed\n",
+                host->address);
+}
+
+void findings_print_warnings(FILE *to, const struct cluster *cluster, const struct cluster_view *view)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const struct host_findings findings = findings_of_host(view, host);
+        if (!findings.is_member || findings.state == MEMBER_STRANGER)
+            continue;
+        if (findings.state == MEMBER_FOREIGN) {
+            warn_of_other_cluster(to, cluster, view, host);
+            continue;
+        }
+        if (findings.state == MEMBER_FENCED || findings.state == MEMBER_WAITING) {
+            warn_of_fence(to, host);
+            continue;
+        }
+        if (findings.is_full)
+            warn_of_fullness(to, host, findings.needed_bytes);
+        else if (host_is_nearly_full(host))
+            fprintf(to, "warning: %s is %.0f %% full; %s, give it more space, or add a host\n", host->id.text,
+                    100 * host_fullness(host),
+                    host_has_tombstone_pile(host) ? "drop its tombstones (see below)" : "delete values");
+        warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
+        if (host->facts.damaged_count > 0 && !host->facts.checks_data)
+            fprintf(to,
+                    "warning: %s has met a damaged fragment %" PRIu64
+                    " time%s since its start; values may be lost: its log names the registers\n",
+                    host->id.text, host->facts.damaged_count, host->facts.damaged_count == 1 ? "" : "s");
+        warn_of_cuts(to, view, host);
+    }
+}

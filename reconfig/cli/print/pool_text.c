@@ -1,0 +1,363 @@
+#include "reconfig/cli/print/pool_text.h"
+
+#include "client/health/balance.h"
+#include "client/health/summary.h"
+#include "core/map_pools.h"
+#include "core/text/escape.h"
+#include "core/text/units.h"
+#include "reconfig/cli/print/health_text.h"
+#include "reconfig/cli/print/map_print.h"
+#include "reconfig/cli/print/print.h"
+#include "reconfig/cli/tombstones.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* A run is a range of shards that would be printed alike. A pool shows this many. */
+enum { SHOWN_RUN_COUNT_MAX = 3 };
+enum { OBSTACLE_BYTES_MAX = 1024 };
+
+static const char *plural(unsigned count)
+{
+    return count == 1 ? "" : "s";
+}
+
+static struct shard_health health_of(const struct cluster_view *view, const struct shard *shard)
+{
+    return shard_health(shard, view->hosts, view->host_count, NULL, 0);
+}
+
+/* ---------------------------------------------------------------- shards */
+
+static bool are_members_alike(struct config_health a, struct config_health b)
+{
+    return a.up.bits == b.up.bits && a.lacking.bits == b.lacking.bits && a.silent.bits == b.silent.bits &&
+           !a.losing.bits == !b.losing.bits;
+}
+
+/* Whether two shards of a pool would be printed alike, apart from their numbers. */
+static bool reads_the_same(const struct cluster_view *view, const struct shard *a, const struct shard *b)
+{
+    if (a->has_current != b->has_current || a->has_pending || b->has_pending || a->error != b->error ||
+        strcmp(a->detail, b->detail) != 0)
+        return false;
+    return configs_are_alike(&a->current, &b->current) &&
+           are_members_alike(health_of(view, a).current, health_of(view, b).current);
+}
+
+/* The end of the run that begins with `first`. */
+static const struct shard *run_end(const struct cluster_view *view, const struct shard *first, const struct shard *end)
+{
+    const struct shard *next = first + 1;
+    while (next < end && reads_the_same(view, first, next))
+        next++;
+    return next;
+}
+
+static void print_pending(FILE *to, const struct next_step *next, const struct shard *shard, enum change_state change)
+{
+    const bool is_resume_next = !next->moves_hosts && next->remedy.step == REMEDY_RESUME;
+    fputs("  pending: ", to);
+    print_config(to, &shard->pending);
+    if (!is_resume_next && (change == CHANGE_IDLE || change == CHANGE_PAUSED))
+        fputs(change == CHANGE_IDLE ? "; no host is moving registers\n" : "; paused\n", to);
+    else
+        fprintf(to, "; %s\n", findings_change_sentence(change));
+}
+
+/* With an `indent`, the run stands below the line of its pool. Without one, it names the pool itself. */
+static void print_run(FILE *to, const struct next_step *next, const struct shard *shard, const struct shard *end,
+                      const char *indent)
+{
+    const struct shard_health health = health_of(next->view, shard);
+    if (!indent[0])
+        print_shard_range(to, shard->pool->name, shard->shard, end[-1].shard);
+    else if (end - shard > 1)
+        fprintf(to, "%sshards %" PRIu32 "..%" PRIu32, indent, shard->shard, end[-1].shard);
+    else
+        fprintf(to, "%sshard %" PRIu32, indent, shard->shard);
+    if (!shard->has_current) {
+        fprintf(to, ": unavailable: %s\n", shard->detail[0] ? shard->detail : areg_strerror(shard->error));
+        return;
+    }
+    fputs(": ", to);
+    print_config(to, &shard->current);
+    fprintf(to, ", delta %u\n%s  ", shard->current.delta, indent);
+    findings_print_shard(to, shard, &health);
+    fputc('\n', to);
+    if (!shard->has_pending)
+        return;
+    fputs(indent, to);
+    print_pending(to, next, shard, health.change);
+}
+
+static void print_runs(FILE *to, const struct next_step *next, const struct shard *first, const char *indent)
+{
+    const struct shard *const end = first + first->pool->shard_count;
+    for (const struct shard *shard = first, *after; shard < end; shard = after) {
+        after = run_end(next->view, shard, end);
+        print_run(to, next, shard, after, indent);
+    }
+}
+
+static bool has_few_runs(const struct cluster_view *view, const struct shard *first)
+{
+    const struct shard *const end = first + first->pool->shard_count;
+    for (unsigned i = 0; i < SHOWN_RUN_COUNT_MAX && first < end; i++)
+        first = run_end(view, first, end);
+    return first == end;
+}
+
+static void print_worst_runs(FILE *to, const struct next_step *next, const struct shard *first,
+                             const struct pool_summary *summary)
+{
+    const struct shard *const end = first + first->pool->shard_count;
+    unsigned left_count = first->pool->shard_count - summary->health_counts[HEALTH_GOOD];
+    unsigned run_count = 0;
+    for (enum health health = summary->health; health > HEALTH_GOOD; health--)
+        for (const struct shard *shard = first, *after; shard < end && run_count < SHOWN_RUN_COUNT_MAX; shard = after) {
+            after = run_end(next->view, shard, end);
+            if (health_of(next->view, shard).health != health)
+                continue;
+            print_run(to, next, shard, after, "  ");
+            run_count++;
+            left_count -= (unsigned)(after - shard) < left_count ? (unsigned)(after - shard) : left_count;
+        }
+    if (left_count > 0)
+        fprintf(to, "  %u more shard%s not healthy; to see all, add --verbose\n", left_count,
+                left_count == 1 ? " is" : "s are");
+}
+
+/* ---------------------------------------------------------------- pools */
+
+static unsigned count_hosts(const struct cluster_view *view, const struct shard *first)
+{
+    unsigned count = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        const struct shard *shard = shards_next_of(&view->shards, first > view->shards.at ? first - 1 : NULL, host);
+        count += shard && shard->pool == first->pool;
+    }
+    return count;
+}
+
+/* What the map wants. Until the founding, it has only the code of the cluster file. */
+static struct pool present_pool(const struct cluster_view *view, const struct shard *first)
+{
+    struct pool pool = *first->pool;
+    if (!shards_founded_map(&view->shards) && first->has_current) {
+        pool.code = first->current.code;
+        pool.is_decided = first->current.is_decided;
+        pool.is_transactional = first->current.is_transactional;
+    }
+    return pool;
+}
+
+static void print_pool(FILE *to, const struct cluster_view *view, const struct shard *first,
+                       const struct pool_summary *summary)
+{
+    const struct pool pool = present_pool(view, first);
+    const unsigned host_count = count_hosts(view, first);
+    const int spare_count =
+        summary->read_spare_count < summary->write_spare_count ? summary->read_spare_count : summary->write_spare_count;
+    const char *word = health_word(summary->health, summary->is_only_full);
+    char code[CODE_TEXT_BYTES];
+    code_print(pool.code, code);
+    if (first->shard == MAP_SHARD)
+        fprintf(to, "map %" PRIu64 ": %s, %s", view->shards.map->serial, word, code);
+    else
+        fprintf(to, "pool %s: %s, %s%s, %u shard%s", pool.name, word, code,
+                pool.has_objects        ? ", objects"
+                : pool.is_transactional ? ", transactional"
+                : pool.is_decided       ? ", decided"
+                                        : "",
+                pool.shard_count, plural(pool.shard_count));
+    if (host_count > 0) /* Otherwise no configuration could be read. */
+        fprintf(to, " on %u host%s", host_count, plural(host_count));
+    if (spare_count >= 0)
+        fprintf(to, ", tolerates the loss of %d more", spare_count);
+    const char *rack = map_pool_fatal_rack(view->shards.map, map_pool_of_shard(view->shards.map, first->shard));
+    if (spare_count > 0 && rack)
+        fprintf(to, ", but not of rack %s", rack);
+    if (summary->health == HEALTH_STOPPED && pool.shard_count > 1)
+        fprintf(to, "; %s shards: %u", word, summary->health_counts[HEALTH_STOPPED]);
+    fputc('\n', to);
+}
+
+static void print_garbage(FILE *to, const struct pool_summary *summary)
+{
+    const struct garbage *garbage = &summary->garbage;
+    char bytes[UNITS_TEXT_BYTES];
+    if (garbage->is_known)
+        fprintf(
+            to, "  garbage: %s; open uploads: %.0f\n",
+            units_print_bytes(garbage->bytes < (double)INT64_MAX ? (uint64_t)(garbage->bytes + 0.5) : INT64_MAX, bytes),
+            garbage->upload_count);
+    if (garbage->is_held)
+        fprintf(to,
+                "  warning: collection is on hold since a rescue or a restore; when the recovery is complete, run: "
+                "areg collect --pool %s\n",
+                summary->pool.name);
+}
+
+static void print_creation(FILE *to, const struct map *map, const struct map_pool *pool)
+{
+    char code[CODE_TEXT_BYTES];
+    fprintf(to,
+            "pool %s: being created; if that was interrupted, repeat: areg-reconfig pool create %s --code %s --shards "
+            "%u --%s",
+            pool->pool.name, pool->pool.name, code_print(pool->pool.code, code), pool->pool.shard_count,
+            pool_kind_of(&pool->pool));
+    for (unsigned i = 0, count = 0; !pool->is_on_all && i < map->host_count; i++)
+        if (map_pool_may_use(map, pool, i))
+            fprintf(to, "%s%s", count++ ? "," : " --on ", map->hosts[i].id.text);
+    fputs(code_tolerance(pool->pool.code) == 0 ? " --force\n" : "\n", to);
+}
+
+static void print_unready_pools(FILE *to, const struct map *map)
+{
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->state == POOL_CREATING)
+            print_creation(to, map, pool);
+        else if (pool->state == POOL_DELETING)
+            fprintf(to, "pool %s: being deleted; its name is free when all hosts of the map have stored that\n",
+                    pool->pool.name);
+}
+
+static void print_pool_and_shards(FILE *to, const struct next_step *next, const struct shard *first, bool is_verbose)
+{
+    const bool is_founded = shards_founded_map(&next->view->shards) != NULL;
+    if (!is_founded && (is_verbose || has_few_runs(next->view, first))) {
+        print_runs(to, next, first, "");
+        return;
+    }
+    const struct pool_summary summary = pool_summarize(next->view, first);
+    const unsigned pending_count = first->pool->shard_count - summary.change_counts[CHANGE_NONE];
+    print_pool(to, next->view, first, &summary);
+    print_garbage(to, &summary);
+    if (is_verbose)
+        print_runs(to, next, first, "  ");
+    else
+        print_worst_runs(to, next, first, &summary);
+    if (!is_founded && pending_count > 0)
+        fprintf(to, "  pending: a change of %u shard%s\n", pending_count, plural(pending_count));
+}
+
+void pools_print(FILE *to, const struct next_step *next, bool is_verbose)
+{
+    const struct shards *shards = &next->view->shards;
+    const struct shard *own = shards_find(shards, MAP_SHARD);
+    for (const struct shard *first = shards->at; first < shards->at + shards->count; first += first->pool->shard_count)
+        if (first->is_selected && first != own)
+            print_pool_and_shards(to, next, first, is_verbose);
+    if (!own || !own->is_selected)
+        return;
+    print_unready_pools(to, shards->map);
+    print_pool_and_shards(to, next, own, is_verbose);
+}
+
+/* ---------------------------------------------------------------- rebalancing and capacity */
+
+/* The host that rebalances sees obstacles that configurations do not show. */
+static void print_obstacles(FILE *to, const struct cluster_view *view)
+{
+    char why[OBSTACLE_BYTES_MAX];
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host_text(host, FIGURE_HELD_UP, why, sizeof why) && why[0]) {
+            char *advice = strstr(why, "; for the next step, run: areg-reconfig status");
+            if (advice)
+                *advice = 0;
+            fprintf(to, "warning: the rebalancer on %s is held up: ", host->id.text);
+            escape_print_message(to, why);
+            fputc('\n', to);
+        }
+}
+
+void rebalancing_print(FILE *to, const struct cluster_view *view)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    struct rebalancing work;
+    char why[OBSTACLE_TEXT_BYTES];
+    char rate[UNITS_TEXT_BYTES];
+    if (!map)
+        return;
+    rebalancing_take(view, &work);
+    if (work.moving_count + work.waiting_count > 0)
+        fprintf(to, "rebalancing: %u shard%s moving, %u waiting; %s\n", work.moving_count, plural(work.moving_count),
+                work.waiting_count, findings_change_sentence(map->is_paused ? CHANGE_PAUSED : CHANGE_MOVING));
+    else if (map->is_paused)
+        fputs("rebalancing: paused, also for later changes, until: areg-reconfig resume\n", to);
+    if (map->bytes_per_s > 0)
+        fprintf(to, "rebalancing: at most %s/s for each host, until: areg-reconfig throttle none\n",
+                units_print_bytes(map->bytes_per_s, rate));
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (work.held_counts[i] > 0 && host_is_obstacle(map, i, view, why))
+            fprintf(to, "  %u wait%s, because %s\n", work.held_counts[i], work.held_counts[i] == 1 ? "s" : "", why);
+    if (work.held_count == 0 && !map->is_paused)
+        print_obstacles(to, view);
+}
+
+void capacity_print_warning(FILE *to, const struct cluster_view *view)
+{
+    const struct capacity capacity = capacity_of(view);
+    char used[UNITS_TEXT_BYTES];
+    char shortfall[UNITS_TEXT_BYTES];
+    if (capacity.shortfall_bytes > 0)
+        fprintf(to,
+                "warning: the loss of %s could not be repaired: it stores %s, and the hosts that would take "
+                "its slots lack about %s; add a host, or delete values\n",
+                capacity.largest->id.text, units_print_bytes(capacity.largest->facts.used_bytes, used),
+                units_print_bytes(capacity.shortfall_bytes, shortfall));
+}
+
+/* ---------------------------------------------------------------- JSON */
+
+static void print_pool_json(FILE *to, const struct cluster_view *view, const struct shard *first)
+{
+    const struct pool pool = present_pool(view, first);
+    const struct pool_summary summary = pool_summarize(view, first);
+    char code[CODE_TEXT_BYTES];
+    fprintf(to,
+            "{\"name\":\"%s\",\"code\":\"%s\",\"decided\":%s,\"shards\":%u,\"hosts\":%u,\"health\":\"%s\","
+            "\"read_tolerance\":%d,\"write_tolerance\":%d",
+            pool.name, code_print(pool.code, code), pool.is_decided ? "true" : "false", pool.shard_count,
+            count_hosts(view, first), health_json_name(summary.health), summary.read_spare_count,
+            summary.write_spare_count);
+    fprintf(to, ",\"transactional\":%s,\"tombstones\":", pool.is_transactional ? "true" : "false");
+    tombstones_print_json(to, view, first);
+    fprintf(to, ",\"objects\":%s,\"garbage\":", pool.has_objects ? "true" : "false");
+    if (summary.garbage.is_known)
+        fprintf(to, "{\"bytes\":%.0f,\"uploads\":%.0f,\"held\":%s}", summary.garbage.bytes,
+                summary.garbage.upload_count, summary.garbage.is_held ? "true" : "false");
+    else
+        fputs("null", to);
+    fputc('}', to);
+}
+
+void pools_print_json(FILE *to, const struct cluster_view *view)
+{
+    const struct shard *const end = view->shards.at + view->shards.count;
+    const struct map *map = view->shards.map;
+    const struct capacity capacity = capacity_of(view);
+    struct rebalancing work;
+    unsigned count = 0;
+    fputs("\"pools\":[", to);
+    for (const struct shard *first = view->shards.at; first < end; first += first->pool->shard_count)
+        if (first->is_selected && first->shard != MAP_SHARD) {
+            fputs(count++ ? "," : "", to);
+            print_pool_json(to, view, first);
+        }
+    rebalancing_take(view, &work);
+    fprintf(to, "],\"rebalancing\":{\"moving\":%u,\"waiting\":%u,\"held\":%u,\"paused\":%s,\"held_by\":[",
+            work.moving_count, work.waiting_count, work.held_count, map->is_paused ? "true" : "false");
+    count = 0;
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (work.held_counts[i] > 0)
+            fprintf(to, "%s\"%s\"", count++ ? "," : "", map->hosts[i].id.text);
+    fprintf(to, "]},\"capacity\":{\"used_bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"fullness\":%.3f",
+            capacity.used_bytes, capacity.free_bytes, capacity.fullness);
+    if (capacity.largest)
+        fprintf(to, ",\"largest\":\"%s\",\"shortfall_bytes\":%" PRIu64 "}", capacity.largest->id.text,
+                capacity.shortfall_bytes);
+    else
+        fputs(",\"largest\":null,\"shortfall_bytes\":null}", to);
+}

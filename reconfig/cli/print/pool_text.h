@@ -1,0 +1,20 @@
+/* What areg-reconfig status shows of pools, of their rebalancing, and of capacity. Needs hosts_take_facts(). */
+#ifndef RECONFIG_CLI_PRINT_POOL_TEXT_H
+#define RECONFIG_CLI_PRINT_POOL_TEXT_H
+
+#include "reconfig/cli/next_step.h"
+
+/**
+ * A line for each selected pool, and a few of its shards that are not healthy; with `is_verbose`, all shards. Until the
+ * founding, a pool's shards mostly read the same, and stand in place of that line.
+ */
+void pools_print(FILE *to, const struct next_step *next, bool is_verbose);
+/** The lines "rebalancing: ...": the work that is left, what holds it up, and a pause or a rate limit. */
+void rebalancing_print(FILE *to, const struct cluster_view *view);
+/** A warning if the loss of the largest host could not be repaired. */
+void capacity_print_warning(FILE *to, const struct cluster_view *view);
+
+/** `"pools":[...],"rebalancing":{...},"capacity":{...}`. */
+void pools_print_json(FILE *to, const struct cluster_view *view);
+
+#endif

@@ -1,0 +1,37 @@
+/* Prints configurations as text and as JSON. */
+#ifndef RECONFIG_CLI_PRINT_PRINT_H
+#define RECONFIG_CLI_PRINT_PRINT_H
+
+#include "client/health/shards.h"
+#include "core/config.h"
+#include "core/quorum.h"
+
+#include <stdio.h>
+
+/** "c3 rs:5,3 on s1 s2 s3 s4 s5", followed by " (decided pool)" if it is decided. */
+void print_config(FILE *to, const struct config *config);
+/** "s1 s2 s3": the members at these positions, with a separator between them. */
+void print_members(FILE *to, const struct config *config, struct voters which, const char *separator);
+
+struct shard_name {
+    char text[POOL_NAME_BYTES_MAX + 32];
+};
+/** "pool default, shard 3", or "the map". */
+struct shard_name shard_name(const struct shard *shard);
+/** "pool default, shard 3", or "pool default, shards 3..7". */
+void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last);
+/** Print free text from a descriptor, with '?' for control characters and invalid UTF-8. */
+void print_text(FILE *to, const char *text);
+/** Make the same replacements in place, in a message that repeats a user's words. Returns `text`. */
+const char *make_printable(char *text);
+
+/** `{"index":3,"id":...,"members":[...]...}`, or `null` for NULL. */
+void print_config_json(FILE *to, const struct config *config);
+/** `["s1","s2"]`. */
+void print_members_json(FILE *to, const struct config *config, struct voters which);
+
+enum { TIME_TEXT_BYTES = 24 };
+/** "2026-07-30T12:00:00Z", or "-" for 0. */
+const char *print_time(uint64_t time_ns, char text[TIME_TEXT_BYTES]);
+
+#endif
