@@ -49,6 +49,7 @@
 #include "core/moved.h"
 #include "core/random.h"
 #include "core/shard_table.h"
+#include "core/time_units.h"
 #include "core/timer_heap.h"
 #include "net/link/link.h"
 #include "net/wire/packet.h"
@@ -76,10 +77,6 @@
 #include "sim/subjects/transactions.h"
 #include "sim/subjects/watching.h"
 #include "sim/trace.h"
-
-#define US UINT64_C(1000)
-#define MS UINT64_C(1000000)
-#define SECOND UINT64_C(1000000000)
 
 /* "12.00c3", for messages. */
 #define TAG_FORMAT "%llu.%llx"

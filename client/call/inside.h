@@ -5,12 +5,11 @@
 #define CLIENT_CALL_INSIDE_H
 
 #include "client/call/machine.h"
-
-enum { NS_PER_MS = 1000000 };
+#include "core/time_units.h"
 
 static inline uint64_t ns_after(uint64_t begin_ns, uint32_t time_ms)
 {
-    return time_ms == AREG_FOREVER ? UINT64_MAX : begin_ns + (uint64_t)time_ms * NS_PER_MS;
+    return time_ms == AREG_FOREVER ? UINT64_MAX : begin_ns + (uint64_t)time_ms * MS;
 }
 
 struct machine_outcome {

@@ -15,7 +15,7 @@
 
 enum {
     /* A longer try has met an outage or a slow application. It does not lengthen the pauses. */
-    TRY_NS_USUAL_MAX = 20 * NS_PER_MS,
+    TRY_NS_USUAL_MAX = 20 * MS,
     BACKOFF_DOUBLINGS_MAX = 3,
     /* A waiting client looks again after 1 to 2 ms at first, and after 32 to 64 ms in the end. */
     POLL_DOUBLINGS_MAX = 5,
@@ -48,7 +48,7 @@ void machine_submit(struct machine *machine, struct client_op op, machine_then_f
     op.needs_decided = kind > AREG_CALL_LIST && !machine->scan && !machine->object && kind != AREG_CALL_WATCH &&
                        kind != AREG_CALL_WAIT_CHANGE;
     op.needs_transactional |= machine->request.ttl_ms > 0 || expiry_has_lease(machine);
-    op.stall_ns = shares_link(kind) ? (uint64_t)machine->request.timeout_ms * NS_PER_MS : 0;
+    op.stall_ns = shares_link(kind) ? (uint64_t)machine->request.timeout_ms * MS : 0;
     machine->step.op = op;
     machine->submitted = NULL;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
@@ -129,7 +129,7 @@ bool machine_may_wait(const struct machine *machine)
 
 void machine_poll(struct machine *machine, enum areg_error error, machine_then_fn *then)
 {
-    const uint64_t pause_ns = (uint64_t)NS_PER_MS << u64_min(machine->poll_count++, POLL_DOUBLINGS_MAX);
+    const uint64_t pause_ns = (uint64_t)MS << u64_min(machine->poll_count++, POLL_DOUBLINGS_MAX);
     const uint64_t until_ns = machine->time.now_ns + pause_ns + random_below(&machine->random, pause_ns);
     machine->try_ns = u64_min(until_ns, machine->wait_end_ns);
     machine->deadline_ns = ns_after(machine->try_ns, machine->request.timeout_ms);

@@ -8,6 +8,7 @@
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/time_units.h"
 
 #include <stdio.h>
 
@@ -304,9 +305,7 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
 /* The time is relative, so the clocks of client and host need not agree. */
 static uint32_t due_ms_of(const struct operation *operation, uint64_t now_ns)
 {
-    enum { NS_PER_MS = 1000000 };
-    return operation->due_ns > now_ns ? (uint32_t)u64_min((operation->due_ns - now_ns - 1) / NS_PER_MS + 1, UINT32_MAX)
-                                      : 0;
+    return operation->due_ns > now_ns ? (uint32_t)u64_min((operation->due_ns - now_ns - 1) / MS + 1, UINT32_MAX) : 0;
 }
 
 bool dispatch_next_send(struct client *client, struct operation *operation, uint64_t now_ns, struct client_send *send)

@@ -8,11 +8,10 @@
 #include "client/lib/value.h"
 #include "core/key.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-enum { NS_PER_MS = 1000000 };
 
 /* A value also ages while the machine is suspended. */
 static uint64_t cache_now_ns(void)
@@ -159,7 +158,7 @@ enum areg_error areg_session_begin(struct areg_client *client, const char *token
     if (!begun)
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
     begun->client = client;
-    session_init(&begun->rules, (uint64_t)max_age_ms * NS_PER_MS);
+    session_init(&begun->rules, (uint64_t)max_age_ms * MS);
     if (token && !load_token(begun, token)) {
         free(begun);
         return handle_detail(client, AREG_EINVAL,

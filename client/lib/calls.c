@@ -6,13 +6,13 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
+#include "core/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-enum { NS_PER_MS = 1000000 };
 /* areg_call_free() cannot reach the handle. So a call that pauses with a turn looks this often whether it was freed. */
-enum { FREED_LOOK_NS = 100 * NS_PER_MS };
+enum { FREED_LOOK_NS = 100 * MS };
 /* The same for a watch, which would never end. */
 #define FREED_WATCH_LOOK_NS UINT64_C(5000000000)
 #define KNOWN_FLAGS                                                                                                    \
@@ -20,7 +20,7 @@ enum { FREED_LOOK_NS = 100 * NS_PER_MS };
 
 struct machine_time calls_time(void)
 {
-    return (struct machine_time){clock_now_ns(), clock_wall_ns() / NS_PER_MS};
+    return (struct machine_time){clock_now_ns(), clock_wall_ns() / MS};
 }
 
 /* ---------------------------------------------------------------- references */
@@ -619,7 +619,7 @@ void calls_drop(struct areg_call *call)
 
 static uint64_t wait_end_ns(uint32_t wait_ms)
 {
-    return wait_ms == AREG_FOREVER ? UINT64_MAX : clock_now_ns() + (uint64_t)wait_ms * NS_PER_MS;
+    return wait_ms == AREG_FOREVER ? UINT64_MAX : clock_now_ns() + (uint64_t)wait_ms * MS;
 }
 
 /* The thread can do nothing else now, and the call that has the turn may be waiting for this thread. */

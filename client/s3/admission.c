@@ -2,13 +2,12 @@
 
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <poll.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/socket.h>
-
-#define SECOND_NS UINT64_C(1000000000)
 
 enum {
     CONNECTION_BYTES = 256 << 10, /* the buffers of HTTP and TLS, a request, and the used part of a stack */
@@ -17,7 +16,7 @@ enum {
 };
 
 /* A client has stalled if it takes longer than this for PROGRESS_BYTES. */
-static const uint64_t PATIENCE_NS[SHARE_COUNT] = {[SHARE_BUFFER] = 2 * SECOND_NS, [SHARE_STREAM] = 20 * SECOND_NS};
+static const uint64_t PATIENCE_NS[SHARE_COUNT] = {[SHARE_BUFFER] = 2 * SECOND, [SHARE_STREAM] = 20 * SECOND};
 
 struct connection {
     struct admission *admission;
@@ -193,8 +192,8 @@ static bool await_turn(struct connection *connection, struct reservation wanted,
         const bool is_first = TAILQ_FIRST(&admission->shares[wanted.share].queue) == connection;
         if (is_first)
             evict_stalled(admission, wanted, now_ns);
-        const uint64_t until_ns = is_first ? now_ns + SECOND_NS / 10 : deadline_ns;
-        const struct timespec until = {(time_t)(until_ns / SECOND_NS), (long)(until_ns % SECOND_NS)};
+        const uint64_t until_ns = is_first ? now_ns + SECOND / 10 : deadline_ns;
+        const struct timespec until = {(time_t)(until_ns / SECOND), (long)(until_ns % SECOND)};
         pthread_cond_clockwait(&connection->woken, &admission->lock, CLOCK_MONOTONIC, &until);
         if (take(connection, wanted))
             return true;

@@ -1,5 +1,7 @@
 #include "core/text/units.h"
 
+#include "core/time_units.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -33,8 +35,6 @@ static const struct unit byte_units[] = {
 /* In bytes. A small b alone is not here: "Mb/s" is written for bits and for bytes. */
 static const struct unit bit_units[] = {
     {"kbit", 125}, {"Mbit", 125000}, {"Gbit", 125000000}, {"Tbit", UINT64_C(125000000000)}, {0}};
-
-#define SECOND UINT64_C(1000000000)
 
 static const struct unit duration_units[] = {
     {"ns", 1},

@@ -5,6 +5,7 @@
 #include "core/minmax.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 #include "lab/experiment/events.h"
 #include "sim/study/study.h"
 
@@ -14,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 #define WORKLOAD "workload."
 #define GROUPS "groups."
 
@@ -38,8 +38,8 @@ struct setting {
 };
 
 /* Limits of a run and of one message's delay, so that adding them to a clock cannot overflow. */
-static const uint64_t RUN_NS_MAX = 86400 * SECOND_NS;
-static const uint64_t DELAY_NS_MAX = 10 * SECOND_NS;
+static const uint64_t RUN_NS_MAX = 86400 * SECOND;
+static const uint64_t DELAY_NS_MAX = 10 * SECOND;
 
 #define AT(field) offsetof(struct trial, field)
 
@@ -56,7 +56,7 @@ static const struct setting settings[] = {
     {"cluster.delay", SETTING_DURATION, AT(delay_min_ns), 0, DELAY_NS_MAX},
     {"cluster.delay_max", SETTING_DURATION, AT(delay_max_ns), 0, DELAY_NS_MAX},
     {"cluster.bandwidth", SETTING_RATE, AT(bandwidth_bytes_per_s), 1000, UINT64_C(1) << 40},
-    {"cluster.processing", SETTING_DURATION, AT(processing_ns), 0, SECOND_NS},
+    {"cluster.processing", SETTING_DURATION, AT(processing_ns), 0, SECOND},
     {"workload.readers", SETTING_UNSIGNED, AT(reader_count), 0, LOAD_CLIENT_COUNT_MAX},
     {"workload.writers", SETTING_UNSIGNED, AT(writer_count), 0, LOAD_CLIENT_COUNT_MAX},
     {"workload.mixed", SETTING_UNSIGNED, AT(mixed_count), 0, LOAD_CLIENT_COUNT_MAX},
@@ -94,7 +94,7 @@ static const struct setting settings[] = {
     {"scale.clients", SETTING_COUNT, AT(scale.client_count), 1, SCALE_CLIENT_MAX},
     {"scale.rate", SETTING_COUNT, AT(scale.rate_hz), 1, 10000000},
     {"scale.reads", SETTING_UNSIGNED, AT(scale.read_percent), 0, 100},
-    {"scale.run", SETTING_DURATION, AT(scale.duration_ns), 1000000, UINT64_C(3600) * SECOND_NS},
+    {"scale.run", SETTING_DURATION, AT(scale.duration_ns), 1000000, UINT64_C(3600) * SECOND},
     {"scale.change", SETTING_TEXT, AT(scale.change), 0, 0},
     {"scale.host_bytes", SETTING_BYTES, AT(scale.host_bytes), 1 << 20, UINT64_C(1) << 50},
     {"scale.background", SETTING_RATE, AT(scale.background_bytes_per_s), 1000, UINT64_C(1) << 40},
@@ -119,7 +119,7 @@ void settings_defaults(struct trial *trial)
         .shift = {.read_percent = UINT_MAX}, /* the same as workload.reads */
         .cache = "none",
         .cache_bytes = 64 << 20,
-        .max_age_ns = SECOND_NS,
+        .max_age_ns = SECOND,
         .depth = 1,
         .key_count = 64,
         .value_bytes = 64 << 10,
@@ -498,7 +498,7 @@ enum areg_error settings_settle(struct trial *trial, char why[WHY_TEXT_BYTES])
     if (trial->op_count_max == 0)
         trial->op_count_max = UINT64_MAX;
     if (trial->duration_ns == UINT64_MAX && trial->op_count_max == UINT64_MAX)
-        trial->duration_ns = 2 * SECOND_NS;
+        trial->duration_ns = 2 * SECOND;
     if (strcmp(trial->switched_off, "none") == 0)
         trial->switched_off[0] = 0;
     if (strcmp(trial->functions, "none") == 0)

@@ -1,6 +1,7 @@
 #include "lab/experiment/trial.h"
 
 #include "core/check.h"
+#include "core/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -65,7 +66,7 @@ unsigned trial_load_count(const struct trial *trial)
 
 uint64_t trial_window_ns(uint64_t duration_ns)
 {
-    enum { MS = 1000000, WINDOW_AIM = 200 };
+    enum { WINDOW_AIM = 200 };
     static const unsigned steps[] = {1, 2, 5};
     if (duration_ns == UINT64_MAX)
         return UINT64_C(100) * MS;

@@ -6,6 +6,7 @@
 #include "core/cli/file.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
+#include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/experiment/columns.h"
 #include "lab/experiment/events.h"
@@ -22,8 +23,6 @@
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#define MS UINT64_C(1000000)
 
 enum {
     AUTOPILOT_LOOK_MS = 20,

@@ -4,6 +4,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/json_reader.h"
+#include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
 
 #include <areg.h>
@@ -16,8 +17,6 @@
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
-
-#define MS UINT64_C(1000000)
 
 enum {
     WINDOW_MS_MIN = 50,

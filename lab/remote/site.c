@@ -3,6 +3,7 @@
 #include "core/cli/file.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/cluster/relay.h"
@@ -18,7 +19,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum { END_WAIT_MS = 5000, FILL_WAIT_MS = 1000, SECOND_NS = 1000000000 };
+enum { END_WAIT_MS = 5000, FILL_WAIT_MS = 1000 };
 
 _Static_assert((int)LOAD_WHY_BYTES <= (int)WHY_TEXT_BYTES, "the messages of the load fit");
 
@@ -229,7 +230,7 @@ static enum areg_error await_window(struct site *site, struct site_reply *reply)
             reply->is_over &= !runs;
         }
         const uint64_t left_ns = until_ns - u64_min(until_ns, clock_now_ns());
-        const struct timespec left = {.tv_sec = (time_t)(left_ns / SECOND_NS), .tv_nsec = (long)(left_ns % SECOND_NS)};
+        const struct timespec left = {.tv_sec = (time_t)(left_ns / SECOND), .tv_nsec = (long)(left_ns % SECOND)};
         if (reply->is_over || ppoll(fds, 1 + site->group_count, &left, NULL) == 0)
             break;
         if (fds[0].revents)

@@ -2,6 +2,7 @@
 
 #include "core/text/json.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -119,7 +120,7 @@ static enum areg_error load_running(struct testbed *testbed, const config_settin
 
 static enum areg_error load_timeout(struct testbed *testbed, const config_setting_t *group, char *why)
 {
-    enum { MS = 1000000, TIMEOUT_MS_MIN = 2000, TIMEOUT_MS_MAX = 600000 };
+    enum { TIMEOUT_MS_MIN = 2000, TIMEOUT_MS_MAX = 600000 };
     char text[TRIAL_NAME_BYTES];
     uint64_t timeout_ns;
     const enum areg_error error =

@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/text/suggest.h"
+#include "core/time_units.h"
 #include "lab/load/key_choice.h"
 #include "lab/scale/field.h"
 #include "lab/scale/study.h"
@@ -11,8 +12,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-#define SECOND_NS UINT64_C(1000000000)
 
 static const char *const study_names[] = {"balance", "movement", "recovery", "slow-hosts", "simulator", NULL};
 static const char *const placement_names[] = {"settled", "hashed", "groups", NULL};
@@ -32,7 +31,7 @@ void scale_defaults(struct scale_options *options)
         .client_count = 100 * 1000,
         .rate_hz = 20 * 1000,
         .read_percent = 90,
-        .duration_ns = 2 * SECOND_NS,
+        .duration_ns = 2 * SECOND,
         .change = "lose 1",
         .host_bytes = UINT64_C(1) << 40,
         .background_bytes_per_s = UINT64_C(100) << 20,

@@ -7,6 +7,7 @@
 #include "core/os/clock.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 #include "lab/program.h"
 #include "lab/simulator/sim_report.h"
 #include "sim/scenario/scenario.h"
@@ -56,8 +57,6 @@ struct sim_flags {
     bool lists_plants;
     bool logs;
 };
-
-#define MS UINT64_C(1000000)
 
 /* Default for the maximum number of seeds to try for each planted bug. */
 enum { PLANT_SEED_COUNT = 1000 };

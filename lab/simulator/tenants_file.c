@@ -4,11 +4,9 @@
 #include "core/cli/conf.h"
 #include "core/minmax.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 
 #include <string.h>
-
-#define US UINT64_C(1000)
-#define SECOND UINT64_C(1000000000)
 
 /* A kind of setting that has a unit. */
 struct quantity {

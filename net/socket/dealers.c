@@ -4,6 +4,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/os/descriptor.h"
+#include "core/time_units.h"
 #include "net/socket/lookup.h"
 #include "net/socket/stream.h"
 
@@ -18,15 +19,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#define MS_NS UINT64_C(1000000)
-
 /* A lost host is tried again at once, and then after a time that doubles. */
-#define RETRY_NS_MIN (20 * MS_NS)
-#define RETRY_NS_MAX (1000 * MS_NS)
+#define RETRY_NS_MIN (20 * MS)
+#define RETRY_NS_MAX (1000 * MS)
 /* TCP itself repeats a lost SYN after 1 s and 3 s. */
-#define CONNECT_NS_MAX (3500 * MS_NS)
+#define CONNECT_NS_MAX (3500 * MS)
 /* How often the name of an unreachable host is resolved again: it may point to another machine by now. */
-#define LOOK_UP_NS (1000 * MS_NS)
+#define LOOK_UP_NS (1000 * MS)
 
 struct dealer {
     bool is_in_use;
@@ -783,13 +782,13 @@ void dealers_destroy(struct dealers *dealers, uint32_t linger_ms)
 {
     if (!dealers)
         return;
-    const uint64_t until_ns = clock_now_ns() + linger_ms * MS_NS;
+    const uint64_t until_ns = clock_now_ns() + linger_ms * MS;
     dealers->is_ending = true;
     dealers->wake_ns = UINT64_MAX;
     for (uint64_t time_ns; end_streams(dealers) && (time_ns = clock_now_ns()) < until_ns;) {
         struct packet packet;
         unsigned peer_index;
-        dealers_wait(dealers, (int)((until_ns - time_ns) / MS_NS) + 1);
+        dealers_wait(dealers, (int)((until_ns - time_ns) / MS) + 1);
         while (dealers_receive(dealers, &peer_index, &packet))
             packet_fini(&packet);
     }

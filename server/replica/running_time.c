@@ -7,9 +7,9 @@
 #include "core/bytes.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/time_units.h"
 #include "server/replica/engine.h"
 
-#define MS UINT64_C(1000000)
 #define BEAT_NS (100 * MS)
 /* A longer step of the monotonic clock may be a jump, so it counts as this. */
 #define STEP_NS_MAX (1000 * MS)

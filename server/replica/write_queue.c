@@ -3,11 +3,11 @@
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/time_units.h"
 
 enum {
-    NS_PER_MS = 1000000,
     /* A short commit lasts this long. On a disk with slow flushes, it lasts so many times the shortest commit. */
-    SHORT_COMMIT_NS = 4 * NS_PER_MS,
+    SHORT_COMMIT_NS = 4 * MS,
     SHORT_COMMIT_FACTOR = 8,
     /* The time of a commit up to this size is that of its flush. */
     SMALL_COMMIT_BYTES = 8 << 10,
@@ -23,7 +23,7 @@ void queued_write_count(struct queued_write *packet, const struct request *reque
     packet->bytes += request->payload.bytes;
     if (request->due_ms == 0)
         return;
-    const uint64_t deadline_ns = packet->arrived_ns + u64_min((uint64_t)request->due_ms * NS_PER_MS, WRITE_WAIT_NS_MAX);
+    const uint64_t deadline_ns = packet->arrived_ns + u64_min((uint64_t)request->due_ms * MS, WRITE_WAIT_NS_MAX);
     packet->deadline_ns = packet->deadline_ns ? u64_min(packet->deadline_ns, deadline_ns) : deadline_ns;
 }
 

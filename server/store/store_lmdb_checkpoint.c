@@ -7,6 +7,7 @@
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -28,10 +29,9 @@ enum {
     COMMIT_BYTES_USUAL = 128 << 10,
 };
 
-#define SECOND_NS UINT64_C(1000000000)
-#define TICK_NS SECOND_NS
-#define PROGRESS_NS (SECOND_NS / 100)
-#define IDLE_NS (10 * SECOND_NS)
+#define TICK_NS SECOND
+#define PROGRESS_NS (SECOND / 100)
+#define IDLE_NS (10 * SECOND)
 
 static uint64_t active_bytes(const struct lmdb_store *store)
 {
@@ -202,7 +202,7 @@ static void checkpoint_ask(struct lmdb_store *store)
 
 static void wait_until(struct lmdb_store *store, pthread_cond_t *event, uint64_t until_ns)
 {
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / SECOND_NS), .tv_nsec = (long)(until_ns % SECOND_NS)};
+    const struct timespec until = {.tv_sec = (time_t)(until_ns / SECOND), .tv_nsec = (long)(until_ns % SECOND)};
     pthread_cond_timedwait(event, &store->writer_lock, &until);
 }
 

@@ -6,6 +6,7 @@
 #include "client/map/job.h"
 #include "core/compaction.h"
 #include "core/error.h"
+#include "core/time_units.h"
 #include "server/store/record.h"
 #include "server/tasks/places.h"
 #include "server/tasks/task.h"
@@ -13,17 +14,16 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 /* A look reads one record. A host without a transactional shard never looks. */
-#define LOOK_NS (2 * SECOND_NS)
-#define LOOK_SOON_NS (SECOND_NS / 5) /* while tombstones press, or their number changes */
-#define REST_NS (3600 * SECOND_NS)   /* between two compactions of a shard, unless the host is short of space */
-#define TURN_NS (2 * SECOND_NS)      /* for each earlier member */
-#define TURN_FULL_NS (SECOND_NS / 4) /* the same while puts wait for room */
-#define TAKEOVER_NS (10 * SECOND_NS) /* the same for a compaction that is pending */
-#define RECOUNT_NS (60 * SECOND_NS)  /* while the attempts fail */
-#define PATIENCE_NS (5 * SECOND_NS)
-#define RETRY_NS SECOND_NS
+#define LOOK_NS (2 * SECOND)
+#define LOOK_SOON_NS (SECOND / 5) /* while tombstones press, or their number changes */
+#define REST_NS (3600 * SECOND)   /* between two compactions of a shard, unless the host is short of space */
+#define TURN_NS (2 * SECOND)      /* for each earlier member */
+#define TURN_FULL_NS (SECOND / 4) /* the same while puts wait for room */
+#define TAKEOVER_NS (10 * SECOND) /* the same for a compaction that is pending */
+#define RECOUNT_NS (60 * SECOND)  /* while the attempts fail */
+#define PATIENCE_NS (5 * SECOND)
+#define RETRY_NS SECOND
 
 enum {
     RETRY_DOUBLINGS_MAX = 2, /* A member that is down costs an attempt only its greetings. */
@@ -278,7 +278,7 @@ static void look(struct task *task, const struct task_turn *turn, struct store_t
     if (!self->counting && (self->is_short || self->has_pending || stats.tombstone_count >= TOMBSTONE_COUNT_MANY))
         choose(self, txn, &stats, turn->now_ns);
     if (self->counting || self->chosen)
-        task_wake_at(task, turn->now_ns + SECOND_NS / 100);
+        task_wake_at(task, turn->now_ns + SECOND / 100);
     else if (is_filling || (self->is_short && !self->is_eager))
         task_wake_at(task, turn->now_ns + LOOK_SOON_NS);
     if (self->counting)
@@ -300,7 +300,7 @@ static bool describe(const struct watched *shard, const struct map *map, struct 
     if (map->serial > 0 && !(map_is_founded(map) && !map->is_paused && map_is_content_with(map, wanted) &&
                              map_wanted_config(map, shard->entry->shard, wanted)))
         return false;
-    wanted->time_ns = shard->time_s * SECOND_NS;
+    wanted->time_ns = shard->time_s * SECOND;
     snprintf(wanted->author, sizeof wanted->author, COMPACTION_AUTHOR);
     snprintf(wanted->reason, sizeof wanted->reason, COMPACTION_REASON);
     return true;

@@ -15,14 +15,13 @@
 #include "core/key.h"
 #include "core/plant.h"
 #include "core/shard_table.h"
+#include "core/time_units.h"
 #include "server/tasks/collection.h"
 #include "server/tasks/places.h"
 #include "server/tasks/sweeper.h"
 
 #include <ctype.h>
 #include <stdio.h>
-
-#define MS UINT64_C(1000000)
 
 enum { TURN_COUNT = 3, RETRY_WALK = TURN_COUNT, WALK_COUNT };
 enum {

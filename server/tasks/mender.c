@@ -3,6 +3,7 @@
  * (docs/internals/repair.md). It decides when to survey each configuration (survey.h), runs the repairs (repair.h), and
  * counts what remains. If it is asked, it surveys all configurations at once.
  */
+#include "core/time_units.h"
 #include "server/replica/suspects.h"
 #include "server/tasks/places.h"
 #include "server/tasks/survey.h"
@@ -12,21 +13,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 /* Without a cause, a configuration is surveyed this often, or less often if the host has too many keys for the rate. */
-#define ROUTINE_NS (30 * SECOND_NS)
+#define ROUTINE_NS (30 * SECOND)
 enum { ROUTINE_KEYS_PER_S = 500 };
 /* Even with a cause, a rest follows each survey, so that the host's surveys stay below these rates on average. */
 enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 << 20 };
 /* A survey that leaves something lacking is repeated after this time. */
-#define AGAIN_NS (3 * SECOND_NS)
+#define AGAIN_NS (3 * SECOND)
 /* A write that the host seems to have missed may still be on its way. */
-#define MISSED_NS (5 * SECOND_NS)
+#define MISSED_NS (5 * SECOND)
 /* The first timeout of a listing. It doubles with each failure. */
-#define LISTING_NS (4 * SECOND_NS)
+#define LISTING_NS (4 * SECOND)
 enum { LISTING_DOUBLINGS_MAX = 2 };
 /* How often the mender looks whether a register that it names as lost or corrupt has been written. */
-#define WATCH_NS SECOND_NS
+#define WATCH_NS SECOND
 /* The interval at which repairs look whether their notes are committed, and the delay after the engine had no room. */
 #define POLL_NS UINT64_C(2000000)
 #define BUSY_NS UINT64_C(50000000)
@@ -289,7 +289,7 @@ static uint64_t routine_pause_ns(const struct mender *mender)
     uint64_t key_count = 0;
     for (unsigned i = 0; i < mender->ward_count; i++)
         key_count += mender->wards[i]->key_count;
-    return u64_max(ROUTINE_NS, key_count * (SECOND_NS / ROUTINE_KEYS_PER_S));
+    return u64_max(ROUTINE_NS, key_count * (SECOND / ROUTINE_KEYS_PER_S));
 }
 
 /* Configurations share the rates, so a rest includes those of the others that rest now. */
@@ -306,7 +306,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
 {
     const bool is_whole = ward->survey.state == SURVEY_ENDED;
     ward->key_count = ward->survey.key_count;
-    ward->rest_ns += ward->key_count * (SECOND_NS / REST_KEYS_PER_S);
+    ward->rest_ns += ward->key_count * (SECOND / REST_KEYS_PER_S);
     uint64_t pause_ns = routine_pause_ns(mender);
     if (is_whole) {
         ward->left = ward->failed.examples.lack >= ward->stray.examples.lack ? ward->failed : ward->stray;
@@ -407,11 +407,11 @@ static void end_repair(struct mender *mender, struct job *job, struct store_txn 
     if (repair->has_stored) {
         ward->has_fetched_missing |= job->first_lack == LACK_MISSING;
         ward->rebuilt_count++;
-        ward->news_ns = now_ns + SECOND_NS;
+        ward->news_ns = now_ns + SECOND;
         mender->counters.fragment_count++;
         mender->counters.fragment_bytes += repair->stored_bytes;
     } else {
-        ward->rest_ns += SECOND_NS / REST_FAILURES_PER_S + repair_busy_bytes(repair) * SECOND_NS / REST_BYTES_PER_S;
+        ward->rest_ns += SECOND / REST_FAILURES_PER_S + repair_busy_bytes(repair) * SECOND / REST_BYTES_PER_S;
     }
     if (repair->lack != LACK_NOTHING) {
         note_failure(ward, job->is_of_survey, repair->lack, repair->key, tag_sum_of(mender, ward, repair->key, txn));

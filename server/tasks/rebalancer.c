@@ -7,6 +7,7 @@
  */
 #include "client/map/job.h"
 #include "core/map_pools.h"
+#include "core/time_units.h"
 #include "server/tasks/shard_moves.h"
 #include "server/tasks/task.h"
 
@@ -15,18 +16,17 @@
 #include <stdio.h>
 #include <string.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 /* The silence after which a later member acts. A command that founds the map gets as long before a host helps. */
-#define TAKEOVER_NS (10 * SECOND_NS)
+#define TAKEOVER_NS (10 * SECOND)
 /*
  * This often, a later member greets one earlier member, and the member that acts asks for the register's tag: a command
  * may have died between writing a map and handing it to the hosts. An idle rebalancer does nothing else.
  */
-#define WATCH_NS (2 * SECOND_NS)
-#define PATIENCE_NS (5 * SECOND_NS)
-#define RETRY_NS SECOND_NS
+#define WATCH_NS (2 * SECOND)
+#define PATIENCE_NS (5 * SECOND)
+#define RETRY_NS SECOND
 /* The least time between two lines about what holds the work up, and before the first. */
-#define LOG_NS (5 * SECOND_NS)
+#define LOG_NS (5 * SECOND)
 
 struct rebalancer {
     struct task task;
@@ -250,7 +250,7 @@ static void report(struct rebalancer *self, const struct map *map, uint64_t now_
         self->logged[0] = 0;
     } else if (self->begun_ns != 0 && status.left_count == 0 && !status.held_up[0] && !self->moves.is_deleting) {
         tell(self, TASK_EFFECT_INFO, "rebalancing has ended after %" PRIu64 " s; shards changed: %" PRIu64,
-             (now_ns - self->begun_ns) / SECOND_NS, self->moves.changed_count - self->begun_count);
+             (now_ns - self->begun_ns) / SECOND, self->moves.changed_count - self->begun_count);
         self->begun_ns = 0;
     } else if (status.held_up[0] && now_ns >= self->logged_ns + LOG_NS && strcmp(status.held_up, self->logged) != 0) {
         tell(self, TASK_EFFECT_WARNING, "rebalancing is held up: %s", status.held_up);

@@ -4,12 +4,12 @@
  * it is asked, it begins a scrub at once, also if one is running.
  */
 #include "core/bytes.h"
+#include "core/time_units.h"
 #include "server/store/record.h"
 #include "server/tasks/task.h"
 
 #include <string.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 /* One step reads what the rate allows in this time. Longer steps cost less CPU, but hold their snapshot longer. */
 #define STEP_NS UINT64_C(50000000)
 enum { STEP_BYTES_MAX = 4 << 20 };
@@ -19,8 +19,8 @@ enum { STEP_BYTES_MAX = 4 << 20 };
  */
 enum { BUSY_READ_BYTES_MIN = 64 << 10, BUSY_PUTS_PER_S = 50 };
 /* How often the position is stored, and how often the end is, until the store shows it. */
-#define SAVE_NS (30 * SECOND_NS)
-#define END_AGAIN_NS SECOND_NS
+#define SAVE_NS (30 * SECOND)
+#define END_AGAIN_NS SECOND
 #define END_POLL_NS UINT64_C(10000000)
 /* While it waits for the next scrub, it looks at the wall clock this often, since that clock may jump. */
 enum { WAIT_S_MAX = 60 };
@@ -139,8 +139,8 @@ _Static_assert((int)ENTRY_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register
 /* The time that the step's reads take at the rate limits. */
 static uint64_t paced_ns(const struct visit *visit)
 {
-    const uint64_t bytes_ns = (visit->bytes + visit->padding_bytes) * SECOND_NS / visit->scrubber->pace.bytes_per_s;
-    const uint64_t registers_ns = visit->register_count * (SECOND_NS / SCRUB_REGISTERS_PER_S);
+    const uint64_t bytes_ns = (visit->bytes + visit->padding_bytes) * SECOND / visit->scrubber->pace.bytes_per_s;
+    const uint64_t registers_ns = visit->register_count * (SECOND / SCRUB_REGISTERS_PER_S);
     return u64_max(bytes_ns, registers_ns);
 }
 
@@ -290,14 +290,14 @@ static void step(struct task *task, const struct task_turn *turn, struct store_t
     struct replica_counters counters;
     replica_counters(task->host->replica, &counters);
     scrubber->is_host_busy =
-        counters.puts - scrubber->put_count > (now_ns - scrubber->step_ns) / (SECOND_NS / BUSY_PUTS_PER_S);
+        counters.puts - scrubber->put_count > (now_ns - scrubber->step_ns) / (SECOND / BUSY_PUTS_PER_S);
     scrubber->put_count = counters.puts;
     scrubber->step_ns = now_ns;
     const uint64_t wait_s = wait_s_of(scrubber, turn->wall_s);
     if (scrubber->task.is_asked || (!scrubber->figures.is_running && wait_s == 0))
         begin(scrubber, turn->wall_s);
     if (!scrubber->figures.is_running) {
-        task->wake_ns = now_ns + u64_min(wait_s, WAIT_S_MAX) * SECOND_NS;
+        task->wake_ns = now_ns + u64_min(wait_s, WAIT_S_MAX) * SECOND;
     } else if (scrubber->is_ending) {
         await_end(scrubber, txn, now_ns);
     } else {

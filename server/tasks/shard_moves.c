@@ -4,23 +4,23 @@
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/time_units.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 /* Each step of an operation may take this long without an answer. */
-#define PATIENCE_NS (5 * SECOND_NS)
-#define GREETING_NS (2 * SECOND_NS)
+#define PATIENCE_NS (5 * SECOND)
+#define GREETING_NS (2 * SECOND)
 /* While shards wait for their changes, hosts are greeted this often. */
-#define GREET_UP_NS (5 * SECOND_NS)
-#define GREET_DOWN_NS (SECOND_NS / 2)
+#define GREET_UP_NS (5 * SECOND)
+#define GREET_DOWN_NS (SECOND / 2)
 /* Changes wait this long for the first looks and greetings, which show the shards that should go first. */
-#define SURVEY_NS (SECOND_NS / 2)
+#define SURVEY_NS (SECOND / 2)
 /* A transfer that stands still for this long makes room for others. Its workers go on. */
-#define STILL_NS (30 * SECOND_NS)
-#define RETRY_NS (SECOND_NS / 10)
+#define STILL_NS (30 * SECOND)
+#define RETRY_NS (SECOND / 10)
 enum { RETRY_DOUBLINGS_MAX = 6 };
 
 /* A host begins to receive no further shard at one of these limits. Clients pay twice in a shard that is pending. */

@@ -2,6 +2,7 @@
 
 #include "client/call/object/hold.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 #include "server/replica/keep.h"
 #include "server/tasks/collection.h"
 #include "server/tasks/shard_moves.h"
@@ -9,14 +10,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define SECOND_NS UINT64_C(1000000000)
-#define TIMEOUT_NS (2 * SECOND_NS)
+#define TIMEOUT_NS (2 * SECOND)
 /* Between two looks at a hold. A rescue also changes configurations, and each change causes a look. */
-#define LOOK_NS (30 * SECOND_NS)
-#define LOOK_SOON_NS SECOND_NS
+#define LOOK_NS (30 * SECOND)
+#define LOOK_SOON_NS SECOND
 /* The pause between two counts grows with the number of timers, so that counting takes a bounded share of the time. */
-#define COUNT_NS SECOND_NS
-#define COUNT_NS_PER_TIMER (SECOND_NS / 2000)
+#define COUNT_NS SECOND
+#define COUNT_NS_PER_TIMER (SECOND / 2000)
 enum { STEP_TIMER_COUNT = 512 };
 
 /* Each pool has its own, so that one without a quorum delays no other. */

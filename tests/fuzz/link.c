@@ -6,11 +6,10 @@
 
 #include "core/bytes.h"
 #include "core/check.h"
+#include "core/time_units.h"
 #include "tests/fuzz/fuzz.h"
 
 #include <string.h>
-
-#define MS UINT64_C(1000000)
 
 enum {
     STEP_COUNT_MAX = 300,

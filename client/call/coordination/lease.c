@@ -64,7 +64,7 @@ static void set_end(struct machine *machine, struct machine_time begin, uint32_t
 {
     const bool has_end = lease_ms != AREG_FOREVER;
     machine->lease.end_wall_ms = has_end ? begin.wall_ms + lease_ms : UINT64_MAX;
-    machine->lease.end_ns = has_end ? begin.now_ns + (uint64_t)lease_ms * NS_PER_MS : UINT64_MAX;
+    machine->lease.end_ns = has_end ? begin.now_ns + (uint64_t)lease_ms * MS : UINT64_MAX;
 }
 
 uint32_t lease_left_ms(const struct lease_end *lease, struct machine_time time)
@@ -73,7 +73,7 @@ uint32_t lease_left_ms(const struct lease_end *lease, struct machine_time time)
     const uint64_t end_wall_ms = lease->end_wall_ms;
     if (end_ns == UINT64_MAX)
         return AREG_FOREVER;
-    return (uint32_t)u64_min((u64_max(end_ns, time.now_ns) - time.now_ns) / NS_PER_MS,
+    return (uint32_t)u64_min((u64_max(end_ns, time.now_ns) - time.now_ns) / MS,
                              u64_max(end_wall_ms, time.wall_ms) - time.wall_ms);
 }
 
@@ -98,7 +98,7 @@ static void renew_kept(struct machine *machine, const struct machine_outcome *ou
                  machine->detail[0] ? ": " : "", machine->detail);
         end_without_lease(machine, AREG_EUNAVAIL, detail);
     } else {
-        machine->deadline_ns = machine->time.now_ns + (uint64_t)left_ms * NS_PER_MS;
+        machine->deadline_ns = machine->time.now_ns + (uint64_t)left_ms * MS;
         machine->try_ns = machine->time.now_ns;
         update_begin(machine);
     }
@@ -112,8 +112,7 @@ static void plan_renewal(struct machine *machine, enum areg_error last_error)
     const uint64_t pause_ms = last_error ? u64_min(retry_ms, left_ms) : left_ms - u64_min(left_ms, due_ms);
     machine->conflict_count = 0;
     machine->step.needs_turn = false;
-    machine_sleep(machine, left_ms == AREG_FOREVER ? UINT64_MAX : machine->time.now_ns + pause_ms * NS_PER_MS,
-                  renew_kept);
+    machine_sleep(machine, left_ms == AREG_FOREVER ? UINT64_MAX : machine->time.now_ns + pause_ms * MS, renew_kept);
 }
 
 void lease_keep_begin(struct machine *machine)
@@ -157,7 +156,7 @@ static void renew_late(struct machine *machine)
         return;
     }
     /* The first write may have met an outage. Later ones show how long a write takes. */
-    const uint64_t write_ms = (machine->time.now_ns - machine->lease_begin.now_ns) / NS_PER_MS + 1;
+    const uint64_t write_ms = (machine->time.now_ns - machine->lease_begin.now_ns) / MS + 1;
     if (machine->late_count > 1 && whole_ms(machine) < AREG_FOREVER - EXTRA_MS_MAX)
         machine->extra_ms = (uint32_t)u64_min(2 * write_ms, EXTRA_MS_MAX);
     machine->lease_phase = LEASE_RENEWING;

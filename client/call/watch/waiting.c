@@ -10,8 +10,8 @@ enum {
     /* A busy register changes within these first polls, which cost less than asking all hosts for hints. */
     QUICK_POLL_COUNT = 5,
     /* A hint wakes all waiters at once. Those that then compete spread out as widely as polling ones would. */
-    SPREAD_NS = 48 * NS_PER_MS,
-    TIMER_SLACK_NS = 2 * NS_PER_MS,
+    SPREAD_NS = 48 * MS,
+    TIMER_SLACK_NS = 2 * MS,
     /* Leases and delays end by the wall clock, which may be set meanwhile. */
     LEASE_SLEEP_MS_MAX = 5000,
 };

@@ -5,6 +5,7 @@
 #include "core/text/json_reader.h"
 #include "core/text/saved.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -69,7 +70,6 @@ static bool decode_string(char *line, const struct json_field *field, bool is_ba
 
 static bool take_ttl(const struct json_field *field, struct input_item *item)
 {
-    enum { NS_PER_MS = 1000000 };
     char text[UNITS_TEXT_BYTES];
     uint64_t ttl_ns;
     if (item->ttl_ms > 0)
@@ -78,7 +78,7 @@ static bool take_ttl(const struct json_field *field, struct input_item *item)
         return json_get_count(field, &item->ttl_ms) && item->ttl_ms > 0;
     if (!json_get_string(field, text, sizeof text) || units_parse_duration(text, &ttl_ns) != AREG_OK || ttl_ns == 0)
         return false;
-    item->ttl_ms = (ttl_ns - 1) / NS_PER_MS + 1;
+    item->ttl_ms = (ttl_ns - 1) / MS + 1;
     return true;
 }
 

@@ -9,6 +9,7 @@
 #include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -16,8 +17,6 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-#define NS_PER_S UINT64_C(1000000000)
 
 enum { LINE_BYTES = 512, SUMMARY_BYTES = 2 * LINE_BYTES + KEY_TEXT_BYTES, PROGRESS_PAUSE_S_MAX = 30 };
 
@@ -96,7 +95,7 @@ static bool show_progress(const struct areg_backup_report *report, void *arg)
     char line[LINE_BYTES];
     char rate[UNITS_TEXT_BYTES];
     char share[16] = "";
-    units_print_bytes((uint64_t)((double)report->file_bytes * NS_PER_S / (double)elapsed_ns), rate);
+    units_print_bytes((uint64_t)((double)report->file_bytes * SECOND / (double)elapsed_ns), rate);
     if (report->total_bytes > 0)
         snprintf(share, sizeof share, "%.0f %%, ", 100.0 * (double)report->file_bytes / (double)report->total_bytes);
     print_counts(report, line);
@@ -105,7 +104,7 @@ static bool show_progress(const struct areg_backup_report *report, void *arg)
         display->has_open_line = true;
     } else {
         call_say(call, "%s%s/s, %s so far", share, rate, line);
-        display->progress_ns = now_ns + u64_min(elapsed_ns, PROGRESS_PAUSE_S_MAX * NS_PER_S);
+        display->progress_ns = now_ns + u64_min(elapsed_ns, PROGRESS_PAUSE_S_MAX * SECOND);
     }
     return !caught_signal;
 }
@@ -175,7 +174,7 @@ static struct display display_begin(struct call *call, struct areg_client *clien
     return (struct display){.call = call,
                             .file = file,
                             .is_terminal = is_terminal,
-                            .progress_ns = call->begin_ns + (is_terminal ? 0 : NS_PER_S / 2)};
+                            .progress_ns = call->begin_ns + (is_terminal ? 0 : SECOND / 2)};
 }
 
 static void print_id_json(const char *name, uint64_t id)

@@ -7,6 +7,7 @@
 #include "client/cli/commands/guard.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -15,7 +16,6 @@
 #include <unistd.h>
 
 enum {
-    NS_PER_MS = 1000000,
     TTL_MS_MIN = 100,
     /* The command gets SIGTERM when 1/5 of the TTL is left, and SIGKILL at 1/20, since a host's clock may be fast. */
     STOP_SHARE = 5,
@@ -119,7 +119,7 @@ static int acquire(struct holder *holder, struct areg_value *value, uint32_t wai
     const enum areg_error error = areg_call_begin(holder->client, &request, &acquiring);
     if (error)
         return (int)cli_fail_why(call, error, areg_detail(holder->client));
-    uint64_t report_ns = clock_now_ns() + (uint64_t)SILENT_MS * NS_PER_MS;
+    uint64_t report_ns = clock_now_ns() + (uint64_t)SILENT_MS * MS;
     while (acquiring->state == AREG_CALL_RUNNING && !holder->ending_signal && !holder->has_guard_ended) {
         if (clock_now_ns() >= report_ns) {
             report_ns = UINT64_MAX;
@@ -154,8 +154,8 @@ static void hold(struct holder *holder, const struct areg_call *keeping)
     for (bool is_first = true; !holder->has_guard_ended; is_first = false) {
         const uint64_t now_ns = clock_now_ns();
         const uint64_t left_ms = areg_call_lease_left_ms(keeping);
-        order.stop_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / STOP_SHARE)) * NS_PER_MS;
-        order.kill_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / KILL_SHARE)) * NS_PER_MS;
+        order.stop_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / STOP_SHARE)) * MS;
+        order.kill_ns = now_ns + (left_ms - u64_min(left_ms, ttl_ms / KILL_SHARE)) * MS;
         if (!is_first && order.signal.ssi_signo == 0) {
             order.signal = read_signal(holder);
             order.handed_ns = order.signal.ssi_signo ? order.handed_ns : now_ns;

@@ -8,13 +8,13 @@
 #include "core/text/escape.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
+#include "core/time_units.h"
 
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-enum { NS_PER_MS = 1000000 };
 enum verb { VERB_IF, VERB_ABSENT, VERB_GET, VERB_PUT, VERB_DEL };
 static const char *const verbs[] = {"if", "absent", "get", "put", "del", NULL};
 
@@ -63,7 +63,7 @@ static enum exit_code parse_put(const struct call *call, struct plan *plan, stru
         uint64_t ttl_ns = 0;
         if (*at + 1 == call->word_count || units_parse_duration(call->words[*at + 1], &ttl_ns) || ttl_ns == 0)
             return call_fail_usage(call, "ttl takes a time above 0 with one of the units ms, s, m, h and d, like 30s");
-        step->ttl_ms = (ttl_ns - 1) / NS_PER_MS + 1;
+        step->ttl_ms = (ttl_ns - 1) / MS + 1;
         *at += 2;
     }
     const enum areg_error error = content_read_within(word, AREG_TXN_BYTES_MAX, &step->value, why);

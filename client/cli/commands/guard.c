@@ -2,6 +2,7 @@
 
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -18,7 +19,7 @@
 
 /* NOLINTBEGIN(concurrency-mt-unsafe): the guard's process has one thread */
 
-enum { NS_PER_MS = 1000000, WAIT_MS_MAX = 1000, CODE_NOT_RUNNABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNALS = 128 };
+enum { WAIT_MS_MAX = 1000, CODE_NOT_RUNNABLE = 126, CODE_NOT_FOUND = 127, CODE_SIGNALS = 128 };
 
 /** What the guard tells the owner. */
 struct notice {
@@ -230,7 +231,7 @@ static int supervise(struct supervisor *self)
         struct pollfd events[] = {{.fd = has_room_for_order(self) ? self->fd : -1, .events = POLLIN},
                                   {.fd = self->children_fd, .events = POLLIN},
                                   {.fd = self->relay.fd, .events = POLLIN}};
-        poll(events, 3, (int)u64_min((u64_max(wake_ns, now_ns) - now_ns) / NS_PER_MS + 1, WAIT_MS_MAX));
+        poll(events, 3, (int)u64_min((u64_max(wake_ns, now_ns) - now_ns) / MS + 1, WAIT_MS_MAX));
     }
     continue_owner(self);
     return self->is_stopping ? -1 : code_of(status);

@@ -8,6 +8,7 @@
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -15,7 +16,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { NS_PER_MS = 1000000, PROGRESS_MS = 100, PROBE_TIME_SHARE = 4 };
+enum { PROGRESS_MS = 100, PROBE_TIME_SHARE = 4 };
 
 void key_copy_set(struct key_copy *copy, struct slice key)
 {
@@ -41,7 +42,7 @@ bool backup_begin(struct backup *backup, uint32_t timeout_ms, areg_progress_fn *
     backup->problem = problem;
     backup->arg = arg;
     backup->report.struct_bytes = sizeof backup->report;
-    backup->progress_ns = clock_now_ns() + (uint64_t)PROGRESS_MS * NS_PER_MS;
+    backup->progress_ns = clock_now_ns() + (uint64_t)PROGRESS_MS * MS;
     if (!backup->client)
         return !backup->error;
     backup->client->call_depth++;
@@ -174,7 +175,7 @@ bool backup_tick(struct backup *backup)
     if (!backup->error && backup->progress && clock_now_ns() >= backup->progress_ns) {
         if (!backup->progress(&backup->report, backup->arg))
             return backup_fail(backup, AREG_ECANCELED, "interrupted");
-        backup->progress_ns = clock_now_ns() + (uint64_t)PROGRESS_MS * NS_PER_MS;
+        backup->progress_ns = clock_now_ns() + (uint64_t)PROGRESS_MS * MS;
     }
     return may_go_on(backup);
 }
@@ -182,7 +183,7 @@ bool backup_tick(struct backup *backup)
 bool backup_wait(struct backup *backup)
 {
     if (may_go_on(backup))
-        handle_run(backup->client, clock_now_ns() + (uint64_t)PROGRESS_MS * NS_PER_MS);
+        handle_run(backup->client, clock_now_ns() + (uint64_t)PROGRESS_MS * MS);
     return backup_tick(backup);
 }
 
@@ -195,7 +196,7 @@ bool backup_await_fd(struct backup *backup, int fd, short events)
         const bool is_driving =
             backup->client && (ticket_under_way(backup->client) > 0 || calls_are_running(backup->client));
         if (is_driving && wait_ms > 0)
-            handle_run(backup->client, clock_now_ns() + NS_PER_MS);
+            handle_run(backup->client, clock_now_ns() + MS);
         wait_ms = is_driving ? 1 : PROGRESS_MS;
     }
     return !backup->error;

@@ -1,6 +1,7 @@
 /*
  * Studies are deterministic, follow the documented model, and measure the costs that the protocol promises.
  */
+#include "core/time_units.h"
 #include "sim/study/study.h"
 #include "tests/unit/seed.h"
 
@@ -11,10 +12,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-
-#define US UINT64_C(1000)
-#define MS UINT64_C(1000000)
-#define SECOND UINT64_C(1000000000)
 
 enum { OP_MAX = 20000 };
 

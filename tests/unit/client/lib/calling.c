@@ -1,10 +1,11 @@
 #include "calling.h"
 
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <poll.h>
 
-enum { HOST_COUNT = 3, NS_PER_MS = 1000000 };
+enum { HOST_COUNT = 3 };
 
 struct local_hosts *hosts;
 struct areg_client *client;
@@ -67,7 +68,7 @@ bool is_readable(int wait_ms)
 /* It takes only one call after each poll(), since the descriptor must stay readable while there is more to do. */
 static void wait_for(struct areg_call *call, uint32_t wait_ms)
 {
-    const uint64_t until_ns = clock_now_ns() + (uint64_t)wait_ms * NS_PER_MS;
+    const uint64_t until_ns = clock_now_ns() + (uint64_t)wait_ms * MS;
     if (!polls) {
         const enum areg_error error = areg_call_wait(client, call, wait_ms);
         assert_int_equal(error, call->state == AREG_CALL_RUNNING ? AREG_EBUSY : AREG_OK);
@@ -75,7 +76,7 @@ static void wait_for(struct areg_call *call, uint32_t wait_ms)
     }
     for (uint64_t now_ns; call->state == AREG_CALL_RUNNING && (now_ns = clock_now_ns()) < until_ns;) {
         struct areg_call *next;
-        if (is_readable((int)((until_ns - now_ns) / NS_PER_MS) + 1) && areg_call_next(client, AREG_NO_WAIT, &next))
+        if (is_readable((int)((until_ns - now_ns) / MS) + 1) && areg_call_next(client, AREG_NO_WAIT, &next))
             assert_int_not_equal(next->state, AREG_CALL_RUNNING);
     }
 }

@@ -2,6 +2,7 @@
 #include "client/lib/direct.h"
 
 #include "core/os/clock.h"
+#include "core/time_units.h"
 #include "local_hosts.h"
 #include "setting.h"
 
@@ -14,7 +15,6 @@
 
 #include <cmocka.h>
 
-#define MS UINT64_C(1000000)
 /* The deadline of runs that must end by themselves, long before it. */
 #define PATIENCE_NS (20000 * MS)
 

@@ -1,4 +1,5 @@
 /* Trials in the simulator: the conversion of its results to a measurement. */
+#include "core/time_units.h"
 #include "lab/experiment/trial.h"
 
 #include <setjmp.h>
@@ -9,9 +10,6 @@
 #include <unistd.h>
 
 #include <cmocka.h>
-
-#define US UINT64_C(1000)
-#define MS UINT64_C(1000000)
 
 static struct trial make_trial(const char *code)
 {

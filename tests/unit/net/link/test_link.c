@@ -3,6 +3,7 @@
  */
 #include "fixture.h"
 
+#include "core/time_units.h"
 #include "net/link/inside.h"
 
 #include <setjmp.h>
@@ -21,8 +22,6 @@ static uint32_t version_of(const struct packet *parcel, struct packet_line *line
     assert_int_equal(packet_validate(&copy, &version, line, &why), AREG_OK);
     return version;
 }
-
-#define SECOND (1000 * MS)
 
 /* ---------------------------------------------------------------- versions */
 

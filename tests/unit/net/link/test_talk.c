@@ -4,6 +4,7 @@
  */
 #include "net/link/link.h"
 
+#include "core/time_units.h"
 #include "tests/unit/net/link/pipe.h"
 #include "tests/unit/seed.h"
 
@@ -13,8 +14,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-
-#define MS UINT64_C(1000000)
 
 enum {
     REQUEST_COUNT = 60,

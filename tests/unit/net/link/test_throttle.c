@@ -1,4 +1,5 @@
 /* The throttle on a model of small operations, and a client's link that obeys it. */
+#include "core/time_units.h"
 #include "tests/unit/net/link/fixture.h"
 
 #include <setjmp.h>
@@ -6,8 +7,6 @@
 #include <stddef.h>
 
 #include <cmocka.h>
-
-#define US UINT64_C(1000)
 
 /* ---------------------------------------------------------------- the gap */
 

@@ -2,6 +2,7 @@
 #include "net/link/window.h"
 
 #include "core/limits.h"
+#include "core/time_units.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,9 +10,6 @@
 #include <stdio.h>
 
 #include <cmocka.h>
-
-#define MS UINT64_C(1000000)
-#define SECOND (1000 * MS)
 
 enum { ON_THE_WAY_MAX = 1000 };
 

@@ -1,4 +1,5 @@
 /* When a scrub that an admin waits for has finished, has stalled, or must be asked for again. */
+#include "core/time_units.h"
 #include "reconfig/cli/scrubs.h"
 
 #include <setjmp.h>
@@ -7,7 +8,6 @@
 
 #include <cmocka.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 enum { TIMEOUT_S = 30 };
 
 struct figures {
@@ -41,7 +41,7 @@ static struct host_asked host_with(struct figures figures)
 
 static enum scrub_state hear(struct scrub_run *run, unsigned now_s, struct host_asked reply)
 {
-    scrub_run_hear(run, &reply, now_s * SECOND_NS, TIMEOUT_S * SECOND_NS);
+    scrub_run_hear(run, &reply, now_s * SECOND, TIMEOUT_S * SECOND);
     return run->state;
 }
 

@@ -1,6 +1,7 @@
 /* Advice: the candidate codes, their predictions, and the choice among them. */
 #include "reconfig/plan/advise.h"
 
+#include "core/time_units.h"
 #include "reconfig/plan/plan.h"
 #include "tests/unit/seed.h"
 
@@ -10,8 +11,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-
-#define MS UINT64_C(1000000)
 
 static const struct workload light = {.reads_per_s = 10, .writes_per_s = 10, .value_bytes = 10000};
 

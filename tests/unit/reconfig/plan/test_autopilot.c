@@ -2,6 +2,7 @@
 #include "reconfig/plan/autopilot.h"
 
 #include "core/plant.h"
+#include "core/time_units.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +10,6 @@
 
 #include <cmocka.h>
 
-#define MS UINT64_C(1000000)
 #define MINUTE (60000 * MS)
 
 enum plant plant_active;

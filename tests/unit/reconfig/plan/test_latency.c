@@ -1,6 +1,7 @@
 /* The latency model's rounds and operations, compared with a brute-force search over all sets of members. */
 #include "reconfig/plan/forecast.h"
 
+#include "core/time_units.h"
 #include "tests/unit/seed.h"
 
 #include <math.h>
@@ -8,8 +9,6 @@
 #include <stdarg.h>
 
 #include <cmocka.h>
-
-#define MS UINT64_C(1000000)
 
 /* A grid; or, with 0 columns, replication on `rows` members with majority quorums. */
 struct shape {

@@ -2,9 +2,8 @@
 #include "server/daemon/peers.h"
 
 #include "core/limits.h"
+#include "core/time_units.h"
 #include "tests/unit/server/daemon/scratch.h"
-
-#define SECOND UINT64_C(1000000000)
 
 enum { VALUE_BYTES = 1 << 20 };
 

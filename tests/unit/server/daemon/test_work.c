@@ -2,6 +2,7 @@
 #include "server/daemon/work.h"
 
 #include "core/os/clock.h"
+#include "core/time_units.h"
 
 #include <pthread.h>
 #include <setjmp.h>
@@ -10,8 +11,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-
-#define MS UINT64_C(1000000)
 
 /** The queues only compare pointers to peers. */
 struct peer {

@@ -1,6 +1,7 @@
 /* What a heartbeat sends, and what it makes of replies. test_fence.c and test_allow_sync.c have its two parts. */
 #include "server/replica/heartbeat.h"
 
+#include "core/time_units.h"
 #include "tests/unit/fixture/requests.h"
 
 #include <setjmp.h>
@@ -8,8 +9,6 @@
 #include <string.h>
 
 #include <cmocka.h>
-
-#define SECOND (1000 * MS)
 
 static struct test_host host;
 static struct heartbeat *heartbeat;

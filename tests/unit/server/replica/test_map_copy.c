@@ -1,4 +1,5 @@
 /* A host's copy of the map: how it is stored and spread, and what becomes of the pools that it drops. */
+#include "core/time_units.h"
 #include "server/dap/config.h"
 #include "server/replica/keep.h"
 #include "server/replica/map_sync.h"
@@ -9,8 +10,6 @@
 #include <stdlib.h>
 
 #include <cmocka.h>
-
-#define SECOND (1000 * MS)
 
 static struct test_host host;
 static struct described first; /* c0 of the only shard of pool 1 */

@@ -2,14 +2,13 @@
 
 #include "core/minmax.h"
 #include "core/random.h"
+#include "core/time_units.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 
 #include <cmocka.h>
-
-#define MS UINT64_C(1000000)
 
 enum { PACKET_COUNT = 300, BULK_BYTES = 100000 };
 

@@ -1,6 +1,7 @@
 /* Histories of several clocks, with random offsets, drifts and delays. */
 #include "sim/history/atomicity.h"
 
+#include "core/time_units.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -15,7 +16,6 @@ enum {
     CLOCK_COUNT = 2 * LOAD_COUNT, /* the others are those of hosts */
     OP_COUNT = 300,
     TRY_COUNT = 100,
-    MS = 1000000,
     STEP_NS = 10 * MS,
     PAUSE_NS = 500 * MS,   /* between measurements */
     DELAY_NS_MAX = 2 * MS, /* of a message */
