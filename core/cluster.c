@@ -11,7 +11,7 @@
 
 /* The second format adds each pool's kind. Only a map with a decided pool uses it, so others keep their digest. */
 enum { CLUSTER_FORMAT = 1, CLUSTER_FORMAT_DECIDED = 2 };
-enum { KIND_PLAIN, KIND_DECIDED, KIND_TRANSACTIONAL };
+_Static_assert(POOL_PLAIN == 0 && POOL_DECIDED == 1 && POOL_TRANSACTIONAL == 2, "these numbers are stored");
 
 enum {
     HOST_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 2 + HOST_ID_BYTES_MAX,
@@ -23,15 +23,10 @@ _Static_assert(1 + 2 + CLUSTER_NAME_BYTES_MAX + 2 + HOST_COUNT_MAX * HOST_ENCODE
                "every possible cluster must fit");
 _Static_assert(HOST_COUNT_MAX - 1 <= UINT8_MAX, "a pool names its members' positions in one byte each");
 
-const char *pool_kind_name(bool is_decided, bool is_transactional)
-{
-    return is_transactional ? "transactional" : is_decided ? "decided" : "plain";
-}
-
 static uint8_t format_of(const struct cluster *cluster)
 {
     for (unsigned i = 0; i < cluster->pool_count; i++)
-        if (cluster->pools[i].is_decided)
+        if (cluster->pools[i].kind >= POOL_DECIDED)
             return CLUSTER_FORMAT_DECIDED;
     return CLUSTER_FORMAT;
 }
@@ -59,7 +54,7 @@ size_t cluster_encode(const struct cluster *cluster, uint8_t *to, size_t room_by
         bytes_put_u16(&writer, pool->shard_count);
         bytes_put_raw(&writer, pool->member_hosts, pool->code.n);
         if (format == CLUSTER_FORMAT_DECIDED)
-            bytes_put_u8(&writer, pool->is_transactional ? KIND_TRANSACTIONAL : pool->is_decided);
+            bytes_put_u8(&writer, (uint8_t)pool_kind_of_registers(pool->kind));
     }
     CHECK(!writer.failed);
     return writer.used_bytes;
@@ -136,9 +131,9 @@ static enum areg_error settle_pool(const struct cluster *cluster, unsigned pool_
     const char *problem = NULL;
     if (!code_is_possible(pool->code))
         problem = "its code is invalid";
-    else if (pool->is_decided && !code_can_decide(pool->code))
-        problem = pool->is_transactional ? "a transactional pool needs a repl or rs code"
-                                         : "a decided pool needs a repl or rs code";
+    else if (pool->kind >= POOL_DECIDED && !code_can_decide(pool->code))
+        problem = pool->kind >= POOL_TRANSACTIONAL ? "a transactional pool needs a repl or rs code"
+                                                   : "a decided pool needs a repl or rs code";
     else if (pool->delta > DELTA_MAX)
         problem = "delta is above 32";
     else if (pool->shard_count < 1 || pool->shard_count > SHARD_COUNT_MAX)
@@ -247,11 +242,10 @@ enum areg_error cluster_decode(struct slice encoded, struct cluster *cluster)
         if (reader.failed || pool->code.n > MEMBER_COUNT_MAX)
             return AREG_EINVAL;
         bytes_get_raw(&reader, pool->member_hosts, pool->code.n);
-        const uint8_t kind = format == CLUSTER_FORMAT_DECIDED ? bytes_get_u8(&reader) : KIND_PLAIN;
-        if (kind > KIND_TRANSACTIONAL)
+        const uint8_t kind = format == CLUSTER_FORMAT_DECIDED ? bytes_get_u8(&reader) : POOL_PLAIN;
+        if (kind > POOL_TRANSACTIONAL)
             return AREG_EINVAL;
-        pool->is_decided = kind != KIND_PLAIN;
-        pool->is_transactional = kind == KIND_TRANSACTIONAL;
+        pool->kind = kind;
     }
     char why[CLUSTER_WHY_BYTES];
     return bytes_reader_is_done(&reader) && format == format_of(cluster) ? cluster_settle(cluster, why) : AREG_EINVAL;
@@ -299,8 +293,7 @@ void cluster_genesis_config(const struct cluster *cluster, uint32_t shard, struc
     config->cluster = cluster->digest;
     config->code = pool->code;
     config->delta = pool->delta;
-    config->is_decided = pool->is_decided;
-    config->is_transactional = pool->is_transactional;
+    config->kind = pool->kind;
     config->member_count = pool->code.n;
     for (unsigned i = 0; i < pool->code.n; i++) {
         const struct cluster_host *host = &cluster->hosts[pool->member_hosts[i]];

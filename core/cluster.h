@@ -18,9 +18,7 @@ struct pool {
     char prefix[POOL_PREFIX_BYTES_MAX + 1];
     struct code code;
     uint16_t delta;
-    bool is_decided;       /* from the start; a later switch shows only in the configurations */
-    bool is_transactional; /* likewise; it implies `is_decided` */
-    bool has_objects;      /* it implies `is_transactional`; never in the cluster file */
+    enum pool_kind kind; /* from the start; a later switch shows only in the configurations */
     uint16_t shard_count;
     uint32_t shard_first;                   /* derived: shards are numbered through the pools, in order */
     uint8_t member_hosts[MEMBER_COUNT_MAX]; /* code.n positions in cluster.hosts */
@@ -35,9 +33,6 @@ struct cluster {
     struct cluster_host hosts[HOST_COUNT_MAX];
     struct pool pools[POOL_COUNT_MAX];
 };
-
-/** "plain", "decided" or "transactional". */
-const char *pool_kind_name(bool is_decided, bool is_transactional);
 
 /**
  * Validate a cluster map and derive its shard numbers and digest. On AREG_EINVAL, `why` describes the problem and names

@@ -17,7 +17,7 @@ enum {
 
 static inline bool config_is_compaction(const struct config *config)
 {
-    return config->is_transactional && strcmp(config->author, COMPACTION_AUTHOR) == 0;
+    return config->kind >= POOL_TRANSACTIONAL && strcmp(config->author, COMPACTION_AUTHOR) == 0;
 }
 
 /** Whether tombstones take a twentieth of the space that a host uses. */

@@ -140,15 +140,15 @@ static bool members_are_possible(const struct config *config)
 size_t config_encode(struct config *config, uint8_t *to, size_t room_bytes)
 {
     CHECK(code_is_possible(config->code) && config->member_count == config->code.n);
-    CHECK(config->delta <= DELTA_MAX && (config->is_decided || !config->is_transactional));
+    CHECK(config->delta <= DELTA_MAX);
     CHECK_SLOW(members_are_possible(config));
     struct bytes_writer writer = bytes_writer_on(to, room_bytes);
-    if (config->is_transactional) {
+    if (config->kind >= POOL_TRANSACTIONAL) {
         bytes_put_u8(&writer, CONFIG_FORMAT_WITH_KIND);
-        bytes_put_u8(&writer, config->has_objects ? KIND_OBJECTS : KIND_TRANSACTIONAL);
+        bytes_put_u8(&writer, config->kind == POOL_OBJECTS ? KIND_OBJECTS : KIND_TRANSACTIONAL);
         bytes_put_u64(&writer, config->floor_z);
     } else {
-        bytes_put_u8(&writer, config->is_decided ? CONFIG_FORMAT_DECIDED : CONFIG_FORMAT);
+        bytes_put_u8(&writer, config->kind >= POOL_DECIDED ? CONFIG_FORMAT_DECIDED : CONFIG_FORMAT);
     }
     bytes_put_raw(&writer, config->cluster.bytes, sizeof config->cluster.bytes);
     bytes_put_u32(&writer, config->shard);
@@ -174,11 +174,12 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
     struct bytes_reader reader = bytes_reader_on(encoded.at, encoded.bytes);
     const uint8_t format = bytes_get_u8(&reader);
     const uint8_t kind = format == CONFIG_FORMAT_WITH_KIND ? bytes_get_u8(&reader) : 0;
-    config->has_objects = kind == KIND_OBJECTS;
-    config->is_transactional = kind == KIND_TRANSACTIONAL || config->has_objects;
-    config->is_decided = format == CONFIG_FORMAT_DECIDED || config->is_transactional;
-    config->floor_z = config->is_transactional ? bytes_get_u64(&reader) : 0;
-    if ((format != CONFIG_FORMAT && !config->is_decided) || config->floor_z >= TAG_Z_MAX)
+    if (kind == KIND_OBJECTS || kind == KIND_TRANSACTIONAL)
+        config->kind = kind == KIND_OBJECTS ? POOL_OBJECTS : POOL_TRANSACTIONAL;
+    else
+        config->kind = format == CONFIG_FORMAT_DECIDED ? POOL_DECIDED : POOL_PLAIN;
+    config->floor_z = config->kind >= POOL_TRANSACTIONAL ? bytes_get_u64(&reader) : 0;
+    if ((format != CONFIG_FORMAT && config->kind == POOL_PLAIN) || config->floor_z >= TAG_Z_MAX)
         return AREG_EINVAL;
     bytes_get_raw(&reader, config->cluster.bytes, sizeof config->cluster.bytes);
     config->shard = bytes_get_u32(&reader);
@@ -187,7 +188,7 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
     config->code = code_get(&reader);
     config->delta = bytes_get_u16(&reader);
     if (reader.failed || !code_is_possible(config->code) || config->delta > DELTA_MAX ||
-        (config->is_decided && !code_can_decide(config->code)))
+        (config->kind >= POOL_DECIDED && !code_can_decide(config->code)))
         return AREG_EINVAL;
     config->member_count = config->code.n;
     for (unsigned i = 0; i < config->member_count; i++)

@@ -10,6 +10,7 @@
 #define CORE_CONFIG_H
 
 #include "core/code.h"
+#include "core/pool_kind.h"
 
 struct config_id {
     uint8_t bytes[16];
@@ -34,10 +35,8 @@ struct config {
     struct config_id parent; /* the configuration before; of c0: zeroes */
     struct code code;
     uint16_t delta;
-    bool is_decided;       /* writes claim their register first; all successors are decided, too */
-    bool is_transactional; /* decided, with attributes, and changes drop its tombstones; all successors are, too */
-    bool has_objects;      /* transactional, and of an object pool; like all configurations of its shard */
-    uint8_t member_count;  /* = code.n */
+    enum pool_kind kind;  /* no successor has an earlier one */
+    uint8_t member_count; /* = code.n */
     struct member members[MEMBER_COUNT_MAX];
     uint64_t floor_z; /* core/floor.h; 0 unless it is transactional */
     uint64_t time_ns; /* since 1970; of c0: 0 */

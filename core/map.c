@@ -165,7 +165,7 @@ static bool shards_are_valid(const struct map *map, unsigned position)
     if (entry->state != POOL_READY)
         return false;
     if (pool->shard_first == MAP_SHARD)
-        return pool->shard_count == 1 && pool->is_decided;
+        return pool->shard_count == 1 && pool->kind >= POOL_DECIDED;
     return pool->shard_first + pool->shard_count <= SHARD_COUNT_MAX;
 }
 
@@ -177,7 +177,8 @@ static bool pool_is_valid(const struct map *map, unsigned position, char why[CLU
         return refuse(why, "pool %u has an invalid name", position + 1);
     if (map_pool_named(map, pool->name) != &map->pools[position])
         return refuse(why, "pool %s is listed twice", pool->name);
-    if (!code_is_possible(pool->code) || pool->delta > DELTA_MAX || (pool->is_decided && !code_can_decide(pool->code)))
+    if (!code_is_possible(pool->code) || pool->delta > DELTA_MAX ||
+        (pool->kind >= POOL_DECIDED && !code_can_decide(pool->code)))
         return refuse(why, "pool %s has an invalid code or delta", pool->name);
     if (map->pools[position].state > POOL_DELETING || !shards_are_valid(map, position))
         return refuse(why, "pool %s has invalid shards", pool->name);
@@ -225,9 +226,10 @@ static void put_pool(struct bytes_writer *writer, const struct map_pool *entry)
     bytes_put_u32(writer, pool->shard_first);
     bytes_put_u16(writer, pool->shard_count);
     bytes_put_u8(writer, (uint8_t)entry->state);
-    bytes_put_u8(writer, (pool->is_decided ? FLAG_DECIDED : 0) | (entry->is_on_all ? FLAG_ON_ALL : 0) |
-                             (entry->shards ? FLAG_HAS_SHARDS : 0) | (pool->is_transactional ? FLAG_TRANSACTIONAL : 0) |
-                             (pool->has_objects ? FLAG_OBJECTS : 0));
+    bytes_put_u8(writer, (pool->kind >= POOL_DECIDED ? FLAG_DECIDED : 0) | (entry->is_on_all ? FLAG_ON_ALL : 0) |
+                             (entry->shards ? FLAG_HAS_SHARDS : 0) |
+                             (pool->kind >= POOL_TRANSACTIONAL ? FLAG_TRANSACTIONAL : 0) |
+                             (pool->kind == POOL_OBJECTS ? FLAG_OBJECTS : 0));
     for (unsigned i = 0; i < HOST_COUNT_MAX / 64 && !entry->is_on_all; i++)
         bytes_put_u64(writer, entry->on.words[i]);
     for (unsigned i = 0; entry->shards && i < pool->shard_count; i++) {
@@ -239,7 +241,7 @@ static void put_pool(struct bytes_writer *writer, const struct map_pool *entry)
 static uint8_t format_of(const struct map *map)
 {
     for (unsigned i = 0; i < map->pool_count; i++)
-        if (map->pools[i].pool.is_transactional)
+        if (map->pools[i].pool.kind >= POOL_TRANSACTIONAL)
             return MAP_FORMAT_TRANSACTIONAL;
     return MAP_FORMAT;
 }
@@ -299,9 +301,10 @@ static enum areg_error get_pool(struct bytes_reader *reader, struct map_pool *en
     pool->shard_count = bytes_get_u16(reader);
     entry->state = bytes_get_u8(reader);
     const uint8_t flags = bytes_get_u8(reader);
-    pool->is_decided = flags & (FLAG_DECIDED | FLAG_TRANSACTIONAL);
-    pool->is_transactional = flags & FLAG_TRANSACTIONAL;
-    pool->has_objects = pool->is_transactional && flags & FLAG_OBJECTS;
+    if (flags & FLAG_TRANSACTIONAL)
+        pool->kind = flags & FLAG_OBJECTS ? POOL_OBJECTS : POOL_TRANSACTIONAL;
+    else
+        pool->kind = flags & FLAG_DECIDED ? POOL_DECIDED : POOL_PLAIN;
     entry->is_on_all = flags & FLAG_ON_ALL;
     for (unsigned i = 0; i < HOST_COUNT_MAX / 64 && !entry->is_on_all; i++)
         entry->on.words[i] = bytes_get_u64(reader);
@@ -419,9 +422,7 @@ bool map_wanted_config(const struct map *map, uint32_t shard, struct config *con
                               .shard = shard,
                               .code = pool->code,
                               .delta = pool->delta,
-                              .is_decided = pool->is_decided,
-                              .is_transactional = pool->is_transactional,
-                              .has_objects = pool->has_objects,
+                              .kind = pool->kind,
                               .member_count = pool->code.n,
                               .time_ns = map->time_ns};
     for (unsigned i = 0; i < pool->code.n; i++) {
@@ -449,8 +450,7 @@ bool map_is_content_with(const struct map *map, const struct config *config)
         return true;
     const struct pool *pool = &map_pool_of_shard(map, config->shard)->pool;
     bool is_same = config->index >= wanted->index_min && code_equal(config->code, pool->code) &&
-                   config->delta == pool->delta && config->is_decided == pool->is_decided &&
-                   config->is_transactional == pool->is_transactional;
+                   config->delta == pool->delta && config->kind == pool->kind;
     for (unsigned i = 0; i < config->member_count && is_same; i++)
         is_same = is_member(&config->members[i], &map->hosts[wanted->members[i]]);
     return is_same;

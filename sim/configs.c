@@ -191,7 +191,7 @@ void sequence_init(struct sim *sim)
         struct sequence *sequence = sequence_of_shard(sim, shard);
         sequence->numbers[sequence->count++] = add(sim, &config, slice_borrow(encoded, encoded_bytes));
         sim->configs[shard]->is_finalized = true;
-        sim->report->decided.runs |= config.is_decided;
+        sim->report->decided.runs |= config.kind >= POOL_DECIDED;
     }
 }
 

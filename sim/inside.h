@@ -504,13 +504,18 @@ struct sim_change {
 
 /** A desired configuration, with its hosts in member order. */
 struct wish {
-    bool is_decided;
+    enum pool_kind kind;
     struct code code;
     unsigned delta;
     unsigned count;
     uint32_t hosts[SIM_HOST_MAX];
-    bool is_transactional;
 };
+
+/** The kind that the pools of a run have in the end, unless they stay plain. */
+static inline enum pool_kind sim_decided_kind(const struct sim_options *options)
+{
+    return options->is_transactional ? POOL_TRANSACTIONAL : POOL_DECIDED;
+}
 
 struct change_request {
     enum reconfigure_goal goal;

@@ -220,7 +220,7 @@ static void finalize(struct sim *sim, uint32_t host_index, uint32_t number)
         return;
     check_finalized(sim, number);
     config->is_finalized = true;
-    if (config->config.is_decided && sim->report->decided.runs == 0)
+    if (config->config.kind >= POOL_DECIDED && sim->report->decided.runs == 0)
         sim->report->decided.runs = sim->report->decided.switches = 1;
     if (config->config.index > config->sequence->base) /* After sequence_rewind(), disks are seen in any order. */
         config->sequence->base = config->config.index;

@@ -400,11 +400,11 @@ static void draw_pool_after(struct sim *sim, unsigned position)
     const uint64_t first = random_below(&sim->random, options->host_count);
     const unsigned count_max = (SHARD_COUNT_MAX - options->shard_count) / (options->pool_count - 1);
     pool->code = draw_code(sim);
-    pool->is_decided = options->pool != SIM_POOL_PLAIN && random_below(&sim->random, 4) > 0;
-    pool->is_transactional = pool->is_decided && options->is_transactional;
+    pool->kind =
+        options->pool != SIM_POOL_PLAIN && random_below(&sim->random, 4) > 0 ? sim_decided_kind(options) : POOL_PLAIN;
     if (pool->code.n > options->host_count)
         pool->code = options->code;
-    if (pool->is_decided && !code_can_decide(pool->code))
+    if (pool->kind >= POOL_DECIDED && !code_can_decide(pool->code))
         pool->code = code_plain(pool->code.n, 1);
     pool->delta = (uint16_t)draw_between(sim, 0, 8);
     pool->shard_count = (uint16_t)draw_between(sim, 1, u64_min(options->shard_count, count_max));
@@ -443,8 +443,7 @@ static void found_cluster(struct sim *sim, const struct sim_layout *layout)
     cluster->pool_count = (uint16_t)sim->options.pool_count;
     pool->code = sim->options.code;
     pool->delta = (uint16_t)sim->options.delta;
-    pool->is_decided = sim->options.pool == SIM_POOL_DECIDED;
-    pool->is_transactional = pool->is_decided && sim->options.is_transactional;
+    pool->kind = sim->options.pool == SIM_POOL_DECIDED ? sim_decided_kind(&sim->options) : POOL_PLAIN;
     pool->shard_count = (uint16_t)sim->options.shard_count;
     for (unsigned i = 0; i < sim->options.host_count; i++) {
         struct cluster_host *host = &cluster->hosts[i];

@@ -305,7 +305,7 @@ enum areg_error ask_begin_get_data(struct ask *ask, const struct ask_options *op
 enum areg_error ask_begin_claim(struct ask *ask, const struct ask_options *options, const struct claim *claim,
                                 bool wants_value, uint64_t now_ns)
 {
-    CHECK(options->config->is_decided);
+    CHECK(options->config->kind >= POOL_DECIDED);
     begin(ask, ASK_GET_DATA, options);
     ask->wants_value = wants_value;
     ask->is_claim = true;
@@ -674,9 +674,9 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;
     if (error != AREG_OK)
         return error;
-    if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->is_decided) {
+    if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->kind >= POOL_DECIDED) {
         ask_fail(ask, AREG_ESTALE);
-    } else if (status == REPLY_INVALID && reply->kind == MESSAGE_ADOPT && ask->config->is_decided) {
+    } else if (status == REPLY_INVALID && reply->kind == MESSAGE_ADOPT && ask->config->kind >= POOL_DECIDED) {
         member->status = REPLY_OK; /* Release 0.1.0 adopts only in plain configurations. Wait for its put. */
         send_fragment(ask, member_index);
     } else if (status != REPLY_OK) {

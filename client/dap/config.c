@@ -23,7 +23,7 @@ bool config_is_founding(const struct config *config, struct slice descriptor)
 {
     struct config first;
     return config->shard == 0 && config_decode(descriptor, &first) == AREG_OK && first.shard == MAP_SHARD &&
-           first.index == 0 && first.is_decided && config_id_equal(first.cluster, config->cluster);
+           first.index == 0 && first.kind >= POOL_DECIDED && config_id_equal(first.cluster, config->cluster);
 }
 
 /* ---------------------------------------------------------------- runs */

@@ -324,7 +324,7 @@ static bool is_complete(const struct ask *ask, const struct candidate *candidate
 {
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         const int order = tag_compare(ask->members[i].confirmed, candidate->value.entry.tag);
-        if (voters_has(ask->replied, i) && (order == 0 || (order > 0 && !ask->config->is_decided)))
+        if (voters_has(ask->replied, i) && (order == 0 || (order > 0 && ask->config->kind == POOL_PLAIN)))
             return true;
     }
     return !ask_sees_next(ask) && is_quorum(ask, QUORUM_WRITE, candidate->listed, PLANTED(PLANT_HOLDER_SHORT));
@@ -581,7 +581,7 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
         ask_wake_at(ask, ask->decoded_ns + ask->hedge_ns);
         return AREG_OK;
     }
-    if (complete || ask->wants_value || will_put || ask->config->is_decided || ask->role == ROLE_READ ||
+    if (complete || ask->wants_value || will_put || ask->config->kind >= POOL_DECIDED || ask->role == ROLE_READ ||
         ask->is_for_repair) {
         finish_get_data(ask, target, complete);
         return AREG_OK;

@@ -523,7 +523,7 @@ static void keep_found(struct operation *operation)
         operation->kind == CLIENT_MOVE || (operation_is_write(operation) && operation->write.may_have_effect);
     carried->is_complete = ask->is_complete && !(decision->is_inherited && must_move) && !is_below_floor(operation) &&
                            !decision->must_send && !found_is_below_timer(operation);
-    if (!operation->view->config.is_decided)
+    if (operation->view->config.kind == POOL_PLAIN)
         lineage_init_root(&carried->value.lineage, found_tag(operation));
 }
 
@@ -573,7 +573,7 @@ static void keep_put(struct operation *operation)
 
 static bool needs_other_kind(const struct operation *operation)
 {
-    return operation->needs_transactional && !operation->decision.view->config.is_transactional;
+    return operation->needs_transactional && operation->decision.view->config.kind < POOL_TRANSACTIONAL;
 }
 
 static void end_step(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -695,7 +695,7 @@ void decide_begin_move(struct client *client, struct operation *operation, uint6
                                             .newest = found_tag(operation),
                                             .is_inherited = true,
                                             .has_value = true};
-    if (!operation->source->config.is_decided)
+    if (operation->source->config.kind == POOL_PLAIN)
         lineage_init_root(&operation->carried.value.lineage, found_tag(operation));
     claim(client, operation, now_ns);
 }
@@ -703,7 +703,7 @@ void decide_begin_move(struct client *client, struct operation *operation, uint6
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
-    CHECK(operation->view->config.is_decided);
+    CHECK(operation->view->config.kind >= POOL_DECIDED);
     if (!decision->view)
         init_decision(client, operation);
     else if (decision->view->config.index < operation->view->config.index)

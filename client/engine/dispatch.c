@@ -49,7 +49,7 @@ static enum areg_error find_view(struct client *client, struct operation *operat
 static enum areg_error refuse_kind(const struct client *client, struct operation *operation)
 {
     char *detail = operation->outcome.detail;
-    if (client->pool.has_objects)
+    if (client->pool.kind == POOL_OBJECTS)
         snprintf(detail, sizeof operation->outcome.detail,
                  "pool %s holds only objects; use areg_object_*(), client.open(), or areg put (also get, ls and del)",
                  client->pool.name);
@@ -63,7 +63,7 @@ static enum areg_error find_shard(struct client *client, struct operation *opera
     enum areg_error error = client_is_ready(client) ? AREG_OK : pool_find(client, operation, now_ns);
     if (error != AREG_OK || !client_is_ready(client))
         return error;
-    if (operation->outcome.is_of_object != client->pool.has_objects && !operation->takes_any_pool)
+    if (operation->outcome.is_of_object != (client->pool.kind == POOL_OBJECTS) && !operation->takes_any_pool)
         return refuse_kind(client, operation);
     if (operation->kind == CLIENT_FIND_POOL) {
         operation->shard = operation->outcome.shard_first = client->pool.shard_first;

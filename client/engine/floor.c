@@ -26,7 +26,7 @@ bool floor_needs_scan(const struct reconfiguration *reconfiguration)
 {
     const struct config *current = &reconfiguration->current->config;
     const struct config *wanted = &reconfiguration->wanted;
-    bool is_due = wanted->is_transactional && !reconfiguration->is_rescue && !reconfiguration->is_scanned &&
+    bool is_due = wanted->kind >= POOL_TRANSACTIONAL && !reconfiguration->is_rescue && !reconfiguration->is_scanned &&
                   code_equal(current->code, wanted->code);
     for (unsigned i = 0; i < wanted->member_count && is_due; i++)
         is_due = host_id_equal(&current->members[i].id, &wanted->members[i].id);
@@ -48,7 +48,7 @@ void floor_keep_scanned(struct operation *operation)
         return;
     struct bytes_reader reader = bytes_reader_on(merged.page.at, merged.page.bytes);
     struct listed_key listed;
-    const uint64_t reach_z = ask->config->is_decided ? ask->config->floor_z + LEAP_Z : EXACT_Z_MAX;
+    const uint64_t reach_z = ask->config->kind >= POOL_DECIDED ? ask->config->floor_z + LEAP_Z : EXACT_Z_MAX;
     while (key_page_get(&reader, &listed) == AREG_OK) {
         if (!listed.is_tombstone || listed.tag.z >= EXACT_Z_MAX)
             continue;
@@ -67,7 +67,7 @@ void floor_keep_scanned(struct operation *operation)
 
 uint64_t floor_choose(const struct reconfiguration *reconfiguration)
 {
-    if (!reconfiguration->wanted.is_transactional)
+    if (reconfiguration->wanted.kind < POOL_TRANSACTIONAL)
         return 0;
     const uint64_t largest = u64_max(reconfiguration->current->config.floor_z, reconfiguration->tombstone_z);
     const uint64_t above = largest + (reconfiguration->order.is_forced ? LEAP_Z : FLOOR_STEP_Z);
@@ -79,7 +79,7 @@ struct known_floor client_known_floor(const struct client *client, const struct 
     struct known_floor known = {0};
     for (uint32_t i = 0; i < pool->shard_count; i++) {
         const struct view *view = sequence_known(client, pool->shard_first + i);
-        known.is_transactional |= view && view->config.is_transactional;
+        known.is_transactional |= view && view->config.kind >= POOL_TRANSACTIONAL;
         known.z = u64_max(known.z, view ? view->config.floor_z : 0);
     }
     return known;

@@ -120,7 +120,8 @@ bool found_may_lack_write(const struct operation *operation)
 {
     const struct attempts *attempts = &operation->decision.attempts;
     /* A root that was dropped with its tombstone may have covered the plain write. */
-    const bool misses_root = !tag_is_zero(attempts->plain) && operation->decision.view->config.is_transactional &&
+    const bool misses_root = !tag_is_zero(attempts->plain) &&
+                             operation->decision.view->config.kind >= POOL_TRANSACTIONAL &&
                              tag_is_zero(lineage_root(found_lineage(operation)));
     if (misses_root && tag_compare(attempts->plain, found_horizon(operation)) <= 0)
         return true;

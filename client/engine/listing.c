@@ -146,7 +146,7 @@ static bool decode_newest(struct merging *merging, const struct listed_key *newe
         fragments[cursor->page->member_index] = (struct slice){content.at, content.bytes, cursor->page->page.owner};
         voters_add(&present, cursor->page->member_index);
     }
-    if (voters_count(present) < config->code.k || config->is_decided != (newest->lineage.bytes > 0) ||
+    if (voters_count(present) < config->code.k || (config->kind >= POOL_DECIDED) != (newest->lineage.bytes > 0) ||
         codec_decode(merging->coded->codec, fragments, present, newest->value_bytes, pieces) != AREG_OK)
         return false;
     struct bytes_writer value = bytes_writer_on(merging->value, sizeof merging->value);

@@ -177,7 +177,7 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
     if (op->kind == CLIENT_MOVE) {
         operation->move.donors = op->order || op->listed ? (struct voters){0} : donors_of(source, target);
         operation->move.needs_value = (move_receivers(source, target).bits && !operation->move.donors.bits) ||
-                                      (op->order && (op->order->earlier.bytes || target->is_decided));
+                                      (op->order && (op->order->earlier.bytes || target->kind >= POOL_DECIDED));
         operation->move.worker = op->registration;
         operation->move.bytes = 0;
         operation->move.target_check = TARGET_UNREAD;
@@ -252,7 +252,7 @@ static void put_carried(struct client *client, struct operation *operation, bool
 static void put_listed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     operation->move.is_listed = false;
-    if (operation->target->config.is_decided)
+    if (operation->target->config.kind >= POOL_DECIDED)
         decide_begin_move(client, operation, now_ns);
     else
         put_carried(client, operation, true, now_ns);
@@ -277,7 +277,7 @@ void move_begin(struct client *client, struct operation *operation, uint64_t now
     }
     const bool begins_in_target = operation->kind == CLIENT_MOVE && operation->move.salvages_target;
     view_set(&operation->view, view_ref(begins_in_target ? operation->target : operation->source));
-    if (operation->kind == CLIENT_MOVE && operation->target->config.is_decided && !operation->has_order) {
+    if (operation->kind == CLIENT_MOVE && operation->target->config.kind >= POOL_DECIDED && !operation->has_order) {
         view_set(&operation->view, view_ref(operation->target));
         decide_begin(client, operation, operation->source, now_ns);
         return;
@@ -357,7 +357,7 @@ static void after_survivors(struct client *client, struct operation *operation, 
     }
     operation->move.is_salvaging = false;
     const bool is_lost = salvage_is_lost(operation);
-    if (operation->target->config.is_decided) {
+    if (operation->target->config.kind >= POOL_DECIDED) {
         /* Without force or a substitute, a value that a client has written to the target keeps its version. */
         const bool has_substitute = is_lost && salvage_substitute(operation);
         struct tag floor = has_substitute || operation->order.is_forced ? operation->move.newest : TAG_ZERO;

@@ -446,7 +446,8 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     if (operation->ask.config)
         operation_close_ask(client, operation);
     change_state(operation, OP_ENDED);
-    outcome->is_decided = operation->decision.view || (operation->source && operation->source->config.is_decided);
+    outcome->is_decided =
+        operation->decision.view || (operation->source && operation->source->config.kind >= POOL_DECIDED);
     release_means(operation);
     timer_heap_remove(&client->timers, &operation->timer_place);
     outcome->error = error;

@@ -137,7 +137,7 @@ static void put_new_value(struct client *client, struct operation *operation, ui
 /* Begin a phase in the present configuration. */
 static void begin(struct client *client, struct operation *operation, enum operation_state phase, uint64_t now_ns)
 {
-    if (operation->view->config.is_decided && phase != OP_LISTING) {
+    if (operation->view->config.kind >= POOL_DECIDED && phase != OP_LISTING) {
         struct view *current = sequence_known(client, operation->shard);
         decide_begin(client, operation, current->config.index < operation->view->config.index ? current : NULL, now_ns);
         return;
@@ -424,7 +424,7 @@ static const char *fitting_prefix(const struct cluster *cluster, const struct op
         unsigned bytes = 0;
         while (pool->prefix[bytes] > ' ' && pool->prefix[bytes] <= '~')
             bytes++;
-        const bool fits = operation->needs_transactional ? pool->is_transactional : pool->is_decided;
+        const bool fits = pool->kind >= (operation->needs_transactional ? POOL_TRANSACTIONAL : POOL_DECIDED);
         if (fits && bytes > 0 && bytes <= SHOWN_PREFIX_BYTES_MAX && !pool->prefix[bytes])
             return pool->prefix;
     }

@@ -246,7 +246,8 @@ static struct view *make_target(struct client *client, struct operation *operati
     wanted->shard = operation->shard;
     wanted->index = reconfiguration->current->config.index + 1;
     wanted->parent = reconfiguration->current->config.id;
-    wanted->has_objects = reconfiguration->current->config.has_objects;
+    wanted->kind =
+        reconfiguration->current->config.kind == POOL_OBJECTS ? POOL_OBJECTS : pool_kind_of_registers(wanted->kind);
     wanted->floor_z = floor_choose(reconfiguration);
     for (unsigned i = 0; i < wanted->member_count; i++)
         wanted->members[i].incarnation = incarnations ? incarnations[i] : 0;
@@ -261,11 +262,12 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
     struct reconfiguration *reconfiguration = operation->reconfiguration;
     const struct config *wanted = &reconfiguration->wanted;
     const struct config *current = &reconfiguration->current->config;
-    if ((wanted->is_decided ? !code_can_decide(wanted->code) : current->is_decided) ||
-        (current->is_transactional && !wanted->is_transactional)) {
+    if ((wanted->kind >= POOL_DECIDED && !code_can_decide(wanted->code)) ||
+        wanted->kind < pool_kind_of_registers(current->kind)) {
         snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "%s, and needs a repl or rs code",
-                 current->is_transactional || wanted->is_transactional ? "a transactional pool stays transactional"
-                                                                       : "a decided pool stays decided");
+                 pool_kind_max(current->kind, wanted->kind) >= POOL_TRANSACTIONAL
+                     ? "a transactional pool stays transactional"
+                     : "a decided pool stays decided");
         reconfigure_end(client, operation, AREG_EINVAL);
         return;
     }
@@ -449,7 +451,8 @@ static void transfer(struct client *client, struct operation *operation, uint64_
         .is_paused = reconfiguration->pace.is_paused,
         .bytes_per_s = reconfiguration->pace.bytes_per_s,
     };
-    reconfiguration->finalize_ns = reconfiguration->target->config.is_transactional ? now_ns + PENDING_NS_MIN : 0;
+    reconfiguration->finalize_ns =
+        reconfiguration->target->config.kind >= POOL_TRANSACTIONAL ? now_ns + PENDING_NS_MIN : 0;
     begin(client, operation, STEP_TRANSFER, now_ns);
 }
 

@@ -44,7 +44,7 @@ static bool is_better(const struct operation *operation)
 {
     const struct carried *carried = &operation->carried;
     return !carried->view ||
-           (!carried->view->config.is_decided && tag_compare(operation->ask.tag, carried->value.entry.tag) > 0);
+           (carried->view->config.kind == POOL_PLAIN && tag_compare(operation->ask.tag, carried->value.entry.tag) > 0);
 }
 
 struct view *salvage_keep(struct operation *operation)
@@ -64,7 +64,7 @@ struct view *salvage_keep(struct operation *operation)
     }
     if (ask->state == ASK_DONE && ask->chosen >= 0 && is_better(operation)) {
         carried_take(carried, operation->view, &ask->candidates[ask->chosen].value);
-        if (operation->target->config.is_decided && !operation->view->config.is_decided)
+        if (operation->target->config.kind >= POOL_DECIDED && operation->view->config.kind == POOL_PLAIN)
             lineage_init_root(&carried->value.lineage, carried->value.entry.tag);
     }
     if (operation->view == operation->target)

@@ -179,7 +179,7 @@ static struct config_health judge_receivers(const struct evidence *evidence, con
         const struct host_asked *host = find_serving(evidence, &shard->pending, i);
         const int before = config_member_index(&shard->current, &shard->pending.members[i].id);
         if (host && host->facts.shares_fragments &&
-            (shard->pending.is_transactional || host->facts.free_bytes >= RECORD_BYTES) && before >= 0 &&
+            (shard->pending.kind >= POOL_TRANSACTIONAL || host->facts.free_bytes >= RECORD_BYTES) && before >= 0 &&
             find_serving(evidence, &shard->current, (unsigned)before) &&
             code_same_fragment(shard->current.code, (unsigned)before, shard->pending.code, i))
             voters_remove(&members.full, i);

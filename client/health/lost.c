@@ -91,7 +91,7 @@ void lost_keys_fini(struct lost_keys *lost)
 struct slice lost_object(const struct pool *pool, struct slice key)
 {
     struct object_place place;
-    return pool && pool->has_objects && object_key_parse(key, &place) ? place.name : (struct slice){0};
+    return pool && pool->kind == POOL_OBJECTS && object_key_parse(key, &place) ? place.name : (struct slice){0};
 }
 
 void lost_key_print_json(FILE *to, const struct pool *pool, struct slice key)

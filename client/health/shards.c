@@ -300,8 +300,7 @@ double shard_share(const struct shard *shard, const struct host_asked *hosts, un
 
 bool configs_are_alike(const struct config *a, const struct config *b)
 {
-    bool is_alike = a->index == b->index && a->delta == b->delta && code_equal(a->code, b->code) &&
-                    a->is_decided == b->is_decided && a->is_transactional == b->is_transactional;
+    bool is_alike = a->index == b->index && a->delta == b->delta && code_equal(a->code, b->code) && a->kind == b->kind;
     for (unsigned i = 0; i < a->member_count && is_alike; i++)
         is_alike = host_id_equal(&a->members[i].id, &b->members[i].id) &&
                    strcmp(a->members[i].address, b->members[i].address) == 0;

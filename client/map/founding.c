@@ -68,16 +68,12 @@ static enum areg_error take_pool(const struct map_job *job, struct taking *takin
     struct config latest = swept_config(job, pool->shard_first);
     for (uint32_t i = 1; i < pool->shard_count; i++) {
         const struct config config = swept_config(job, pool->shard_first + i);
-        const int later_kind =
-            config.is_decided + config.is_transactional - latest.is_decided - latest.is_transactional;
-        if (later_kind != 0 ? later_kind > 0 : config.time_ns > latest.time_ns)
+        if (config.kind != latest.kind ? config.kind > latest.kind : config.time_ns > latest.time_ns)
             latest = config;
     }
     pool->code = latest.code;
     pool->delta = latest.delta;
-    pool->is_decided = latest.is_decided;
-    pool->is_transactional = latest.is_transactional;
-    pool->has_objects = latest.has_objects;
+    pool->kind = latest.kind;
     entry->shards = calloc(pool->shard_count, sizeof *entry->shards);
     for (uint32_t i = 0; entry->shards && i < pool->shard_count; i++) {
         const struct config config = swept_config(job, pool->shard_first + i);

@@ -28,9 +28,9 @@ static void print_pool(FILE *to, const struct cluster *cluster, const struct poo
     conf_print_text(to, pool->prefix);
     fprintf(to, "; code = \"%s\"; delta = %u; shards = %u;\n      %son = [", code_print(pool->code, code), pool->delta,
             pool->shard_count,
-            pool->is_transactional ? "transactional = true; "
-            : pool->is_decided     ? "decided = true; "
-                                   : "");
+            pool->kind >= POOL_TRANSACTIONAL ? "transactional = true; "
+            : pool->kind >= POOL_DECIDED     ? "decided = true; "
+                                             : "");
     for (unsigned i = 0; i < pool->code.n; i++)
         fprintf(to, "%s \"%s\"", i ? "," : "", cluster->hosts[pool->member_hosts[i]].id.text);
     fputs(" ]; }", to);

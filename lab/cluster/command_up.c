@@ -25,6 +25,11 @@ static bool find_aregd(const char *given, char aregd[PATH_MAX])
     return given ? access(given, X_OK) == 0 && realpath(given, aregd) : program_find("aregd", aregd);
 }
 
+static enum pool_kind kind_of(const struct up_flags *up)
+{
+    return up->is_transactional ? POOL_TRANSACTIONAL : up->is_decided ? POOL_DECIDED : POOL_PLAIN;
+}
+
 /* Fill in the defaults. The default code is the cheapest one that tolerates one failed host. */
 static enum areg_error settle_options(const struct up_flags *up, struct local_options *options,
                                       char why[LOCAL_WHY_BYTES])
@@ -33,8 +38,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
     options->delta = up->delta == UINT64_MAX ? DELTA_DEFAULT : (unsigned)up->delta;
     options->shard_count = up->shard_count == UINT64_MAX ? 1 : (unsigned)up->shard_count;
     options->rack_count = (unsigned)up->rack_count;
-    options->is_decided = up->is_decided || up->is_transactional;
-    options->is_transactional = up->is_transactional;
+    options->kind = kind_of(up);
     options->has_pools = up->has_pools;
     options->has_objects = up->has_objects || up->has_gateway;
     options->is_secure = up->is_secure;
@@ -46,11 +50,11 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
         if (code_parse(up->code, &options->code) != AREG_OK)
             return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
                             MEMBER_COUNT_MAX, up->code);
-        if ((options->is_decided || options->has_objects) && !code_can_decide(options->code))
+        if ((options->kind >= POOL_DECIDED || options->has_objects) && !code_can_decide(options->code))
             return why_fail(why, AREG_EINVAL, "--%s needs a repl or rs code, not %s",
                             up->has_gateway   ? "s3"
                             : up->has_objects ? "objects"
-                                              : pool_kind_name(true, up->is_transactional),
+                                              : pool_kind_name(pool_kind_max(kind_of(up), POOL_DECIDED)),
                             up->code);
         options->host_count = host_count == UINT64_MAX ? options->code.n : (unsigned)host_count;
         return AREG_OK;
@@ -139,11 +143,11 @@ static enum areg_error open_and_start(struct local_cluster *cluster, const struc
             "there is a cluster of %u hosts, %s, in %.300s already: start it without flags, or give another --dir",
             local_cluster_genesis_count(cluster), code_print(cluster->code, code), dir);
     char command[SWITCH_COMMAND_BYTES];
-    if (!error && up->is_transactional && !cluster->is_transactional)
+    if (!error && up->is_transactional && cluster->kind < POOL_TRANSACTIONAL)
         error = refuse_flag(dir, "transactional", switch_command_print(PLAIN_POOL_NAME, cluster->code, command), why);
     snprintf(command, sizeof command, "areg-reconfig apply %sdecided",
              cluster->has_pools ? "--pool " PLAIN_POOL_NAME " " : "");
-    if (!error && up->is_decided && !cluster->is_decided)
+    if (!error && up->is_decided && cluster->kind == POOL_PLAIN)
         error = refuse_flag(dir, "decided", command, why);
     if (!error && up->has_pools && !cluster->has_pools)
         error = why_fail(
@@ -188,7 +192,7 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
     if ((up->is_decided || up->is_transactional) && up->has_pools)
         return program_fail_usage(
             "give --%s or --pools: the first is for all keys, the second only for those under " META_POOL_PREFIX,
-            pool_kind_name(true, up->is_transactional));
+            pool_kind_name(pool_kind_max(kind_of(up), POOL_DECIDED)));
     if (up->has_gateway && local_gateway_find((char[PATH_MAX]){0}, why) != AREG_OK)
         return program_fail_usage("%s", why);
     const bool is_new = !local_cluster_exists(dir);
@@ -200,9 +204,9 @@ int up_start(struct local_cluster *cluster, const struct up_flags *up, const cha
         char code[CODE_TEXT_BYTES];
         fprintf(stderr, "areg-lab: %s cluster of %u host%s, %s%s%s%s%s, in %s\n", is_new ? "new" : "same",
                 cluster->host_count, cluster->host_count == 1 ? "" : "s", code_print(cluster->code, code),
-                cluster->is_transactional ? ", transactional"
-                : cluster->is_decided     ? ", decided"
-                                          : "",
+                cluster->kind >= POOL_TRANSACTIONAL ? ", transactional"
+                : cluster->kind >= POOL_DECIDED     ? ", decided"
+                                                    : "",
                 cluster->has_pools ? ", transactional under " META_POOL_PREFIX : "",
                 cluster->has_objects ? ", with the object pool \"" OBJECT_POOL_NAME "\"" : "",
                 cluster->is_secure ? ", secure" : "", cluster->dir);
@@ -269,9 +273,9 @@ static void print_document(const struct local_cluster *cluster, const char *seed
     printf("{\"v\":1");
     json_print_next(stdout, "dir", cluster->dir);
     printf(",\"code\":\"%s\",\"decided\":%s,\"pools\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
-           code_print(cluster->code, code), cluster->is_decided ? "true" : "false",
+           code_print(cluster->code, code), cluster->kind >= POOL_DECIDED ? "true" : "false",
            cluster->has_pools ? "true" : "false", cluster->is_secure ? "true" : "false", cluster->sync, seeds);
-    printf(",\"transactional\":%s,\"objects\":%s", cluster->is_transactional ? "true" : "false",
+    printf(",\"transactional\":%s,\"objects\":%s", cluster->kind >= POOL_TRANSACTIONAL ? "true" : "false",
            cluster->has_objects ? "true" : "false");
     if (cluster->is_secure) {
         json_print_next(stdout, "settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));

@@ -197,8 +197,7 @@ static void describe(const struct local_cluster *cluster, const struct local_opt
     cluster_add_pool(map, &(struct pool){.name = PLAIN_POOL_NAME,
                                          .code = cluster->code,
                                          .delta = (uint16_t)options->delta,
-                                         .is_decided = cluster->is_decided,
-                                         .is_transactional = cluster->is_transactional,
+                                         .kind = cluster->kind,
                                          .shard_count = (uint16_t)options->shard_count});
     if (!cluster->has_pools)
         return;
@@ -207,8 +206,7 @@ static void describe(const struct local_cluster *cluster, const struct local_opt
                                          .prefix = META_POOL_PREFIX,
                                          .code = code,
                                          .delta = (uint16_t)options->delta,
-                                         .is_decided = true,
-                                         .is_transactional = true,
+                                         .kind = POOL_TRANSACTIONAL,
                                          .shard_count = 1});
 }
 
@@ -242,9 +240,10 @@ static void print_state(const struct local_cluster *cluster, FILE *to)
     if (gateway->port)
         fprintf(to, ",\"s3_port\":%u,\"s3_metrics_port\":%u,\"s3_pid\":%d,\"s3_started_ticks\":%" PRIu64, gateway->port,
                 gateway->metrics_port, (int)gateway->process.pid, gateway->process.started_ticks);
-    fprintf(to, "%s%s%s%s%s}\n", cluster->is_decided ? ",\"decided\":true" : "",
-            cluster->is_transactional ? ",\"transactional\":true" : "", cluster->has_pools ? ",\"pools\":true" : "",
-            cluster->has_objects ? ",\"objects\":true" : "", cluster->is_secure ? ",\"secure\":true" : "");
+    fprintf(to, "%s%s%s%s%s}\n", cluster->kind >= POOL_DECIDED ? ",\"decided\":true" : "",
+            cluster->kind >= POOL_TRANSACTIONAL ? ",\"transactional\":true" : "",
+            cluster->has_pools ? ",\"pools\":true" : "", cluster->has_objects ? ",\"objects\":true" : "",
+            cluster->is_secure ? ",\"secure\":true" : "");
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
         fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64,
@@ -339,9 +338,9 @@ static bool read_cluster_line(struct local_cluster *cluster, struct json_reader 
         if (json_name_is(&field, "aregd") && !json_get_string(&field, cluster->aregd, sizeof cluster->aregd))
             return false;
         if (json_name_is(&field, "decided"))
-            cluster->is_decided = field.kind == JSON_TRUE;
+            cluster->kind = pool_kind_max(cluster->kind, field.kind == JSON_TRUE ? POOL_DECIDED : POOL_PLAIN);
         if (json_name_is(&field, "transactional"))
-            cluster->is_transactional = field.kind == JSON_TRUE;
+            cluster->kind = field.kind == JSON_TRUE ? POOL_TRANSACTIONAL : cluster->kind;
         if (json_name_is(&field, "pools"))
             cluster->has_pools = field.kind == JSON_TRUE;
         if (json_name_is(&field, "objects"))
@@ -534,8 +533,7 @@ enum areg_error local_cluster_create(struct local_cluster *cluster, const char *
 {
     *cluster = (struct local_cluster){.lock_fd = -1,
                                       .code = options->code,
-                                      .is_decided = options->is_decided,
-                                      .is_transactional = options->is_transactional,
+                                      .kind = options->kind,
                                       .has_pools = options->has_pools,
                                       .has_objects = options->has_objects,
                                       .is_secure = options->is_secure,

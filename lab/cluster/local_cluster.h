@@ -64,10 +64,9 @@ struct local_cluster {
     char aregd[PATH_MAX];
     char sync[8]; /* "batch" or "none" */
     struct code code;
-    bool is_decided;       /* in genesis.conf */
-    bool is_transactional; /* likewise */
-    bool has_pools;        /* a transactional pool beside the plain one */
-    bool has_objects;      /* an object pool, which only the map has */
+    enum pool_kind kind; /* in genesis.conf */
+    bool has_pools;      /* a transactional pool beside the plain one */
+    bool has_objects;    /* an object pool, which only the map has */
     bool is_secure;
     bool has_metrics;
     bool is_part; /* see local_cluster_create_part(); not saved */
@@ -83,8 +82,7 @@ struct local_cluster {
 struct local_options {
     unsigned host_count; /* the first code.n of them are members */
     struct code code;
-    bool is_decided;
-    bool is_transactional;
+    enum pool_kind kind;
     bool has_pools;
     bool has_objects;
     bool is_secure;

@@ -74,7 +74,7 @@ struct bounds columns_bounds(const struct finished_trial *finished, enum load_ki
 {
     const struct trial *trial = finished->trial;
     struct bounds bounds = {NAN, NAN, NAN, NAN, NAN};
-    if (strcmp(trial->pool, pool_kind_name(false, false)) != 0 || trial->functions[0] || kind > LOAD_WRITE)
+    if (trial_pool_kind(trial) != POOL_PLAIN || trial->functions[0] || kind > LOAD_WRITE)
         return bounds; /* the theorems are about plain registers */
     const struct spread spread = spread_of(trial);
     /* No operation can encounter more new configurations than the trial created. */

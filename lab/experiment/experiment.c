@@ -351,7 +351,7 @@ static enum areg_error validate_trial(const struct experiment *experiment, struc
         snprintf(why, WHY_TEXT_BYTES, "functions have only the checks no-failures, partial-reads and repeated-effects");
     else if (!trial->functions[0] && !trial->group[0] && (experiment->checks & CHECKS_OF_FUNCTIONS))
         snprintf(why, WHY_TEXT_BYTES, "the checks partial-reads and repeated-effects need workload.functions");
-    else if ((experiment->checks & CHECK_WITHIN_BOUNDS) && strcmp(trial->pool, pool_kind_name(false, false)) != 0)
+    else if ((experiment->checks & CHECK_WITHIN_BOUNDS) && trial_pool_kind(trial) != POOL_PLAIN)
         snprintf(why, WHY_TEXT_BYTES, "only a plain pool has bounds: remove the check within-bounds");
     else if ((experiment->checks & CHECK_UNCONTENDED) && trial_has_objects(trial))
         snprintf(why, WHY_TEXT_BYTES, "the check uncontended is for registers: remove it");

@@ -326,14 +326,12 @@ void settings_enter_group(struct trial *trial, unsigned index)
 
 static enum areg_error validate_pool(const struct trial *trial, char why[WHY_TEXT_BYTES])
 {
-    const char *const kinds[] = {pool_kind_name(false, false), pool_kind_name(true, false), pool_kind_name(true, true),
-                                 "objects", NULL};
-    const int kind = text_find(trial->pool, kinds);
+    const enum pool_kind kind = trial_pool_kind(trial);
     char code[CODE_TEXT_BYTES];
-    if (kind < 0)
+    if (strcmp(trial->pool, pool_kind_name(kind)) != 0)
         return why_fail(why, AREG_EINVAL,
                         "cluster.pool must be plain, decided or transactional, or objects, not \"%s\"", trial->pool);
-    if (kind > 0 && !code_can_decide(trial->code))
+    if (kind >= POOL_DECIDED && !code_can_decide(trial->code))
         return why_fail(why, AREG_EINVAL, "%s %s pool needs a repl or rs code, not %s",
                         trial_has_objects(trial) ? "an" : "a", trial_has_objects(trial) ? "object" : trial->pool,
                         code_print(trial->code, code));
@@ -394,7 +392,7 @@ static enum areg_error validate_functions(const struct trial *trial, char why[WH
                         trial->functions);
     if (trial->backend != EXPERIMENT_LOCAL)
         return why_fail(why, AREG_EINVAL, "functions need backend = \"local\"");
-    if (trial_is_transacting(trial) && strcmp(trial->pool, pool_kind_name(true, true)) != 0)
+    if (trial_is_transacting(trial) && trial_pool_kind(trial) != POOL_TRANSACTIONAL)
         return why_fail(why, AREG_EINVAL, "transactions need cluster.pool = \"transactional\"");
     if (trial->reader_count + trial->mixed_count > 0 || trial->depth > 1 || trial->rate_hz > 0)
         return why_fail(why, AREG_EINVAL, "functions need only writers, of depth 1 and without a rate");
@@ -415,7 +413,7 @@ static enum areg_error validate_operations(const struct trial *trial, char why[W
         return why_fail(why, AREG_EINVAL, "functions have no deadlines: remove workload.due");
     if (!trial->is_transferring)
         return AREG_OK;
-    if (trial->backend != EXPERIMENT_LOCAL || strcmp(trial->pool, pool_kind_name(true, true)) != 0)
+    if (trial->backend != EXPERIMENT_LOCAL || trial_pool_kind(trial) != POOL_TRANSACTIONAL)
         return why_fail(why, AREG_EINVAL, "transfers need backend = \"local\" and cluster.pool = \"transactional\"");
     if (trial->key_count < 2 || trial->value_bytes < LOAD_ACCOUNT_BYTES ||
         u64_max(trial->value_bytes, trial->shift.value_bytes) > AREG_TXN_BYTES_MAX / 4)

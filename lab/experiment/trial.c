@@ -18,7 +18,15 @@ bool trial_runs_chains(const struct trial *trial)
 
 bool trial_has_objects(const struct trial *trial)
 {
-    return strcmp(trial->pool, "objects") == 0;
+    return trial_pool_kind(trial) == POOL_OBJECTS;
+}
+
+enum pool_kind trial_pool_kind(const struct trial *trial)
+{
+    enum pool_kind kind = POOL_OBJECTS;
+    while (kind > POOL_PLAIN && strcmp(trial->pool, pool_kind_name(kind)) != 0)
+        kind--;
+    return kind;
 }
 
 struct load_options trial_load_options(const struct trial *trial)

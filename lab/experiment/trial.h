@@ -47,7 +47,7 @@ struct trial {
 
     struct code code;
     unsigned delta;
-    char pool[TRIAL_NAME_BYTES]; /* its kind, as from pool_kind_name(); or "objects" */
+    char pool[TRIAL_NAME_BYTES]; /* its kind, as from pool_kind_name() */
     unsigned shard_count;
     unsigned host_count;            /* members first, all others are spare: s1, s2, ... */
     bool is_spread;                 /* the shards are spread over all hosts, so none is spare */
@@ -157,6 +157,7 @@ enum areg_error trial_run_sim(const struct trial *trial, int interrupt_fd, struc
 bool trial_is_transacting(const struct trial *trial);
 bool trial_runs_chains(const struct trial *trial);
 bool trial_has_objects(const struct trial *trial);
+enum pool_kind trial_pool_kind(const struct trial *trial);
 /** The load of a valid trial, without `where`, `prefix` and `history`. */
 struct load_options trial_load_options(const struct trial *trial);
 /** The number of groups, or 1. */

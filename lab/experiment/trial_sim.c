@@ -64,8 +64,7 @@ static void spell_out(const struct trial *trial, struct study_options *options)
     options->code = trial->code;
     options->delta = trial->delta;
     options->host_count = trial->host_count;
-    options->is_transactional = strcmp(trial->pool, pool_kind_name(true, true)) == 0;
-    options->is_decided = options->is_transactional || strcmp(trial->pool, pool_kind_name(true, false)) == 0;
+    options->kind = trial_has_objects(trial) ? POOL_PLAIN : trial_pool_kind(trial);
     options->shard_count = trial->shard_count;
     options->reader_count = trial->reader_count;
     options->writer_count = trial->writer_count;

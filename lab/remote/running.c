@@ -90,9 +90,11 @@ static bool take_pool(const char *pool, struct trial *trial)
         trial->host_count++;
     trial->delta = get_count(pool, "delta");
     trial->shard_count = get_count(pool, "shards");
-    snprintf(trial->pool, sizeof trial->pool, "%s",
-             has_flag(pool, "objects") ? "objects"
-                                       : pool_kind_name(has_flag(pool, "decided"), has_flag(pool, "transactional")));
+    const enum pool_kind kind = has_flag(pool, "objects")         ? POOL_OBJECTS
+                                : has_flag(pool, "transactional") ? POOL_TRANSACTIONAL
+                                : has_flag(pool, "decided")       ? POOL_DECIDED
+                                                                  : POOL_PLAIN;
+    snprintf(trial->pool, sizeof trial->pool, "%s", pool_kind_name(kind));
     return true;
 }
 

@@ -30,7 +30,7 @@ static void sim_report_setting(const struct sim_options *drawn, FILE *to)
         fprintf(to, "; %u reconfigurers, %u spare hosts", drawn->reconfigurer_count, drawn->spare_count);
     if (drawn->pool != SIM_POOL_PLAIN)
         fprintf(to, "; %s%s", drawn->pool == SIM_POOL_DECIDED ? "" : "switches to ",
-                pool_kind_name(true, drawn->is_transactional));
+                pool_kind_name(drawn->is_transactional ? POOL_TRANSACTIONAL : POOL_DECIDED));
     if (drawn->roles == SIM_ROLES_ON)
         fprintf(to, "; roles");
     if (drawn->repairs == SIM_REPAIRS_ON)

@@ -20,7 +20,7 @@ bool holds_are_needed(const struct triage *triage, const struct pool *pool)
         return false;
     const bool takes_all = triage->treatments[own - shards->at].uses_force || triage->recreated_count > 0;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard += shard->pool->shard_count)
-        if (shard->pool->has_objects && (shard->is_selected || takes_all) &&
+        if (shard->pool->kind == POOL_OBJECTS && (shard->is_selected || takes_all) &&
             (!pool || pool->shard_first == shard->shard))
             return true;
     return false;

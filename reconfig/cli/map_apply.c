@@ -15,8 +15,8 @@ static enum exit_code check_kinds(const struct admin *admin, const struct shards
     char command[SWITCH_COMMAND_BYTES];
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         const struct config *config = &shard->current;
-        if (!change->compacts || change->is_transactional || !shard->is_selected || !shard->has_current ||
-            shard->shard == MAP_SHARD || config->is_transactional || shard_is_switching(shard))
+        if (!change->compacts || change->kind >= POOL_TRANSACTIONAL || !shard->is_selected || !shard->has_current ||
+            shard->shard == MAP_SHARD || config->kind >= POOL_TRANSACTIONAL || shard_is_switching(shard))
             continue;
         return call_fail(
             admin->call, EXIT_CODE_REFUSED,
@@ -34,10 +34,10 @@ enum exit_code change_check_scope(const struct admin *admin, const struct shards
     unsigned pool_count = 0;
     for (unsigned i = 0; i < map->pool_count; i++)
         pool_count += map_pool_is_chosen(&map->pools[i], NULL);
-    if (change->is_decided && !admin->inquiry->pool && pool_count > 1)
+    if (change->kind >= POOL_DECIDED && !admin->inquiry->pool && pool_count > 1)
         return call_fail_usage(
             admin->call, "the switch to a %s pool cannot be undone, and the cluster has %u pools: name one with --pool",
-            pool_kind_name(true, change->is_transactional), pool_count);
+            pool_kind_name(change->kind), pool_count);
     if (admin->inquiry->pool && admin->inquiry->pool->shard_first == MAP_SHARD)
         return call_fail_usage(admin->call, "the map's own pool follows the hosts; leave out --pool");
     if (flags->is_detached && !has_map)

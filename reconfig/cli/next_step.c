@@ -511,7 +511,7 @@ static void print_collection(FILE *to, const struct cluster_view *view)
 {
     const struct shards *shards = &view->shards;
     for (const struct shard *first = shards->at; first < shards->at + shards->count; first++)
-        if (first->pool->has_objects && first->shard == first->pool->shard_first &&
+        if (first->pool->kind == POOL_OBJECTS && first->shard == first->pool->shard_first &&
             !pool_summarize(view, first).garbage.is_held)
             fprintf(to, "  deleted objects free their space after an hour, or by: areg collect --now --pool %s\n",
                     first->pool->name);

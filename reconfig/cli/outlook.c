@@ -154,7 +154,8 @@ static void check_quorums(const struct outlook *outlook, const struct cluster_vi
             continue;
         const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
         /* Full hosts must be able to drop their tombstones. */
-        if (shard->error || (pool->pool.is_transactional ? health.read_spare_count : health.spare_count) < 0) {
+        if (shard->error ||
+            (pool->pool.kind >= POOL_TRANSACTIONAL ? health.read_spare_count : health.spare_count) < 0) {
             problems_add(problems, EXIT_CODE_UNAVAILABLE,
                          "%s has no quorum, so it cannot move; for the next step, run: areg-reconfig status",
                          shard_name(shard).text);

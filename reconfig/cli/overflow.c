@@ -37,8 +37,7 @@ static struct voters receivers_of(const struct config *before, const struct conf
     }
     /* A c0 from the cluster file names no incarnations, so it does not show which member was rebuilt. */
     const bool is_rebuild = before->members[0].incarnation == 0 && !receivers.bits && before->delta == after->delta &&
-                            before->is_decided == after->is_decided && !config_is_compaction(after) &&
-                            before->is_transactional == after->is_transactional;
+                            before->kind == after->kind && !config_is_compaction(after);
     return is_rebuild ? code_holders(after->code) : receivers;
 }
 

@@ -221,12 +221,11 @@ enum exit_code proposal_undo(const struct admin *admin, const struct past *past,
                              "%s: the previous configuration, c%u, is not recorded on this machine, "
                              "nor on the hosts that answered; describe the change instead: areg-reconfig apply CHANGE",
                              shard_name(shard).text, made.index - 1);
-        if (shard->current.is_decided != before.is_decided ||
-            shard->current.is_transactional != before.is_transactional)
+        if (shard->current.kind != before.kind)
             return call_fail(admin->call, EXIT_CODE_REFUSED,
                              "%s: the switch to a %s pool cannot be undone; to change its hosts "
                              "or its code, use: areg-reconfig apply CHANGE",
-                             shard_name(shard).text, pool_kind_name(true, shard->current.is_transactional));
+                             shard_name(shard).text, pool_kind_name(shard->current.kind));
         plan->base = shard->current;
         plan_return(plan, &before);
         proposal->plan_count++;
@@ -390,10 +389,10 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
  * member that is down is no obstacle: should it return with an older release, it is left without a quorum. */
 static bool check_release(const struct plan *plan, const struct host_asked *host, struct problems *problems)
 {
-    const bool is_needed = (plan->wanted.is_decided && config_member_index(&plan->wanted, &host->id) >= 0) ||
+    const bool is_needed = (plan->wanted.kind >= POOL_DECIDED && config_member_index(&plan->wanted, &host->id) >= 0) ||
                            (plan_is_switch(plan) && config_member_index(&plan->base, &host->id) >= 0);
-    const bool is_transactional = plan->wanted.is_transactional;
-    const char *kind = pool_kind_name(true, is_transactional);
+    const bool is_transactional = plan->wanted.kind >= POOL_TRANSACTIONAL;
+    const char *kind = pool_kind_name(pool_kind_of_registers(plan->wanted.kind));
     if (!is_needed || !host_is_there(host) ||
         host_says(host, is_transactional ? FIGURE_CAN_COMPACT : FIGURE_CAN_DECIDE, "true"))
         return true;
@@ -583,7 +582,7 @@ static void estimate(const struct shards *shards, const struct host_asked *hosts
         proposal->register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
         plan->value_bytes = mean_bytes < AREG_VALUE_BYTES_MAX ? (uint64_t)mean_bytes : AREG_VALUE_BYTES_MAX;
         plan->holder_bytes = shard_share(shard, hosts, host_count, FIGURE_USED_BYTES);
-        if (plan->wanted.is_transactional)
+        if (plan->wanted.kind >= POOL_TRANSACTIONAL)
             plan->holder_bytes -= tombstones_bytes(shard, hosts, host_count);
     }
 }
@@ -693,15 +692,15 @@ static void print_tolerance(unsigned before, unsigned after, FILE *to)
 static void print_switch(const struct plan *plan, FILE *to)
 {
     fprintf(to, "  %-10s to a %s\n", "switches",
-            plan->wanted.is_transactional
+            plan->wanted.kind >= POOL_TRANSACTIONAL
                 ? "transactional pool: it has compare-and-set and expiry, and deletes free their space"
                 : "decided pool: of several conditional writes on one base, exactly one succeeds");
-    if (!plan->base.is_decided)
+    if (plan->base.kind == POOL_PLAIN)
         fprintf(to, "  %-10s flush the disks twice, instead of once; values and their tags stay as they are\n",
                 "writes");
     fprintf(to, "  %-10s of older releases get AREG_EUNAVAIL in this pool, and go on in all others\n", "clients");
     fprintf(to, "  %-10s the switch cannot be undone, and the members cannot return to release %s\n", "warning",
-            plan->wanted.is_transactional ? "0.1.0" : "0.0.1");
+            plan->wanted.kind >= POOL_TRANSACTIONAL ? "0.1.0" : "0.0.1");
 }
 
 static void print_plan(const struct shards *shards, const struct proposal *proposal, const struct plan *plan, FILE *to)
@@ -736,7 +735,7 @@ static void print_plan(const struct shards *shards, const struct proposal *propo
         fprintf(to, "  %-10s %u -> %u\n", "delta", plan->base.delta, plan->wanted.delta);
     if (plan_is_switch(plan))
         print_switch(plan, to);
-    if (plan->wanted.is_transactional)
+    if (plan->wanted.kind >= POOL_TRANSACTIONAL)
         fprintf(to, "  %-10s the tombstones of deleted keys\n", "drops");
 }
 

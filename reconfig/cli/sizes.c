@@ -59,7 +59,7 @@ static void take_page(struct sample *sample, const struct config *config, const 
     sample->shard_count++;
     sample->is_large |= reply->keys.has_more;
     for (struct listed_key listed; key_page_get(&reader, &listed) == AREG_OK;) {
-        const struct footprint footprint = {listed.key.bytes, listed.value_bytes, config->is_decided};
+        const struct footprint footprint = {listed.key.bytes, listed.value_bytes, config->kind >= POOL_DECIDED};
         sample->is_large |= !listed.has_size; /* An older release leaves only the hosts' totals to go by. */
         sample->register_count += !listed.is_tombstone;
         sample->value_bytes += listed.value_bytes;

@@ -17,8 +17,9 @@ struct pile {
 
 bool shard_is_switching(const struct shard *shard)
 {
-    return !shard->current.is_transactional &&
-           (shard->pool->is_transactional || (shard->has_pending && shard->pending.is_transactional));
+    return shard->current.kind < POOL_TRANSACTIONAL &&
+           (shard->pool->kind >= POOL_TRANSACTIONAL ||
+            (shard->has_pending && shard->pending.kind >= POOL_TRANSACTIONAL));
 }
 
 static bool presses(const struct host_asked *host, uint64_t count)
@@ -58,7 +59,8 @@ bool tombstones_can_drop(const struct proposal *proposal, const struct host_aske
     uint64_t disk_bytes;
     for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
         const int position = config_member_index(&plan->wanted, &host->id);
-        if (position >= 0 && !(plan->wanted.is_transactional && voters_has(plan->keeping, (unsigned)position)))
+        if (position >= 0 &&
+            !(plan->wanted.kind >= POOL_TRANSACTIONAL && voters_has(plan->keeping, (unsigned)position)))
             return false;
     }
     if (!host_number(host, FIGURE_REGISTER_COUNT, &register_count) ||
@@ -125,7 +127,7 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct m
     const struct config *config = &first->current;
     const char *name = first->pool->name;
     const struct host_asked *missing = missing_member(view, first);
-    const bool is_kept = !config->is_transactional || missing || map->is_paused;
+    const bool is_kept = config->kind < POOL_TRANSACTIONAL || missing || map->is_paused;
     char command[SWITCH_COMMAND_BYTES];
     fprintf(to, "%spool %s has %" PRIu64 " tombstone%s of deleted keys; ",
             pile.is_pressing && is_kept ? "warning: " : "", name, pile.count, pile.count == 1 ? "" : "s");
@@ -133,7 +135,7 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct m
         fprintf(to, "hosts drop them when they pile up, or run: areg-reconfig pool compact %s\n", name);
     else if (shard_is_switching(first))
         fputs("the pending switch drops them; to complete it, run: areg-reconfig resume\n", to);
-    else if (!config->is_transactional)
+    else if (config->kind < POOL_TRANSACTIONAL)
         fprintf(to, "only a transactional pool drops them: %s\n", switch_command_print(name, config->code, command));
     else if (missing)
         fprintf(to, "hosts cannot drop them while %s does not serve: bring it back, or replace it\n", missing->id.text);

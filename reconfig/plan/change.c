@@ -181,10 +181,10 @@ static enum areg_error read_verb(struct reading *reading, const char *word)
     case VERB_DELTA:
         return read_delta(reading);
     case VERB_DECIDED:
-        reading->change->is_decided = true;
+        reading->change->kind = pool_kind_max(reading->change->kind, POOL_DECIDED);
         return AREG_OK;
     case VERB_TRANSACTIONAL:
-        reading->change->is_decided = reading->change->is_transactional = true;
+        reading->change->kind = POOL_TRANSACTIONAL;
         return AREG_OK;
     case VERB_COMPACT:
         reading->change->compacts = true;
@@ -268,14 +268,14 @@ static bool change_holds(const struct change *change, const struct config *base,
     char code[CODE_TEXT_BYTES];
     char hosts_why[CHANGE_WHY_BYTES] = "";
     bool holds = (!change->has_code || code_equal(change->code, base->code)) &&
-                 (!change->has_delta || change->delta == base->delta) && (!change->is_decided || base->is_decided) &&
-                 (!change->is_transactional || base->is_transactional) && !change->compacts;
+                 (!change->has_delta || change->delta == base->delta) && change->kind <= base->kind &&
+                 !change->compacts;
     for (unsigned i = change->host_count; i-- > 0 && holds;)
         holds = host_change_holds(&change->hosts[i], base, hosts_why);
     if (change->host_count > 0)
         snprintf(why, CHANGE_WHY_BYTES, "%s", hosts_why);
-    else if (change->is_decided && !change->has_code && !change->has_delta)
-        snprintf(why, CHANGE_WHY_BYTES, "the pool is already %s", pool_kind_name(true, base->is_transactional));
+    else if (change->kind >= POOL_DECIDED && !change->has_code && !change->has_delta)
+        snprintf(why, CHANGE_WHY_BYTES, "the pool is already %s", pool_kind_name(pool_kind_of_registers(base->kind)));
     else
         snprintf(why, CHANGE_WHY_BYTES, "the code is already %s, and delta %u", code_print(base->code, code),
                  base->delta);
@@ -514,7 +514,7 @@ static enum change_verdict refuse_undecidable(const struct config *wanted, char 
     char refused[CODE_TEXT_BYTES];
     char near[CODE_TEXT_BYTES];
     return refuse(why, "a %s pool needs a repl or rs code, not %s: use recode %s in this change",
-                  pool_kind_name(true, wanted->is_transactional), code_print(wanted->code, refused),
+                  pool_kind_name(pool_kind_of_registers(wanted->kind)), code_print(wanted->code, refused),
                   code_print(code_plain(wanted->code.n, 1), near));
 }
 
@@ -537,9 +537,8 @@ enum change_verdict change_apply(const struct change *change, const struct confi
     verdict = choose_code(change, base, places.member_count, &wanted->code, why);
     if (verdict != CHANGE_POSSIBLE)
         return verdict;
-    wanted->is_decided = base->is_decided || change->is_decided;
-    wanted->is_transactional = base->is_transactional || change->is_transactional;
-    if (wanted->is_decided && !code_can_decide(wanted->code))
+    wanted->kind = pool_kind_max(base->kind, change->kind);
+    if (wanted->kind >= POOL_DECIDED && !code_can_decide(wanted->code))
         return refuse_undecidable(wanted, why);
     close_ranks(&places);
     verdict = validate_addresses(&places, why);

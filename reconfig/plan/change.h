@@ -31,10 +31,9 @@ struct change {
     struct code code;
     bool has_delta;
     uint16_t delta;
-    bool is_decided;       /* switch to a decided pool; else the pool stays what it is */
-    bool is_transactional; /* the same for a transactional one; it implies `is_decided` */
-    bool compacts;         /* renew a transactional configuration, also if nothing else changes */
-    bool is_forced;        /* allow a code that tolerates no failure */
+    enum pool_kind kind; /* switch to this kind, unless the pool has a later one */
+    bool compacts;       /* renew a transactional configuration, also if nothing else changes */
+    bool is_forced;      /* allow a code that tolerates no failure */
 };
 
 enum { CHANGE_WHY_BYTES = 512 };

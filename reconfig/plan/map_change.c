@@ -57,8 +57,7 @@ static bool change_pool(struct map_edit *edit, const struct map_pool *pool, cons
             host_count, name);
     return (!change->has_code || map_edit_set_code(edit, name, change->code)) &&
            (!change->has_delta || map_edit_set_delta(edit, name, change->delta)) &&
-           (!change->is_decided || map_edit_set_decided(edit, name)) &&
-           (!change->is_transactional || map_edit_set_transactional(edit, name));
+           (change->kind == POOL_PLAIN || map_edit_set_kind(edit, name, change->kind));
 }
 
 static bool change_hosts(struct map_edit *edit, const struct change *change, bool is_for_all,
@@ -226,9 +225,9 @@ static bool restore_pool(struct map_edit *edit, const struct map *earlier, struc
     if (!old || old->state != POOL_READY)
         return map_edit_refuse(
             edit, "the last change has created pool %s; to delete it, run: areg-reconfig pool delete %s", name, name);
-    if (pool->pool.is_decided != old->pool.is_decided || pool->pool.is_transactional != old->pool.is_transactional)
+    if (pool->pool.kind != old->pool.kind)
         return map_edit_refuse(edit, "pool %s: the switch to a %s pool cannot be undone", name,
-                               pool_kind_name(true, pool->pool.is_transactional));
+                               pool_kind_name(pool->pool.kind));
     pool->is_on_all = old->is_on_all;
     pool->on = (struct host_set){0};
     for (unsigned i = 0; i < earlier->host_count; i++) {

@@ -288,9 +288,7 @@ bool map_edit_create_pool(struct map_edit *edit, const struct pool *pool)
     }
     struct map_pool created = {.pool = {.code = pool->code,
                                         .delta = pool->delta,
-                                        .is_decided = pool->is_decided,
-                                        .is_transactional = pool->is_transactional,
-                                        .has_objects = pool->has_objects,
+                                        .kind = pool->kind,
                                         .shard_count = pool->shard_count,
                                         .shard_first = edit->map->next_pool_number++ * POOL_SHARD_SPAN},
                                .state = POOL_CREATING};
@@ -332,19 +330,11 @@ bool map_edit_set_delta(struct map_edit *edit, const char *name, uint16_t delta)
     return pool != NULL;
 }
 
-bool map_edit_set_decided(struct map_edit *edit, const char *name)
+bool map_edit_set_kind(struct map_edit *edit, const char *name, enum pool_kind kind)
 {
     struct map_pool *pool = find_pool(edit, name);
     if (pool)
-        pool->pool.is_decided = true;
-    return pool != NULL;
-}
-
-bool map_edit_set_transactional(struct map_edit *edit, const char *name)
-{
-    struct map_pool *pool = find_pool(edit, name);
-    if (pool)
-        pool->pool.is_decided = pool->pool.is_transactional = true;
+        pool->pool.kind = pool_kind_max(pool->pool.kind, kind);
     return pool != NULL;
 }
 
@@ -387,8 +377,7 @@ bool map_edit_want(struct map_edit *edit, const struct config *config)
     }
     pool->pool.code = config->code;
     pool->pool.delta = config->delta;
-    pool->pool.is_decided |= config->is_decided;
-    pool->pool.is_transactional |= config->is_transactional;
+    pool->pool.kind = pool_kind_max(pool->pool.kind, pool_kind_of_registers(config->kind));
     edit_of(edit, pool)->member_count = config->member_count;
     return true;
 }
@@ -423,7 +412,7 @@ bool map_edit_add_own_pool(struct map_edit *edit, const struct host_set *up)
         if (!host_set_has(up, i))
             host_set_add(&edit->down, i);
     struct map_pool own = {
-        .pool = {.name = MAP_POOL_NAME, .delta = 1, .is_decided = true, .shard_count = 1, .shard_first = MAP_SHARD},
+        .pool = {.name = MAP_POOL_NAME, .delta = 1, .kind = POOL_DECIDED, .shard_count = 1, .shard_first = MAP_SHARD},
         .state = POOL_READY};
     return insert_pool(edit, &own);
 }
@@ -492,9 +481,9 @@ static bool check_code(struct map_edit *edit, const struct pool *pool)
     char code[CODE_TEXT_BYTES];
     char near[CODE_TEXT_BYTES];
     code_print(pool->code, code);
-    if (pool->is_decided && !code_can_decide(pool->code))
+    if (pool->kind >= POOL_DECIDED && !code_can_decide(pool->code))
         return map_edit_refuse(edit, "a %s pool needs a repl or rs code, not %s: use %s",
-                               pool_kind_name(true, pool->is_transactional), code,
+                               pool_kind_name(pool_kind_of_registers(pool->kind)), code,
                                code_print(code_plain(pool->code.n, 1), near));
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->shard_first);
     if (edit->is_forced || code_tolerance(pool->code) > 0 || (before && code_equal(before->pool.code, pool->code)))

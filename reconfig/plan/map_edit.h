@@ -77,8 +77,8 @@ bool map_edit_delete_pool(struct map_edit *edit, const char *name) MUST_USE;
 /** Members keep their positions as far as possible. */
 bool map_edit_set_code(struct map_edit *edit, const char *name, struct code code) MUST_USE;
 bool map_edit_set_delta(struct map_edit *edit, const char *name, uint16_t delta) MUST_USE;
-bool map_edit_set_decided(struct map_edit *edit, const char *name) MUST_USE;
-bool map_edit_set_transactional(struct map_edit *edit, const char *name) MUST_USE;
+/** Switch to this kind, unless the pool has a later one. */
+bool map_edit_set_kind(struct map_edit *edit, const char *name, enum pool_kind kind) MUST_USE;
 /** Want a successor of this configuration, also if it has the wanted members. */
 void map_edit_renew(struct map_edit *edit, const struct config *present);
 /** The hosts that the pool spreads over. @id_count  0: all, also later ones. */

@@ -47,8 +47,7 @@ bool plan_of_map(struct plan *plan, const struct map *before, const struct map *
 
 bool plan_is_switch(const struct plan *plan)
 {
-    return (plan->wanted.is_decided && !plan->base.is_decided) ||
-           (plan->wanted.is_transactional && !plan->base.is_transactional);
+    return plan->wanted.kind > plan->base.kind;
 }
 
 bool plan_moves(const struct plan *plan, unsigned position)
@@ -89,7 +88,7 @@ double plan_stored_factor(struct code code)
 
 static struct footprint footprint_in(const struct plan *plan, const struct config *config)
 {
-    return (struct footprint){FOOTPRINT_KEY_BYTES_USUAL, plan->value_bytes, config->is_decided};
+    return (struct footprint){FOOTPRINT_KEY_BYTES_USUAL, plan->value_bytes, config->kind >= POOL_DECIDED};
 }
 
 double plan_disk_factor(const struct plan *plan, const struct config *config)

@@ -112,16 +112,18 @@ static enum areg_error load_pool(const config_setting_t *group, struct cluster *
     char code[64];
     unsigned delta;
     unsigned shards;
+    bool is_decided = false;
+    bool is_transactional = false;
     if (conf_check_names(group, POOL_NAMES, why) != AREG_OK ||
         conf_get_text(group, (struct conf_text){"name", NULL, POOL_NAME_BYTES_MAX}, pool->name, why) != AREG_OK ||
         conf_get_text(group, (struct conf_text){"prefix", "", POOL_PREFIX_BYTES_MAX}, pool->prefix, why) != AREG_OK ||
         conf_get_text(group, (struct conf_text){"code", NULL, sizeof code - 1}, code, why) != AREG_OK ||
         conf_get_number(group, (struct conf_number){"delta", DELTA_DEFAULT, 0, DELTA_MAX}, &delta, why) != AREG_OK ||
         conf_get_number(group, (struct conf_number){"shards", 1, 1, SHARD_COUNT_MAX}, &shards, why) != AREG_OK ||
-        conf_get_switch(group, "decided", &pool->is_decided, why) != AREG_OK ||
-        conf_get_switch(group, "transactional", &pool->is_transactional, why) != AREG_OK)
+        conf_get_switch(group, "decided", &is_decided, why) != AREG_OK ||
+        conf_get_switch(group, "transactional", &is_transactional, why) != AREG_OK)
         return AREG_EINVAL;
-    pool->is_decided |= pool->is_transactional;
+    pool->kind = is_transactional ? POOL_TRANSACTIONAL : is_decided ? POOL_DECIDED : POOL_PLAIN;
     if (code_parse(code, &pool->code) != AREG_OK)
         return conf_blame(group, why, "a code is " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
                           code);

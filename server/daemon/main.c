@@ -192,9 +192,9 @@ static void print_cluster(const struct cluster *cluster, const char *path)
         char code[CODE_TEXT_BYTES];
         printf("  pool \"%s\": keys that begin with \"%s\", %s%s, delta %u, shards %u, tolerates the loss of %u\n",
                pool->name, pool->prefix, code_print(pool->code, code),
-               pool->is_transactional ? ", transactional"
-               : pool->is_decided     ? ", decided"
-                                      : "",
+               pool->kind >= POOL_TRANSACTIONAL ? ", transactional"
+               : pool->kind >= POOL_DECIDED     ? ", decided"
+                                                : "",
                pool->delta, pool->shard_count, code_tolerance(pool->code));
         if (!pool->prefix[0]) /* A pool for a prefix is usually small. */
             advise_shards(cluster, pool);

@@ -47,7 +47,7 @@ static enum areg_error read_config(struct copy *copy, struct store_txn *txn, uin
         *place = (struct shard_place){.is_member = true, .first_index = config.index};
     const uint32_t last_index = config.index + (next.status == LINK_PENDING);
     place->last_index = last_index > place->last_index ? last_index : place->last_index;
-    copy->has_decided_pool |= config.is_decided;
+    copy->has_decided_pool |= config.kind >= POOL_DECIDED;
     return AREG_OK;
 }
 

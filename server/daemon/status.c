@@ -205,7 +205,7 @@ static void derive_tombstones(struct metrics *sample, const struct config_snapsh
         if (!pool || store_tombstones_get(txn, entry->slot, &count) != AREG_OK)
             continue;
         counts[pool - map->pools] += count;
-        sample->kept_tombstone_count += entry->is_transactional ? 0 : count;
+        sample->kept_tombstone_count += entry->kind >= POOL_TRANSACTIONAL ? 0 : count;
     }
     if (texts->used_bytes + (size_t)map->pool_count * POOL_BYTES_MAX >= TEXTS_BYTES_MAX)
         return;

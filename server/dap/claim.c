@@ -21,7 +21,7 @@ static bool is_closed(const struct reply *reply)
 enum areg_error claim_promise(const struct seat *seat, const struct request *request, struct reply *reply)
 {
     const struct claim *claim = &request->claim;
-    if (!seat->config->is_decided) {
+    if (seat->config->kind == POOL_PLAIN) {
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }

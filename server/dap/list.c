@@ -97,7 +97,7 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     reply->trimmed = found.trimmed;
     reply->confirmed = found.confirmed;
-    reply->promised = seat->config->is_decided ? claim_promised(&found) : TAG_ZERO;
+    reply->promised = seat->config->kind >= POOL_DECIDED ? claim_promised(&found) : TAG_ZERO;
     reply->entry_count = found.entry_count;
     for (unsigned i = 0; i < found.entry_count; i++) {
         /* A mark is only a reminder for the repair. The disk may read the fragment again, and a write that replaces a
@@ -153,7 +153,8 @@ static bool is_compacting(const struct seat *seat)
     struct link link;
     struct slice descriptor;
     struct config parent;
-    return seat->config->is_transactional && store_config_find(seat->txn, seat->config->parent, &slot) == AREG_OK &&
+    return seat->config->kind >= POOL_TRANSACTIONAL &&
+           store_config_find(seat->txn, seat->config->parent, &slot) == AREG_OK &&
            store_link_get(seat->txn, slot, &link) == AREG_OK && link.status == LINK_PENDING &&
            store_config_next(seat->txn, &slot, &descriptor) == AREG_OK &&
            config_decode(descriptor, &parent) == AREG_OK && parent.code.k == seat->config->code.k &&
@@ -163,7 +164,7 @@ static bool is_compacting(const struct seat *seat)
 bool list_expects_compaction(const struct seat *seat, uint64_t kept_count)
 {
     struct store_stats stats;
-    return seat->config->is_transactional && store_stats_get(seat->txn, &stats) == AREG_OK &&
+    return seat->config->kind >= POOL_TRANSACTIONAL && store_stats_get(seat->txn, &stats) == AREG_OK &&
            stats.tombstone_count > kept_count &&
            tombstones_press(stats.tombstone_count - kept_count, stats.used_bytes, stats.free_bytes);
 }
@@ -180,7 +181,7 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
     const enum store_room room = store_room_for(seat->txn, held, fragment_bytes);
     if (room < STORE_ROOM_TO_REPLACE && seat->may_exceed_quota && store_has_disk_room(seat->txn, fragment_bytes))
         return STORE_ROOM_TO_REPLACE;
-    if (room >= STORE_ROOM_TO_REPLACE || !seat->config->is_decided)
+    if (room >= STORE_ROOM_TO_REPLACE || seat->config->kind == POOL_PLAIN)
         return room;
     /* The transfer puts the predecessor's versions. Only a compaction may exceed quota and reserve for them. */
     const bool has_former = find_in_predecessor(seat, key, &former);

@@ -159,7 +159,7 @@ static enum areg_error adopt_from(const struct seat *seat, const struct seat *pa
         return error;
     struct entry entry = from->entry;
     entry.flags &= ~(uint32_t)ENTRY_DAMAGED;
-    if (seat->config->is_decided) {
+    if (seat->config->kind >= POOL_DECIDED) {
         entry.tag = request->adopt.entry.tag;
         entry.lineage = request->adopt.entry.lineage;
         entry.ttl_left_ms = request->adopt.entry.ttl_left_ms;
@@ -179,8 +179,9 @@ enum areg_error transfer_adopt(const struct seat *seat, const struct seat *paren
     *effect = (struct adopt_effect){0};
     reply->adopt.is_adopted = false;
     const struct request put = {.key = request->key, .put_data.entry = request->adopt.entry};
-    enum areg_error error =
-        seat->config->is_decided && !PLANTED(PLANT_ADOPT_UNCLAIMED) ? claim_guard_put(seat, &put, reply) : AREG_OK;
+    enum areg_error error = seat->config->kind >= POOL_DECIDED && !PLANTED(PLANT_ADOPT_UNCLAIMED)
+                                ? claim_guard_put(seat, &put, reply)
+                                : AREG_OK;
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
     error = store_register_get(seat->txn, seat->slot, request->key, &held);

@@ -19,8 +19,7 @@ struct config_entry {
     struct config_id id;
     uint32_t shard;
     uint32_t index; /* in the shard's sequence */
-    bool is_transactional;
-    bool has_objects;
+    enum pool_kind kind;
     unsigned member_count;
     uint64_t named_incarnation; /* of this host; 0: the configuration names none */
 

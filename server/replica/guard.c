@@ -34,7 +34,7 @@ static bool covers_pool(const struct grant_limits *limits, const struct map *map
 static bool covers(const struct grant_limits *limits, const struct map *map, uint32_t shard, struct slice key)
 {
     const struct map_pool *pool = map ? map_pool_of_shard(map, shard) : NULL;
-    if (pool && pool->pool.has_objects && key.bytes > 0) /* The object's name follows the first byte. */
+    if (pool && pool->pool.kind == POOL_OBJECTS && key.bytes > 0) /* The object's name follows the first byte. */
         key = slice_borrow(key.at + 1, key.bytes - 1);
     return covers_pool(limits, map, shard) && covers_key(limits, key);
 }

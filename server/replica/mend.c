@@ -76,7 +76,7 @@ static enum areg_error add(struct replica *replica, const struct membership *mem
 {
     const struct mend *mend = &note->mend;
     struct answer_effect effect;
-    if (membership->config.is_decided && !mend->is_complete)
+    if (membership->config.kind >= POOL_DECIDED && !mend->is_complete)
         return AREG_OK;
     const enum areg_error error = membership->answer->put_data(seat, note->key, &mend->entry, note->payload, &effect);
     if (error != AREG_OK || effect.is_refused)

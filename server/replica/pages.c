@@ -96,7 +96,7 @@ static bool is_for_compaction(const struct list_keys *asked, const struct link *
 {
     struct config successor;
     return asked->parts != 0 && next->status == LINK_PENDING &&
-           config_decode(next->descriptor, &successor) == AREG_OK && successor.is_transactional;
+           config_decode(next->descriptor, &successor) == AREG_OK && successor.kind >= POOL_TRANSACTIONAL;
 }
 
 enum areg_error pages_answer(const struct seat *seat, const struct list_keys *asked, struct reply *reply)

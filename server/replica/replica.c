@@ -271,7 +271,8 @@ static enum areg_error replace_if_corrupt(const struct seat *seat, const struct 
 
 static bool lineage_fits(const struct config *config, struct slice lineage)
 {
-    return config->is_decided == (lineage.bytes > 0) && (config->is_transactional || !lineage_has_attributes(lineage));
+    return (config->kind >= POOL_DECIDED) == (lineage.bytes > 0) &&
+           (config->kind >= POOL_TRANSACTIONAL || !lineage_has_attributes(lineage));
 }
 
 /* The host could not do what such an attribute asks of it. */
@@ -287,7 +288,7 @@ static enum areg_error put_data(struct replica *replica, const struct membership
 {
     struct seat seat = upkeep_seat(replica, membership, txn, request->key, now_ns);
     const struct entry *entry = &request->put_data.entry;
-    const bool is_decided = membership->config.is_decided;
+    const bool is_decided = membership->config.kind >= POOL_DECIDED;
     if (refuse_if_unknown(entry->lineage, reply))
         return AREG_OK;
     if (!lineage_fits(&membership->config, entry->lineage) ||

@@ -70,7 +70,7 @@ static uint64_t count_kept_tombstones(const struct config_snapshot *configs, str
     for (uint32_t i = 0; configs && i < configs->joined_count; i++) {
         const struct config_entry *entry = &configs->joined[i];
         uint64_t count;
-        if (!entry->is_transactional && entry->next == LINK_NONE &&
+        if (entry->kind < POOL_TRANSACTIONAL && entry->next == LINK_NONE &&
             store_tombstones_get(txn, entry->slot, &count) == AREG_OK)
             sum += count;
     }

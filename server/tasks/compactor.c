@@ -117,7 +117,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     self->is_eager = input->is_eager;
     self->shards.slot_bytes = sizeof(struct watched);
     for (uint32_t i = 0; i < input->configs->joined_count; i++)
-        if (input->configs->joined[i].is_transactional &&
+        if (input->configs->joined[i].kind >= POOL_TRANSACTIONAL &&
             !shard_table_take(&self->shards, input->configs->joined[i].shard))
             return AREG_ENOMEM;
     config_snapshot_unref(self->configs);
@@ -128,7 +128,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     }
     for (uint32_t i = 0; i < self->configs->joined_count; i++) {
         const struct config_entry *entry = &self->configs->joined[i];
-        if (entry->is_transactional && entry->next != LINK_FINALIZED)
+        if (entry->kind >= POOL_TRANSACTIONAL && entry->next != LINK_FINALIZED)
             follow_entry(self, shard_table_find(&self->shards, entry->shard), entry);
     }
     self->is_needed = self->has_pending = false;

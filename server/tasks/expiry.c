@@ -133,7 +133,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
     expiry->silences.slot_bytes = sizeof(struct silence);
     expiry->is_idle = is_collector(expiry);
     for (uint32_t i = 0; i < input->configs->joined_count && expiry->is_idle; i++)
-        expiry->is_idle = !input->configs->joined[i].has_objects;
+        expiry->is_idle = input->configs->joined[i].kind != POOL_OBJECTS;
     return AREG_OK;
 }
 
@@ -323,7 +323,7 @@ static bool visit(struct expiry *expiry, struct store_txn *txn, unsigned walk, c
 {
     const struct config_entry *joined = config_snapshot_find(expiry->configs, timer->slot);
     const uint32_t pool_first = joined ? places_for(expiry->configs->map, joined->shard).pool_first : UINT32_MAX;
-    if (is_collector(expiry) != (joined && joined->has_objects) || (backlog && backlog->shard != pool_first))
+    if (is_collector(expiry) != (joined && joined->kind == POOL_OBJECTS) || (backlog && backlog->shard != pool_first))
         return true;
     struct deletion wanted = {.timeout_ms = TIMEOUT_MS_MIN, .timer = *timer};
     if (!inspect(expiry, txn, walk, joined, &wanted) || is_planned(expiry, &wanted))

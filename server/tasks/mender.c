@@ -179,7 +179,7 @@ static enum areg_error add_ward(struct mender *mender, unsigned at, const struct
                                .shard = config.shard,
                                .id = config.id,
                                .code = config.code,
-                               .is_decided = config.is_decided,
+                               .is_decided = config.kind >= POOL_DECIDED,
                                .is_holder = voters_has(code_holders(config.code), entry->member_index),
                                .descriptor = slice_ref(entry->descriptor),
                                .task = &mender->task};

@@ -317,7 +317,7 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
     while (run->id != 0)
         run++;
     *run = (struct shard_run){id, work->shard, goal, is_change, .serial = map->serial, .check_ns = now_ns + STILL_NS};
-    wake_at(moves, is_change && wanted.is_transactional ? now_ns + RETRY_NS : run->check_ns);
+    wake_at(moves, is_change && wanted.kind >= POOL_TRANSACTIONAL ? now_ns + RETRY_NS : run->check_ns);
     moves->run_counts[is_change]++;
     work->is_running = true;
     if (goal != RECONFIGURE_LOOK)
@@ -393,7 +393,7 @@ static void watch_run(struct shard_moves *moves, struct client *client, uint64_t
     struct shard_work *work = shard_table_find(&moves->shards, run->shard);
     if (!client_reconfigure_progress(client, run->id, &progress))
         return;
-    if (work && run->is_change && work->pool->is_transactional) {
+    if (work && run->is_change && work->pool->kind >= POOL_TRANSACTIONAL) {
         work->only_waits = progress.parts_moved == UINT32_MAX;
         wake_at(moves, moves->map->is_paused ? UINT64_MAX : now_ns + RETRY_NS); /* No event tells of that. */
     }

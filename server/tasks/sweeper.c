@@ -86,7 +86,7 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
         pool_at(self, i)->is_joined = false;
     for (uint32_t i = 0; i < self->configs->joined_count; i++) {
         const struct config_entry *entry = &self->configs->joined[i];
-        if (!entry->has_objects || entry->next == LINK_FINALIZED)
+        if (entry->kind != POOL_OBJECTS || entry->next == LINK_FINALIZED)
             continue;
         struct object_pool *pool = shard_table_take(&self->pools, first_shard_of(entry->shard));
         if (!pool)
@@ -208,7 +208,7 @@ static void enter_shard(struct sweeper *self, uint32_t position, struct client *
     const uint32_t first = self->pools.entries[position].shard;
     const struct config_entry *entry = self->configs->joined;
     const struct config_entry *const end = entry + self->configs->joined_count;
-    while (entry < end && (entry->slot < sweep->slot || !entry->is_final || !entry->has_objects ||
+    while (entry < end && (entry->slot < sweep->slot || !entry->is_final || entry->kind != POOL_OBJECTS ||
                            first_shard_of(entry->shard) != first || sweeper_holds(&self->task, entry->shard)))
         entry++;
     sweep->silent_count = entry < end && entry->slot == sweep->slot ? sweep->silent_count : 0;

@@ -269,7 +269,7 @@ static bool plan(const struct sim *sim, const struct command *command, uint32_t 
         return false;
     CHECK(map_wanted_config(command->draft, config->shard, &wanted));
     *wish =
-        (struct wish){wanted.is_decided, wanted.code, wanted.delta, wanted.member_count, {0}, wanted.is_transactional};
+        (struct wish){.kind = wanted.kind, .code = wanted.code, .delta = wanted.delta, .count = wanted.member_count};
     for (unsigned i = 0; i < wanted.member_count; i++)
         wish->hosts[i] = host_of_id(sim, &wanted.members[i].id);
     return true;
@@ -376,7 +376,7 @@ static void check_register(struct sim *sim, const struct sim_rescue *rescue, uin
     if (!has_survived(sim, read, completed))
         broken(sim, "survival", "%s: " TAG_FORMAT " had k fragments, but a read ends with %s under " TAG_FORMAT,
                key->text, TAG_ARGUMENTS(completed), error_name(read->error), TAG_ARGUMENTS(read->tag));
-    if (rescue->restored_count > 0 && sim->configs[key->sequence->numbers[0]]->config.is_decided &&
+    if (rescue->restored_count > 0 && sim->configs[key->sequence->numbers[0]]->config.kind >= POOL_DECIDED &&
         read->tag.z < RESCUE_LEAP_Z)
         broken(sim, "force", "the version of %s has not risen after the restore", key->text);
     if (sim_do(sim, 0, CLIENT_PUT, key_index)->error != AREG_OK)

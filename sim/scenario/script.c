@@ -23,7 +23,7 @@ static bool parse_cluster(struct script_reader *reader)
         return script_complain(reader, "\"cluster\" needs a valid code, such as rs:5,3 or repl:3");
     script->host_count = script->code.n;
     script->delta = 1;
-    if (!words_decided(reader, script->code, &script->is_decided, &script->is_transactional))
+    if (!words_pool_kind(reader, script->code, &script->pool_kind))
         return false;
     if (words_accept(reader, "delta") && !words_count(reader, DELTA_MAX, &script->delta))
         return false;

@@ -162,8 +162,7 @@ struct script_op {
     bool has_force;
     enum on_lost on_lost;
     struct code code; /* CHANGE only, like the following fields */
-    bool is_decided;
-    bool is_transactional;
+    enum pool_kind pool_kind;
     unsigned delta;
     struct host_list hosts;
     int after;
@@ -173,8 +172,7 @@ struct script {
     char *source;      /* the file's contents; the steps' texts point into it */
     const char *title; /* the first line of comment; "" if there is none */
     struct code code;
-    bool is_decided;
-    bool is_transactional;
+    enum pool_kind pool_kind;
     bool has_decided_change;
     bool has_roles;
     bool has_large_values;

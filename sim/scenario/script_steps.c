@@ -102,9 +102,9 @@ static bool parse_change(struct script_reader *reader, struct script_op *op)
     const char *word = words_next(reader);
     if (!word || code_parse(word, &op->code) != AREG_OK)
         return script_complain(reader, "expected a code, such as rs:5,3 or repl:3");
-    if (!words_decided(reader, op->code, &op->is_decided, &op->is_transactional))
+    if (!words_pool_kind(reader, op->code, &op->pool_kind))
         return false;
-    reader->script->has_decided_change |= op->is_decided;
+    reader->script->has_decided_change |= op->pool_kind >= POOL_DECIDED;
     if (!words_require(reader, "on") || !words_hosts(reader, false, &op->hosts))
         return false;
     if (op->hosts.count != op->code.n)

@@ -328,9 +328,11 @@ bool words_value(struct script_reader *reader, unsigned key, int *op)
     return script_complain(reader, "no earlier step writes %s\" to %s", word, script->keys[key]);
 }
 
-bool words_decided(struct script_reader *reader, struct code code, bool *is_decided, bool *is_transactional)
+bool words_pool_kind(struct script_reader *reader, struct code code, enum pool_kind *kind)
 {
-    *is_transactional = words_accept(reader, "transactional");
-    *is_decided = *is_transactional || words_accept(reader, "decided");
-    return !*is_decided || code_can_decide(code) || script_complain(reader, "\"decided\" needs a repl or rs code");
+    *kind = words_accept(reader, "transactional") ? POOL_TRANSACTIONAL
+            : words_accept(reader, "decided")     ? POOL_DECIDED
+                                                  : POOL_PLAIN;
+    return *kind == POOL_PLAIN || code_can_decide(code) ||
+           script_complain(reader, "\"decided\" needs a repl or rs code");
 }

@@ -43,7 +43,7 @@ bool words_require(struct script_reader *reader, const char *word);
 /** Require the end of the line. */
 bool words_end(struct script_reader *reader);
 /** The optional word "decided" or "transactional" after a code. */
-bool words_decided(struct script_reader *reader, struct code code, bool *is_decided, bool *is_transactional);
+bool words_pool_kind(struct script_reader *reader, struct code code, enum pool_kind *kind);
 
 /** Validate and copy a new, unused name: a letter followed by letters, digits, '-' or '_'. */
 bool words_name(struct script_reader *reader, const char *word, char name[SCRIPT_NAME_BYTES]);

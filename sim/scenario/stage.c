@@ -592,10 +592,10 @@ void stage_open(struct stage *stage, const struct script *script, FILE *log, FIL
 {
     const struct sim_options options = {
         .seed = 1,
-        .pool = script->is_decided           ? SIM_POOL_DECIDED
-                : script->has_decided_change ? SIM_POOL_SWITCHED
-                                             : SIM_POOL_PLAIN,
-        .is_transactional = script->is_transactional,
+        .pool = script->pool_kind >= POOL_DECIDED ? SIM_POOL_DECIDED
+                : script->has_decided_change      ? SIM_POOL_SWITCHED
+                                                  : SIM_POOL_PLAIN,
+        .is_transactional = script->pool_kind == POOL_TRANSACTIONAL,
         .roles = script->has_roles ? SIM_ROLES_ON : SIM_ROLES_OFF,
         .code = script->code,
         .host_count = script->code.n,

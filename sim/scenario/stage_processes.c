@@ -26,11 +26,7 @@ static uint32_t submit_access(struct stage *stage, const struct script_op *op)
 /* The operation's name becomes the configuration's reason, by which later steps find it. */
 static uint32_t submit_change(struct stage *stage, const struct script_op *op)
 {
-    struct wish wish = {.is_decided = op->is_decided,
-                        .code = op->code,
-                        .delta = op->delta,
-                        .count = op->hosts.count,
-                        .is_transactional = op->is_transactional};
+    struct wish wish = {.kind = op->pool_kind, .code = op->code, .delta = op->delta, .count = op->hosts.count};
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = op->hosts.hosts[i];
     const bool is_change = op->goal == RECONFIGURE_CHANGE;

@@ -120,7 +120,7 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
 {
     const struct rule rules[] = {
         {!code_is_possible(options->code), "the code is invalid"},
-        {options->is_decided && code_is_possible(options->code) && !code_can_decide(options->code),
+        {options->kind >= POOL_DECIDED && code_is_possible(options->code) && !code_can_decide(options->code),
          "a decided pool needs a repl or rs code"},
         {options->delta > DELTA_MAX, "delta is too large"},
         {options->host_count < options->code.n, "too few hosts for the code"},
@@ -364,8 +364,8 @@ static struct sim *create(struct study *study)
         changes |= options->events[i].kind == STUDY_RECONFIGURE;
     const struct sim_options sim_options = {
         .seed = options->seed,
-        .pool = options->is_decided ? SIM_POOL_DECIDED : SIM_POOL_PLAIN,
-        .is_transactional = options->is_transactional,
+        .pool = options->kind >= POOL_DECIDED ? SIM_POOL_DECIDED : SIM_POOL_PLAIN,
+        .is_transactional = options->kind >= POOL_TRANSACTIONAL,
         .pool_count = options->has_pools ? study->load_count : 1,
         .shard_count = options->shard_count,
         .code = options->code,

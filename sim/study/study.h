@@ -109,9 +109,8 @@ struct study_options {
     unsigned delta;
     unsigned host_count; /* members first, all others are spare: s1, s2, ...; at least code.n */
     bool has_pools;      /* each load has a pool of its own; all pools begin alike */
-    bool is_decided;
-    bool is_transactional; /* implies `is_decided` */
-    unsigned shard_count;  /* of each pool; 0 means 1 */
+    enum pool_kind kind;
+    unsigned shard_count; /* of each pool; 0 means 1 */
 
     /* Clients: first those that only read, then those that only write, then those that do both. */
     unsigned reader_count;

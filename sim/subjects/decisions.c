@@ -8,7 +8,7 @@
 
 bool decisions_apply(const struct sim *sim, uint32_t number)
 {
-    return number != CONFIG_NONE && sim->configs[number]->config.is_decided;
+    return number != CONFIG_NONE && sim->configs[number]->config.kind >= POOL_DECIDED;
 }
 
 struct tag decisions_chosen(const struct sim *sim, uint32_t number, uint32_t key_index)

@@ -98,8 +98,7 @@ static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map
     case EDIT_SET_DELTA:
         return map_edit_set_delta(edit, wish->pool.name, wish->pool.delta);
     case EDIT_SET_DECIDED:
-        return sim->options.is_transactional ? map_edit_set_transactional(edit, wish->pool.name)
-                                             : map_edit_set_decided(edit, wish->pool.name);
+        return map_edit_set_kind(edit, wish->pool.name, sim_decided_kind(&sim->options));
     case EDIT_RESCUE:
         return map_disaster_apply(sim, wish->rescue, edit);
     case EDIT_PAUSE:
@@ -316,9 +315,8 @@ static struct pool draw_pool(struct sim *sim, enum edit_kind kind)
     for (unsigned i = 0; i < 4 && pool.code.n > sim->options.host_count; i++)
         pool.code = draw_code(sim);
     pool.shard_count = (uint16_t)draw_between(sim, 1, 3);
-    pool.is_decided =
-        sim->options.pool != SIM_POOL_PLAIN && code_can_decide(pool.code) && random_below(&sim->random, 2);
-    pool.is_transactional = pool.is_decided && sim->options.is_transactional;
+    if (sim->options.pool != SIM_POOL_PLAIN && code_can_decide(pool.code) && random_below(&sim->random, 2))
+        pool.kind = sim_decided_kind(&sim->options);
     if (is_genesis && sim->objects)
         snprintf(pool.name, sizeof pool.name, OBJECT_POOL_NAME);
     else if (is_genesis)

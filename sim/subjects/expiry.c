@@ -63,8 +63,8 @@ bool expiry_is_possible(struct sim *sim, uint32_t client_index)
     const struct pool *pool = pool_of(sim, binding->record);
     bool is_possible = sim->expiry && !binding->is_finding;
     for (uint32_t i = 0; i < pool->shard_count && is_possible; i++)
-        is_possible =
-            sim->configs[sequence_base(sequence_find_shard(sim, pool->shard_first + i))]->config.is_transactional;
+        is_possible = sim->configs[sequence_base(sequence_find_shard(sim, pool->shard_first + i))]->config.kind >=
+                      POOL_TRANSACTIONAL;
     return is_possible;
 }
 

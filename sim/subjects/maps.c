@@ -263,8 +263,7 @@ static bool is_as_wanted(const struct sim *sim, const struct map *map, const str
     const uint32_t number = sequence_base(sequence);
     const struct config *config = &sim->configs[number]->config;
     bool is_same = number == last_decided(sim, sequence) && wants_members(map, config) &&
-                   config->delta == pool->delta && config->is_decided == pool->is_decided &&
-                   config->is_transactional == pool->is_transactional;
+                   config->delta == pool->delta && config->kind == pool->kind;
     for (unsigned i = 0; i < config->member_count && is_same; i++)
         is_same = !sequence_has_forgotten(sim, number, i) &&
                   addresses_find_host(sim, config->members[i].address) != PROCESS_NONE;

@@ -184,7 +184,7 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
                                  .version = lineage_version(entry->lineage, entry->tag),
                                  .change = client_index < sim->options.client_count ? ledger->running[client_index] : 0,
                                  .sent_ns = sim->now_ns};
-    if (sent.number == CONFIG_NONE || !sim->configs[sent.number]->config.has_objects)
+    if (sent.number == CONFIG_NONE || sim->configs[sent.number]->config.kind != POOL_OBJECTS)
         return;
     struct object_register *target = find(ledger, request->key);
     target = target ? target : add_register(ledger, request);
@@ -233,7 +233,7 @@ static struct slice scan_disk(struct sim *sim, uint32_t host_index, store_scan_f
     struct disk_scan scan = {.sim = sim, .host_index = host_index};
     for (uint32_t i = 0; i < host->config_count; i++) {
         scan.number = host->configs[i];
-        if (sim->configs[scan.number]->config.has_objects)
+        if (sim->configs[scan.number]->config.kind == POOL_OBJECTS)
             CHECK(store_register_scan(txn, shadow_of(sim, host_index, scan.number)->slot, (struct slice){0},
                                       (struct slice){0}, each, &scan) == AREG_OK);
     }

@@ -415,7 +415,7 @@ bool objects_loses(const struct sim *sim, uint32_t host_index, const struct requ
     const struct sim_config *config = sim->configs[sequence_find(sim, request->config)];
     const struct tag version = lineage_version(entry->lineage, entry->tag);
     struct random_source random = {version.z ^ version.w};
-    return config->config.has_objects && code_tolerance(config->config.code) > 0 &&
+    return config->config.kind == POOL_OBJECTS && code_tolerance(config->config.code) > 0 &&
            config->hosts[random_below(&random, config->config.member_count)] == host_index;
 }
 
@@ -645,7 +645,7 @@ void objects_begin(struct sim *sim)
     const struct weather weather = sim->weather;
     struct sim_edit edit = {.kind = EDIT_CREATE_POOL, .pool = sim->cluster.pools[0]};
     snprintf(edit.pool.name, sizeof edit.pool.name, OBJECT_POOL_NAME);
-    edit.pool.has_objects = true;
+    edit.pool.kind = POOL_OBJECTS;
     edit.pool.shard_count = (uint16_t)(sim->options.shard_count > 1 ? sim->options.shard_count : draw_scale(sim, 1, 4));
     sim->weather.loss_permyriad = sim->weather.corrupt_permyriad = 0;
     sim->nemesis.is_resting = true;

@@ -49,7 +49,7 @@ void pools_follow(struct sim *sim, const struct map *map)
             continue;
         CHECK(array_grow((void **)&maps->pools, maps->pool_count, &maps->pool_room, sizeof *maps->pools));
         maps->pools[maps->pool_count] = (struct sim_pool_record){.pool = pool->pool, .freed_ns = UINT64_MAX};
-        if (!pool->pool.has_objects)
+        if (pool->pool.kind != POOL_OBJECTS)
             add_keys(sim, &maps->pools[maps->pool_count]);
         maps->pool_count++;
         sim->report->maps.pools_created++;

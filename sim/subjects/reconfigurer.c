@@ -113,7 +113,7 @@ void reconfigurer_fit_code(struct wish *wish)
     wish->code.n = (uint8_t)wish->count;
     if (!code_is_possible(wish->code))
         wish->code = code_like(before, wish->count);
-    if (wish->is_decided && !code_can_decide(wish->code))
+    if (wish->kind >= POOL_DECIDED && !code_can_decide(wish->code))
         wish->code = code_plain(wish->count, 1);
 }
 
@@ -123,18 +123,19 @@ struct wish reconfigurer_wish_of(const struct sim *sim, uint32_t number)
     struct wish wish = {.code = from->config.code, .delta = from->config.delta, .count = from->config.member_count};
     for (unsigned i = 0; i < wish.count; i++)
         wish.hosts[i] = from->hosts[i];
-    wish.is_decided = from->config.is_decided;
-    wish.is_transactional = from->config.is_transactional;
+    wish.kind = from->config.kind;
     return wish;
 }
 
 static struct wish draw_wish(struct sim *sim, uint32_t number)
 {
     struct wish wish = reconfigurer_wish_of(sim, number);
-    if (!wish.is_decided && sim->options.pool == SIM_POOL_SWITCHED)
-        wish.is_decided = sim->nemesis.is_over || random_below(&sim->random, 2);
-    if (wish.is_decided && !wish.is_transactional && sim->options.is_transactional)
-        wish.is_transactional = sim->nemesis.is_over || random_below(&sim->random, 3);
+    if (wish.kind == POOL_PLAIN && sim->options.pool == SIM_POOL_SWITCHED &&
+        (sim->nemesis.is_over || random_below(&sim->random, 2)))
+        wish.kind = POOL_DECIDED;
+    if (wish.kind == POOL_DECIDED && sim->options.is_transactional &&
+        (sim->nemesis.is_over || random_below(&sim->random, 3)))
+        wish.kind = POOL_TRANSACTIONAL;
     do
         draw_change(sim, &wish);
     while (random_below(&sim->random, 4) == 0);
@@ -155,17 +156,16 @@ static void spell_out(const struct sim *sim, const struct wish *wish, uint32_t c
     struct config *wanted = &change->wanted;
     char code[CODE_TEXT_BYTES];
     wanted->code = wish->code;
-    wanted->is_decided = wish->is_decided;
-    wanted->is_transactional = wish->is_transactional;
+    wanted->kind = wish->kind;
     wanted->delta = (uint16_t)wish->delta;
     wanted->member_count = (uint8_t)wish->count;
     wanted->time_ns = sim->now_ns;
     reconfigurer_author(sim, client_index, sim->clients[client_index].life, wanted->author);
     int used = snprintf(wanted->reason, sizeof wanted->reason, "change %u: %s%s on", sim->changes.count - 1,
                         code_print(wish->code, code),
-                        wish->is_transactional ? " transactional"
-                        : wish->is_decided     ? " decided"
-                                               : "");
+                        wish->kind >= POOL_TRANSACTIONAL ? " transactional"
+                        : wish->kind >= POOL_DECIDED     ? " decided"
+                                                         : "");
     for (unsigned i = 0; i < wish->count; i++) {
         const struct sim_host *host = &sim->hosts[wish->hosts[i]];
         wanted->members[i].id = host->id;

@@ -33,7 +33,7 @@ static bool lets_through(unsigned host_index, const struct request *request)
 /* The hosts always have memory. */
 static void open_hosts(const struct ground *ground)
 {
-    world_open_hosts((struct pool){.is_decided = ground->is_decided}, ground->code, NULL);
+    world_open_hosts((struct pool){.kind = ground->is_decided ? POOL_DECIDED : POOL_PLAIN}, ground->code, NULL);
     world.on_request = lets_through;
     world.on_rest = memory_rest;
     world.on_resume = memory_resume;

@@ -271,7 +271,7 @@ const char *backup_new_pool(const struct backup *backup)
 
 struct slice backup_key_prefix(const struct pool *pool, struct slice prefix, struct key_copy *room)
 {
-    if (!pool->has_objects)
+    if (pool->kind != POOL_OBJECTS)
         return prefix;
     room->at[0] = OBJECT_KEY_NAME;
     room->bytes = 1 + u64_min(prefix.bytes, AREG_NAME_BYTES_MAX + 1);
@@ -476,6 +476,6 @@ bool access_fail(struct backup *backup, const struct access *access, const char 
     const bool is_passing = access->error == AREG_EMAYBE || access->error == AREG_ECORRUPT;
     const enum areg_error error = is_passing ? AREG_EUNAVAIL : access->error;
     return backup_fail(backup, error, "cannot %s%s%s: %s%s%s", doing, key.bytes ? " " : "",
-                       key_print(shown_key(key, backup->pool.has_objects), text), sentence_of(access->error),
+                       key_print(shown_key(key, backup->pool.kind == POOL_OBJECTS), text), sentence_of(access->error),
                        access->detail[0] ? ": " : "", access->detail);
 }

@@ -69,7 +69,7 @@ bool export_value(struct exporter *exporter, struct export_record record, const 
 {
     const struct backup *backup = exporter->backup;
     record.flags |=
-        (backup->report.since_id ? EXPORT_INCREMENTAL : 0) | (backup->pool.has_objects ? EXPORT_OBJECTS : 0);
+        (backup->report.since_id ? EXPORT_INCREMENTAL : 0) | (backup->pool.kind == POOL_OBJECTS ? EXPORT_OBJECTS : 0);
     snprintf(record.pool.name, sizeof record.pool.name, "%s", backup_new_pool(backup));
     return exporter->only_checks || writer_put(&exporter->writer, &record, pieces, piece_count);
 }
@@ -91,7 +91,7 @@ bool export_outcome(struct exporter *exporter, struct slice key, const struct ac
         .base = earlier->base,
     };
     if (access->error && access->error != AREG_ENOTFOUND) {
-        const struct slice shown = shown_key(key, exporter->backup->pool.has_objects);
+        const struct slice shown = shown_key(key, exporter->backup->pool.kind == POOL_OBJECTS);
         backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, shown), "%s", access_why(access));
         record.kind = EXPORT_LOST;
         record.tag = TAG_ZERO;
@@ -149,7 +149,7 @@ static bool may_need_others(const struct pool *pool, const struct listed_key *li
 {
     if (listed->is_tombstone || tag_is_zero(listed->stored_tag))
         return false;
-    if (pool->has_objects)
+    if (pool->kind == POOL_OBJECTS)
         return !listed->has_summary || listed->is_intent || summary_decode(listed->summary).has_pieces;
     return !listed->is_intent && (!listed->has_size || is_size_of_part(listed->value_bytes));
 }
@@ -173,7 +173,7 @@ static void add_next(struct exporter *exporter)
     exporter->is_paused = order >= 0 && (record->flags & EXPORT_IN_LOG) && is_log_name(listed.key);
     const struct earlier earlier =
         order >= 0 && !exporter->is_paused ? export_take_earlier(exporter) : (struct earlier){0};
-    const bool is_inner = !exporter->backup->pool.has_objects && is_left_to_log(exporter, listed.key);
+    const bool is_inner = exporter->backup->pool.kind != POOL_OBJECTS && is_left_to_log(exporter, listed.key);
     if (!is_inner && !(listed.is_tombstone && journal_owns(listed.key))) {
         const bool needs_value = exporter->only_checks ? may_need_others(&exporter->backup->pool, &listed)
                                                        : !export_is_unchanged(&earlier, listed.tag);
@@ -229,7 +229,7 @@ static bool check_stray_part(struct exporter *exporter, const struct read *read)
 static bool write_register(struct exporter *exporter, struct read *read)
 {
     const struct slice key = key_copy_slice(&read->key);
-    if (exporter->backup->pool.has_objects && read->needs_value)
+    if (exporter->backup->pool.kind == POOL_OBJECTS && read->needs_value)
         return export_object(exporter, read);
     /* If the window holds only keys below this name, inner registers may still follow. */
     const bool is_open = exporter->open_name.bytes > 0 && exporter->open_number == exporter->reads.first;
@@ -237,7 +237,7 @@ static bool write_register(struct exporter *exporter, struct read *read)
         access_clear(&read->access);
         return export_log(exporter, read);
     }
-    if (!exporter->backup->pool.has_objects && !check_stray_part(exporter, read))
+    if (exporter->backup->pool.kind != POOL_OBJECTS && !check_stray_part(exporter, read))
         return false;
     if (read->needs_value)
         return export_outcome(exporter, key, &read->access, &read->earlier, 0);
@@ -332,9 +332,7 @@ static void add_deleted_pools(struct exporter *exporter, const struct map *map)
         *pool = (struct pool){.code = old->code,
                               .shard_first = SHARD_OF_DELETED_POOL,
                               .shard_count = old->shard_count,
-                              .is_decided = old->is_decided,
-                              .is_transactional = old->is_transactional,
-                              .has_objects = old->has_objects};
+                              .kind = old->kind};
         memcpy(pool->name, old->name, sizeof pool->name);
     }
 }
@@ -396,7 +394,7 @@ static bool fits_earlier(struct exporter *exporter)
                            earlier->name, earlier->header.pool);
     for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
         const struct export_pool *old = reader_pool(earlier, pool->name);
-        if (old && old->has_objects != pool->has_objects)
+        if (old && (old->kind == POOL_OBJECTS) != (pool->kind == POOL_OBJECTS))
             return backup_fail(exporter->backup, AREG_EINVAL,
                                "in %s, the pool %s is of another kind; make a full export", earlier->name, pool->name);
     }
@@ -414,9 +412,7 @@ static bool describe_pools(struct exporter *exporter)
         struct export_record record = {.kind = EXPORT_POOL,
                                        .pool = {.code = pool->code,
                                                 .shard_count = pool->shard_count,
-                                                .is_decided = pool->is_decided,
-                                                .is_transactional = pool->is_transactional,
-                                                .has_objects = pool->has_objects,
+                                                .kind = pool->kind,
                                                 .is_incremental = earlier && !earlier->is_deleted,
                                                 .is_deleted = is_deleted(pool)}};
         memcpy(record.pool.name, pool->name, sizeof pool->name);
@@ -434,7 +430,7 @@ static bool find_floor(struct exporter *exporter)
     const struct listing_options options = {.prefix = exporter->prefix, .key_count_max = BACKUP_WINDOW_COUNT};
     for (unsigned i = 0; i < exporter->pool_count && backup_cluster(backup); i++) {
         backup->pool = exporter->pools[i];
-        if (is_deleted(&backup->pool) || backup->pool.has_objects)
+        if (is_deleted(&backup->pool) || backup->pool.kind == POOL_OBJECTS)
             continue;
         if (!backup_list(backup, options, &exporter->listing) ||
             (!backup_next_key(backup, exporter->listing, &exporter->listed) && backup->error))

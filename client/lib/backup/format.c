@@ -108,9 +108,9 @@ void export_record_put(struct bytes_writer *writer, const struct export_record *
         field_put_text(writer, record->pool.name);
         field_put_text(writer, code_print(record->pool.code, code));
         field_put_number(writer, record->pool.shard_count);
-        field_put_number(writer, (record->pool.is_decided ? EXPORT_DECIDED : 0) |
-                                     (record->pool.is_transactional ? EXPORT_TRANSACTIONAL : 0) |
-                                     (record->pool.has_objects ? EXPORT_OBJECTS : 0) |
+        field_put_number(writer, (record->pool.kind >= POOL_DECIDED ? EXPORT_DECIDED : 0) |
+                                     (record->pool.kind >= POOL_TRANSACTIONAL ? EXPORT_TRANSACTIONAL : 0) |
+                                     (record->pool.kind == POOL_OBJECTS ? EXPORT_OBJECTS : 0) |
                                      (record->pool.is_incremental ? EXPORT_INCREMENTAL : 0) |
                                      (record->pool.is_deleted ? EXPORT_POOL_DELETED : 0));
     } else if (record->kind != EXPORT_END) {
@@ -164,9 +164,10 @@ static void get_pool(struct field_reader *reader, struct export_pool *pool)
         field_fail(reader, malformed);
     pool->shard_count = (uint16_t)field_get_number(reader, UINT16_MAX, malformed);
     const uint64_t flags = field_get_number(reader, UINT32_MAX, malformed);
-    pool->is_decided = flags & EXPORT_DECIDED;
-    pool->is_transactional = flags & EXPORT_TRANSACTIONAL;
-    pool->has_objects = flags & EXPORT_OBJECTS;
+    pool->kind = flags & EXPORT_OBJECTS         ? POOL_OBJECTS
+                 : flags & EXPORT_TRANSACTIONAL ? POOL_TRANSACTIONAL
+                 : flags & EXPORT_DECIDED       ? POOL_DECIDED
+                                                : POOL_PLAIN;
     pool->is_incremental = flags & EXPORT_INCREMENTAL;
     pool->is_deleted = flags & EXPORT_POOL_DELETED;
 }

@@ -8,6 +8,7 @@
 #include "core/bytes.h"
 #include "core/code.h"
 #include "core/limits.h"
+#include "core/pool_kind.h"
 #include "core/tag.h"
 
 enum {
@@ -70,9 +71,7 @@ struct export_pool {
     char name[POOL_NAME_BYTES_MAX + 1]; /* "": the pools of the cluster file */
     struct code code;
     uint16_t shard_count;
-    bool is_decided;
-    bool is_transactional;
-    bool has_objects;
+    enum pool_kind kind;
     bool is_incremental; /* the earlier export has this pool, too */
     bool is_deleted;     /* since the earlier export; all its records are deletions */
 };

@@ -196,7 +196,7 @@ static bool mark_shards(struct importer *importer)
 {
     struct writes *writes = &importer->writes;
     const struct tag tag = importer->reader.decided_tag;
-    return (writes->floor_z == 0 && tag_is_zero(tag)) || importer->pool->target.has_objects ||
+    return (writes->floor_z == 0 && tag_is_zero(tag)) || importer->pool->target.kind == POOL_OBJECTS ||
            journal_mark_shards(writes, &importer->pool->journal, importer->finder.prefix,
                                writes_above_tokens(writes, tag));
 }

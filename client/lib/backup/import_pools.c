@@ -14,7 +14,7 @@ static const struct export_pool genesis_pools;
 
 bool import_fits_pool(struct importer *importer, bool are_objects, const struct pool *target)
 {
-    return are_objects == target->has_objects ||
+    return are_objects == (target->kind == POOL_OBJECTS) ||
            backup_fail(
                importer->backup, AREG_EINVAL,
                "%s has %s for the pool %s, which %s object pool; import them with --pool into one of their kind",
@@ -26,7 +26,7 @@ static void choose(struct importer *importer, const struct export_pool *source, 
 {
     importer->pools[importer->pool_count++] = (struct import_pool){.source = *source, .target = *target};
     if (source->shard_count > 0)
-        import_fits_pool(importer, source->has_objects, target);
+        import_fits_pool(importer, source->kind == POOL_OBJECTS, target);
 }
 
 /* NULL, after reporting it: the cluster has no pool of this name with keys of its own. */
@@ -45,7 +45,7 @@ static const struct pool *find_target(struct backup *backup, const struct export
             backup, problem,
             "the cluster has no pool %s; as an admin, run: areg-reconfig pool create %s --code %s --shards %u --%s",
             source->name, source->name, code_print(source->code, code), source->shard_count,
-            source->has_objects ? "objects" : pool_kind_name(source->is_decided, source->is_transactional));
+            pool_kind_name(source->kind));
     return NULL;
 }
 

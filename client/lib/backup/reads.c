@@ -50,7 +50,7 @@ static int compare_place(const struct export_record *record, const struct reads 
 static const struct export_record *find_salvaged(struct reads *reads, const struct read *read)
 {
     struct reader *salvage = reads->salvage;
-    if (!salvage || !read->needs_value || (reads->is_inside_log && reads->backup->pool.has_objects))
+    if (!salvage || !read->needs_value || (reads->is_inside_log && reads->backup->pool.kind == POOL_OBJECTS))
         return NULL;
     const struct export_record *record = &salvage->record;
     while (salvage->has_record && compare_place(record, reads, read) < 0)
@@ -92,7 +92,7 @@ static bool begin_read(struct reads *reads, struct read *read)
         return false;
     const struct export_record *salvaged = find_salvaged(reads, read);
     /* The salvage must stay at the pieces of an object until its turn. */
-    read->is_log = salvaged && reads->backup->pool.has_objects && !tag_equal(salvaged->tag, read->listed_tag);
+    read->is_log = salvaged && reads->backup->pool.kind == POOL_OBJECTS && !tag_equal(salvaged->tag, read->listed_tag);
     if (read->is_log)
         return false;
     reads->value_bytes += read->value_bytes;

@@ -26,7 +26,8 @@ void writes_skip(struct writes *writes, enum areg_error error, struct slice key,
     if (!writes->skip_error)
         writes->skip_error = error;
     backup_problem(writes->backup,
-                   problem_of_key(AREG_PROBLEM_SKIPPED, shown_key(key, writes->backup->pool.has_objects)), "%s", why);
+                   problem_of_key(AREG_PROBLEM_SKIPPED, shown_key(key, writes->backup->pool.kind == POOL_OBJECTS)),
+                   "%s", why);
 }
 
 /* ---------------------------------------------------------------- one write */

@@ -134,7 +134,7 @@ static void settle_workload(struct consultation *it)
         workload->value_bytes = flags->value_bytes;
     if (flags->key_count != NOT_GIVEN)
         workload->register_count = flags->key_count;
-    workload->is_decided = it->has_cluster && it->current.is_decided;
+    workload->is_decided = it->has_cluster && it->current.kind >= POOL_DECIDED;
     it->wish.p99_ns = flags->shared.p99_ns;
     it->wish.tolerance = (unsigned)flags->tolerance;
     it->wish.host_count_max = flags->host_count != NOT_GIVEN ? (unsigned)flags->host_count : it->current.member_count;

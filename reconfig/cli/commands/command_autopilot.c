@@ -230,7 +230,7 @@ static enum exit_code find_facts(struct flight *it, struct cluster_view *view)
         .workload = advice_workload(&it->advice, &measured),
         .machines = advice_machines(&it->advice, &measured),
     };
-    facts->workload.is_decided = facts->current.is_decided;
+    facts->workload.is_decided = facts->current.kind >= POOL_DECIDED;
     facts->state = find_state(it, view);
     if (facts->state != AUTOPILOT_MOVING && sum_indexes(&view->shards) != sum_before)
         facts->state = AUTOPILOT_CHANGING;

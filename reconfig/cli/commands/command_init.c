@@ -28,7 +28,8 @@ static void print_pool(const struct pool *pool)
 {
     char code[CODE_TEXT_BYTES];
     const unsigned tolerance = code_tolerance(pool->code);
-    printf("  pool %s (%s", pool->name, pool->is_transactional ? "transactional, for keys that begin with " : "plain");
+    printf("  pool %s (%s", pool->name,
+           pool->kind >= POOL_TRANSACTIONAL ? "transactional, for keys that begin with " : "plain");
     escape_print_bytes(stdout, pool->prefix, strlen(pool->prefix));
     printf("): %s tolerates the loss of %u host%s", code_print(pool->code, code), tolerance, tolerance == 1 ? "" : "s");
     printf(pool->shard_count > 1 ? "; %u shards\n" : "\n", pool->shard_count);
@@ -181,8 +182,8 @@ static void print_document(const struct setup *setup, const char *dir, const cha
         printf("%s{\"name\":\"%s\",", i ? "," : "", pool->name);
         json_print_member(stdout, "prefix", pool->prefix, strlen(pool->prefix));
         printf(",\"code\":\"%s\",\"decided\":%s,\"transactional\":%s,\"shards\":%u,\"tolerance\":%u}",
-               code_print(pool->code, code), pool->is_decided ? "true" : "false",
-               pool->is_transactional ? "true" : "false", pool->shard_count, code_tolerance(pool->code));
+               code_print(pool->code, code), pool->kind >= POOL_DECIDED ? "true" : "false",
+               pool->kind >= POOL_TRANSACTIONAL ? "true" : "false", pool->shard_count, code_tolerance(pool->code));
     }
     fputs("],\"after_start\":[", stdout);
     for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)

@@ -44,8 +44,8 @@ static enum exit_code make(struct edit *edit)
         is_made = map_edit_delete_pool(made, name);
     else
         is_made = (!edit->flags->code || map_edit_set_code(made, name, words->pool.code)) &&
-                  (!edit->flags->is_decided || map_edit_set_decided(made, name)) &&
-                  (!edit->flags->is_transactional || map_edit_set_transactional(made, name));
+                  (!edit->flags->is_decided || map_edit_set_kind(made, name, POOL_DECIDED)) &&
+                  (!edit->flags->is_transactional || map_edit_set_kind(made, name, POOL_TRANSACTIONAL));
     if (is_made && edit->flags->on)
         is_made = map_edit_set_hosts(made, name, words->hosts, words->host_count);
     if (is_made || (creates ? !known || known->state == POOL_CREATING : known != NULL))
@@ -78,9 +78,10 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
                                POOL_NAME_BYTES_MAX, edit->pool_name);
     snprintf(words->pool.name, sizeof words->pool.name, "%s", edit->pool_name);
     words->pool.delta = DELTA_DEFAULT;
-    words->pool.is_decided = !flags->is_plain;
-    words->pool.is_transactional = !flags->is_plain && !flags->is_decided;
-    words->pool.has_objects = flags->has_objects;
+    words->pool.kind = flags->is_plain      ? POOL_PLAIN
+                       : flags->is_decided  ? POOL_DECIDED
+                       : flags->has_objects ? POOL_OBJECTS
+                                            : POOL_TRANSACTIONAL;
     words->pool.shard_count = flags->shard_count == NOT_GIVEN ? SHARD_COUNT_DEFAULT : (uint16_t)flags->shard_count;
     if (flags->code && code_parse(flags->code, &words->pool.code) != AREG_OK)
         return call_fail_usage(call, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
@@ -92,7 +93,7 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
     if (flags->is_plain + flags->is_decided + flags->is_transactional + flags->has_objects > 1)
         return call_fail_usage(
             call, "a pool has one kind: give only one of --plain, --transactional, --objects and --decided");
-    if (creates && words->pool.is_transactional && !code_can_decide(words->pool.code))
+    if (creates && words->pool.kind >= POOL_TRANSACTIONAL && !code_can_decide(words->pool.code))
         return flags->has_objects
                    ? call_fail_usage(call, "an object pool needs a repl or rs code, not %s", flags->code)
                    : call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain",
@@ -134,7 +135,7 @@ static void describe(const struct map *map, const struct map_pool *pool, const s
     }
     memcpy(row->name, pool->pool.name, sizeof row->name);
     code_print(pool->pool.code, row->code);
-    snprintf(row->kind, sizeof row->kind, "%s", pool_kind_of(&pool->pool));
+    snprintf(row->kind, sizeof row->kind, "%s", pool_kind_name(pool->pool.kind));
     snprintf(row->shards, sizeof row->shards, "%u", pool->pool.shard_count);
     for (unsigned i = 0; i < map->host_count; i++)
         if (map_pool_may_use(map, pool, i))
@@ -228,7 +229,7 @@ static enum exit_code switch_without_map(const struct edit *edit, struct edit_fl
     const enum exit_code code = admin_look(admin, &shards);
     for (const struct shard *shard = shards.at; !code && shard < shards.at + shards.count; shard++)
         if (shard->is_selected) {
-            is_switched &= shard->has_current && shard->current.is_transactional;
+            is_switched &= shard->has_current && shard->current.kind >= POOL_TRANSACTIONAL;
             needs_map |= shard->has_current && !code_can_decide(shard->current.code); /* to be refused there */
         }
     shards_fini(&shards);

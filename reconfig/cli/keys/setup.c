@@ -159,8 +159,7 @@ static enum areg_error add_pools(struct cluster *cluster, const struct setup_wis
     struct pool meta = {.name = META_POOL_NAME,
                         .code = code_can_decide(code) ? code : default_code(code.n),
                         .delta = DELTA_DEFAULT,
-                        .is_decided = true,
-                        .is_transactional = true,
+                        .kind = POOL_TRANSACTIONAL,
                         .shard_count = 1};
     snprintf(meta.prefix, sizeof meta.prefix, "%s", prefix);
     cluster_add_pool(cluster, &plain);

@@ -8,21 +8,16 @@
 #include <stdarg.h>
 #include <string.h>
 
-const char *pool_kind_of(const struct pool *pool)
-{
-    return pool->has_objects ? "objects" : pool_kind_name(pool->is_decided, pool->is_transactional);
-}
-
 void map_print_pool(FILE *to, const struct map *map, const struct map_pool *pool)
 {
     char code[CODE_TEXT_BYTES];
     const unsigned count = map_pool_host_count(map, pool);
     fprintf(to, "pool %s: %s on %u host%s%s", pool->pool.name, code_print(pool->pool.code, code), count,
             count == 1 ? "" : "s",
-            pool->pool.has_objects        ? " (object pool)"
-            : pool->pool.is_transactional ? " (transactional pool)"
-            : pool->pool.is_decided       ? " (decided pool)"
-                                          : "");
+            pool->pool.kind == POOL_OBJECTS         ? " (object pool)"
+            : pool->pool.kind >= POOL_TRANSACTIONAL ? " (transactional pool)"
+            : pool->pool.kind >= POOL_DECIDED       ? " (decided pool)"
+                                                    : "");
 }
 
 void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool *pool)
@@ -30,9 +25,9 @@ void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool 
     char code[CODE_TEXT_BYTES];
     fprintf(to, "\"name\":\"%s\",\"code\":\"%s\",\"tolerance\":%u,\"delta\":%u,\"decided\":%s,", pool->pool.name,
             code_print(pool->pool.code, code), code_tolerance(pool->pool.code), pool->pool.delta,
-            pool->pool.is_decided ? "true" : "false");
-    fprintf(to, "\"transactional\":%s,\"objects\":%s,", pool->pool.is_transactional ? "true" : "false",
-            pool->pool.has_objects ? "true" : "false");
+            pool->pool.kind >= POOL_DECIDED ? "true" : "false");
+    fprintf(to, "\"transactional\":%s,\"objects\":%s,", pool->pool.kind >= POOL_TRANSACTIONAL ? "true" : "false",
+            pool->pool.kind == POOL_OBJECTS ? "true" : "false");
     if (shard_is_genesis(pool->pool.shard_first))
         json_print_member(to, "prefix", pool->pool.prefix, strlen(pool->pool.prefix));
     else
@@ -87,7 +82,7 @@ static void compare_hosts(struct list *list, const struct map_host *old, const s
 
 static bool is_compacted(const struct map_pool *before, const struct map_pool *after)
 {
-    return after->pool.is_transactional && before->shards && after->shards &&
+    return after->pool.kind >= POOL_TRANSACTIONAL && before->shards && after->shards &&
            after->shards[0].index_min > before->shards[0].index_min;
 }
 
@@ -102,7 +97,7 @@ static void compare_pools(struct list *list, const struct map *before, const str
     code_print(new->pool.code, code);
     if (!old)
         add(list, "creates pool %s: %s, %u shard%s, %s", name, code, new->pool.shard_count,
-            new->pool.shard_count == 1 ? "" : "s", pool_kind_of(&new->pool));
+            new->pool.shard_count == 1 ? "" : "s", pool_kind_name(new->pool.kind));
     else if (old->state != new->state)
         add(list, new->state == POOL_READY ? "pool %s is ready" : "deletes pool %s, with all its values", name);
     if (!old || new->state != POOL_READY)
@@ -112,9 +107,8 @@ static void compare_pools(struct list *list, const struct map *before, const str
             code_print(old->pool.code, old_code), code_tolerance(old->pool.code), code, code_tolerance(new->pool.code));
     if (old->pool.delta != new->pool.delta)
         add(list, "gives pool %s delta %u, instead of %u", name, new->pool.delta, old->pool.delta);
-    if (old->pool.is_decided != new->pool.is_decided || old->pool.is_transactional != new->pool.is_transactional)
-        add(list, "switches pool %s to a %s pool, which cannot be undone", name,
-            pool_kind_name(true, new->pool.is_transactional));
+    if (old->pool.kind != new->pool.kind)
+        add(list, "switches pool %s to a %s pool, which cannot be undone", name, pool_kind_name(new->pool.kind));
     else if (is_compacted(old, new))
         add(list, "drops the tombstones of pool %s", name);
     if (new->is_on_all && !old->is_on_all)

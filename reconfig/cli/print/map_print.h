@@ -14,7 +14,4 @@ void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool 
 /** Print each difference, such as "adds s6 at tcp://...", between two maps. Returns their number. */
 unsigned map_print_changes(FILE *to, const struct map *old, const struct map *new, const char *separator);
 
-/** pool_kind_name(), or "objects". */
-const char *pool_kind_of(const struct pool *pool);
-
 #endif

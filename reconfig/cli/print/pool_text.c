@@ -146,8 +146,7 @@ static struct pool present_pool(const struct cluster_view *view, const struct sh
     struct pool pool = *first->pool;
     if (!shards_founded_map(&view->shards) && first->has_current) {
         pool.code = first->current.code;
-        pool.is_decided = first->current.is_decided;
-        pool.is_transactional = first->current.is_transactional;
+        pool.kind = first->current.kind;
     }
     return pool;
 }
@@ -165,12 +164,8 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct s
     if (first->shard == MAP_SHARD)
         fprintf(to, "map %" PRIu64 ": %s, %s", view->shards.map->serial, word, code);
     else
-        fprintf(to, "pool %s: %s, %s%s, %u shard%s", pool.name, word, code,
-                pool.has_objects        ? ", objects"
-                : pool.is_transactional ? ", transactional"
-                : pool.is_decided       ? ", decided"
-                                        : "",
-                pool.shard_count, plural(pool.shard_count));
+        fprintf(to, "pool %s: %s, %s%s%s, %u shard%s", pool.name, word, code, pool.kind == POOL_PLAIN ? "" : ", ",
+                pool.kind == POOL_PLAIN ? "" : pool_kind_name(pool.kind), pool.shard_count, plural(pool.shard_count));
     if (host_count > 0) /* Otherwise no configuration could be read. */
         fprintf(to, " on %u host%s", host_count, plural(host_count));
     if (spare_count >= 0)
@@ -206,7 +201,7 @@ static void print_creation(FILE *to, const struct map *map, const struct map_poo
             "pool %s: being created; if that was interrupted, repeat: areg-reconfig pool create %s --code %s --shards "
             "%u --%s",
             pool->pool.name, pool->pool.name, code_print(pool->pool.code, code), pool->pool.shard_count,
-            pool_kind_of(&pool->pool));
+            pool_kind_name(pool->pool.kind));
     for (unsigned i = 0, count = 0; !pool->is_on_all && i < map->host_count; i++)
         if (map_pool_may_use(map, pool, i))
             fprintf(to, "%s%s", count++ ? "," : " --on ", map->hosts[i].id.text);
@@ -319,12 +314,12 @@ static void print_pool_json(FILE *to, const struct cluster_view *view, const str
     fprintf(to,
             "{\"name\":\"%s\",\"code\":\"%s\",\"decided\":%s,\"shards\":%u,\"hosts\":%u,\"health\":\"%s\","
             "\"read_tolerance\":%d,\"write_tolerance\":%d",
-            pool.name, code_print(pool.code, code), pool.is_decided ? "true" : "false", pool.shard_count,
+            pool.name, code_print(pool.code, code), pool.kind >= POOL_DECIDED ? "true" : "false", pool.shard_count,
             count_hosts(view, first), health_json_name(summary.health), summary.read_spare_count,
             summary.write_spare_count);
-    fprintf(to, ",\"transactional\":%s,\"tombstones\":", pool.is_transactional ? "true" : "false");
+    fprintf(to, ",\"transactional\":%s,\"tombstones\":", pool.kind >= POOL_TRANSACTIONAL ? "true" : "false");
     tombstones_print_json(to, view, first);
-    fprintf(to, ",\"objects\":%s,\"garbage\":", pool.has_objects ? "true" : "false");
+    fprintf(to, ",\"objects\":%s,\"garbage\":", pool.kind == POOL_OBJECTS ? "true" : "false");
     if (summary.garbage.is_known)
         fprintf(to, "{\"bytes\":%.0f,\"uploads\":%.0f,\"held\":%s}", summary.garbage.bytes,
                 summary.garbage.upload_count, summary.garbage.is_held ? "true" : "false");

@@ -22,8 +22,8 @@ void print_config(FILE *to, const struct config *config)
     char code[CODE_TEXT_BYTES];
     fprintf(to, "c%" PRIu32 " %s on ", config->index, code_print(config->code, code));
     print_members(to, config, voters_all(config->member_count), " ");
-    if (config->is_decided)
-        fprintf(to, " (%s pool)", config->has_objects ? "object" : pool_kind_name(true, config->is_transactional));
+    if (config->kind >= POOL_DECIDED)
+        fprintf(to, " (%s pool)", config->kind == POOL_OBJECTS ? "object" : pool_kind_name(config->kind));
 }
 
 struct shard_name shard_name(const struct shard *shard)
@@ -91,8 +91,8 @@ void print_config_json(FILE *to, const struct config *config)
     fprintf(to, "{\"index\":%" PRIu32 ",\"id\":\"%s\",\"code\":\"%s\",\"n\":%u,\"k\":%u,\"delta\":%u,\"tolerance\":%u",
             config->index, config_id_print(config->id, id), code_print(config->code, code), config->code.n,
             config->code.k, config->delta, code_tolerance(config->code));
-    fprintf(to, ",\"decided\":%s,\"transactional\":%s,\"members\":[", config->is_decided ? "true" : "false",
-            config->is_transactional ? "true" : "false");
+    fprintf(to, ",\"decided\":%s,\"transactional\":%s,\"members\":[", config->kind >= POOL_DECIDED ? "true" : "false",
+            config->kind >= POOL_TRANSACTIONAL ? "true" : "false");
     for (unsigned i = 0; i < config->member_count; i++)
         fprintf(to, "%s{\"id\":\"%s\",\"address\":\"%s\"}", i > 0 ? "," : "", config->members[i].id.text,
                 config->members[i].address);

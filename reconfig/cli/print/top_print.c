@@ -125,9 +125,9 @@ static void print_change(struct page *page, const struct top_change *change)
     append_difference(text, &change->from, &change->to, '-');
     print_line(page, colour, "  change %s: to %s%s%s%s%s", change_state_name(change->state),
                code_print(change->to.code, code),
-               change->to.is_transactional && !change->from.is_transactional ? " transactional"
-               : change->to.is_decided && !change->from.is_decided           ? " decided"
-                                                                             : "",
+               change->to.kind >= POOL_TRANSACTIONAL && change->from.kind < POOL_TRANSACTIONAL ? " transactional"
+               : change->to.kind >= POOL_DECIDED && change->from.kind == POOL_PLAIN            ? " decided"
+                                                                                               : "",
                text, change->to.reason[0] ? "; " : "", change->to.reason);
     if (!change->has_progress) {
         print_line(page, colour, "  no host reports its progress; they do so only to admins");

@@ -55,7 +55,7 @@ static struct map *sample(void)
     map->serial = 7;
     map->next_pool_number = 3;
     add_pool(map, "videos", VIDEOS, 3, code_plain(3, 2));
-    add_pool(map, MAP_POOL_NAME, MAP_SHARD, 1, code_plain(3, 1))->pool.is_decided = true;
+    add_pool(map, MAP_POOL_NAME, MAP_SHARD, 1, code_plain(3, 1))->pool.kind = POOL_DECIDED;
     return map;
 }
 

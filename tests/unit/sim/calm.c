@@ -125,11 +125,7 @@ uint32_t calm_begin_change(struct calm *calm, uint32_t client_index, struct code
     const struct sequence *sequence = calm->sim->sequence;
     const uint32_t expected = sequence->numbers[sequence->count - 1];
     const struct config *last = &calm->sim->configs[expected]->config;
-    struct wish wish = {.is_decided = last->is_decided,
-                        .is_transactional = last->is_transactional,
-                        .code = code,
-                        .delta = last->delta,
-                        .count = code.n};
+    struct wish wish = {.kind = last->kind, .code = code, .delta = last->delta, .count = code.n};
     memcpy(wish.hosts, hosts, code.n * sizeof hosts[0]);
     const struct change_request request = {
         .goal = RECONFIGURE_CHANGE, .wish = &wish, .expected = expected, .timeout_ns = UINT64_MAX};

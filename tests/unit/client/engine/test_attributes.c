@@ -27,7 +27,7 @@ static void an_unknown_attribute_stops_reads_and_writes_of_its_key(void **state)
     static const enum client_op_kind kinds[] = {CLIENT_GET, CLIENT_STAT, CLIENT_PUT, CLIENT_DEL};
     const struct tag tag = {1, 1};
     struct slice value = value_of(1, 100);
-    world_open_pool((struct pool){.is_decided = true}, "repl:3", "012");
+    world_open_pool((struct pool){.kind = POOL_DECIDED}, "repl:3", "012");
     world_hold(0, "012", "k", tag, value);
     lineage_init_child(&later, (struct slice){0}, tag);
     uint8_t *const type = later.at + later.bytes;

@@ -28,7 +28,7 @@ static int open_world(void **state)
     (void)state;
     old_value = value_of(1, 100);
     intent_value = value_of(2, 50000);
-    world_open_pool((struct pool){.is_decided = true, .is_transactional = true, .delta = 8}, "rs:5,3", "01234");
+    world_open_pool((struct pool){.kind = POOL_TRANSACTIONAL, .delta = 8}, "rs:5,3", "01234");
     return 0;
 }
 

@@ -67,8 +67,8 @@ static const char *digits_of(unsigned bits, char text[WORLD_HOST_COUNT + 1])
 /* Returns the tag of value 1, which has replaced value 0 on all members. */
 static struct tag open_written(unsigned pool_index)
 {
-    world_open_pool((struct pool){.is_decided = pools[pool_index].is_decided}, pools[pool_index].code,
-                    pools[pool_index].hosts);
+    world_open_pool((struct pool){.kind = pools[pool_index].is_decided ? POOL_DECIDED : POOL_PLAIN},
+                    pools[pool_index].code, pools[pool_index].hosts);
     assert_int_equal(put(0), AREG_OK);
     assert_int_equal(put(1), AREG_OK);
     const struct tag tag = world.done.tag;
@@ -80,7 +80,7 @@ static struct tag open_written(unsigned pool_index)
 static void open_restored(bool is_decided)
 {
     char text[WORLD_HOST_COUNT + 1];
-    world_open_pool((struct pool){.is_decided = is_decided}, "rs:5,3", "01234");
+    world_open_pool((struct pool){.kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "rs:5,3", "01234");
     for (unsigned host = 0; host < 5; host++) {
         for (unsigned number = 0; number <= host; number++)
             world_hold(0, digits_of(1U << host, text), "k", tag_of(100 + number), values[number]);
@@ -162,7 +162,7 @@ static void a_write_that_cannot_see_the_last_tag_ends_up_above_that_of_an_import
     (void)state;
     const uint64_t year_us = UINT64_C(365) * 24 * 3600 * 1000000;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
-        world_open_pool((struct pool){.is_decided = is_decided}, "repl:3", "012");
+        world_open_pool((struct pool){.kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "repl:3", "012");
         world_hold(0, "01", "k", tag_of(RESCUE_LEAP_Z + year_us), values[1]);
         world_corrupt(0, "0", "k");
         world.hosts[1].is_silent = true;
@@ -429,7 +429,7 @@ static void a_move_sends_its_fragment_to_a_member_that_cannot_adopt(void **state
 /* Hosts 3 and 4 are gone, and took one fragment each of value 1. Value 0 is whole on the survivors. */
 static unsigned open_rescue(bool is_decided)
 {
-    world_open_pool((struct pool){.delta = 2, .is_decided = is_decided}, "rs:5,3", "01234");
+    world_open_pool((struct pool){.delta = 2, .kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "rs:5,3", "01234");
     world_hold(0, "01234", "k", tag_of(100), values[0]);
     world_hold(0, "1234", "k", tag_of(200), values[1]);
     world.hosts[3].is_silent = world.hosts[4].is_silent = true;
@@ -471,7 +471,7 @@ static void a_rescue_can_delete_a_decided_value_that_is_lost_only_in_the_target(
 {
     (void)state;
     for (unsigned has_source = 0; has_source <= 1; has_source++) {
-        world_open_pool((struct pool){.is_decided = true}, "rs:5,3", "01234");
+        world_open_pool((struct pool){.kind = POOL_DECIDED}, "rs:5,3", "01234");
         world_hold(0, has_source ? "01234" : "", "k", tag_of(100), values[0]);
         const unsigned target = world_describe(0, "rs:3,3", "012");
         world_install(target, "012");
@@ -490,7 +490,7 @@ static void force_replaces_a_decided_value_whose_fragments_in_the_target_are_dam
     (void)state;
     for (unsigned has_source = 0; has_source <= 1; has_source++) {
         for (enum on_lost on_lost = has_source ? ON_LOST_KEEP : ON_LOST_DELETE; on_lost <= ON_LOST_DELETE; on_lost++) {
-            world_open_pool((struct pool){.is_decided = true}, "rs:5,3", "01234");
+            world_open_pool((struct pool){.kind = POOL_DECIDED}, "rs:5,3", "01234");
             world_hold(0, has_source ? "01234" : "", "k", tag_of(100), values[0]);
             const unsigned target = world_describe(0, "repl:3", "012");
             world_install(target, "01234");
@@ -524,7 +524,7 @@ static void a_rescue_needs_no_fragments_of_a_tombstone(void **state)
 {
     (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++) {
-        world_open_pool((struct pool){.is_decided = is_decided}, "rs:5,3", "01234");
+        world_open_pool((struct pool){.kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "rs:5,3", "01234");
         world_hold(0, "01234", "k", tag_of(100), values[0]);
         world_hold_tombstone(0, "1234", "k", tag_of(200));
         world.hosts[3].is_silent = world.hosts[4].is_silent = true;
@@ -574,7 +574,7 @@ static void force_reads_a_pending_configuration_without_a_quorum_and_its_predece
     (void)state;
     for (unsigned is_decided = 0; is_decided <= 1; is_decided++)
         for (unsigned pending_z = 0; pending_z <= 300; pending_z += 150) {
-            world_open_pool((struct pool){.is_decided = is_decided}, "repl:3", "012");
+            world_open_pool((struct pool){.kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "repl:3", "012");
             world_hold(0, "12", "k", tag_of(200), values[0]);
             const unsigned pending = world_describe(0, "repl:3", "356");
             world_install(pending, "012");

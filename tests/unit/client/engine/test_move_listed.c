@@ -20,7 +20,7 @@ static struct slice page; /* counted; of the last listing */
 /* One host of rs:5,3 is replaced. */
 static void open_change(bool is_decided, size_t value_bytes)
 {
-    world_open_pool((struct pool){.delta = 2, .is_decided = is_decided}, "rs:5,3", "01234");
+    world_open_pool((struct pool){.delta = 2, .kind = is_decided ? POOL_DECIDED : POOL_PLAIN}, "rs:5,3", "01234");
     target = world_describe(0, "rs:5,3", "01235");
     value = value_of(1, value_bytes);
 }

@@ -25,7 +25,8 @@ enum { POOL_COUNT = sizeof pools / sizeof pools[0] };
 
 static void open_pool(unsigned index)
 {
-    world_open_pool((struct pool){.is_decided = pools[index].is_decided}, pools[index].code, pools[index].hosts);
+    world_open_pool((struct pool){.kind = pools[index].is_decided ? POOL_DECIDED : POOL_PLAIN}, pools[index].code,
+                    pools[index].hosts);
 }
 
 static void fill(const char *hosts)

@@ -207,15 +207,15 @@ struct local_hosts *local_hosts_start(const char *code, unsigned shard_count)
 
 struct local_hosts *local_hosts_start_decided(const char *code, unsigned shard_count)
 {
-    const struct pool pools[2] = {{.name = "default", .shard_count = (uint16_t)shard_count, .is_decided = true}};
+    const struct pool pools[2] = {{.name = "default", .shard_count = (uint16_t)shard_count, .kind = POOL_DECIDED}};
     return start_pools(code, pools, NULL);
 }
 
 struct local_hosts *local_hosts_start_two_pools(const char *code, unsigned shard_count)
 {
     const struct pool pools[3] = {
-        {.name = "default", .shard_count = (uint16_t)shard_count, .is_decided = true},
-        {.name = "b", .prefix = "b/", .shard_count = (uint16_t)shard_count, .is_decided = true}};
+        {.name = "default", .shard_count = (uint16_t)shard_count, .kind = POOL_DECIDED},
+        {.name = "b", .prefix = "b/", .shard_count = (uint16_t)shard_count, .kind = POOL_DECIDED}};
     return start_pools(code, pools, NULL);
 }
 
@@ -224,14 +224,15 @@ struct local_hosts *local_hosts_start_transactional(const char *code, unsigned s
     struct pool pools[3] = {{.name = "default"}, {.name = "b", .prefix = "b/"}};
     for (unsigned i = 0; i < 2; i++) {
         pools[i].shard_count = (uint16_t)shard_count;
-        pools[i].is_decided = pools[i].is_transactional = true;
+        pools[i].kind = POOL_TRANSACTIONAL;
     }
     return start_pools(code, pools, NULL);
 }
 
 struct local_hosts *local_hosts_start_sealed(const char *code, const char *secret_path)
 {
-    return start_pools(code, (struct pool[2]){{.name = "default", .shard_count = 1, .is_decided = true}}, secret_path);
+    return start_pools(code, (struct pool[2]){{.name = "default", .shard_count = 1, .kind = POOL_DECIDED}},
+                       secret_path);
 }
 
 void local_hosts_stop(struct local_hosts *hosts)

@@ -95,7 +95,7 @@ static void add_pool(struct map *map, const char *name, uint32_t first, const ch
                             .is_on_all = true,
                             .shards = calloc(2, sizeof(struct map_shard))};
     snprintf(pool.pool.name, sizeof pool.pool.name, "%s", name);
-    pool.pool.is_decided = true;
+    pool.pool.kind = POOL_DECIDED;
     assert_int_equal(code_parse("repl:3", &pool.pool.code), AREG_OK);
     for (unsigned i = 0; i < 3; i++)
         pool.shards[0].members[i] = pool.shards[1].members[i] = (uint8_t)(hosts[i] - '0');

@@ -121,13 +121,7 @@ static inline struct map *make_map(void)
     add_pool(map, (struct pool){.name = "default", .shard_count = 2}, "rs:5,3", "12345");
     add_pool(map, (struct pool){.name = MAP_POOL_NAME, .is_decided = true, .shard_first = MAP_SHARD, .shard_count = 1},
              "repl:5", "12345");
-    add_pool(map,
-             (struct pool){.name = "media",
-                           .is_decided = true,
-                           .is_transactional = true,
-                           .has_objects = true,
-                           .shard_first = MEDIA,
-                           .shard_count = 1},
+    add_pool(map, (struct pool){.name = "media", .kind = POOL_OBJECTS, .shard_first = MEDIA, .shard_count = 1},
              "repl:3", "126");
     return map;
 }

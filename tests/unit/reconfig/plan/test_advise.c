@@ -226,7 +226,7 @@ static void advice_for_a_decided_pool_has_only_its_codes_and_counts_the_claim(vo
 {
     (void)state;
     static struct advices advices;
-    const struct config base = {.code = code_of("repl:1"), .member_count = 1, .is_decided = true};
+    const struct config base = {.code = code_of("repl:1"), .member_count = 1, .kind = POOL_DECIDED};
     const struct workload idle = {.value_bytes = 100, .is_decided = true};
     advise(&idle, &plain, &(struct advise_wish){.host_count_max = 4}, &base, &advices);
     for (unsigned i = 0; i < advices.count; i++) {

@@ -436,10 +436,10 @@ static void any_change_has_the_members_that_it_says_and_moves_as_few_as_possible
 static void a_pool_is_decided_only_on_request_and_then_stays_so(void **state)
 {
     (void)state;
-    assert_false(apply("rs:5,3", "delta 4").wanted.is_decided);
+    assert_false(apply("rs:5,3", "delta 4").wanted.kind >= POOL_DECIDED);
     const struct config decided = apply("rs:5,3", "decided").wanted;
-    assert_true(decided.is_decided);
-    assert_true(apply_to(&decided, "recode repl:4 remove s1", NULL).wanted.is_decided);
+    assert_true(decided.kind >= POOL_DECIDED);
+    assert_true(apply_to(&decided, "recode repl:4 remove s1", NULL).wanted.kind >= POOL_DECIDED);
     assert_int_equal(apply_to(&decided, "decided", NULL).verdict, CHANGE_NOTHING);
     assert_int_equal(apply_to(&decided, "decided delta 4", NULL).verdict, CHANGE_POSSIBLE);
 }

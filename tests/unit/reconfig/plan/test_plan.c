@@ -235,7 +235,7 @@ static void the_switch_to_a_decided_pool_sends_no_fragment(void **state)
 {
     (void)state;
     struct plan plan = plan_of("rs:5,3", "abcde", "rs:5,3", "abcde");
-    plan.wanted.is_decided = true;
+    plan.wanted.kind = POOL_DECIDED;
     plan_settle(&plan);
     assert_true(plan_is_switch(&plan));
     assert_int_equal(plan.keeping.bits, 0x1f);

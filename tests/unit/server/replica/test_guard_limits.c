@@ -35,7 +35,7 @@ static const struct map MAP = {
               {.pool = {.name = "right", .shard_first = RIGHT, .shard_count = 2}, .state = POOL_READY},
               {.pool = {.name = "web", .shard_first = WEB, .shard_count = 2}, .state = POOL_READY},
               {.pool = {.name = "web2", .shard_first = WEB2, .shard_count = 2}, .state = POOL_READY},
-              {.pool = {.name = "files", .shard_first = FILES, .shard_count = 2, .has_objects = true},
+              {.pool = {.name = "files", .shard_first = FILES, .shard_count = 2, .kind = POOL_OBJECTS},
                .state = POOL_READY},
               {.pool = {.name = "dying", .shard_first = DYING, .shard_count = 2}, .state = POOL_DELETING}},
 };

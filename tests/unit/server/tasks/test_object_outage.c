@@ -105,7 +105,7 @@ static int open_host(void **state)
     for (uint32_t i = 0; i < SLOT_COUNT; i++)
         host.joined[i] = (struct config_entry){.descriptor = world.descriptors[0],
                                                .shard = first_shard(i / SHARD_COUNT) + i % SHARD_COUNT,
-                                               .has_objects = true,
+                                               .kind = POOL_OBJECTS,
                                                .slot = 1 + i,
                                                .is_final = true};
     host.configs = (struct config_snapshot){

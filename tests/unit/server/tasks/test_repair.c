@@ -14,7 +14,7 @@ static int open_world(void **state)
 {
     (void)state;
     value = value_of(1, 100);
-    world_open_pool((struct pool){.is_decided = true, .is_transactional = true, .delta = 8}, "repl:3", "012");
+    world_open_pool((struct pool){.kind = POOL_TRANSACTIONAL, .delta = 8}, "repl:3", "012");
     return 0;
 }
 
