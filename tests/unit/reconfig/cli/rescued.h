@@ -119,7 +119,8 @@ static inline struct map *make_map(void)
         memcpy(map->hosts[map->host_count].address, member.address, sizeof member.address);
     }
     add_pool(map, (struct pool){.name = "default", .shard_count = 2}, "rs:5,3", "12345");
-    add_pool(map, (struct pool){.name = MAP_POOL_NAME, .is_decided = true, .shard_first = MAP_SHARD, .shard_count = 1},
+    add_pool(map,
+             (struct pool){.name = MAP_POOL_NAME, .kind = POOL_DECIDED, .shard_first = MAP_SHARD, .shard_count = 1},
              "repl:5", "12345");
     add_pool(map, (struct pool){.name = "media", .kind = POOL_OBJECTS, .shard_first = MEDIA, .shard_count = 1},
              "repl:3", "126");
