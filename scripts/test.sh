@@ -182,7 +182,7 @@ run_long() {
     shift
     mkdir -p build/long
     test_count=$((test_count + 1))
-    if ! "$@" >"$log" 2>&1; then
+    if ! PYTHONPATH=$PWD/tests/cluster "$@" >"$log" 2>&1; then
         outcome="failed, see $log"
         failed_count=$((failed_count + 1))
         failed_presets+=("$name")
@@ -195,14 +195,14 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long recovery env AREG_TEST_SLOW=1 ctest --preset dev \
         -R '^cluster[.](absence|advice|objects_hosts|old_copies|rebalancer|recover|rescue)$'
     run_long manual env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 -B tests/cluster/test_readme.py
+        python3 -B tests/cluster/manual/test_readme.py
     run_long programs env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](languages|programs)$'
     run_long watch env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]watch(_costs)?$'
     run_long exceptions env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_exceptions$'
     run_long requests env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]python_transactions$'
     run_long election env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]expiry$'
     run_long queues env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/dev/bin" AREG_WORK_DIR="$PWD/build/dev/cluster" \
-        python3 -B tests/cluster/test_long_queues.py
+        python3 -B tests/cluster/coordination/test_long_queues.py
     run_long timers env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](timers|transaction_faults)$'
     run_long space env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](file_systems|space)$'
     run_long research env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.](autopilot|learning|testbed)$'
@@ -211,26 +211,26 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
         build/dev/tests/unit/server/store/test_server_store_store_damage
     run_long model tests/model/check.sh
     run_long coordination env -u AREG_TEST_SECONDS AREG_TEST_ROUNDS=100 AREG_BIN_DIR="$PWD/build/release/bin" \
-        AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_coordination.py
+        AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/coordination/test_coordination.py
     for name in bank growth hosts_and_pools objects_shell objects_speed s3_{clients,connections,races} transactional; do
         run_long "cluster_$name" env AREG_TEST_SLOW=1 AREG_BIN_DIR="$PWD/build/release/bin" \
-            AREG_WORK_DIR="$PWD/build/long" python3 "tests/cluster/test_$name.py"
+            AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/*/"test_$name.py"
     done
     run_long night_watch env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_night_watch.py
+        python3 tests/cluster/faults/test_night_watch.py
     run_long many_leases env AREG_TEST_SECONDS=60 AREG_BIN_DIR="$PWD/build/release/bin" \
-        AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_many_leases.py
+        AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/coordination/test_many_leases.py
     run_long many_shards env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_many_shards.py
+        python3 tests/cluster/changes/test_many_shards.py
     run_long backup_size env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_backup_size.py
+        python3 tests/cluster/backup/test_backup_size.py
     run_long fence env AREG_TEST_SECONDS=10 AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_fence.py WentBack.test_a_copy_of_a_loaded_host_is_fenced
+        python3 tests/cluster/recovery/test_fence.py WentBack.test_a_copy_of_a_loaded_host_is_fenced
     run_long power_cuts env AREG_TEST_ROUNDS=1000 AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_power_cuts.py
+        python3 tests/cluster/faults/test_power_cuts.py
     run_long upgrade env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]upgrade'
     run_long wheel env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]wheel$'
-    run_long packages env AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/test_packages.py
+    run_long packages env AREG_WORK_DIR="$PWD/build/long" python3 tests/cluster/releases/test_packages.py
     run_long nemesis env AREG_TEST_SLOW=1 build/dev/tests/unit/sim/test_sim_nemesis
     run_long growth env AREG_TEST_SLOW=1 build/dev/tests/unit/sim/test_sim_growth
     run_long disasters build/release/bin/areg-lab sim -q --disaster --seeds 5000 --ops 200 --clients 3
@@ -238,15 +238,15 @@ if [[ $is_full ]] && scripts/build.sh dev && scripts/build.sh asan && scripts/bu
     run_long campaign tests/sim/campaign.sh build/release/bin/areg-lab "$AREG_TEST_SECONDS"
     run_long metrics env AREG_TEST_SLOW=1 ctest --preset dev -R '^cluster[.]metrics$'
     run_long scrapers env -u AREG_TEST_SECONDS AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_metrics_cost.py
+        python3 tests/cluster/monitoring/test_metrics_cost.py
     run_long flat_costs env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_flat_costs.py
+        python3 tests/cluster/hosts/test_flat_costs.py
     run_long prometheus env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_prometheus.py
+        python3 tests/cluster/monitoring/test_prometheus.py
     run_long torture env AREG_BIN_DIR="$PWD/build/release/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_torture.py
+        python3 tests/cluster/faults/test_torture.py
     run_long handshakes env AREG_BIN_DIR="$PWD/build/asan/bin" AREG_WORK_DIR="$PWD/build/long" \
-        python3 tests/cluster/test_handshakes.py
+        python3 tests/cluster/security/test_handshakes.py
 fi
 
 if ((${#failed_presets[@]})); then

@@ -21,7 +21,7 @@ target_link_libraries(store_churn PRIVATE areg_server_store PkgConfig::LMDB)
 add_executable(advise_truth advise_truth.c ${PROJECT_SOURCE_DIR}/tests/unit/reconfig/plan/advised.c)
 target_link_libraries(advise_truth PRIVATE areg_sim m)
 
-# What a data directory really holds (tests/cluster/test_night_watch.py).
+# What a data directory really holds (tests/cluster/faults/test_night_watch.py).
 add_executable(store_list store_list.c)
 target_link_libraries(store_list PRIVATE areg_server_store)
 

@@ -17,14 +17,16 @@ function(areg_cluster_test name)
     if(arg_SECURE)
         list(APPEND tests cluster.${name}.secure)
     endif()
+    file(GLOB script */test_${name}.py)
     foreach(test ${tests})
-        add_test(NAME ${test} COMMAND Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
+        add_test(NAME ${test} COMMAND Python3::Interpreter ${script})
     endforeach()
     set_tests_properties(${tests} PROPERTIES
         LABELS "${labels}"
         PROCESSORS ${processors}
         TIMEOUT 600
         ENVIRONMENT "AREG_BIN_DIR=${bin_dir};AREG_WORK_DIR=${work_dir};PYTHONDONTWRITEBYTECODE=1")
+    set_property(TEST ${tests} APPEND PROPERTY ENVIRONMENT PYTHONPATH=${CMAKE_CURRENT_SOURCE_DIR})
     if(arg_SECURE)
         set_property(TEST cluster.${name}.secure APPEND PROPERTY ENVIRONMENT AREG_TEST_SECURE=1)
     endif()

@@ -1,11 +1,12 @@
 """
-Clusters of real processes for the tests in this folder.
+Clusters of real processes for the tests below this folder.
 
 Every test uses clusters of its own, on ports that were free, below the build tree, and bounds every wait. Nothing is
 left running, whatever becomes of the test: a guard process ends the cluster when the test's own process is gone, and
 programs that a test runs end with it.
 
 Environment, set by CTest:
+    PYTHONPATH           this folder
     AREG_BIN_DIR         where the programs are
     AREG_WORK_DIR        where directories of clusters are made
     AREG_TEST_SECONDS    how long tests put load on a cluster, instead of their own short times
@@ -35,9 +36,13 @@ import tempfile
 import time
 import unittest
 
-BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", pathlib.Path(__file__).parents[2] / "build/dev/bin"))
+SOURCE_DIR = pathlib.Path(__file__).resolve().parents[2]
+BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", SOURCE_DIR / "build/dev/bin"))
 WORK_DIR = pathlib.Path(os.environ.get("AREG_WORK_DIR", tempfile.gettempdir()))
 IS_SECURE = os.environ.get("AREG_TEST_SECURE") == "1"
+
+# It has led the test to this module. The programs that the test starts must not import from here.
+os.environ.pop("PYTHONPATH", None)
 
 COMMAND_SECONDS_MAX = 30  # for one command, unless its test says otherwise
 

@@ -60,6 +60,6 @@ if(AREG_FUZZ)
     target_link_options(fuzz_handshake PRIVATE ${without_x25519})
 endif()
 
-# For tests/cluster/test_handshakes.py.
+# For tests/cluster/security/test_handshakes.py.
 add_executable(handshakes handshakes.c)
 target_link_libraries(handshakes PRIVATE areg_net_socket)

@@ -1,5 +1,5 @@
 /*
- * Runs the examples of docs/use/coordination.md and docs/use/log.md, which tests/cluster/test_coordination.py puts in
+ * Runs the examples of docs/use/coordination.md and docs/use/log.md, which the test cluster.coordination puts in
  * front of this file. Reads one command from each line, and prints one line for each: the outcome, and any results.
  */
 #include "program.h"

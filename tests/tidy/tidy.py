@@ -383,13 +383,12 @@ def rule_types(tree):
 def rule_cmake(tree):
     """CMake finds sources and unit tests by itself. Every other .c is named by the nearest CMakeLists.txt above it, or
     by the test that builds it."""
+    cluster_tests = "".join(text for path, text in tree.text.items() if path.startswith("tests/cluster/"))
     for path in tree.files((".c",)):
         if not path.startswith("tests/") or re.fullmatch(r"tests/unit/.*/test_\w+\.c", path):
             continue
         folder = os.path.dirname(path)
-        builders = "cache", "objects", "programs", "coordination", "expiry", "transactions"
-        builder = "".join(tree.text.get(f"tests/cluster/test_{name}.py", "") for name in builders)
-        if folder == "tests/programs" and f'"{os.path.basename(path)}"' in builder:
+        if folder == "tests/programs" and f'"{os.path.basename(path)}"' in cluster_tests:
             continue
         while folder and f"{folder}/CMakeLists.txt" not in tree.text:
             folder = os.path.dirname(folder)
