@@ -1,7 +1,9 @@
-/* JSON output of any bytes. */
+/* The JSON writer: structure, numbers, and text of any bytes. */
 #include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "tests/unit/seed.h"
 
+#include <math.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -11,15 +13,22 @@
 static char *printed;
 static size_t printed_bytes;
 
-/* What json_print_member() prints, until the next call. */
-static const char *member(const void *data, size_t bytes)
+static FILE *open_printed(void)
 {
     free(printed);
     FILE *to = open_memstream(&printed, &printed_bytes);
     assert_non_null(to);
-    json_print_member(to, "m", data, bytes);
-    fclose(to);
-    return printed;
+    return to;
+}
+
+/* What json_bytes() prints, until the next call. */
+static const char *member(const void *data, size_t bytes)
+{
+    struct json_writer json = json_writer_on(open_printed());
+    json_begin_object(&json, NULL);
+    json_bytes(&json, "m", data, bytes);
+    fclose(json.file);
+    return printed + 1;
 }
 
 static const char *member_of_text(const char *text)
@@ -33,6 +42,72 @@ static int free_printed(void **state)
     free(printed);
     printed = NULL;
     return 0;
+}
+
+static void commas_and_brackets_are_placed(void **state)
+{
+    (void)state;
+    struct json_writer json = json_begin_document(open_printed());
+    json_begin_array(&json, "a");
+    json_begin_object(&json, NULL);
+    json_end_object(&json);
+    json_begin_array(&json, NULL);
+    json_end_array(&json);
+    json_string(&json, NULL, NULL);
+    json_raw(&json, NULL, "[1]");
+    json_end_array(&json);
+    json_break_line(&json);
+    json_begin_object(&json, "o");
+    json_bool(&json, "yes", true);
+    json_text(&json, "\"", "x");
+    json_end_object(&json);
+    json_end_document(&json);
+    fclose(json.file);
+    assert_string_equal(printed, "{\"v\":1,\"a\":[{},[],null,[1]],\n\"o\":{\"yes\":true,\"\\\"\":\"x\"}}\n");
+}
+
+static void numbers_are_exact_or_null(void **state)
+{
+    (void)state;
+    char text[200];
+    struct json_writer json = json_writer_in(text, sizeof text);
+    json_begin_array(&json, NULL);
+    json_uint(&json, NULL, 0);
+    json_uint(&json, NULL, UINT64_MAX);
+    json_int(&json, NULL, INT64_MIN);
+    json_fixed(&json, NULL, 2.0 / 3, 2);
+    json_float(&json, NULL, 1234567, 3);
+    json_fixed(&json, NULL, NAN, 1);
+    json_float(&json, NULL, INFINITY, 6);
+    json_hex(&json, NULL, 0xabc);
+    json_end_array(&json);
+    assert_string_equal(text, "[0,18446744073709551615,-9223372036854775808,0.67,1.23e+06,null,null,"
+                              "\"0000000000000abc\"]");
+}
+
+static void memory_that_is_too_small_holds_the_beginning(void **state)
+{
+    (void)state;
+    static const char whole[] = "[\"a\\nb\",12]";
+    for (size_t room_bytes = 1; room_bytes <= sizeof whole; room_bytes++) {
+        char *text = malloc(room_bytes);
+        assert_non_null(text);
+        struct json_writer json = json_writer_in(text, room_bytes);
+        json_begin_array(&json, NULL);
+        json_string(&json, NULL, "a\nb");
+        json_uint(&json, NULL, 12);
+        json_end_array(&json);
+        assert_int_equal(json.is_cut, room_bytes < sizeof whole);
+        assert_int_equal(strlen(text), json.used_bytes);
+        assert_memory_equal(text, whole, json.used_bytes);
+        free(text);
+    }
+}
+
+static void controls_of_terminals_are_escaped(void **state)
+{
+    (void)state;
+    assert_string_equal(member_of_text("a\xC2\x9B\xC2\x80\xC2\xA0"), "\"m\":\"a\\u009b\\u0080\xC2\xA0\"");
 }
 
 static void texts_are_strings_with_escapes(void **state)
@@ -134,6 +209,10 @@ static void base64_decodes_to_the_same_bytes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(commas_and_brackets_are_placed),
+        cmocka_unit_test(numbers_are_exact_or_null),
+        cmocka_unit_test(memory_that_is_too_small_holds_the_beginning),
+        cmocka_unit_test(controls_of_terminals_are_escaped),
         cmocka_unit_test(texts_are_strings_with_escapes),
         cmocka_unit_test(bytes_that_are_no_text_are_base64),
         cmocka_unit_test(utf8_is_validated_as_the_standard_says),
