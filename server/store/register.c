@@ -7,9 +7,9 @@
 #include "server/store/store.h"
 
 #include "codec/checksum.h"
-#include "core/array.h"
 #include "core/check.h"
 #include "server/store/backend.h"
+#include "server/store/inventory.h"
 #include "server/store/record.h"
 #include "server/store/share.h"
 #include "server/store/timers.h"
@@ -368,113 +368,6 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
 
 /* ---------------------------------------------------------------- delete */
 
-/** The fragment of an entry, if it is not inline. */
-struct fragment_name {
-    uint64_t place;
-    uint32_t fragment_bytes;
-};
-
-/** What the intact records of all slots refer to. */
-struct inventory {
-    uint64_t entry_count;
-    uint64_t fragment_bytes;
-    struct fragment_name *names;
-    size_t name_count;
-    size_t name_room;
-    struct tombstone_counts tombstones;
-};
-
-static enum areg_error inventory_add(struct inventory *inventory, const struct stored_register *found)
-{
-    inventory->entry_count += found->entry_count;
-    inventory->fragment_bytes += fragment_bytes_of(found);
-    for (const struct stored_entry *entry = found->entries; entry < found->entries + found->entry_count; entry++) {
-        if (entry->place == PLACE_INLINE)
-            continue;
-        if (!array_grow((void **)&inventory->names, inventory->name_count, &inventory->name_room,
-                        sizeof *inventory->names))
-            return AREG_ENOMEM;
-        inventory->names[inventory->name_count++] = (struct fragment_name){entry->place, entry->fragment_bytes};
-    }
-    return AREG_OK;
-}
-
-void tombstones_note(struct tombstone_counts *counts, struct slice table_key, const struct stored_register *found)
-{
-    if (!register_is_deleted(found) || table_key.bytes < SLOT_BYTES)
-        return;
-    uint32_t slot = 0;
-    for (int i = 0; i < SLOT_BYTES; i++)
-        slot = slot << 8 | table_key.at[i];
-    if (counts->slot_count == 0 || counts->slots[counts->slot_count - 1] != slot) {
-        if (counts->slot_count == sizeof counts->slots / sizeof counts->slots[0])
-            return; /* No host writes such an index. */
-        counts->slots[counts->slot_count] = slot;
-        counts->counts[counts->slot_count++] = 0;
-    }
-    counts->counts[counts->slot_count - 1]++;
-}
-
-/** Add the records from `from` on that sort before `end` (empty: all). AREG_ECORRUPT at the first corrupt one. */
-static enum areg_error inventory_take(struct inventory *inventory, struct store_txn *txn, struct register_key from,
-                                      struct slice end)
-{
-    for (;;) {
-        struct slice table_key;
-        struct slice record;
-        struct slice key_kept;
-        struct stored_register found;
-        enum areg_error error =
-            txn->store->backend->seek(txn, TABLE_REGISTERS, register_key_slice(&from), 0, &table_key, &record);
-        if (error)
-            return error == AREG_ENOTFOUND ? AREG_OK : error;
-        if (end.bytes > 0 && slice_compare(table_key, end) >= 0)
-            return AREG_OK;
-        error = table_key.bytes < sizeof from.at ? register_decode(record, &key_kept, &found) : AREG_ECORRUPT;
-        if (error == AREG_OK)
-            error = inventory_add(inventory, &found);
-        if (error)
-            return error;
-        tombstones_note(&inventory->tombstones, table_key, &found);
-        register_key_advance(&from, table_key);
-    }
-}
-
-static int name_compare(const void *left, const void *right)
-{
-    const uint64_t a = ((const struct fragment_name *)left)->place;
-    const uint64_t b = ((const struct fragment_name *)right)->place;
-    return (a > b) - (a < b);
-}
-
-/** Delete the fragments that no record refers to, and correct the shares of the others. */
-static enum areg_error fragments_correct(struct store_txn *txn, struct inventory *inventory)
-{
-    const struct fragment_name *const names = inventory->names;
-    if (inventory->name_count > 0)
-        qsort(inventory->names, inventory->name_count, sizeof *names, name_compare);
-    txn->state.shared_bytes = 0;
-    size_t next = 0;
-    for (uint64_t number = 1;; number++) {
-        uint8_t at[FRAGMENT_KEY_BYTES];
-        struct slice key;
-        struct slice value;
-        enum areg_error error =
-            txn->store->backend->seek(txn, TABLE_FRAGMENTS, fragment_key(number, at), 0, &key, &value);
-        if (error)
-            return error == AREG_ENOTFOUND ? AREG_OK : error;
-        number = fragment_number(key);
-        uint32_t name_count = 0;
-        for (; next < inventory->name_count && names[next].place <= number; next++) {
-            if (names[next].place == number && ++name_count > 1)
-                txn->state.shared_bytes += names[next].fragment_bytes;
-        }
-        error = share_correct(txn, number, name_count);
-        if (error)
-            return error;
-    }
-}
-
 /*
  * The entries and fragments of a corrupt record are unknown. So when the store's last such record goes, all others
  * are counted, and the fragments without a record are deleted. The count begins at the deleted key and stops at the
@@ -482,25 +375,12 @@ static enum areg_error fragments_correct(struct store_txn *txn, struct inventory
  */
 static enum areg_error corrupt_record_delete(struct store_txn *txn, const struct register_key *table_key)
 {
-    struct inventory inventory = {0};
     txn->failed = txn->store->backend->del(txn, TABLE_REGISTERS, register_key_slice(table_key));
     if (txn->failed)
         return txn->failed;
     txn->state_changed = true;
     txn->state.register_count--;
-    enum areg_error error = inventory_take(&inventory, txn, *table_key, (struct slice){0});
-    if (error == AREG_OK)
-        error = inventory_take(&inventory, txn, (struct register_key){.bytes = 1}, register_key_slice(table_key));
-    if (error == AREG_OK) {
-        txn->state.entry_count = inventory.entry_count;
-        txn->state.fragment_bytes = inventory.fragment_bytes;
-        txn->failed = fragments_correct(txn, &inventory);
-        if (txn->failed == AREG_OK)
-            txn->failed = tombstones_set(txn, &inventory.tombstones);
-    } else if (error != AREG_ECORRUPT) {
-        txn->failed = error;
-    }
-    free(inventory.names);
+    txn->failed = inventory_recount(txn, register_key_slice(table_key));
     return txn->failed;
 }
 

@@ -15,7 +15,7 @@ static struct slice share_key(uint64_t number, uint8_t at[SHARE_KEY_BYTES])
     return slice_borrow(at, SHARE_KEY_BYTES);
 }
 
-static enum areg_error count_get(struct store_txn *txn, uint64_t number, uint32_t *count)
+enum areg_error share_count_get(struct store_txn *txn, uint64_t number, uint32_t *count)
 {
     uint8_t key[SHARE_KEY_BYTES];
     struct slice record;
@@ -50,7 +50,7 @@ static enum areg_error count_put(struct store_txn *txn, uint64_t number, uint32_
 enum areg_error share_take(struct store_txn *txn, const struct stored_entry *entry)
 {
     uint32_t count;
-    const enum areg_error error = count_get(txn, entry->place, &count);
+    const enum areg_error error = share_count_get(txn, entry->place, &count);
     txn->state.shared_bytes += entry->fragment_bytes;
     return error || count == COUNT_UNKNOWN ? error : count_put(txn, entry->place, count + 1);
 }
@@ -60,7 +60,7 @@ enum areg_error share_drop(struct store_txn *txn, const struct stored_entry *ent
     if (entry->place == PLACE_INLINE)
         return AREG_OK;
     uint32_t count = 0;
-    const enum areg_error error = txn->state.shared_bytes > 0 ? count_get(txn, entry->place, &count) : AREG_OK;
+    const enum areg_error error = txn->state.shared_bytes > 0 ? share_count_get(txn, entry->place, &count) : AREG_OK;
     if (error)
         return error;
     if (count == 0 || PLANTED(PLANT_FRAGMENT_FREED_EARLY))
@@ -75,7 +75,7 @@ enum areg_error share_correct(struct store_txn *txn, uint64_t number, uint32_t n
 {
     const uint32_t share_count = name_count > 0 ? name_count - 1 : 0;
     uint32_t stored_count;
-    enum areg_error error = count_get(txn, number, &stored_count);
+    enum areg_error error = share_count_get(txn, number, &stored_count);
     if (error == AREG_OK && stored_count != share_count)
         error = count_put(txn, number, share_count);
     return error || name_count > 0 ? error : txn->store->backend->fragment_del(txn, number);

@@ -15,6 +15,8 @@ static inline bool share_key_is(struct slice key)
     return key.bytes == FRAGMENT_KEY_BYTES + 1;
 }
 
+/** The names of this fragment beyond the first. */
+enum areg_error share_count_get(struct store_txn *txn, uint64_t number, uint32_t *count) MUST_USE;
 /** One more entry names the fragment at this entry's place. */
 enum areg_error share_take(struct store_txn *txn, const struct stored_entry *entry) MUST_USE;
 /** This entry is removed. If its fragment is outside the record, and has no other name, delete the fragment. */

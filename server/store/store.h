@@ -356,4 +356,10 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
 /** The part of store_stats.tombstone_count that is in one slot. */
 enum areg_error store_tombstones_get(struct store_txn *txn, uint32_t slot, uint64_t *count) MUST_USE;
 
+/**
+ * For tests of a store without damage. It reads all records, and asserts that they agree with the counts, that each
+ * named fragment is stored and each stored one named, and that each timer has its entry.
+ */
+void store_check_invariants(struct store_txn *txn);
+
 #endif

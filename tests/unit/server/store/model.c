@@ -205,4 +205,5 @@ void model_expect(struct model *model, struct store_txn *txn)
     assert_int_equal(stats.entry_count, entry_count);
     assert_int_equal(stats.fragment_bytes + stats.shared_bytes, fragment_bytes);
     assert_int_equal(stats.tombstone_count, tombstone_count);
+    store_check_invariants(txn);
 }

@@ -437,8 +437,10 @@ static void timers_follow_their_entries_through_a_restart(void **state)
     assert_int_equal(store_timer_next(txn, &timer), AREG_OK);
     assert_int_equal(store_timer_register(txn, &timer, &found_key, &now), AREG_OK);
     assert_true(timer.due_ms == 5101 && timer.slot == 7 && slice_equal(found_key, key));
+    store_check_invariants(txn);
     now.confirmed = (struct tag){2, 1};
     assert_int_equal(store_register_put(txn, 7, key, &now), AREG_OK);
+    store_check_invariants(txn);
     timer = store_timer_before(0);
     assert_int_equal(store_timer_next(txn, &timer), AREG_OK);
     assert_int_equal(timer.due_ms, 5201);
