@@ -1,8 +1,10 @@
 #!/usr/bin/env python3
-"""Writes settings.md, status.md and commands.md in docs/reference/ from the tables and help texts of the programs."""
+"""Writes the generated pages of docs/reference/: from the tables and help texts of the programs, and from areg.h."""
 import argparse
 import pathlib
+import re
 import sys
+import textwrap
 
 import helps
 
@@ -32,9 +34,19 @@ up to 5, 10, 25, 50, 100 us, and so on to 10 s, and the rest. All other kinds sh
 areg-reconfig status --json | jq '.hosts[] | {id, full: .status.replica.full, used: .status.store.used_bytes}'
 ```"""
 
+FUNCTIONS = """\
+These are all functions of `libareg`, with their comments from [`areg.h`](../../include/areg.h). That header also has
+the structs, constants and callbacks. [Use from C](../use/c.md) shows a first program, and how to build it."""
+
+COMMENT = r"^/\*(?:(?!\*/).)*\*/\n"
+
 
 def code(text: str) -> str:
     return f"`{text.strip()}`" if text.strip() else ""
+
+
+def box(language: str, text: str) -> str:
+    return f"```{language}\n{text.rstrip()}\n```"
 
 
 def table(head: str, rows: list[list[str]]) -> str:
@@ -50,7 +62,41 @@ def setting_row(name: str, flag: str, value: str, variable: str, unit: str, leas
 
 
 def help_parts(command: helps.Command) -> list[str]:
-    return [f"{'##' if len(command.words) == 1 else '###'} {' '.join(command.words)}", f"```text\n{command.text}```"]
+    return [f"{'##' if len(command.words) == 1 else '###'} {' '.join(command.words)}", box("text", command.text)]
+
+
+def comment_text(comment: str) -> str:
+    """The text of a block comment, with its alignment."""
+    return re.sub(r"(?m)^(/\*| \*/| \* ?)", "", comment).strip("\n")
+
+
+def prototype(declaration: str) -> str:
+    """Without the macros for the compiler, and with lines that break only between parameters."""
+    text = " ".join(re.sub(r"AREG_API|\sAREG_MUST_USE", "", declaration).split())
+    glued = text.replace(" ", "\0").replace(",\0", ", ")
+    return textwrap.fill(glued, 120, subsequent_indent=" " * (text.index("(") + 1)).replace("\0", " ")
+
+
+def function_parts(header: str) -> list[str]:
+    """An index, and then each section of the header: its rules, and its functions."""
+    opening, *sections = re.split(r"(?m)^/\* -{8,} (.+) \*/$", header)
+    index, parts = [], []
+    for topic, section in zip(sections[::2], sections[1::2]):
+        parts.append(f"## {topic.capitalize()}")
+        names = []
+        # A comment that begins with "/**" belongs to one declaration; the others state rules for the section.
+        for comment, declaration in re.findall(rf"(?ms)({COMMENT})(AREG_API[^;]*;)?", section):
+            if declaration:
+                names.append(declaration.partition("(")[0].split()[-1].lstrip("*"))
+                parts += [f"### {names[-1]}", box("c", comment + prototype(declaration))]
+            elif not comment.startswith("/**"):
+                parts.append(box("text", comment_text(comment)))
+        index.append([f"[{topic}](#{re.sub(r'[^a-z ]', '', topic).replace(' ', '-')})",
+                      ", ".join(f"[`{name}`](#{name})" for name in names)])
+    if sum(part.startswith("### ") for part in parts) != len(re.findall(r"(?m)^AREG_API", header)):
+        sys.exit("a function of areg.h lacks a comment, or stands before the first section")
+    conventions = comment_text(re.findall(rf"(?ms){COMMENT}", opening)[0]).partition("for all functions:\n\n")[2]
+    return [table("topic functions", index), "## Conventions", box("text", conventions), *parts]
 
 
 def pages(folder: pathlib.Path) -> dict[str, list[str]]:
@@ -66,6 +112,8 @@ def pages(folder: pathlib.Path) -> dict[str, list[str]]:
         "commands.md": ["# Commands", NOTE.format("the help texts"),
                         *(part for name in helps.PROGRAMS for command in helps.read(folder, name).walk()
                           for part in help_parts(command))],
+        "c.md": ["# C functions", NOTE.format("include/areg.h"), FUNCTIONS,
+                 *function_parts((ROOT / "include/areg.h").read_text(encoding="utf-8"))],
     }
 
 
