@@ -11,9 +11,6 @@
 /* A member that has not answered for this long is named in the log. */
 enum { UNHEARD_S = 5 };
 
-/* Contacts that are greeted out of turn after a status, so that the next one shows a link that has failed. */
-enum { STATUS_CONTACT_COUNT = 16 };
-
 /* How long heartbeat_driver_flush() waits. */
 #define FLUSH_NS UINT64_C(200000000)
 
@@ -105,22 +102,6 @@ void heartbeat_driver_allow_status(struct heartbeat_driver *driver, struct allow
     heartbeat_lock(driver);
     allow_driver_status(&driver->allow, status);
     heartbeat_unlock(driver);
-}
-
-bool heartbeat_driver_print_heard(struct heartbeat_driver *driver, char *to, size_t room_bytes)
-{
-    struct heartbeat *heartbeat = heartbeat_lock(driver);
-    const uint64_t now_ns = clock_now_ns();
-    size_t used_bytes = 0;
-    to[0] = 0;
-    FOR_EACH_CONTACT (contact, &heartbeat->contacts)
-        if (contact->heard_ns != 0 && used_bytes < room_bytes)
-            used_bytes += (size_t)snprintf(to + used_bytes, room_bytes - used_bytes, "%s\"%s@%s\":%" PRIu64,
-                                           used_bytes > 0 ? "," : "", contact->heard_id.text, contact->address,
-                                           heartbeat_silence_ns(contact, now_ns) / 1000000);
-    heartbeat_add_round(heartbeat, now_ns, STATUS_CONTACT_COUNT);
-    heartbeat_unlock(driver);
-    return used_bytes < room_bytes;
 }
 
 /* ---------------------------------------------------------------- connections; the lock is held */

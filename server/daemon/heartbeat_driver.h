@@ -35,10 +35,5 @@ void heartbeat_driver_flush(struct heartbeat_driver *driver);
 void heartbeat_driver_reload(struct heartbeat_driver *driver, const struct credentials *credentials);
 /** Only for a host with a key. */
 void heartbeat_driver_allow_status(struct heartbeat_driver *driver, struct allow_status *status);
-/**
- * Print the JSON members "s1@tcp://...":12,...: the hosts that this one reaches, with the milliseconds since each last
- * answered. Also sends a beat to each. False: the text does not fit.
- */
-bool heartbeat_driver_print_heard(struct heartbeat_driver *driver, char *to, size_t room_bytes);
 
 #endif

@@ -20,8 +20,8 @@
 #include "server/daemon/readiness.h"
 #include "server/daemon/relaunch.h"
 #include "server/daemon/restore.h"
+#include "server/daemon/series.h"
 #include "server/daemon/service.h"
-#include "server/daemon/status.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -596,7 +596,7 @@ static enum exit_code run_command_line(int argc, char **argv)
         printf("aregd %d.%d.%d\n", AREG_VERSION_MAJOR, AREG_VERSION_MINOR, AREG_VERSION_PATCH);
     if (program.options.wants_description) {
         settings_describe(stdout);
-        status_describe(stdout);
+        series_describe(stdout);
     }
     if (program.options.wants_version || program.options.wants_help || program.options.wants_description)
         return EXIT_CODE_OK;

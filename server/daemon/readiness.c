@@ -1,36 +1,12 @@
 #include "server/daemon/readiness.h"
 
 #include "core/figures.h"
-
-/** Whether the other members have yet to accept this incarnation in a configuration that is in use. */
-static bool is_unregistered(const struct config_snapshot *configs)
-{
-    for (const struct config_entry *entry = configs->joined; entry < configs->joined + configs->joined_count; entry++) {
-        if (!entry->must_register || entry->next == LINK_FINALIZED)
-            continue;
-        const struct config_entry *final = config_snapshot_final(configs, entry->shard);
-        if (!final || entry->index >= final->index)
-            return true;
-    }
-    return false;
-}
-
-static bool names_other_incarnation(const struct config_snapshot *configs, const struct host *host)
-{
-    struct config config;
-    for (const struct config_entry *entry = configs->final; entry < configs->final + configs->final_count; entry++) {
-        config_entry_decode(entry, &config);
-        const int own = config_member_index(&config, &host->id);
-        if (own >= 0 && config.members[own].incarnation != 0 && config.members[own].incarnation != host->incarnation)
-            return true;
-    }
-    return false;
-}
+#include "server/replica/recognition.h"
 
 bool readiness_is_unregistered(struct host *host)
 {
     struct config_snapshot *configs = host_configs(host);
-    const bool is_new = is_unregistered(configs);
+    const bool is_new = recognition_is_awaited(configs);
     config_snapshot_unref(configs);
     return is_new;
 }
@@ -41,7 +17,7 @@ bool readiness_has_lost_data(struct host *host)
     if (!atomic_load(&host->has_lost_data))
         return false;
     struct config_snapshot *configs = host_configs(host);
-    const bool is_refused = is_unregistered(configs) || names_other_incarnation(configs, host);
+    const bool is_refused = recognition_is_lacking(configs, &host->id, host->incarnation);
     config_snapshot_unref(configs);
     return is_refused;
 }

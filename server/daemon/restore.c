@@ -222,23 +222,3 @@ enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BY
              way_forward(error, store_why));
     return error;
 }
-
-struct shard_table restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs)
-{
-    struct shard_table shards = {.slot_bytes = sizeof(struct restored_shard)};
-    uint32_t last_slot;
-    const bool is_restored = keep_last_slot(txn, &last_slot) == AREG_OK;
-    for (uint32_t i = 0; i < configs->joined_count; i++) {
-        const struct config_entry *entry = &configs->joined[i];
-        const bool is_served = entry->next != LINK_FINALIZED && entry->slot <= last_slot;
-        const bool may_be_kept =
-            entry->next == LINK_FINALIZED && (is_restored || map_has_dropped(configs->map, entry->shard));
-        bool is_kept = entry->awaits_release;
-        if (may_be_kept && keep_has(txn, entry->slot, &is_kept) != AREG_OK)
-            continue;
-        struct restored_shard *shard = is_served || is_kept ? shard_table_take(&shards, entry->shard) : NULL;
-        if (shard)
-            *shard = (struct restored_shard){shard->is_served || is_served, shard->is_kept || is_kept};
-    }
-    return shards;
-}

@@ -1,5 +1,5 @@
 /*
- * Data directories that were restored on purpose: `aregd --accept-data`, and the record that it leaves for the status.
+ * Data directories that were restored on purpose: `aregd --accept-data`.
  */
 #ifndef SERVER_DAEMON_RESTORE_H
 #define SERVER_DAEMON_RESTORE_H
@@ -14,13 +14,5 @@
  * the directory, because nothing has gone back then.
  */
 enum areg_error restore_accept(const char *path, FILE *out, char why[HOST_WHY_BYTES]) MUST_USE;
-
-/** The slot of a shard in the table of restore_find_shards(). */
-struct restored_shard {
-    bool is_served; /* a configuration from before restore_accept() is not retired */
-    bool is_kept;   /* see server/replica/keep.h */
-};
-/** The caller finishes the table. Without memory, it lacks some shards. */
-struct shard_table restore_find_shards(struct store_txn *txn, const struct config_snapshot *configs);
 
 #endif

@@ -138,3 +138,16 @@ void series_print_unready(FILE *to)
         metric++;
     print_row(to, metric, metric_field(metric, &nothing));
 }
+
+void series_describe(FILE *to)
+{
+    static const char *const KINDS[] = {[METRIC_COUNTER] = "counter",
+                                        [METRIC_GAUGE] = "gauge",
+                                        [METRIC_TEXT] = "text",
+                                        [METRIC_JSON] = "JSON",
+                                        [METRIC_HISTOGRAM] = "histogram"};
+    char series[EXPOSITION_NAME_BYTES];
+    for (const struct metric *metric = METRICS; metric < METRICS + METRIC_COUNT; metric++)
+        fprintf(to, "metric\t%s\t%s\t%s\t%s\t%s\n", metric->path, KINDS[metric->kind], metric->unit, metric->help,
+                series_name(metric, series));
+}

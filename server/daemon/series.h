@@ -12,5 +12,7 @@ const char *series_name(const struct metric *metric, char name[EXPOSITION_NAME_B
 void series_print(FILE *to, const struct metrics *sample);
 /** In place of series_print(), for a host that has no sample: only that it is not ready. */
 void series_print_unready(FILE *to);
+/** One line for each row of the table: "metric", path, kind, unit, help and series, with tabs between them. */
+void series_describe(FILE *to);
 
 #endif

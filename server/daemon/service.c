@@ -5,6 +5,7 @@
 #include "net/server/tcp_server.h"
 #include "server/daemon/heartbeat_driver.h"
 #include "server/daemon/peers.h"
+#include "server/daemon/sample.h"
 #include "server/daemon/watch_driver.h"
 #include "server/replica/guard.h"
 
@@ -168,7 +169,7 @@ static void take_sample(struct service *service, struct store_txn *txn, bool sho
 {
     struct host *host = service->host;
     char fence_why[FENCE_WHY_BYTES];
-    char heard[STATUS_BYTES_MAX / 16 * 7];
+    char heard[STATUS_HEARD_BYTES];
     struct metrics *sample = &whole->metrics;
     *sample = (struct metrics){.service = service->figures,
                                .watch = watch_driver_figures(&service->watches),
@@ -180,9 +181,10 @@ static void take_sample(struct service *service, struct store_txn *txn, bool sho
     work_queue_figures(service->jobs, &sample->queue);
     writer_figures(service->writer, &sample->writer);
     if (txn) {
-        fence_print_why(heartbeat_lock(service->heartbeat)->fence, fence_why);
+        struct heartbeat *heartbeat = heartbeat_lock(service->heartbeat);
+        fence_print_why(heartbeat->fence, fence_why);
+        sample->heard = status_print_heard(heartbeat, clock_now_ns(), heard);
         heartbeat_unlock(service->heartbeat);
-        sample->heard = heartbeat_driver_print_heard(service->heartbeat, heard, sizeof heard) ? heard : NULL;
         task_runner_status(service->runner, &sample->repair);
     }
     if (!shows_keys) {
@@ -194,7 +196,7 @@ static void take_sample(struct service *service, struct store_txn *txn, bool sho
         gate_figures(service->gate, &sample->gate);
         refusals_figures(service->refusals, &sample->refusals);
     }
-    status_complete(whole, host, txn);
+    sample_complete(whole, host, txn);
 }
 
 /** The status as a counted slice; empty without memory. */
