@@ -2,7 +2,6 @@
 
 #include "client/engine/moved.h"
 #include "core/digest.h"
-#include "core/os/clock.h"
 #include "core/text/json_reader.h"
 
 #include <stdio.h>
@@ -75,15 +74,15 @@ static void ask(struct direct *direct, unsigned index)
     }
 }
 
-static bool is_newly_heard(const struct host_asked *host)
+static bool is_newly_heard(const struct host_asked *host, uint64_t now_ns)
 {
-    return !host->is_hurried && (host->heard_ns == 0 || clock_now_ns() < host->heard_ns + STARTED_NS);
+    return !host->is_hurried && (host->heard_ns == 0 || now_ns < host->heard_ns + STARTED_NS);
 }
 
-static enum direct_verdict hear_hello(struct host_asked *host, const struct direct_request *asked)
+static enum direct_verdict hear_hello(struct host_asked *host, const struct direct_request *asked, uint64_t now_ns)
 {
     host->is_up = true;
-    host->heard_ns = clock_now_ns();
+    host->heard_ns = now_ns;
     host->hello = asked->reply.hello;
     if (host->proof.role != ROLE_OPEN)
         host->hello.host = host->proof.host;
@@ -91,7 +90,7 @@ static enum direct_verdict hear_hello(struct host_asked *host, const struct dire
     return DIRECT_ACCEPT;
 }
 
-static enum direct_verdict hear_request(struct host_asked *host, const struct reply *reply)
+static enum direct_verdict hear_request(struct host_asked *host, const struct reply *reply, uint64_t now_ns)
 {
     host->has_answered = true;
     host->status = reply->status;
@@ -102,7 +101,7 @@ static enum direct_verdict hear_request(struct host_asked *host, const struct re
     free(host->text);
     host->text = strndup((const char *)reply->payload.at, reply->payload.bytes);
     host_take_fence(host);
-    host->has_answered = !host->facts.is_waiting || !is_newly_heard(host);
+    host->has_answered = !host->facts.is_waiting || !is_newly_heard(host, now_ns);
     return host->has_answered ? DIRECT_ACCEPT : DIRECT_RETRY_SOON;
 }
 
@@ -121,7 +120,8 @@ static enum direct_verdict hear_list(struct host_asked *host, struct direct_requ
 }
 
 /* A host that has just started gets some time to begin serving. BUSY counts only if it waits for other members. */
-static enum direct_verdict hear_probe(struct host_asked *host, struct host_probe *probe, const struct reply *reply)
+static enum direct_verdict hear_probe(struct host_asked *host, struct host_probe *probe, const struct reply *reply,
+                                      uint64_t now_ns)
 {
     if (reply->status == REPLY_BUSY && reply->fence != FENCE_WAITING)
         return DIRECT_RETRY;
@@ -131,8 +131,8 @@ static enum direct_verdict hear_probe(struct host_asked *host, struct host_probe
     slice_unref(&probe->next.descriptor);
     if (reply->next.descriptor.bytes > 0)
         probe->next = (struct link){reply->next.status, slice_copy(reply->next.descriptor)};
-    probe->has_answered = is_serving || !is_newly_heard(host) || host_says(host, FIGURE_HAS_LOST_DATA, "true") ||
-                          host_is_foreign(host, probe->cluster);
+    probe->has_answered = is_serving || !is_newly_heard(host, now_ns) ||
+                          host_says(host, FIGURE_HAS_LOST_DATA, "true") || host_is_foreign(host, probe->cluster);
     return probe->has_answered ? DIRECT_ACCEPT : DIRECT_RETRY;
 }
 
@@ -140,13 +140,14 @@ static enum direct_verdict hear(struct direct *direct, struct direct_request *as
 {
     struct host_asked *host = (struct host_asked *)direct->arg + asked->host;
     const struct reply *reply = &asked->reply;
+    const uint64_t now_ns = port_now_ns(direct->port);
     enum direct_verdict verdict = DIRECT_RETRY;
     if (asked->context == &host->request)
-        verdict = reply->status == REPLY_BUSY ? DIRECT_RETRY : hear_request(host, reply);
+        verdict = reply->status == REPLY_BUSY ? DIRECT_RETRY : hear_request(host, reply, now_ns);
     else if (reply->kind == MESSAGE_READ_CONFIG)
-        verdict = hear_probe(host, asked->context, reply);
+        verdict = hear_probe(host, asked->context, reply, now_ns);
     else if (reply->status == REPLY_OK)
-        verdict = reply->kind == MESSAGE_HELLO ? hear_hello(host, asked) : hear_list(host, asked);
+        verdict = reply->kind == MESSAGE_HELLO ? hear_hello(host, asked, now_ns) : hear_list(host, asked);
     direct->hosts[asked->host].wait = host->wait; /* It is no longer silent. */
     dismiss_if_idle(direct, asked->host);
     return verdict;
@@ -169,11 +170,11 @@ static void note_silence(struct inquiry *inquiry, const struct host_asked *hosts
 
 enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, unsigned host_count, uint64_t until_ns)
 {
-    const uint64_t begun_ns = clock_now_ns();
+    const uint64_t begun_ns = port_now_ns(inquiry->port);
     const bool is_hurried = inquiry_is_used_up(inquiry);
-    struct direct direct = {.client = inquiry->client, .on_connect = ask, .on_reply = hear, .arg = hosts};
+    struct direct direct = {.port = inquiry->port, .on_connect = ask, .on_reply = hear, .arg = hosts};
     for (unsigned i = 0; i < host_count; i++) {
-        const char *address = client_address_of(inquiry->client->engine, &hosts[i].id, hosts[i].address);
+        const char *address = client_address_of(inquiry->port->engine, &hosts[i].id, hosts[i].address);
         memmove(hosts[i].address, address, strlen(address) + 1);
         const bool is_skipped = is_hurried && inquiry_was_silent(inquiry, hosts[i].address);
         hosts[i].is_hurried = is_hurried;
@@ -186,23 +187,23 @@ enum areg_error hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, uns
     for (unsigned i = 0; i < direct.request_count; i++) {
         const struct direct_request *asked = &direct.requests[i];
         if (asked->error == AREG_EVERSION && asked->context == &hosts[asked->host].request)
-            hear_request(&hosts[asked->host], &asked->reply);
+            hear_request(&hosts[asked->host], &asked->reply, port_now_ns(inquiry->port));
     }
     direct_fini(&direct);
     if (!error)
-        note_silence(inquiry, hosts, host_count, clock_now_ns() - begun_ns);
+        note_silence(inquiry, hosts, host_count, port_now_ns(inquiry->port) - begun_ns);
     return !error && inquiry_is_interrupted(inquiry) ? AREG_ECANCELED : error;
 }
 
 void hosts_find_silent(struct inquiry *inquiry, uint64_t until_ns)
 {
-    const unsigned peer_count = client_peer_count(inquiry->client->engine);
+    const unsigned peer_count = client_peer_count(inquiry->port->engine);
     struct host_asked *hosts = calloc(peer_count, sizeof *hosts);
     if (!hosts)
         return;
     unsigned count = 0;
     for (unsigned i = 0; i < peer_count; i++) {
-        const char *address = client_peer_address(inquiry->client->engine, i);
+        const char *address = client_peer_address(inquiry->port->engine, i);
         hosts[count] = host_query(&(struct host_id){{0}}, address, DIRECT_AWAITED);
         hosts[count].request = (struct request){0};
         count += address[0] != 0;

@@ -4,7 +4,7 @@
 
 #include "client/health/facts.h"
 #include "client/health/inquiry.h"
-#include "client/lib/direct.h"
+#include "client/port/direct.h"
 #include "core/figures.h"
 
 /** A query whether a host serves one configuration. */

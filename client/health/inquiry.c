@@ -1,7 +1,6 @@
 #include "client/health/inquiry.h"
 
 #include "core/minmax.h"
-#include "core/os/clock.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -11,16 +10,15 @@
 bool inquiry_open(struct inquiry *inquiry)
 {
     if (!inquiry->map) {
-        inquiry->map = handle_await_map(inquiry->client, inquiry_deadline_ns(inquiry));
-        inquiry->cluster = inquiry->map ? handle_await_cluster(inquiry->client, 0) : NULL;
+        inquiry->map = port_await_map(inquiry->port, inquiry_deadline_ns(inquiry));
+        inquiry->cluster = inquiry->map ? port_await_cluster(inquiry->port, 0) : NULL;
     }
     return inquiry->map != NULL;
 }
 
-void inquiry_close(struct inquiry *inquiry)
+void inquiry_fini(struct inquiry *inquiry)
 {
     map_unref(inquiry->map);
-    areg_close(inquiry->client);
 }
 
 bool inquiry_take_map(struct inquiry *inquiry, struct map *map)
@@ -30,7 +28,7 @@ bool inquiry_take_map(struct inquiry *inquiry, struct map *map)
     const struct map_pool *pool = inquiry->pool ? map_pool_of_shard(map, inquiry->pool->shard_first) : NULL;
     if (inquiry->pool && (!pool || pool->state != POOL_READY))
         return false;
-    handle_adopt_map(inquiry->client, map);
+    port_adopt_map(inquiry->port, map);
     map_unref(inquiry->map);
     inquiry->map = map_ref(map);
     inquiry->pool = pool ? &pool->pool : NULL;
@@ -39,7 +37,7 @@ bool inquiry_take_map(struct inquiry *inquiry, struct map *map)
 
 bool inquiry_update_map(struct inquiry *inquiry)
 {
-    struct map *map = handle_map(inquiry->client);
+    struct map *map = port_map(inquiry->port);
     const bool is_taken = inquiry_take_map(inquiry, map);
     map_unref(map);
     return is_taken;
@@ -73,30 +71,29 @@ bool inquiry_is_used_up(const struct inquiry *inquiry)
 
 uint64_t inquiry_deadline_ns(const struct inquiry *inquiry)
 {
-    return clock_now_ns() + inquiry_replies_ns(inquiry);
+    return port_now_ns(inquiry->port) + inquiry_replies_ns(inquiry);
 }
 
 uint64_t inquiry_answer_ns(const struct inquiry *inquiry)
 {
-    return clock_now_ns() +
+    return port_now_ns(inquiry->port) +
            u64_min(inquiry_replies_ns(inquiry), inquiry->answer_ns_max ? inquiry->answer_ns_max : UINT64_MAX);
 }
 
 uint64_t inquiry_polling_end_ns(const struct inquiry *inquiry, uint64_t most_ns)
 {
-    return u64_min(clock_now_ns() + u64_min(inquiry_polling_ns(inquiry), most_ns), inquiry_answer_ns(inquiry));
+    return u64_min(port_now_ns(inquiry->port) + u64_min(inquiry_polling_ns(inquiry), most_ns),
+                   inquiry_answer_ns(inquiry));
 }
 
 void inquiry_pause(const struct inquiry *inquiry, uint64_t pause_ns)
 {
-    const uint64_t until_ns = clock_now_ns() + pause_ns;
-    while (clock_now_ns() < until_ns && !inquiry_is_interrupted(inquiry))
-        handle_run(inquiry->client, until_ns);
+    port_pause(inquiry->port, pause_ns);
 }
 
 bool inquiry_is_interrupted(const struct inquiry *inquiry)
 {
-    return hub_is_interrupted(inquiry->client);
+    return port_is_interrupted(inquiry->port);
 }
 
 /* `silent_count` if the address is not listed. */

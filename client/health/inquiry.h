@@ -2,18 +2,18 @@
  * An inquiry: the steps of one command, or one round of a monitor, that ask the hosts of a cluster.
  *
  * The steps share one timeout: time that one step waits in vain is missing from the next. When it is used up, later
- * steps can still report what the hosts reply, but they skip the hosts that were silent. After areg_interrupt(), every
+ * steps can still report what the hosts reply, but they skip the hosts that were silent. After an interrupt, every
  * step ends at once.
  */
 #ifndef CLIENT_HEALTH_INQUIRY_H
 #define CLIENT_HEALTH_INQUIRY_H
 
-#include "client/lib/handle.h"
+#include "client/port/port.h"
 #include "core/map.h"
 
-/** The caller sets `client` and the three times, and zeroes the others. */
+/** The caller sets `port` and the three times, and zeroes the others. */
 struct inquiry {
-    struct areg_client *client;
+    struct port *port; /* borrowed */
     uint64_t timeout_ns;
     uint64_t answer_ns_max; /* so that a machine that is switched off does not delay a long inquiry; 0: no bound */
     uint64_t pause_ns_min;  /* between the queries of settle_view() */
@@ -28,11 +28,11 @@ struct inquiry {
 
 /** Wait for the cluster file and for a host's copy of the map. False: no host has sent them. */
 bool inquiry_open(struct inquiry *inquiry) MUST_USE;
-/** Drop the map, and close the handle. */
-void inquiry_close(struct inquiry *inquiry);
+/** Drop the map. */
+void inquiry_fini(struct inquiry *inquiry);
 /** Go on with this map, which is referenced, if it is newer and still has `pool`. Returns whether it was taken. */
 bool inquiry_take_map(struct inquiry *inquiry, struct map *map);
-/** The same with the newest map that the handle has seen. */
+/** The same with the newest map that the engine has seen. */
 bool inquiry_update_map(struct inquiry *inquiry);
 /** Begin the next round, with the whole timeout. */
 void inquiry_renew(struct inquiry *inquiry);

@@ -57,7 +57,7 @@ enum areg_error lost_keys_add(struct lost_keys *lost, struct inquiry *inquiry, s
 {
     const struct request request = {.kind = MESSAGE_LIST_LOST, .shard = shard->shard, .config = shard->pending.id};
     const size_t first = lost->count;
-    struct direct direct = {.client = inquiry->client};
+    struct direct direct = {.port = inquiry->port};
     for (unsigned i = 0; i < shard->pending.member_count; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &shard->pending.members[i].id);
         if (member_state(&shard->pending, i, host) != MEMBER_UP || host_is_older(host))

@@ -2,7 +2,6 @@
 
 #include "client/health/findings.h"
 #include "core/minmax.h"
-#include "core/os/clock.h"
 
 #include <stdlib.h>
 
@@ -45,7 +44,7 @@ void settle_view(struct inquiry *inquiry, struct cluster_view *view)
     const uint64_t until_ns = inquiry_polling_end_ns(inquiry, SETTLE_NS);
     hosts_take_facts(view->hosts, view->host_count);
     uint64_t pause_ns = u64_max(LOOK_NS_FIRST, inquiry->pause_ns_min);
-    while (may_pass(view) && clock_now_ns() < until_ns && !inquiry_is_interrupted(inquiry)) {
+    while (may_pass(view) && port_now_ns(inquiry->port) < until_ns && !inquiry_is_interrupted(inquiry)) {
         inquiry_pause(inquiry, pause_ns);
         inquiry->wasted_ns += pause_ns;
         ask_again(inquiry, view, inquiry_deadline_ns(inquiry));

@@ -2,7 +2,6 @@
 
 #include "core/check.h"
 #include "core/minmax.h"
-#include "core/os/clock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,9 +78,8 @@ bool shard_follow(struct shard *shard, struct link link)
     return true;
 }
 
-static void end_look(struct areg_client *client, struct client_done *done, void *arg)
+static void end_look(struct client_done *done, void *arg)
 {
-    (void)client;
     shard_take(arg, done);
 }
 
@@ -91,24 +89,21 @@ static enum areg_error begin_look(struct inquiry *inquiry, struct shard *shard, 
         .kind = CLIENT_RECONFIGURE,
         .goal = RECONFIGURE_LOOK,
         .shard = shard->shard,
-        .deadline_ns = clock_now_ns() + patience_ns,
+        .deadline_ns = port_now_ns(inquiry->port) + patience_ns,
     };
-    const struct ticket how = {.outcome = end_look, .arg = shard};
-    uint64_t id;
-    return ticket_begin(inquiry->client, &op, &how, &id);
+    shard->look = (struct port_op){.outcome = end_look, .arg = shard};
+    return port_submit(inquiry->port, &op, &shard->look);
 }
 
 /* After an interrupt the looks are abandoned, because their outcomes would be written to the caller's shards. */
-static enum areg_error await_looks(const struct inquiry *inquiry, uint64_t until_ns)
+static enum areg_error await_looks(struct port *port, struct shards *shards, uint64_t until_ns)
 {
-    struct areg_client *client = inquiry->client;
-    while (client->ticket_count > 0 && clock_now_ns() < until_ns && !inquiry_is_interrupted(inquiry))
-        handle_run(client, until_ns);
-    if (!inquiry_is_interrupted(inquiry))
+    while (port->running_count > 0 && port_now_ns(port) < until_ns && !port_is_interrupted(port))
+        port_wait(port, until_ns);
+    if (!port_is_interrupted(port))
         return AREG_OK;
-    for (uint32_t i = 0; i < client->ticket_max; i++)
-        if (client->tickets[i].id != 0 && client->tickets[i].outcome == end_look)
-            ticket_abandon(client, client->tickets[i].id);
+    for (unsigned i = 0; i < shards->count; i++)
+        port_abandon(port, &shards->at[i].look);
     return AREG_ECANCELED;
 }
 
@@ -117,7 +112,7 @@ enum look_scope { LOOK_ALL, LOOK_SELECTED };
 static enum areg_error look_at(struct inquiry *inquiry, enum look_scope scope, struct shards *shards,
                                uint64_t patience_ns)
 {
-    const uint64_t begun_ns = clock_now_ns();
+    const uint64_t begun_ns = port_now_ns(inquiry->port);
     const uint64_t wasted_ns = inquiry->wasted_ns;
     const uint64_t doubt_ns = begun_ns + patience_ns - u64_min(patience_ns / 2, FIND_SILENT_NS);
     enum areg_error error = AREG_OK;
@@ -125,17 +120,17 @@ static enum areg_error look_at(struct inquiry *inquiry, enum look_scope scope, s
         while ((scope == LOOK_ALL || shards->at[i].is_selected) &&
                (error = begin_look(inquiry, &shards->at[i], patience_ns)) == AREG_EBUSY &&
                !inquiry_is_interrupted(inquiry))
-            handle_run(inquiry->client, UINT64_MAX);
-    if (await_looks(inquiry, doubt_ns) != AREG_OK)
+            port_wait(inquiry->port, UINT64_MAX);
+    if (await_looks(inquiry->port, shards, doubt_ns) != AREG_OK)
         return AREG_ECANCELED;
-    if (inquiry->client->ticket_count == 0)
+    if (inquiry->port->running_count == 0)
         return error;
     hosts_find_silent(inquiry, begun_ns + patience_ns);
-    if (await_looks(inquiry, UINT64_MAX) != AREG_OK)
+    if (await_looks(inquiry->port, shards, UINT64_MAX) != AREG_OK)
         return AREG_ECANCELED;
     for (unsigned i = 0; i < shards->count; i++)
         if (shards->at[i].error)
-            inquiry->wasted_ns = wasted_ns + clock_now_ns() - begun_ns;
+            inquiry->wasted_ns = wasted_ns + port_now_ns(inquiry->port) - begun_ns;
     return error;
 }
 

@@ -17,6 +17,7 @@ struct shard {
     bool has_lost; /* workers have listed lost registers: see lost_keys_add() */
     struct config current;
     struct config pending;
+    struct port_op look; /* private */
 };
 
 struct shards {

@@ -154,7 +154,7 @@ static bool has_data_at(struct inquiry *inquiry, const struct shards *shards, co
 /* The setting `moved` has led us to the host, or a seed has answered with the id of a member that is down. */
 static const char *find_new_address(struct inquiry *inquiry, const struct shards *shards, const struct host_asked *host)
 {
-    const struct client *engine = inquiry->client->engine;
+    const struct client *engine = inquiry->port->engine;
     for (const struct shard *shard = NULL; host_is_there(host) && (shard = shards_next_of(shards, shard, host));)
         if (shard->is_selected && is_elsewhere_in(&shard->current, host))
             return client_address_of(engine, &host->id, NULL);
@@ -187,7 +187,7 @@ static const char *lend_address(const struct client *engine, const char *address
 /* The engine stops greeting seeds when it has the cluster map, so it may lack the ids of the slower ones. */
 static enum areg_error find_at_unnamed_seeds(struct inquiry *inquiry, struct cluster_view *view)
 {
-    const struct client *engine = inquiry->client->engine;
+    const struct client *engine = inquiry->port->engine;
     struct host_asked *seeds = calloc(client_seed_count(engine), sizeof *seeds);
     if (!seeds)
         return AREG_ENOMEM;
@@ -215,13 +215,13 @@ bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *vie
             holder = host;
     if (!holder)
         return false;
-    struct direct direct = {.client = inquiry->client};
+    struct direct direct = {.port = inquiry->port};
     struct map *map = NULL;
     direct_add_host(&direct, holder->address, DIRECT_USUAL);
     direct_add(&direct, 0, &(struct request){.kind = MESSAGE_READ_MAP}, NULL);
     if (direct_run(&direct, inquiry_answer_ns(inquiry)) == AREG_OK && direct.requests[0].error == AREG_OK &&
         map_decode(direct.requests[0].reply.payload, &map) == AREG_OK)
-        handle_adopt_map(inquiry->client, map);
+        port_adopt_map(inquiry->port, map);
     direct_fini(&direct);
     map_unref(map);
     return inquiry_update_map(inquiry);

@@ -86,46 +86,17 @@ size_t handle_run(struct areg_client *client, uint64_t until_ns)
 
 const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns)
 {
-    hub_lock(client);
-    hub_post(client);
-    hub_work(client);
-    client->seat.is_curious = true;
-    while (!client_cluster(client->engine) && !client_seeds_denial(client->engine) && !hub_is_interrupted(client) &&
-           clock_now_ns() < until_ns)
-        hub_sleep(client, until_ns);
-    client->seat.is_curious = false;
-    const struct cluster *cluster = client_cluster(client->engine);
-    hub_unlock(client);
-    return cluster;
-}
-
-struct map *handle_await_map(struct areg_client *client, uint64_t until_ns)
-{
-    handle_await_cluster(client, until_ns);
-    hub_lock(client);
-    client->seat.is_curious = true;
-    for (uint64_t end_ns; clock_now_ns() < (end_ns = u64_min(until_ns, client_map_expected_ns(client->engine))) &&
-                          !hub_is_interrupted(client) && !hub_is_inherited(client);)
-        hub_sleep(client, end_ns);
-    client->seat.is_curious = false;
-    hub_unlock(client);
-    return handle_map(client);
+    return port_await_cluster(&client->port, until_ns);
 }
 
 struct map *handle_map(struct areg_client *client)
 {
-    hub_lock(client);
-    struct map *map = map_ref(client_map(client->engine));
-    hub_unlock(client);
-    return map;
+    return port_map(&client->port);
 }
 
 void handle_adopt_map(struct areg_client *client, struct map *map)
 {
-    hub_lock(client);
-    client_adopt_map(client->engine, clock_now_ns(), map);
-    hub_post(client);
-    hub_unlock(client);
+    port_adopt_map(&client->port, map);
 }
 
 void handle_rest(struct areg_client *client)

@@ -58,6 +58,9 @@ static enum areg_error make_engine(struct areg_client *client, const struct wher
     client->engine = client_create(&options, clock_now_ns());
     if (!client->engine)
         return AREG_ENOMEM;
+    client->port.driver = &handle_port_driver;
+    client->port.engine = client->engine;
+    client->port.is_secure = client->keyring != NULL;
     memcpy(client->pool, where ? where->pool : model->pool, sizeof client->pool);
     if (!where)
         return client_inherit(client->engine, model->engine);

@@ -53,15 +53,13 @@ enum { HANDLE_DETAIL_BYTES = 256 };
 enum { LINGER_MS = 1000 };
 
 struct calls;
-struct direct;
 struct encryption;
 
 struct areg_client {
     struct client *engine;
     struct hub_seat seat;
     struct keyring *keyring;       /* one reference; NULL: its connections are open */
-    struct direct *asking;         /* the direct requests that run now, or NULL */
-    uint32_t asking_phase;         /* of the next direct request */
+    struct port port;              /* for procedures, and for direct requests */
     struct codec *codec;           /* encodes large values outside the lock; NULL: not needed yet */
     struct code code;              /* of `codec` */
     struct encryption *encryption; /* NULL: values are stored as they are */
@@ -158,6 +156,12 @@ void ticket_end(struct areg_client *client, struct client_done *done);
 /** Free what is left of an outcome. */
 void outcome_drop(struct client_done *done);
 
+/* ---------------------------------------------------------------- port.c */
+
+extern const struct port_driver handle_port_driver;
+/** The handle whose member this port is. */
+struct areg_client *handle_of_port(struct port *port);
+
 /* ---------------------------------------------------------------- drive.c */
 
 /**
@@ -171,8 +175,6 @@ size_t handle_turn(struct areg_client *client);
 size_t handle_run(struct areg_client *client, uint64_t until_ns);
 /** Wait until a host has sent the cluster map; NULL if none has by `until_ns`, or if all seeds have refused. */
 const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns);
-/** Wait for the cluster file, and for a copy of the map if a seed has announced one. Returns handle_map(). */
-struct map *handle_await_map(struct areg_client *client, uint64_t until_ns);
 /** The newest map that the handle has seen, one reference; NULL: no host has answered yet. */
 struct map *handle_map(struct areg_client *client);
 /** See client_adopt_map(). */

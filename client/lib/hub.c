@@ -144,7 +144,7 @@ enum areg_error hub_join(struct areg_client *client)
             hub->client_count++;
             hub->number_end = number < hub->number_end ? hub->number_end : number + 1;
             init_seat(client, hub, number);
-            client->asking_phase = hub->asking_phase;
+            client->port.asking_phase = hub->asking_phase;
         }
         pthread_mutex_unlock(&hub->lock);
     }
@@ -176,8 +176,8 @@ static bool leave(struct areg_client *client)
             hub_give_line(client, seat->lines[i]);
     if (client->engine && client_generation(client->engine) > hub->generation)
         hub->generation = client_generation(client->engine);
-    if (client->asking_phase > hub->asking_phase)
-        hub->asking_phase = client->asking_phase;
+    if (client->port.asking_phase > hub->asking_phase)
+        hub->asking_phase = client->port.asking_phase;
     hub->clients[seat->number] = NULL;
     hub->watcher_count -= seat->watched_fd >= 0;
     if (is_last) {

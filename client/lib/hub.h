@@ -11,6 +11,7 @@
 #ifndef CLIENT_LIB_HUB_H
 #define CLIENT_LIB_HUB_H
 
+#include "client/port/port.h"
 #include "core/error.h"
 #include "core/limits.h"
 #include "net/socket/dealers.h"
@@ -23,8 +24,6 @@
 struct areg_client;
 struct client_done;
 struct hub;
-
-enum { LINE_NONE = UINT16_MAX };
 
 /** The hub's state for one handle. */
 struct hub_seat {
@@ -111,12 +110,6 @@ void hub_give_line(struct areg_client *client, uint16_t line);
 bool hub_line_is_up(const struct areg_client *client, uint16_t line);
 /** If the line is down, forget its denial, and try to connect now. */
 void hub_retry_line(struct areg_client *client, uint16_t line);
-struct line_state {
-    uint32_t connection; /* counts the line's connections; 0: it is down */
-    struct proof proof;  /* of that connection */
-    enum denial denial;  /* why an attempt to connect was refused since the last connection */
-    bool is_absent;      /* nothing listens at the address */
-};
 struct line_state hub_line_state(const struct areg_client *client, uint16_t line);
 /** Send a request that is not the engine's. It may get lost. */
 void hub_ask(struct areg_client *client, uint16_t line, const struct request *request);

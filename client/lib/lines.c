@@ -4,7 +4,7 @@
  */
 #include "client/lib/hub_inside.h"
 
-#include "client/lib/direct.h"
+#include "client/port/direct.h"
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -226,7 +226,7 @@ static void tell_all(struct hub *hub, unsigned line_index, enum line_event event
     for (unsigned i = 0; i < hub->number_end; i++) {
         struct areg_client *client = find_client(hub, i);
         const unsigned peer_index = client ? client->seat.peers[line_index] : LINE_NONE;
-        if (client && client->asking)
+        if (client && client->port.asking)
             touch(hub, client);
         if (peer_index == LINE_NONE)
             continue;
@@ -247,8 +247,8 @@ static void deliver(struct hub *hub, unsigned line_index, struct areg_client *cl
     if (!client)
         return; /* the handle has been closed */
     const bool is_direct = reply->op == client_ping_op(client->seat.number) || reply->status == REPLY_VERSION;
-    if (is_direct && client->asking)
-        direct_hear(client->asking, line_index, reply);
+    if (is_direct && client->port.asking)
+        direct_hear(client->port.asking, line_index, reply);
     else if (!is_direct && client->seat.peers[line_index] != LINE_NONE)
         client_receive(client->engine, clock_now_ns(), client->seat.peers[line_index], reply);
     touch(hub, client);

@@ -1,7 +1,7 @@
 #include "client/lib/members.h"
 
 #include "client/engine/moved.h"
-#include "client/lib/direct.h"
+#include "client/port/direct.h"
 #include "core/os/clock.h"
 
 #include <stdio.h>
@@ -149,7 +149,7 @@ static enum direct_verdict hear(struct direct *direct, struct direct_request *as
 {
     learn(direct->arg, asked->request.shard, asked->reply.next);
     if (asked->reply.next.status == LINK_FINALIZED) /* for the next call, when these hosts may be gone */
-        client_adopt_config(direct->client->engine, clock_now_ns(), asked->reply.next.descriptor);
+        client_adopt_config(direct->port->engine, clock_now_ns(), asked->reply.next.descriptor);
     if (asked->reply.fence == FENCE_NONE || asked->request.kind == MESSAGE_HINT)
         return DIRECT_ACCEPT;
     asked->request.kind = MESSAGE_HINT; /* which a host also answers while it starts, or is fenced */
@@ -164,7 +164,7 @@ static void run(struct search *search)
     const enum areg_error error = direct->request_count > 0 ? direct_run(direct, search->until_ns) : direct->error;
     search->error = search->error ? search->error : error;
     direct_fini(direct);
-    *direct = (struct direct){.client = search->client, .on_reply = hear, .arg = search};
+    *direct = (struct direct){.port = &search->client->port, .on_reply = hear, .arg = search};
 }
 
 static bool may_go_on(const struct search *search)
@@ -233,7 +233,7 @@ static enum direct_verdict hear_copy(struct direct *direct, struct direct_reques
         return DIRECT_RETRY_SOON;
     }
     if (asked->request.kind == MESSAGE_READ_MAP && map_decode(asked->reply.payload, &map) == AREG_OK)
-        client_adopt_map(direct->client->engine, clock_now_ns(), map);
+        client_adopt_map(direct->port->engine, clock_now_ns(), map);
     map_unref(map);
     return DIRECT_ACCEPT;
 }
@@ -242,7 +242,7 @@ static enum direct_verdict hear_copy(struct direct *direct, struct direct_reques
 static struct map *find_map(struct search *search)
 {
     const struct request hello = {.kind = MESSAGE_HELLO};
-    struct map *map = handle_map(search->client);
+    struct map *map = port_map(&search->client->port);
     for (bool is_new = true; is_new && may_go_on(search);) {
         search->copy_serial = map->serial;
         search->direct.on_reply = hear_copy;
@@ -254,7 +254,7 @@ static struct map *find_map(struct search *search)
             if (map->serial > 0 || search->hosts->at[i].is_member)
                 add_request(search, search->hosts->at[i].address, &hello);
         run(search);
-        struct map *latest = handle_map(search->client);
+        struct map *latest = port_map(&search->client->port);
         is_new = latest != map;
         map_unref(map);
         map = latest;
@@ -317,13 +317,13 @@ enum areg_error members_find(struct areg_client *client, const struct cluster *c
         .cluster = cluster,
         .until_ns = until_ns,
         .hosts = hosts,
-        .direct = {.client = client, .on_reply = hear, .arg = &search},
+        .direct = {.port = &client->port, .on_reply = hear, .arg = &search},
     };
     hosts->at = calloc(DEALER_COUNT_MAX, sizeof *hosts->at);
     search.shards = hosts->at ? calloc(cluster->shard_count, sizeof *search.shards) : NULL;
     if (!search.shards)
         return AREG_ENOMEM;
-    struct map *copy = handle_await_map(client, until_ns);
+    struct map *copy = port_await_map(&client->port, until_ns);
     const bool has_copy = copy->serial > 0;
     map_unref(copy);
     choose_seeds(&search);

@@ -1,7 +1,7 @@
 /*
  * areg_ping(): asks every member of the cluster for its status.
  */
-#include "client/lib/direct.h"
+#include "client/port/direct.h"
 
 #include "client/lib/members.h"
 #include "core/os/clock.h"
@@ -38,7 +38,7 @@ static enum areg_error ping_hosts(struct areg_client *client, const struct clust
     const uint64_t now_ns = clock_now_ns();
     const uint64_t halfway_ns = until_ns > now_ns ? now_ns + (until_ns - now_ns) / 2 : now_ns;
     enum areg_error error = members_find(client, cluster, halfway_ns, &hosts);
-    __attribute__((cleanup(direct_fini))) struct direct direct = {.client = client};
+    __attribute__((cleanup(direct_fini))) struct direct direct = {.port = &client->port};
     for (unsigned i = 0; i < hosts.count && !error; i++) {
         struct found_host *host = &hosts.at[i];
         if (!host->is_member && !host->is_spare)
@@ -48,6 +48,7 @@ static enum areg_error ping_hosts(struct areg_client *client, const struct clust
     }
     if (!error)
         error = direct_run(&direct, until_ns);
+    handle_rest(client);
     if (error)
         return handle_detail(client, error, areg_strerror(error));
     if (hub_take_interrupt(client))

@@ -46,7 +46,7 @@ enum exit_code broken_print(const struct admin *admin, uint32_t timeout_ms, uint
                                                 .arg = &printer};
     struct areg_backup_report report = {.struct_bytes = sizeof report};
     fputs(admin->call->flags.json ? ",\"findings\":[" : "", stdout);
-    const enum areg_error error = export_check(admin->inquiry->client, &options, &report);
+    const enum areg_error error = export_check(admin->client, &options, &report);
     fputs(admin->call->flags.json ? "]" : "", stdout);
     *broken_count = report.unreadable_count;
     if (!error)

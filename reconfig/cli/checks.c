@@ -29,7 +29,7 @@ enum exit_code shards_check_admin(const struct admin *admin, const struct shards
 {
     struct host_asked *hosts;
     unsigned host_count;
-    if (!admin->inquiry->client->keyring || !shards_list_hosts(shards, &hosts, &host_count))
+    if (!admin->inquiry->port->is_secure || !shards_list_hosts(shards, &hosts, &host_count))
         return EXIT_CODE_OK;
     for (unsigned i = 0; i < host_count; i++) {
         hosts[i].request = (struct request){0};

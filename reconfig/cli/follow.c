@@ -85,7 +85,7 @@ struct pool_progress follow_sum_up(const struct follow *follow, const struct map
 /* Ask the workers of all pending changes at once. A worker that is late only makes the figures lag. */
 static void ask_workers(struct follow *follow)
 {
-    struct direct direct = {.client = follow->admin->inquiry->client};
+    struct direct direct = {.port = follow->admin->inquiry->port};
     for (struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++) {
         const struct config *pending = &run->progress.target;
         const struct request request = {.kind = MESSAGE_TRANSFER, .shard = pending->shard, .config = pending->id};

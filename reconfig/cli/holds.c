@@ -36,7 +36,7 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
 
 bool holds_put(const struct triage *triage)
 {
-    struct areg_client *client = triage->admin->inquiry->client;
+    struct areg_client *client = triage->admin->client;
     const struct map *map = triage->view->shards.map;
     struct puts puts = {0};
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {

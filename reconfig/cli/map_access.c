@@ -22,7 +22,7 @@ struct map_outcome map_access(const struct admin *admin, struct map_job_options 
     struct map_job *job;
     if (options.patience_ns == 0)
         options.patience_ns = admin->inquiry->timeout_ns;
-    const enum areg_error error = map_run(admin->inquiry->client, &options, &job);
+    const enum areg_error error = port_run_map_job(admin->inquiry->port, &options, &job);
     return map_outcome_of(error, job);
 }
 

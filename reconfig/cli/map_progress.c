@@ -107,7 +107,7 @@ enum exit_code map_set_pace(struct admin *admin, struct pace pace)
     const enum exit_code code = map_is_founded(admin->inquiry->map) ? EXIT_CODE_OK : founding_complete(admin);
     if (code)
         return code;
-    const enum areg_error error = map_update(admin->inquiry->client, MAP_WRITE, edit_pace, &pace, &job);
+    const enum areg_error error = map_update(admin->client, MAP_WRITE, edit_pace, &pace, &job);
     const struct map_outcome outcome = map_outcome_of(error, job);
     map_unref(outcome.map);
     inquiry_update_map(admin->inquiry);

@@ -17,9 +17,9 @@
 bool moves_apply(const struct admin *admin, struct config *config)
 {
     bool has_moved = false;
-    for (unsigned i = 0; i < config->member_count && admin->inquiry->client; i++) {
+    for (unsigned i = 0; i < config->member_count && admin->client; i++) {
         struct member *member = &config->members[i];
-        const char *address = client_address_of(admin->inquiry->client->engine, &member->id, member->address);
+        const char *address = client_address_of(admin->inquiry->port->engine, &member->id, member->address);
         if (strcmp(address, member->address) == 0)
             continue;
         snprintf(member->address, sizeof member->address, "%s", address);
@@ -103,9 +103,9 @@ static enum exit_code open_with(struct admin *admin, const struct change *change
         if (problem)
             return call_fail_usage(admin->call, "\"%s\": %s", change->moves[i], problem);
     }
-    if (!call_open(admin->call, &admin->inquiry->client, &code))
+    if (!admin_connect(admin, &code))
         return code;
-    code = admin_fail(admin, handle_add_moved(admin->inquiry->client, moved));
+    code = admin_fail(admin, handle_add_moved(admin->client, moved));
     return code ? code : admin_open(admin);
 }
 
@@ -170,7 +170,7 @@ void moves_check(const struct admin *admin, const struct shards *shards, const s
         for (unsigned i = 0; i < plan->wanted.member_count; i++) {
             const struct member *member = &plan->wanted.members[i];
             const char *id = member->id.text;
-            const char *address = client_address_of(admin->inquiry->client->engine, &member->id, NULL);
+            const char *address = client_address_of(admin->inquiry->port->engine, &member->id, NULL);
             if (!address || is_checked(proposal, plan, member))
                 continue;
             if (strcmp(address, member->address) != 0) {

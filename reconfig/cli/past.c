@@ -324,7 +324,7 @@ static enum areg_error gather(struct past *past, const struct admin *admin)
         hosts[i].probe_count = 0;
         hosts[i].wait = DIRECT_USUAL;
     }
-    struct search search = {.past = past, .direct.client = admin->inquiry->client};
+    struct search search = {.past = past, .direct.port = admin->inquiry->port};
     enum areg_error error = hosts_ask(admin->inquiry, hosts, host_count, inquiry_answer_ns(admin->inquiry));
     if (!error)
         error = search_open(&search, admin, hosts, host_count);
@@ -415,7 +415,7 @@ void past_hand_over(const struct admin *admin, const struct shards *shards, cons
                     unsigned next_count, const struct host_asked *hosts, unsigned host_count)
 {
     struct past past;
-    struct search search = {.past = &past, .is_handover = true, .direct.client = admin->inquiry->client};
+    struct search search = {.past = &past, .is_handover = true, .direct.port = admin->inquiry->port};
     enum areg_error error =
         past_init(&past, admin, shards) ? search_open(&search, admin, hosts, host_count) : AREG_ENOMEM;
     for (unsigned i = 0; i < next_count && !error; i++)

@@ -20,7 +20,7 @@ static enum areg_error confirm_map(struct inquiry *inquiry, uint64_t patience_ns
 {
     const struct map_job_options options = {.goal = MAP_READ, .patience_ns = patience_ns};
     struct map_job *job;
-    const enum areg_error error = map_run(inquiry->client, &options, &job);
+    const enum areg_error error = port_run_map_job(inquiry->port, &options, &job);
     const char *detail = job ? map_job_result(job)->detail : "";
     snprintf(why, CLUSTER_WHY_BYTES, "%s", detail[0] ? detail : areg_strerror(error));
     map_job_destroy(job, NULL, 0);
@@ -60,11 +60,19 @@ static enum exit_code find_pool(struct admin *admin)
                      near ? "there is no pool %s (did you mean %s?)" : "there is no pool %s", admin->pool_name, near);
 }
 
+bool admin_connect(struct admin *admin, enum exit_code *code)
+{
+    if (!admin->client && !call_open(admin->call, &admin->client, code))
+        return false;
+    admin->inquiry->port = &admin->client->port;
+    return true;
+}
+
 enum exit_code admin_open(struct admin *admin)
 {
     struct inquiry *inquiry = admin->inquiry;
     enum exit_code code = EXIT_CODE_OK;
-    if (inquiry->cluster || (!inquiry->client && !call_open(admin->call, &inquiry->client, &code)))
+    if (inquiry->cluster || !admin_connect(admin, &code))
         return code;
     inquiry->timeout_ns = admin->call->flags.timeout_ms * UINT64_C(1000000);
     if (admin->call->command->timeout_ms > TIMEOUT_MS_QUICK)
@@ -73,10 +81,10 @@ enum exit_code admin_open(struct admin *admin)
         return find_pool(admin);
     if (inquiry_is_interrupted(inquiry))
         return EXIT_CODE_ERROR;
-    const enum areg_error error = handle_no_cluster(inquiry->client);
+    const enum areg_error error = handle_no_cluster(admin->client);
     return call_fail_error(admin->call, error, "%s: %s",
                            error == AREG_EACCES ? "access denied" : "the cluster cannot be reached",
-                           areg_detail(inquiry->client));
+                           areg_detail(admin->client));
 }
 
 enum map_quorum {
@@ -176,9 +184,9 @@ void admin_name_author(char author[HOST_ID_BYTES_MAX + 1])
 bool admin_own_key(const struct admin *admin, struct public_key *key)
 {
     struct key_pair own;
-    if (!admin->inquiry->client || !admin->inquiry->client->keyring)
+    if (!admin->client || !admin->inquiry->port->is_secure)
         return false;
-    keyring_own(admin->inquiry->client->keyring, &own);
+    keyring_own(admin->client->keyring, &own);
     *key = own.public;
     key_pair_wipe(&own);
     return true;

@@ -8,6 +8,7 @@
 
 #include "client/cli/program.h"
 #include "client/health/view.h"
+#include "client/lib/handle.h"
 
 enum {
     /* Enough for the longest change: three words for each host, two for the code and two for delta. */
@@ -19,14 +20,17 @@ enum {
 /** What `call->own` points at: one run of one command. */
 struct admin {
     struct call *call;
-    const char *pool_name;   /* of --pool */
-    const char *plans;       /* of --plans */
-    struct inquiry *inquiry; /* admin_open() fills it in, and main() closes its client */
-    bool explains_signal;    /* the command itself says what to do after an interrupted change */
+    const char *pool_name;      /* of --pool */
+    const char *plans;          /* of --plans */
+    struct inquiry *inquiry;    /* admin_open() fills it in */
+    struct areg_client *client; /* of admin_connect(); main() closes it */
+    bool explains_signal;       /* the command itself says what to do after an interrupted change */
 };
 
+/** Open the handle if necessary. False: exit with `*code`. */
+bool admin_connect(struct admin *admin, enum exit_code *code) MUST_USE;
 /**
- * Open the handle if necessary, fetch the cluster's description, and look up --pool. Further calls do nothing. After
+ * admin_connect(), fetch the cluster's description, and look up --pool. Further calls do nothing. After
  * areg_interrupt(), it fails without a message.
  */
 enum exit_code admin_open(struct admin *admin) MUST_USE;

@@ -70,7 +70,7 @@ static bool make_edit(const struct rescue_map *rescue, const struct map *base, s
         if (!asked || !host_is_there(asked))
             host_set_add(&edit->down, i);
         is_possible = map_edit_move_host(
-            edit, &host->id, client_address_of(rescue->admin->inquiry->client->engine, &host->id, host->address));
+            edit, &host->id, client_address_of(rescue->admin->inquiry->port->engine, &host->id, host->address));
     }
     for (unsigned i = 0; i < rescue->change->host_count && is_possible; i++)
         is_possible = edit_host(rescue, i, edit);
@@ -131,7 +131,7 @@ static enum exit_code ask_successors(struct rescue_map *rescue, const struct map
                              "the address of %s is missing: give %s@tcp://HOST:PORT; nothing was changed", id, id);
         const char *address = change->in_address[0]
                                   ? change->in_address
-                                  : client_address_of(inquiry->client->engine, &change->in, map->hosts[known].address);
+                                  : client_address_of(inquiry->port->engine, &change->in, map->hosts[known].address);
         *host = host_query(&change->in, address, DIRECT_AWAITED);
         const enum exit_code code = admin_fail(rescue->admin, hosts_ask(inquiry, host, 1, inquiry_answer_ns(inquiry)));
         if (code)
@@ -190,7 +190,7 @@ static void draft_again(struct rescue_map *rescue, struct runs *runs, uint64_t s
     const struct map_outcome read =
         map_access(rescue->admin, (struct map_job_options){.goal = MAP_READ, .serial = serial});
     map_unref(read.map);
-    struct map *later = handle_map(rescue->admin->inquiry->client); /* Without the register, a copy may have come. */
+    struct map *later = port_map(rescue->admin->inquiry->port); /* Without the register, a copy may have come. */
     if (later->bytes_per_s != (rescue->redraft ? rescue->redraft : rescue->draft)->bytes_per_s)
         runs->bytes_per_s = later->bytes_per_s;
     struct map_edit edit;
@@ -241,7 +241,7 @@ static enum areg_error edit_again(const struct map *base, struct map **edited, v
 enum exit_code rescue_map_write(struct rescue_map *rescue, const struct triage *triage)
 {
     struct map_job *job;
-    struct areg_client *client = rescue->admin->inquiry->client;
+    struct areg_client *client = rescue->admin->client;
     /* The register may be behind the number that hosts have seen. Both jobs mend that. */
     const struct map_job_options options = {.goal = triage->recreated_count > 0 ? MAP_RECREATE : MAP_READ,
                                             .shards = triage->recreated,

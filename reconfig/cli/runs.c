@@ -117,7 +117,7 @@ static void begin_run(struct runs *runs, struct run *run)
     run->changed_ns = clock_now_ns();
     run->all = runs;
     run->bytes_per_s = runs->bytes_per_s;
-    run->error = ticket_begin(runs->admin->inquiry->client, &op, &how, &run->ticket);
+    run->error = ticket_begin(runs->admin->client, &op, &how, &run->ticket);
     run->state = run->error ? RUN_ENDED : RUN_UNDER_WAY;
 }
 
@@ -140,7 +140,7 @@ static void begin_again_if_readmitted(struct runs *runs, struct run *run)
 static void give_up(struct runs *runs, struct run *run, enum run_end end, const char *why)
 {
     /* Canceling fails if the run has just ended by itself. */
-    if (run->end != RUN_END_OWN || areg_cancel(runs->admin->inquiry->client, run->ticket) != AREG_OK)
+    if (run->end != RUN_END_OWN || areg_cancel(runs->admin->client, run->ticket) != AREG_OK)
         return;
     run->end = end;
     run->error = end == RUN_END_INTERRUPTED ? AREG_ECANCELED : AREG_EUNAVAIL;
@@ -208,7 +208,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
     const uint64_t now_ns = clock_now_ns();
     for (unsigned i = 0; i < held_count; i++) {
         struct run *run = held[i];
-        const struct ticket *ticket = ticket_find(runs->admin->inquiry->client, run->ticket);
+        const struct ticket *ticket = ticket_find(runs->admin->client, run->ticket);
         const uint64_t age_ms = (now_ns - run->changed_ns) / 1000000;
         /* A query that hit the deadline is incomplete: keep the previous explanation. */
         if (now_ns >= until_ns && run->detail[0])
@@ -220,7 +220,7 @@ static void ask_for_proof(struct runs *runs, struct run **held, unsigned held_co
         if (runs->is_trial)
             give_up(runs, run, RUN_END_INTERRUPTED, "");
         else
-            client_reconfigure_propose(runs->admin->inquiry->client->engine, now_ns, ticket->engine_id);
+            client_reconfigure_propose(runs->admin->inquiry->port->engine, now_ns, ticket->engine_id);
     }
     hosts_free(hosts, host_count);
     free(shards.at);
@@ -319,7 +319,7 @@ static bool are_cut_off(const struct runs *runs, struct shard *shard, struct vot
     while (!is_proven && clock_now_ns() < begun_ns + REACH_NS) {
         struct host_asked *hosts;
         unsigned host_count;
-        handle_run(runs->admin->inquiry->client, clock_now_ns() + JOINING_MS * UINT64_C(1000000));
+        handle_run(runs->admin->client, clock_now_ns() + JOINING_MS * UINT64_C(1000000));
         if (shards_ask_hosts(runs->admin->inquiry, &alone, inquiry_answer_ns(runs->admin->inquiry), &hosts,
                              &host_count) != AREG_OK)
             return false;
@@ -407,9 +407,9 @@ static void pass_on_throttle(const struct runs *runs, struct run *run)
 
 static void look_at_run(struct runs *runs, struct run *run)
 {
-    struct ticket *ticket = ticket_find(runs->admin->inquiry->client, run->ticket);
+    struct ticket *ticket = ticket_find(runs->admin->client, run->ticket);
     struct reconfigure_progress progress;
-    if (!ticket || !client_reconfigure_progress(runs->admin->inquiry->client->engine, ticket->engine_id, &progress))
+    if (!ticket || !client_reconfigure_progress(runs->admin->inquiry->port->engine, ticket->engine_id, &progress))
         return;
     const uint64_t now_ns = clock_now_ns();
     if (!progress_is_same(&progress, &run->progress)) {
@@ -484,6 +484,6 @@ void runs_run(struct runs *runs)
         if (active_count == 0 && (begun_count == runs->count || runs->was_interrupted))
             return;
         const uint64_t pause_ms = await_proof(runs) ? JOINING_MS : WATCH_MS;
-        handle_run(runs->admin->inquiry->client, clock_now_ns() + pause_ms * UINT64_C(1000000));
+        handle_run(runs->admin->client, clock_now_ns() + pause_ms * UINT64_C(1000000));
     }
 }

@@ -101,7 +101,7 @@ enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_vie
                                struct pool_size sizes[POOL_COUNT_MAX + 1])
 {
     const struct shard *end = view->shards.at + view->shards.count;
-    struct sampling sampling = {.view = view, .direct.client = inquiry->client};
+    struct sampling sampling = {.view = view, .direct.port = inquiry->port};
     for (struct shard *shard = view->shards.at; shard < end; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD)
             add_shard(&sampling, shard);

@@ -276,7 +276,7 @@ static void print_results_json(const struct runs *runs)
 
 void watch_advise_keys(const struct admin *admin)
 {
-    if (admin->inquiry->client->keyring)
+    if (admin->inquiry->port->is_secure)
         call_say(admin->call,
                  "a removed host keeps full access until you remove its key: areg-reconfig allow del HOST");
 }

@@ -1,1 +1,1 @@
-areg_folder(PROGRAM aregd LIBRARIES areg_server_tasks areg_client_health areg_net_daemon)
+areg_folder(PROGRAM aregd LIBRARIES areg_server_tasks areg_client_health areg_client_lib areg_net_daemon)

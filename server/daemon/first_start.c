@@ -1,6 +1,7 @@
 #include "server/daemon/first_start.h"
 
-#include "client/lib/direct.h"
+#include "client/lib/handle.h"
+#include "client/port/direct.h"
 #include "core/figures.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -75,7 +76,7 @@ enum round_result { ROUND_ALL_SERVE, ROUND_ONE_STARTS, ROUND_ONE_IS_SILENT, ROUN
 static enum round_result ask_members(struct first_start *start, uint64_t until_ns)
 {
     const struct cluster *cluster = start->host->cluster;
-    struct direct direct = {.client = start->client};
+    struct direct direct = {.port = &start->client->port};
     unsigned places[HOST_COUNT_MAX] = {0};
     for (unsigned i = 0; i < cluster->host_count; i++) {
         if (!host_set_has(&start->members, i))

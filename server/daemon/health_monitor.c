@@ -2,6 +2,7 @@
 
 #include "client/health/settle.h"
 #include "client/health/summary.h"
+#include "client/lib/handle.h"
 #include "client/lib/moved.h"
 #include "core/check.h"
 #include "core/minmax.h"
@@ -28,6 +29,7 @@ struct health_monitor {
     pthread_t thread;
     int stop_fd;
     struct host_id self;
+    struct areg_client *client;
     struct inquiry inquiry; /* the thread's; its `cluster` does not change once there is a judgement */
     pthread_mutex_t lock;   /* for the rest */
     uint64_t judged_ns;     /* 0: there is no judgement */
@@ -247,7 +249,8 @@ void health_monitor_print(struct health_monitor *monitor, FILE *to)
 
 static void free_parts(struct health_monitor *monitor)
 {
-    inquiry_close(&monitor->inquiry);
+    inquiry_fini(&monitor->inquiry);
+    areg_close(monitor->client);
     if (monitor->stop_fd >= 0)
         close(monitor->stop_fd);
     pthread_mutex_destroy(&monitor->lock);
@@ -265,9 +268,11 @@ enum areg_error health_monitor_start(struct health_monitor **monitor, struct hos
     made->inquiry.pause_ns_min = SETTLE_PAUSE_NS;
     made->stop_fd = eventfd(0, EFD_CLOEXEC);
     enum areg_error error =
-        made->stop_fd < 0 ? AREG_EIO : handle_open_sealed(&made->inquiry.client, &address, 1, host->keyring);
-    if (error == AREG_OK)
-        error = handle_add_moved(made->inquiry.client, host_settings(host).moved);
+        made->stop_fd < 0 ? AREG_EIO : handle_open_sealed(&made->client, &address, 1, host->keyring);
+    if (error == AREG_OK) {
+        made->inquiry.port = &made->client->port;
+        error = handle_add_moved(made->client, host_settings(host).moved);
+    }
     if (error == AREG_OK && pthread_create(&made->thread, NULL, run, made) != 0)
         error = AREG_ENOMEM;
     if (error != AREG_OK) {
@@ -284,7 +289,7 @@ void health_monitor_stop(struct health_monitor *monitor)
     if (!monitor)
         return;
     eventfd_write(monitor->stop_fd, 1);
-    areg_interrupt(monitor->inquiry.client);
+    areg_interrupt(monitor->client);
     CHECK(pthread_join(monitor->thread, NULL) == 0);
     free_parts(monitor);
 }

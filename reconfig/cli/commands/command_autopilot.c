@@ -188,7 +188,7 @@ static void limit_hosts(struct flight *it, const struct map *map)
 
 static enum exit_code check_pool(const struct flight *it, const struct shards *shards)
 {
-    struct map *map = handle_map(it->admin->inquiry->client);
+    struct map *map = port_map(it->admin->inquiry->port);
     const bool is_dropped = map && map_has_dropped(map, it->admin->inquiry->pool->shard_first);
     map_unref(map);
     if (is_dropped)

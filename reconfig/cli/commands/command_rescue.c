@@ -211,7 +211,7 @@ static void warn_of_force(struct rescuer *rescuer)
     rescuer->has_warned_of_force = true;
     call_warn(call, "warning: with --force, acknowledged writes may be missing, and tokens of locks and queues may "
                     "repeat; restart all clients afterwards");
-    if (rescuer->admin->inquiry->client->keyring)
+    if (rescuer->admin->inquiry->port->is_secure)
         call_warn(call, "warning: removed keys may be valid again; check: areg-reconfig allow list");
     if (rescuer->change.host_count > 0)
         call_warn(call, "warning: start the named hosts with their old data directories only if status advises it");

@@ -141,7 +141,7 @@ static enum exit_code show(const struct admin *admin, const struct cluster_view 
         print_callers(callers);
         puts(exposure_sentence(exposure_of(view->hosts, view->host_count)));
     }
-    if (callers.count > 0 && !admin->inquiry->client->keyring)
+    if (callers.count > 0 && !admin->inquiry->port->is_secure)
         call_say(admin->call, "this command has no key either, so its own connections are listed, too");
     free(callers.at);
     return EXIT_CODE_OK;
@@ -371,7 +371,7 @@ static void print_seeds(const struct admin *admin, const struct cluster_view *vi
                quote);
     }
     puts(is_json ? "]}" : is_setting ? " ];" : "");
-    if (key_count > 0 && !admin->inquiry->client->keyring)
+    if (key_count > 0 && !admin->inquiry->port->is_secure)
         call_warn(admin->call, "these keys came over open connections, so they may be forged; compare them with the "
                                "output of areg-reconfig keygen --show on the hosts");
 }

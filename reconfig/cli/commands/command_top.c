@@ -64,7 +64,7 @@ static void *attend(void *arg)
             paint(top);
         pthread_mutex_unlock(&top->lock);
     }
-    areg_interrupt(top->admin->inquiry->client);
+    areg_interrupt(top->admin->client);
     return NULL;
 }
 
@@ -142,7 +142,7 @@ static enum exit_code watch_attended(struct top *top)
 static enum exit_code watch_live(struct top *top)
 {
     enum exit_code code = EXIT_CODE_OK;
-    if (!call_open(top->admin->call, &top->admin->inquiry->client, &code))
+    if (!admin_connect(top->admin, &code))
         return code;
     if (!terminal_open(&top->terminal))
         return fail_to(top, "watch for signals", errno);

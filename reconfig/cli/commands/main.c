@@ -45,6 +45,7 @@ int main(int argc, char **argv)
     call.program_flags = flags;
     call.own = &admin;
     const int code = program_main(&call, argc, argv);
-    inquiry_close(&inquiry);
+    inquiry_fini(&inquiry);
+    areg_close(admin.client);
     return code;
 }

@@ -59,7 +59,7 @@ static enum exit_code open_cluster(struct allow_place *place, enum view_kind kin
     if (admin->pool_name)
         return call_fail_usage(admin->call, "the allow-list belongs to the whole cluster; leave out --pool");
     enum exit_code code = admin_open(admin);
-    if (!code && !admin->inquiry->client->keyring)
+    if (!code && !admin->inquiry->port->is_secure)
         return call_fail(admin->call, EXIT_CODE_DENIED,
                          "access denied: this command needs an admin's key; give --secret FILE, and seeds with a "
                          "host's key (tcp://HOST:PORT/KEY)");

@@ -1,5 +1,6 @@
 /* Direct requests, against hosts that answer, are busy, silent, absent, or of another release. */
-#include "client/lib/direct.h"
+#include "client/lib/handle.h"
+#include "client/port/direct.h"
 
 #include "core/os/clock.h"
 #include "core/time_units.h"
@@ -51,7 +52,7 @@ static void requests_of_any_kind_get_their_own_replies_in_each_run(void **state)
 {
     struct setting *setting = *state;
     static const enum message_kind kinds[] = {MESSAGE_HELLO, MESSAGE_STATUS, MESSAGE_READ_CONFIG};
-    struct direct direct = {.client = setting->client};
+    struct direct direct = {.port = &setting->client->port};
     direct_add_host(&direct, local_hosts_address(setting->hosts, 0), DIRECT_BULK);
     direct_add_host(&direct, local_hosts_address(setting->hosts, 0), DIRECT_USUAL);
     direct_add_host(&direct, local_hosts_address(setting->hosts, 1), DIRECT_USUAL);
@@ -81,7 +82,7 @@ static void a_request_is_repeated_until_its_reply_is_accepted(void **state)
 {
     struct setting *setting = *state;
     unsigned reply_count = 0;
-    struct direct direct = {.client = setting->client, .on_reply = accept_third};
+    struct direct direct = {.port = &setting->client->port, .on_reply = accept_third};
     direct_add_host(&direct, local_hosts_address(setting->hosts, 0), DIRECT_USUAL);
     direct_add(&direct, 0, &STATUS, &reply_count);
     run_to_its_end(&direct);
@@ -108,7 +109,7 @@ static void an_unsupported_request_ends_at_once_whatever_the_caller_would_retry(
     enum reply_status statuses[] = {REPLY_VERSION, REPLY_UNSUPPORTED};
     local_hosts_set_faults(setting->hosts, 0, LOCAL_SILENT);
     for (unsigned i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
-        struct direct direct = {.client = setting->client, .on_reply = answer_for_first, .arg = &statuses[i]};
+        struct direct direct = {.port = &setting->client->port, .on_reply = answer_for_first, .arg = &statuses[i]};
         ask_status(setting, &direct, DIRECT_AWAITED);
         ask_status(setting, &direct, DIRECT_AWAITED);
         run_to_its_end(&direct);
@@ -121,7 +122,7 @@ static void an_unsupported_request_ends_at_once_whatever_the_caller_would_retry(
 static void a_request_is_repeated_after_silence_and_timed_from_its_first_sending(void **state)
 {
     struct setting *setting = *state;
-    struct direct direct = {.client = setting->client};
+    struct direct direct = {.port = &setting->client->port};
     local_hosts_set_faults(setting->hosts, 1, LOCAL_SILENT);
     ask_status(setting, &direct, DIRECT_USUAL);
     ask_status(setting, &direct, DIRECT_OPTIONAL);
@@ -142,7 +143,7 @@ static void a_host_is_awaited_only_if_something_listens_at_its_address(void **st
     char address[ADDRESS_BYTES_MAX + 1];
     const int fd = reserve_port(address);
     for (unsigned listens = 0; listens < 2; listens++) {
-        struct direct direct = {.client = setting->client};
+        struct direct direct = {.port = &setting->client->port};
         ask_status(setting, &direct, DIRECT_AWAITED);
         direct_add_host(&direct, address, DIRECT_AWAITED);
         direct_add(&direct, 1, &STATUS, NULL);
@@ -165,7 +166,7 @@ static void a_run_sleeps_although_an_outcome_waits_for_its_callback(void **state
     assert_int_equal(areg_submit(setting->client, &get, 1, &id), AREG_OK);
     assert_int_equal(areg_cancel(setting->client, id), AREG_OK);
     local_hosts_set_faults(setting->hosts, 0, LOCAL_SILENT);
-    struct direct direct = {.client = setting->client};
+    struct direct direct = {.port = &setting->client->port};
     ask_status(setting, &direct, DIRECT_USUAL);
     const uint64_t cpu_ns = clock_thread_ns();
     assert_int_equal(direct_run(&direct, clock_now_ns() + 300 * MS), AREG_OK);

@@ -22,7 +22,7 @@ static struct {
     struct host_asked hosts[RESCUED_HOST_COUNT];
     char texts[RESCUED_HOST_COUNT][512];
     struct call call;
-    struct areg_client client;
+    struct port port;
     struct inquiry inquiry;
     struct admin admin;
 } rescued;
@@ -162,7 +162,7 @@ static inline void rescued_open(void)
     }
     report("12345678", "");
     rescued.call.program = &program;
-    rescued.inquiry = (struct inquiry){.client = &rescued.client, .map = map};
+    rescued.inquiry = (struct inquiry){.port = &rescued.port, .map = map};
     rescued.admin = (struct admin){.call = &rescued.call, .inquiry = &rescued.inquiry};
 }
 

@@ -1,7 +1,6 @@
-#include "client/lib/direct.h"
+#include "client/port/direct.h"
 
 #include "core/minmax.h"
-#include "core/os/clock.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -107,7 +106,7 @@ static bool is_unsupported(const struct reply *reply)
 static void take_reply(struct direct *direct, unsigned line, struct direct_request *asked, const struct reply *reply)
 {
     struct direct_host *host = &direct->hosts[asked->host];
-    const uint64_t now_ns = clock_now_ns();
+    const uint64_t now_ns = port_now_ns(direct->port);
     if (host->line != line || asked->connection == 0 || asked->error != AREG_EUNAVAIL ||
         (reply->kind != asked->request.kind && !is_unsupported(reply)))
         return;
@@ -137,7 +136,7 @@ void direct_hear(struct direct *direct, unsigned line, const struct reply *reply
         take_reply(direct, line, &direct->requests[i], reply);
 }
 
-/* ---------------------------------------------------------------- a run; the hub's lock is held */
+/* ---------------------------------------------------------------- a run; the port's lock is held */
 
 static bool is_finished(const struct direct_host *host)
 {
@@ -146,17 +145,15 @@ static bool is_finished(const struct direct_host *host)
 
 static struct line_state line_of(const struct direct *direct, const struct direct_host *host)
 {
-    return host->line == LINE_NONE ? (struct line_state){0} : hub_line_state(direct->client, host->line);
+    return host->line == LINE_NONE ? (struct line_state){0}
+                                   : direct->port->driver->line_state(direct->port, host->line);
 }
 
 static void follow_connection(struct direct *direct, unsigned index)
 {
     struct direct_host *host = &direct->hosts[index];
-    if (host->line == LINE_NONE) {
-        host->line = hub_take_line(direct->client, host->address);
-        if (host->line != LINE_NONE)
-            hub_retry_line(direct->client, host->line);
-    }
+    if (host->line == LINE_NONE)
+        host->line = direct->port->driver->open_line(direct->port, host->address);
     const struct line_state line = line_of(direct, host);
     host->denial = line.denial;
     host->is_absent = line.is_absent;
@@ -192,23 +189,22 @@ static void send_pending(struct direct *direct, unsigned index)
     struct direct_host *host = &direct->hosts[index];
     const unsigned count_max = host->wait == DIRECT_BULK ? BULK_COUNT_MAX : UINT_MAX;
     host->sent_count = 0;
-    host->sent_ns = clock_now_ns();
+    host->sent_ns = port_now_ns(direct->port);
     host->soon_ns = UINT64_MAX;
     for (unsigned i = 0; i < direct->request_count && host->sent_count < count_max; i++) {
         struct direct_request *asked = &direct->requests[i];
         if (!is_pending_at(asked, index))
             continue;
-        asked->request.op = client_ping_op(direct->client->seat.number);
         asked->request.phase = direct->first_phase + i;
         if (asked->connection != host->connection)
             asked->sent_ns = host->sent_ns;
         asked->connection = host->connection;
         host->sent_count++;
-        hub_ask(direct->client, host->line, &asked->request);
+        direct->port->driver->send(direct->port, host->line, &asked->request);
     }
 }
 
-/* Send what is due. Returns when to look at the host again: 0 if the hub has something to send now. */
+/* Send what is due. Returns when to look at the host again: 0 if there is something to send now. */
 static uint64_t tend(struct direct *direct, unsigned index, uint64_t now_ns)
 {
     const struct direct_host *host = &direct->hosts[index];
@@ -224,8 +220,9 @@ static uint64_t tend(struct direct *direct, unsigned index, uint64_t now_ns)
 /* One turn of a run. False: the run is over. */
 static bool take_turn(struct direct *direct, uint64_t until_ns)
 {
-    hub_work(direct->client);
-    const uint64_t now_ns = clock_now_ns();
+    struct port *port = direct->port;
+    port->driver->listen(port, 0);
+    const uint64_t now_ns = port_now_ns(direct->port);
     for (unsigned i = 0; i < direct->host_count; i++) {
         follow_connection(direct, i);
         if (direct->first_ns == 0 && is_finished(&direct->hosts[i]))
@@ -241,50 +238,47 @@ static bool take_turn(struct direct *direct, uint64_t until_ns)
         host->is_dismissed = host->wait == DIRECT_BULK && now_ns >= give_up_ns(direct, host);
         wake_ns = u64_min(wake_ns, tend(direct, i, now_ns));
     }
-    if (now_ns >= end_ns || direct->error || hub_is_interrupted(direct->client))
+    if (now_ns >= end_ns || direct->error || port_is_interrupted(port))
         return false;
     if (wake_ns > 0)
-        hub_sleep(direct->client, u64_min(wake_ns, end_ns));
+        port->driver->listen(port, u64_min(wake_ns, end_ns));
     return true;
 }
 
 /* Later runs use other phases, so that a late reply is never taken for that of another request. */
 static void end_run(struct direct *direct)
 {
-    direct->client->asking = NULL;
-    direct->client->seat.is_curious = false;
-    direct->client->asking_phase = direct->first_phase + direct->request_count;
+    direct->port->asking = NULL;
+    direct->port->driver->listen(direct->port, 0);
+    direct->port->asking_phase = direct->first_phase + direct->request_count;
 }
 
 enum areg_error direct_run(struct direct *direct, uint64_t until_ns)
 {
-    struct areg_client *client = direct->client;
-    direct->first_phase = client->asking_phase;
+    struct port *port = direct->port;
+    direct->first_phase = port->asking_phase;
     direct->first_ns = 0;
     for (unsigned i = 0; i < direct->host_count; i++)
-        direct->hosts[i].progress_ns = clock_now_ns();
-    hub_lock(client);
-    client->asking = direct;
-    client->seat.is_curious = true;
+        direct->hosts[i].progress_ns = port_now_ns(direct->port);
+    port_lock(port);
+    port->asking = direct;
     while (!direct->error && take_turn(direct, until_ns))
         continue;
     end_run(direct);
-    hub_work(client);
-    hub_unlock(client);
-    handle_rest(client);
+    port_unlock(port);
     return direct->error;
 }
 
 void direct_fini(struct direct *direct)
 {
-    struct areg_client *client = direct->client;
-    hub_lock(client);
-    if (client->asking == direct)
+    struct port *port = direct->port;
+    port_lock(port);
+    if (port->asking == direct)
         end_run(direct);
-    for (unsigned i = 0; i < direct->host_count && !hub_is_inherited(client); i++)
+    for (unsigned i = 0; i < direct->host_count; i++)
         if (direct->hosts[i].line != LINE_NONE)
-            hub_give_line(client, direct->hosts[i].line);
-    hub_unlock(client);
+            port->driver->close_line(port, direct->hosts[i].line);
+    port_unlock(port);
     direct_clear(direct);
     free(direct->hosts);
     free(direct->requests);

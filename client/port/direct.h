@@ -1,5 +1,5 @@
 /*
- * Direct requests: requests of any kind to single hosts, outside any quorum. They use the handle's connections, but
+ * Direct requests: requests of any kind to single hosts, outside any quorum. They use the port's connections, but
  * their replies bypass its engine.
  *
  * A request is sent when its host is connected, and again on each new connection. It is repeated while the host is
@@ -8,10 +8,10 @@
  *
  * Hosts of 0.1.0 drop the rest of a packet with a kind that they do not know. Later ones answer "unsupported".
  */
-#ifndef CLIENT_LIB_DIRECT_H
-#define CLIENT_LIB_DIRECT_H
+#ifndef CLIENT_PORT_DIRECT_H
+#define CLIENT_PORT_DIRECT_H
 
-#include "client/lib/handle.h"
+#include "client/port/port.h"
 #include "core/message.h"
 
 /** How long a run waits for a host after the first host has finished. So a host that is down costs no whole timeout. */
@@ -64,9 +64,9 @@ enum direct_verdict {
     DIRECT_RETRY_SOON, /* ask again after about the time of a commit */
 };
 
-/** The caller sets the first four fields, and zeroes the others. Callbacks run on any thread, under the hub's lock. */
+/** The caller sets the first four fields, and zeroes the others. Callbacks run on any thread, under the port's lock. */
 struct direct {
-    struct areg_client *client;
+    struct port *port;
     /* A host has connected, perhaps again, and nothing was sent yet. It may add and cancel requests. NULL: none. */
     void (*on_connect)(struct direct *direct, unsigned host);
     /* Judges each reply, except those that mean AREG_EVERSION. It may change the request. NULL: retry after BUSY. */
@@ -95,9 +95,9 @@ void direct_add(struct direct *direct, unsigned host, const struct request *requ
 void direct_cancel(struct direct *direct, unsigned host);
 
 /**
- * Send the requests, and wait for their replies until `until_ns` at most, or until areg_interrupt(). Operations of the
- * handle go on meanwhile, but their callbacks wait. Returns AREG_ENOMEM or AREG_EBUSY (too many hosts) if anything
- * could not be added. Hosts that do not answer are no error.
+ * Send the requests, and wait for their replies until `until_ns` at most, or until the port is interrupted. Its
+ * operations go on meanwhile, but their outcomes may wait. Returns AREG_ENOMEM or AREG_EBUSY (too many hosts) if
+ * anything could not be added. Hosts that do not answer are no error.
  */
 enum areg_error direct_run(struct direct *direct, uint64_t until_ns) MUST_USE;
 /** Drop the requests and their replies, and keep the hosts for another run. */
@@ -105,7 +105,7 @@ void direct_clear(struct direct *direct);
 /** Free everything. It also cleans up after a thread that was cancelled in direct_run(). */
 void direct_fini(struct direct *direct);
 
-/** For the hub, with its lock: a reply has come on this line. */
+/** For the driver, with the lock: a reply has come on this line. */
 void direct_hear(struct direct *direct, unsigned line, const struct reply *reply);
 
 #endif
