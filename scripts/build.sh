@@ -9,6 +9,9 @@ shift || true
 jobs=${AREG_JOBS:-$(nproc)}
 log=build/$preset/build.log
 mkdir -p "build/$preset"
+# Some tests build the release preset, which scripts/test.sh may be building in the background.
+exec 9>"build/$preset/build.lock"
+flock 9
 # Take the list of headers from the compiler, instead of running the preprocessor twice.
 export CCACHE_DEPEND=1
 

@@ -16,6 +16,34 @@ endif()
 add_custom_target(threads_tests)
 
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
+include(tiers.cmake)
+
+# Unit tests are quick. These lists give them their options (see tiers.cmake); a folder stands for all its tests.
+set(unit_tests_BACKGROUND
+    codec net.link net.wire client.dap client.engine client.log client.map client.txn server.dap server.tasks
+    reconfig sim lab.scale)
+# Sanitizers make these much slower and add nothing, because the other tests cover the same code.
+set(unit_tests_NO_SANITIZER
+    reconfig.plan.advice sim.costs sim.latency sim.latency_reconfig sim.nemesis sim.plant sim.plant_reconfig
+    sim.reconfigurer sim.restores)
+# In the suite, the sanitizers see the code of these in sim.campaign and in the scenarios.
+set(unit_tests_LONG_WITH_SANITIZER
+    client.dap.treas_rule lab.scale.scale sim.decisions sim.expiry sim.history.value_order sim.history.version_order
+    sim.objects sim.roles sim.run sim.study sim.transactions)
+
+function(unit_test_options test result)
+    set(options)
+    foreach(option BACKGROUND NO_SANITIZER LONG_WITH_SANITIZER)
+        foreach(name ${unit_tests_${option}})
+            string(FIND ${test}. unit.${name}. position)
+            if(position EQUAL 0)
+                list(APPEND options ${option})
+            endif()
+        endforeach()
+    endforeach()
+    set(${result} ${options} PARENT_SCOPE)
+endfunction()
 
 # areg_unit_tests([THREADS] [LIBRARIES ...]): each test_NAME.c of the current folder, tests/unit/A/B, as the target
 # test_A_B_NAME and the test unit.A.B.NAME. With THREADS, the thread sanitizer's build runs them, too.
@@ -33,8 +61,11 @@ function(areg_unit_tests)
         string(REPLACE "/" "." test unit.${path})
         add_executable(${target} ${PROJECT_SOURCE_DIR}/tests/unit/${file})
         target_link_libraries(${target} PRIVATE ${ARG_LIBRARIES} PkgConfig::CMOCKA)
-        add_test(NAME ${test} COMMAND ${target})
-        set_tests_properties(${test} PROPERTIES LABELS unit TIMEOUT 300)
+        unit_test_options(${test} options)
+        areg_test(${test} quick ${options} COMMAND ${target})
+        if(AREG_SANITIZE AND "NO_SANITIZER" IN_LIST options)
+            set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+        endif()
         if(ARG_THREADS)
             areg_threads_test(${test})
         endif()
@@ -54,6 +85,14 @@ foreach(folder ${AREG_FOLDERS})
         add_subdirectory(unit/${folder})
     endif()
 endforeach()
+
+# Unit tests with more seeds, rounds or hosts.
+areg_test(unit.server.store.store_damage.long long NO_SANITIZER ENVIRONMENT AREG_TEST_ROUNDS=50000
+          COMMAND test_server_store_store_damage)
+foreach(name growth nemesis)
+    areg_test(unit.sim.${name}.long long NO_SANITIZER ENVIRONMENT AREG_TEST_SLOW=1 COMMAND test_sim_${name})
+endforeach()
+
 foreach(kind sim fault fuzz model cluster tidy install)
     add_subdirectory(${kind})
 endforeach()

@@ -3,6 +3,5 @@ foreach(test memory_client memory_reconfigure memory_replica)
     add_executable(fault_${test} ${test}.c memory.c)
     target_link_libraries(fault_${test} PRIVATE test_fixture areg_server_tasks PkgConfig::CMOCKA
         -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc,--wrap=aligned_alloc,--wrap=free)
-    add_test(NAME fault.${test} COMMAND fault_${test})
-    set_tests_properties(fault.${test} PROPERTIES LABELS fault TIMEOUT 300)
+    areg_test(fault.${test} quick BACKGROUND COMMAND fault_${test})
 endforeach()

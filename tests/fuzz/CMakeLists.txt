@@ -19,8 +19,8 @@ foreach(decoder requests replies lines link status zmtp handshake config cluster
         object s3_head s3_chunks s3_xml)
     add_executable(replay_${decoder} replay.c ${decoder}.c)
     target_link_libraries(replay_${decoder} PRIVATE fuzz_packet)
-    add_test(NAME fuzz.corpus.${decoder} COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
-    set_tests_properties(fuzz.corpus.${decoder} PROPERTIES LABELS fuzz TIMEOUT 60)
+    areg_test(fuzz.corpus.${decoder} quick BACKGROUND
+              COMMAND replay_${decoder} ${CMAKE_CURRENT_SOURCE_DIR}/corpus/${decoder})
     if(AREG_FUZZ)
         add_executable(fuzz_${decoder} ${decoder}.c)
         target_link_libraries(fuzz_${decoder} PRIVATE fuzz_packet)

@@ -1,5 +1,6 @@
-# The planted bugs are found within a second. The search of all states is part of scripts/test.sh --full.
+set(check ${CMAKE_CURRENT_SOURCE_DIR}/check.sh)
+# The planted bugs are found within a second.
 foreach(plant put-below-claim cas-open-parent)
-    add_test(NAME model.${plant} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check.sh ${plant})
-    set_tests_properties(model.${plant} PROPERTIES LABELS "model;repeats" TIMEOUT 120 SKIP_RETURN_CODE 77)
+    areg_test(model.${plant} quick BACKGROUND NO_SANITIZER COMMAND ${check} ${plant})
 endforeach()
+areg_test(model.all-states long ALONE NO_SANITIZER COMMAND ${check})

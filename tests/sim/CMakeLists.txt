@@ -1,8 +1,14 @@
-# A campaign of random seeds for a fixed time. scripts/test.sh --full runs one for an hour.
-add_test(NAME sim.campaign COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/campaign.sh $<TARGET_FILE:areg-lab> 10)
-set_tests_properties(sim.campaign PROPERTIES LABELS sim PROCESSORS 2 TIMEOUT 300)
+set(release_lab ${PROJECT_SOURCE_DIR}/build/release/bin/areg-lab)
+
+# Random seeds for a fixed time.
+set(campaign ${CMAKE_CURRENT_SOURCE_DIR}/campaign.sh)
+areg_test(sim.campaign quick ALONE COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10)
+areg_test(sim.campaign.soak soak ALONE NO_SANITIZER BUILD release COMMAND ${campaign} ${release_lab} 3600)
 
 # Seeds that have found a bug before.
-add_test(NAME sim.regress COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regress.sh $<TARGET_FILE:areg-lab>
-                                  ${CMAKE_CURRENT_SOURCE_DIR}/regress.seeds)
-set_tests_properties(sim.regress PROPERTIES LABELS sim PROCESSORS 2 TIMEOUT 300)
+areg_test(sim.regress quick ALONE BACKGROUND LONG_WITH_SANITIZER
+          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/regress.sh $<TARGET_FILE:areg-lab>
+                  ${CMAKE_CURRENT_SOURCE_DIR}/regress.seeds)
+
+areg_test(sim.disasters.long long ALONE NO_SANITIZER BUILD release
+          COMMAND ${release_lab} sim -q --disaster --seeds 5000 --ops 200 --clients 3)

@@ -1,7 +1,7 @@
 """
 Connections that break in every way, again and again, under load: all that clients may see of it is that time passes.
 
-Every run of the suite has 20 s of it. scripts/test.sh --full has an hour, in which connections are cut more than
+Every run of the suite has 20 s of it. scripts/test.sh --soak has an hour, in which connections are cut more than
 10,000 times.
 """
 

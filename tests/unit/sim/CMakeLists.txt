@@ -10,7 +10,3 @@ foreach(name plant plant_reconfig decisions expiry calls floors restores roles w
         objects listings)
     target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)
 endforeach()
-# Sanitizers make these much slower and add nothing, because the other tests cover the same code.
-foreach(name plant plant_reconfig costs latency latency_reconfig nemesis reconfigurer restores)
-    set_property(TEST unit.sim.${name} APPEND PROPERTY LABELS repeats)
-endforeach()

@@ -1,0 +1,61 @@
+# Every test has a tier. scripts/test.sh names no test: it selects them by their labels.
+#
+#   quick  needs no real cluster                                       scripts/test.sh --quick
+#   suite  with quick, what every change must pass                     scripts/test.sh
+#   long   larger sizes, more rounds, and repetitions of other tests   scripts/test.sh --full
+#   soak   random faults for AREG_TEST_SECONDS                         scripts/test.sh --soak
+#
+# CTest sees the last two only with `-C all`, so that a plain `ctest` does not take hours.
+
+# areg_test(NAME TIER [OPTION...] COMMAND ...)
+#   ALONE                it keeps all cores busy, so no other test runs beside it
+#   BACKGROUND           it has no deadlines, so it can use the CPU time that the others leave while they wait
+#   NO_SANITIZER         the presets with sanitizers leave it out
+#   LONG_WITH_SANITIZER  in those presets, its tier is long
+#   THREADS              the thread sanitizer's preset runs it, even with NO_SANITIZER
+#   BUILD preset         it uses the programs in build/PRESET, which scripts/test.sh then builds
+#   TIMEOUT seconds      default: 300; 900 in the background, three hours for a long test, and none for a soak
+#   ENVIRONMENT ...
+# A test that exits with 77 is skipped.
+function(areg_test name tier)
+    cmake_parse_arguments(PARSE_ARGV 2 arg "ALONE;BACKGROUND;NO_SANITIZER;LONG_WITH_SANITIZER;THREADS" "BUILD;TIMEOUT"
+                          "ENVIRONMENT;COMMAND")
+    if(NOT tier MATCHES "^(quick|suite|long|soak)$" OR arg_UNPARSED_ARGUMENTS)
+        message(FATAL_ERROR "the test ${name} has an unknown tier or option: ${tier} ${arg_UNPARSED_ARGUMENTS}")
+    endif()
+    if(arg_TIMEOUT)
+        set(timeout ${arg_TIMEOUT})
+    elseif(tier STREQUAL "soak")
+        set(timeout 0)
+    elseif(tier STREQUAL "long")
+        set(timeout 10800)
+    elseif(arg_BACKGROUND)
+        set(timeout 900)
+    else()
+        set(timeout 300)
+    endif()
+    if(AREG_SANITIZE AND arg_LONG_WITH_SANITIZER)
+        set(tier long)
+    endif()
+
+    set(labels ${tier})
+    if(tier MATCHES "long|soak")
+        set(configurations CONFIGURATIONS all)
+    elseif(arg_BACKGROUND)
+        list(APPEND labels background)
+    else()
+        list(APPEND labels foreground)
+    endif()
+    if(arg_NO_SANITIZER)
+        list(APPEND labels no_sanitizer)
+    endif()
+    if(arg_THREADS)
+        list(APPEND labels threads)
+    endif()
+    if(arg_BUILD)
+        list(APPEND labels needs_${arg_BUILD})
+    endif()
+    add_test(NAME ${name} ${configurations} COMMAND ${arg_COMMAND})
+    set_tests_properties(${name} PROPERTIES LABELS "${labels}" RUN_SERIAL ${arg_ALONE} TIMEOUT ${timeout}
+                         ENVIRONMENT "${arg_ENVIRONMENT}" SKIP_RETURN_CODE 77)
+endfunction()
