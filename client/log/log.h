@@ -1,5 +1,5 @@
 /*
- * One operation on a log, as a pure state machine over decided registers (docs/use/log.md, "How it works").
+ * One operation on a log, as a pure state machine over decided registers (docs/internals/log.md).
  *
  * The driver carries out log_op_step(), and passes the outcome to log_op_resume(), until the step is LOG_STEP_DONE.
  * Operations on registers must set client_op.needs_decided. The machine has no clock, and retries without limit: from
