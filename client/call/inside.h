@@ -42,6 +42,8 @@ enum areg_error machine_detail(struct machine *machine, enum areg_error error, c
 void machine_end(struct machine *machine, enum areg_error error, const char *detail);
 /** Make `value` (counted) the result's data. */
 void machine_show(struct machine *machine, struct slice value);
+/** A get, put, delete or stat. */
+void single_op_begin(struct machine *machine);
 
 /* ---------------------------------------------------------------- watch.c */
 
@@ -53,7 +55,6 @@ void machine_show(struct machine *machine, struct slice value);
 void machine_await_change(struct machine *machine, struct slice key, struct tag tag, uint64_t until_ns,
                           machine_then_fn *then);
 void watcher_begin(struct machine *machine);
-void watcher_submitted(struct machine *machine);
 void watcher_fini(struct machine *machine);
 
 /* ---------------------------------------------------------------- waiting.c */
@@ -86,6 +87,7 @@ void update_begin(struct machine *machine);
 /** Go on with an update whose read has this outcome. */
 void update_edit(struct machine *machine, const struct machine_outcome *outcome);
 void create_begin(struct machine *machine);
+enum areg_error edit_counter(struct edit *edit) MUST_USE;
 /** Choose to write `value_bytes` bytes, which the caller then puts into `writer`. */
 enum areg_error edit_write(struct edit *edit, size_t value_bytes, struct bytes_writer *writer) MUST_USE;
 /** Set the detail, which must be static; returns `error`. */
@@ -94,8 +96,6 @@ enum areg_error edit_refuse(struct edit *edit, enum areg_error error, const char
 uint64_t edit_next_token(const struct edit *edit, uint64_t last);
 
 /* ---------------------------------------------------------------- lease.c */
-
-enum lease_action { LEASE_NONE, LEASE_OBTAIN, LEASE_RENEW, LEASE_END, LEASE_UNDO };
 
 /** What the next edit does with the lease of a lock or a job. */
 enum lease_action lease_action_of(const struct machine *machine);
@@ -113,8 +113,6 @@ void lease_give_back(struct machine *machine);
 
 /** Whether the call is one of AREG_CALL_LEASE_*. Locks and jobs store their leases in the value instead. */
 bool expiry_has_lease(const struct machine *machine);
-/** Check the request's TTL, and the fields of a call on a key's lease. Returns an error message, or NULL. */
-const char *expiry_check_request(const struct areg_call_request *request);
 enum areg_error edit_expiring(struct edit *edit) MUST_USE;
 
 /* ---------------------------------------------------------------- lock.c, queue.c, logs.c, listing.c */
@@ -124,10 +122,10 @@ enum areg_error edit_fenced(struct edit *edit) MUST_USE;
 enum areg_error edit_queue(struct edit *edit) MUST_USE;
 /** Put the jobs into the call's result. They must be part of `edit->value`. */
 enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *queue) MUST_USE;
+void queue_fini(struct machine *machine);
 void logs_begin(struct machine *machine);
 void logs_fini(struct machine *machine);
 void key_merge_begin(struct machine *machine);
-void key_merge_submitted(struct machine *machine);
 void key_merge_fini(struct machine *machine);
 
 /** A listing in an object pool, over the shards of `list_options`. All is copied. */
@@ -167,18 +165,15 @@ struct slice scan_key_before(struct slice start, uint8_t room[AREG_KEY_BYTES_MAX
 bool scan_add(struct machine *machine, const struct listed_key *listed);
 /** Read and show the batch. `then` goes on with the listing; NULL: the listing has ended. */
 void scan_deliver(struct machine *machine, machine_then_fn *then);
-void scan_submitted(struct machine *machine);
-void scan_fini(struct machine *machine);
+/** Of a listing, or of a scan. */
+void listing_fini(struct machine *machine);
 
 /* ---------------------------------------------------------------- transact.c */
 
-/** Returns an error message, or NULL. */
-const char *transact_check_request(const struct areg_call_request *request);
 void transact_begin(struct machine *machine);
 /** Whether the outcomes go to client/txn/, which joins the pieces of values itself. Allowed for any call. */
 bool transact_has_op(const struct machine *machine);
-void transact_submitted(struct machine *machine);
-/** A commit that has locks goes on, to free its keys. Allowed for any call. */
+/** A commit that has locks goes on, to free its keys. */
 void transact_cancel(struct machine *machine);
 void transact_fini(struct machine *machine);
 

@@ -1,17 +1,13 @@
 /*
- * Checks a request, and keeps the steps and the time of its call. Also the calls that are one operation.
+ * Keeps the steps and the time of a call. Also the calls that are one operation.
  */
 #include "client/call/inside.h"
 
 #include "client/call/coordination/transaction.h"
-#include "client/call/object/object.h"
 #include "core/check.h"
-#include "core/key.h"
 #include "core/minmax.h"
 
 #include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 enum {
     /* A longer try has met an outage or a slow application. It does not lengthen the pauses. */
@@ -34,21 +30,13 @@ static void set_step(struct machine *machine, enum machine_step_kind kind, uint6
                                                     : AREG_CALL_RUNNING;
 }
 
-/* Such a call runs many reads at once, and its timeout is for each of them. */
-static bool shares_link(enum areg_call_kind kind)
-{
-    return call_is_listing(kind) || kind == AREG_CALL_WATCH || kind == AREG_CALL_OBJECT_READ ||
-           kind == AREG_CALL_OBJECT_LIST || kind == AREG_CALL_UPLOAD_LIST;
-}
-
 void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
-    const enum areg_call_kind kind = machine->request.kind;
-    op.needs_decided = kind > AREG_CALL_LIST && !machine->scan && !machine->object && kind != AREG_CALL_WATCH &&
-                       kind != AREG_CALL_WAIT_CHANGE;
-    op.needs_transactional |= machine->request.ttl_ms > 0 || expiry_has_lease(machine);
-    op.stall_ns = shares_link(kind) ? (uint64_t)machine->request.timeout_ms * MS : 0;
+    const enum pool_kind pool = machine->kind->family->pool;
+    op.needs_decided = pool == POOL_DECIDED || pool == POOL_TRANSACTIONAL;
+    op.needs_transactional |= pool == POOL_TRANSACTIONAL || machine->request.ttl_ms > 0;
+    op.stall_ns = machine->kind->traits & CALL_SHARES_LINK ? (uint64_t)machine->request.timeout_ms * MS : 0;
     machine->step.op = op;
     machine->submitted = NULL;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
@@ -75,7 +63,7 @@ void machine_end(struct machine *machine, enum areg_error error, const char *det
 {
     machine->result.error = machine_detail(machine, error && machine->may_have_effect ? AREG_EMAYBE : error, detail);
     machine->step.needs_turn = false;
-    slice_unref(&machine->next);
+    slice_unref(&machine->update.next);
     set_step(machine, MACHINE_DONE, UINT64_MAX, NULL);
 }
 
@@ -124,7 +112,7 @@ bool machine_back_off(struct machine *machine, machine_then_fn *then)
 /* A canceled call begins its sleep, too. So it ends with AREG_ECANCELED, not with the outcome of its last look. */
 bool machine_may_wait(const struct machine *machine)
 {
-    return machine->time.now_ns < machine->wait_end_ns && machine->lease_phase != LEASE_GIVING_BACK;
+    return machine->time.now_ns < machine->wait_end_ns && machine->holder.phase != LEASE_GIVING_BACK;
 }
 
 void machine_poll(struct machine *machine, enum areg_error error, machine_then_fn *then)
@@ -183,14 +171,6 @@ void machine_submitted(struct machine *machine)
     set_step(machine, MACHINE_AWAIT, UINT64_MAX, machine->then);
     if (machine->submitted)
         machine->submitted(machine);
-    else if (machine->scan && machine->step.op.kind == CLIENT_GET)
-        scan_submitted(machine);
-    else if (machine->merge)
-        key_merge_submitted(machine);
-    else if (machine->watcher)
-        watcher_submitted(machine);
-    else if (transact_has_op(machine))
-        transact_submitted(machine);
 }
 
 void machine_take_done(struct machine *machine, struct machine_time time, unsigned slot, struct client_done *done)
@@ -231,7 +211,8 @@ bool machine_cancel(struct machine *machine, struct machine_time time)
 {
     machine->time = time;
     machine->is_canceled = true;
-    transact_cancel(machine);
+    if (machine->kind->family->cancel)
+        machine->kind->family->cancel(machine);
     if (machine_has_lease(machine))
         lease_give_back(machine);
     settle(machine);
@@ -242,7 +223,8 @@ void machine_abort(struct machine *machine, struct machine_time time)
 {
     machine->time = time;
     machine->is_canceled = machine->is_aborted = true;
-    transact_cancel(machine);
+    if (machine->kind->family->cancel)
+        machine->kind->family->cancel(machine);
     settle(machine);
 }
 
@@ -259,7 +241,7 @@ static void after_access(struct machine *machine, const struct machine_outcome *
     machine_end(machine, outcome->error, outcome->detail);
 }
 
-static void access_begin(struct machine *machine)
+void single_op_begin(struct machine *machine)
 {
     static const enum client_op_kind kinds[] = {[AREG_CALL_GET] = CLIENT_GET,
                                                 [AREG_CALL_PUT] = CLIENT_PUT,
@@ -294,88 +276,6 @@ static enum areg_error check_data(struct machine *machine)
     return AREG_OK;
 }
 
-static const char *fault_of_watch(const struct areg_call_request *request, bool has_key)
-{
-    if (!(request->flags & AREG_CALL_PREFIX))
-        return has_key ? NULL : "a key must have 1..1024 bytes";
-    if (request->base)
-        return "only a watch of one key can begin after a tag";
-    return has_key || request->key_bytes == 0 ? NULL : "a prefix must have 0..1024 bytes";
-}
-
-/* The next page starts at the last key and a zero byte, also after a key of the greatest length. */
-static bool is_start(struct slice start)
-{
-    return start.bytes <= AREG_KEY_BYTES_MAX ||
-           (start.at && start.bytes == AREG_KEY_BYTES_MAX + 1 && start.at[AREG_KEY_BYTES_MAX] == 0);
-}
-
-/* NULL: the request has no fault. Logs check their names and records themselves. */
-static const char *fault_of(const struct areg_call_request *request)
-{
-    const enum areg_call_kind kind = request->kind;
-    const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
-    if (call_is_txn(kind))
-        return transact_check_request(request);
-    if (call_is_object(kind))
-        return NULL; /* object_init() checks it */
-    if (kind == AREG_CALL_WATCH)
-        return fault_of_watch(request, has_key);
-    if (kind == AREG_CALL_WAIT_CHANGE)
-        return has_key ? NULL : "a key must have 1..1024 bytes";
-    const bool is_lease = kind >= AREG_CALL_LEASE_ACQUIRE && kind <= AREG_CALL_LEASE_RELEASE;
-    if (kind < AREG_CALL_GET ||
-        (kind > AREG_CALL_LOG_TRIM && !is_lease && (kind < AREG_CALL_SCAN || kind > AREG_CALL_QUEUE_DELETE)))
-        return "this kind of call needs a later release of the library";
-    if (call_is_listing(kind) && !has_key && request->key_bytes > 0)
-        return "a prefix must have 0..1024 bytes";
-    if (call_is_listing(kind) && !is_start(slice_borrow(request->data, request->data_bytes)))
-        return "the key at which a listing starts must have 0..1024 bytes; a zero byte may follow";
-    if (kind != AREG_CALL_LIST && (kind < AREG_CALL_LOG_APPEND || is_lease || kind == AREG_CALL_QUEUE_DELETE) &&
-        !has_key)
-        return "a key must have 1..1024 bytes";
-    if (kind == AREG_CALL_QUEUE_PUSH_LONG &&
-        (!has_key || request->key_bytes > AREG_LOG_NAME_BYTES_MAX || memchr(request->key, 0, request->key_bytes)))
-        return "the key of a long queue must have 1..960 bytes, none of them zero";
-    if (request->base && kind != AREG_CALL_PUT && kind != AREG_CALL_DEL &&
-        (!is_lease || kind == AREG_CALL_LEASE_ACQUIRE))
-        return "this call chooses its own base: options->base must be NULL";
-    if (kind == AREG_CALL_FENCED_PUT && request->token == 0)
-        return "a fenced write needs the token of a lock or a job";
-    if (request->delay_ms == AREG_FOREVER)
-        return "a job can be delayed by up to 49 days";
-    if (kind == AREG_CALL_LOG_APPEND && request->tag != 0 && !request->after)
-        return "the option `tag` needs `after`; to tag a record, set its `tags`";
-    return expiry_check_request(request);
-}
-
-static void begin(struct machine *machine)
-{
-    const enum areg_call_kind kind = machine->request.kind;
-    if (kind <= AREG_CALL_STAT)
-        access_begin(machine);
-    else if (kind == AREG_CALL_LIST)
-        key_merge_begin(machine);
-    else if (call_is_listing(kind))
-        scan_begin(machine);
-    else if (kind == AREG_CALL_WATCH)
-        watcher_begin(machine);
-    else if (kind == AREG_CALL_WAIT_CHANGE)
-        wait_change_begin(machine);
-    else if (call_is_txn(kind))
-        transact_begin(machine);
-    else if (call_is_object(kind))
-        object_begin(machine);
-    else if (kind == AREG_CALL_CREATE)
-        create_begin(machine);
-    else if (kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP || kind == AREG_CALL_LEASE_KEEP)
-        lease_keep_begin(machine);
-    else if (kind >= AREG_CALL_LOG_APPEND && kind <= AREG_CALL_LOG_TRIM)
-        logs_begin(machine);
-    else
-        update_begin(machine);
-}
-
 static uint32_t default_timeout_ms(const struct areg_call_request *request, const struct machine_options *options)
 {
     const bool is_in_try = call_is_txn(request->kind) && request->txn && request->txn->timeout_ms > 0;
@@ -388,17 +288,15 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
     *machine = (struct machine){.result = {.detail = machine->detail, .arg = request->arg},
                                 .request = *request,
                                 .data = slice_borrow(request->data, request->data_bytes),
-                                .list_options = options->listing,
-                                .uses_pool = options->uses_pool,
-                                .may_watch = options->may_watch,
-                                .log_sizes = options->log,
-                                .cipher = options->cipher,
+                                .kind = call_kind_of(request->kind),
+                                .options = *options,
                                 .time = time,
                                 .random = {options->random_seed},
                                 .token = request->token};
-    const char *fault = fault_of(request);
-    machine->makes_long = request->kind == AREG_CALL_QUEUE_PUSH_LONG;
-    machine->request.kind = machine->makes_long ? AREG_CALL_QUEUE_PUSH : request->kind;
+    const struct call_kind *kind = machine->kind;
+    const char *fault = kind->check ? kind->check(request) : NULL;
+    machine->queue.makes_long = request->kind == AREG_CALL_QUEUE_PUSH_LONG;
+    machine->request.kind = machine->queue.makes_long ? AREG_CALL_QUEUE_PUSH : request->kind;
     const enum areg_error error = fault ? machine_detail(machine, AREG_EINVAL, fault) : check_data(machine);
     if (error)
         return error;
@@ -409,33 +307,22 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
     if (machine->key.bytes != key.bytes)
         return machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
     machine->base = request->base ? *request->base : machine->base;
-    machine->after = request->after ? *request->after : 0;
     machine->request.timeout_ms = request->timeout_ms ? request->timeout_ms : default_timeout_ms(request, options);
-    const bool waits = request->kind == AREG_CALL_LOCK_ACQUIRE || request->kind == AREG_CALL_QUEUE_TAKE ||
-                       request->kind == AREG_CALL_LOG_NEXT || request->kind == AREG_CALL_WAIT_CHANGE ||
-                       request->kind == AREG_CALL_LEASE_ACQUIRE;
-    machine->wait_end_ns = waits ? ns_after(time.now_ns, request->wait_ms) : 0;
-    const enum areg_error object_error =
-        call_is_object(request->kind) ? object_init(machine, request, &options->object) : AREG_OK;
-    if (object_error)
-        return object_error;
+    machine->wait_end_ns = kind->traits & CALL_WAITS ? ns_after(time.now_ns, request->wait_ms) : 0;
+    const enum areg_error init_error = kind->family->init ? kind->family->init(machine, request) : AREG_OK;
+    if (init_error)
+        return init_error;
     machine_restart_timeout(machine);
-    begin(machine);
+    (kind->family->prepare ? kind->family->prepare : kind->begin)(machine);
     settle(machine);
     return AREG_OK;
 }
 
 void machine_fini(struct machine *machine)
 {
-    logs_fini(machine);
-    key_merge_fini(machine);
-    scan_fini(machine);
-    watcher_fini(machine);
-    backlog_fini(machine);
-    transact_fini(machine);
-    object_fini(machine);
-    free(machine->jobs);
-    slice_unref(&machine->next);
+    if (machine->kind && machine->kind->family->fini)
+        machine->kind->family->fini(machine);
+    slice_unref(&machine->update.next);
     slice_unref(&machine->value);
     slice_unref(&machine->key);
     if (machine->data.owner)

@@ -10,6 +10,7 @@
 #define CLIENT_CALL_MACHINE_H
 
 #include "client/call/coordination/stored.h"
+#include "client/call/kinds.h"
 #include "client/engine/client.h"
 #include "core/random.h"
 
@@ -107,6 +108,30 @@ struct machine_outcome;
 /** Takes the outcome of a step, and sets the next step. */
 typedef void machine_then_fn(struct machine *machine, const struct machine_outcome *outcome);
 
+/** The compare-and-set loop (coordination/update.c). */
+struct update_state {
+    struct tag read_tag;
+    struct slice next;       /* counted; the value that is being written */
+    uint32_t next_ttl_ms;    /* its TTL; 0: none */
+    enum areg_error verdict; /* the outcome if that write succeeds */
+    const char *verdict_detail;
+};
+
+/** The holder of a lease (coordination/lease.c). */
+struct holder_state {
+    enum { LEASE_AS_REQUESTED, LEASE_RENEWING, LEASE_GIVING_BACK } phase;
+    struct machine_time begin; /* of the lease that is being written */
+    unsigned late_count;
+    uint32_t extra_ms; /* added to a lease that is too short to outlast its own write */
+};
+
+struct queue_state {
+    struct areg_job_status *jobs;
+    struct backlog *backlog;
+    bool makes_long; /* an AREG_CALL_QUEUE_PUSH_LONG; `request` has the kind of a usual push */
+};
+
+/** The wait for a key's next tag (watch/). */
 struct awaited_change {
     struct slice key; /* borrowed */
     struct tag tag;
@@ -130,12 +155,11 @@ struct machine {
     struct watch *watch; /* NULL: none; else the driver calls machine_close_watch() when it drops the call */
 
     /* The rest is private. */
+    const struct call_kind *kind;
+    struct machine_options options;
     struct slice key;
     struct areg_tag base;
-    uint64_t after;
-    struct list_options list_options;
-    bool uses_pool;
-    struct log_sizes log_sizes;
+    uint64_t token; /* of the request, or of the lease that the call has obtained */
     machine_then_fn *then;
     void (*submitted)(struct machine *machine); /* of the present SUBMIT; may be NULL */
     struct machine_time time;
@@ -149,66 +173,21 @@ struct machine {
     bool is_aborted;
     bool cleans_up;       /* the steps go on after a cancellation */
     bool may_have_effect; /* a write had an unknown outcome, and the call has gone on */
+    char detail[256];
 
-    /* update.c */
-    struct tag read_tag;
-    struct slice next;       /* counted; the value that is being written */
-    uint32_t next_ttl_ms;    /* its TTL; 0: none */
-    enum areg_error verdict; /* the outcome if that write succeeds */
-    const char *verdict_detail;
-
-    /* lease.c */
-    enum { LEASE_AS_REQUESTED, LEASE_RENEWING, LEASE_GIVING_BACK } lease_phase;
-    struct machine_time lease_begin; /* of the lease that is being written */
-    uint64_t token;
-    unsigned late_count;
-    uint32_t extra_ms; /* added to a lease that is too short to outlast its own write */
-
-    /* watch.c */
-    bool may_watch;
-    struct watcher *watcher;
+    /* Each family has its own state. Some build on others: a scan on `merge`, a queue on `update` and `holder`. */
+    struct update_state update;
+    struct holder_state holder;
+    struct queue_state queue;
     struct awaited_change change;
-    machine_then_fn *after_wait; /* waiting.c */
-
-    struct areg_job_status *jobs;
+    machine_then_fn *after_wait;
+    struct watcher *watcher;
     struct log_reader *log;
     struct key_merge *merge;
     struct scan *scan;
-    struct backlog *backlog;
     struct transact *transact;
     struct object_call *object;
-    struct value_cipher cipher;
-    bool makes_long; /* an AREG_CALL_QUEUE_PUSH_LONG; `request` has the kind of a usual push */
-    char detail[256];
 };
-
-/** Whether such a call lists keys. It then runs up to MACHINE_SLOT_COUNT operations at once. */
-static inline bool call_is_listing(enum areg_call_kind kind)
-{
-    return kind == AREG_CALL_LIST || kind == AREG_CALL_SCAN || kind == AREG_CALL_SCAN_KEYS;
-}
-
-/**
- * Whether such a call is part of a transaction. It runs up to MACHINE_SLOT_COUNT operations at once, and may ask for
- * the cluster. A driver fills the paused `result.txn` with areg_txn_put() and its like, which are pure, and with other
- * calls.
- */
-static inline bool call_is_txn(enum areg_call_kind kind)
-{
-    return kind >= AREG_CALL_TRANSACT && kind <= AREG_CALL_TXN_COMMIT;
-}
-
-/** Whether such a call is about objects. It runs up to MACHINE_SLOT_COUNT operations at once, on stored bytes. */
-static inline bool call_is_object(enum areg_call_kind kind)
-{
-    return kind >= AREG_CALL_OBJECT_WRITE && kind <= AREG_CALL_UPLOAD_LIST;
-}
-
-/** Whether operations of such a call go on while it is paused. */
-static inline bool call_is_stream(enum areg_call_kind kind)
-{
-    return kind == AREG_CALL_OBJECT_WRITE || kind == AREG_CALL_OBJECT_READ || kind == AREG_CALL_UPLOAD_PART;
-}
 
 /** AREG_EINVAL, AREG_ETOOBIG or AREG_ENOMEM, with `detail`; call machine_fini() in any case. `machine` must not move.
  */

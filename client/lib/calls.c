@@ -444,8 +444,7 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     ring_init(&call->reported, call);
     ring_init(&call->queued, call);
     ring_init(&call->turn_waiters, NULL);
-    const bool has_slots = call_is_listing(request.kind) || call_is_txn(request.kind) || call_is_object(request.kind) ||
-                           (request.flags & AREG_CALL_PREFIX);
+    const bool has_slots = call_kind_of(request.kind)->family->has_slots || (request.flags & AREG_CALL_PREFIX);
     call->slots = has_slots ? calloc(MACHINE_SLOT_COUNT, sizeof *call->slots) : &call->slot;
     if (!call->slots || (copies && !copy_records(call, &request)))
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));

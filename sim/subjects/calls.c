@@ -123,7 +123,7 @@ static void check_outcome(struct sim *sim, const struct sim_call *call)
     const enum areg_error error = call->machine.result.error;
     const bool has_given_up = error == AREG_EUNAVAIL || error == AREG_EBUSY || error == AREG_ENOTFOUND;
     if (has_given_up && !call->is_canceled && !has_lasted(sim, call, request->wait_ms))
-        broken(sim, "waiting", "a call (%s) ended with %s before its wait was over: %s", trace_call_name(request->kind),
+        broken(sim, "waiting", "a call (%s) ended with %s before its wait was over: %s", call->machine.kind->name,
                error_name(error), call->machine.result.detail);
     /* A lease may end before the timeout does. */
     const bool is_early = error == AREG_EUNAVAIL && !calls_is_late(sim, call) && request->lease_ms == 0;
@@ -131,7 +131,7 @@ static void check_outcome(struct sim *sim, const struct sim_call *call)
     if (!is_usual && !(error == AREG_ECANCELED && call->is_canceled) &&
         !(error == AREG_ECORRUPT && call->has_met_loss) &&
         !(error == AREG_EFULL && losses_was_full(sim, call->begin_ns)))
-        broken(sim, "outcome", "a call (%s) ended with the unexpected error %s: %s", trace_call_name(request->kind),
+        broken(sim, "outcome", "a call (%s) ended with the unexpected error %s: %s", call->machine.kind->name,
                error_name(error), call->machine.result.detail);
 }
 
@@ -329,14 +329,11 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
 static void draw_limits(struct sim *sim, struct sim_call *call, struct areg_call_request *request)
 {
     const enum areg_call_kind kind = request->kind;
-    const bool may_wait = kind == AREG_CALL_LOCK_ACQUIRE || kind == AREG_CALL_QUEUE_TAKE ||
-                          kind == AREG_CALL_LOG_NEXT || kind == AREG_CALL_LEASE_ACQUIRE;
-    if (may_wait && random_below(&sim->random, 2))
+    if (call_has(kind, CALL_WAITS) && random_below(&sim->random, 2))
         request->wait_ms = random_below(&sim->random, 4) ? calls_draw_ms(sim) : AREG_FOREVER;
     if (random_below(&sim->random, 3) == 0)
         request->timeout_ms = calls_draw_ms(sim);
-    if (request->wait_ms == AREG_FOREVER || kind == AREG_CALL_LOCK_KEEP || kind == AREG_CALL_QUEUE_KEEP ||
-        kind == AREG_CALL_LEASE_KEEP || random_below(&sim->random, 6) == 0)
+    if (request->wait_ms == AREG_FOREVER || call_has(kind, CALL_KEEPS) || random_below(&sim->random, 6) == 0)
         call->cancel_ns = call->begin.now_ns + u64_min(workload_draw_timeout(sim), 8 * SECOND);
 }
 

@@ -108,7 +108,7 @@ static void note_trimmed(struct stored_backlog *stored, const struct log_part *h
 /* The register with the head that an append or a trim wants to put. */
 static struct slice wrap_head(struct machine *machine, struct slice head)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     struct stored_queue queue = backlog->queue;
     struct stored_backlog *stored = &queue.backlog;
     struct log_part part;
@@ -144,7 +144,7 @@ static bool is_take(const struct machine *machine)
 /* AREG_ESTALE makes the call begin again. */
 static struct log_outcome reread_head(struct machine *machine, const struct machine_outcome *outcome)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     const bool had_head = backlog->queue.backlog.head.bytes > 0;
     const bool is_fetch = is_take(machine) && backlog->request.kind == LOG_NEXT;
     const bool has_changed = !tag_equal(outcome->tag, backlog->tag);
@@ -157,12 +157,12 @@ static struct log_outcome reread_head(struct machine *machine, const struct mach
 
 static void after_step(struct machine *machine, const struct machine_outcome *outcome)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     const struct log_step *step = log_op_step(backlog->op);
     const bool is_head = slice_equal(step->key, machine->key);
     const bool has_failed = outcome->error && outcome->error != AREG_ENOTFOUND && outcome->error != AREG_ESTALE;
     struct log_outcome next = {.error = outcome->error, .tag = outcome->tag, .value = outcome->value};
-    slice_unref(&machine->next);
+    slice_unref(&machine->update.next);
     if (has_failed && !backlog->has_failed)
         machine_detail(machine, outcome->error, outcome->detail);
     backlog->has_failed |= has_failed;
@@ -189,7 +189,7 @@ static bool access_register(struct machine *machine, const struct log_step *step
                            .is_conditional = step->kind == LOG_STEP_PUT,
                            .expected_tag = step->base};
     if (step->kind == LOG_STEP_PUT && slice_equal(step->key, machine->key)) {
-        op.value = machine->next = wrap_head(machine, step->value);
+        op.value = machine->update.next = wrap_head(machine, step->value);
         if (!op.value.owner)
             return false;
     }
@@ -200,7 +200,7 @@ static bool access_register(struct machine *machine, const struct log_step *step
 /* Add the record to the batch, if it fits. Returns whether the batch is complete. */
 static bool add_record(struct machine *machine, const struct areg_record *record)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     const size_t batch_bytes = backlog->writer.used_bytes + JOB_HEADER_BYTES + record->data_bytes;
     const bool may_grow = is_listing(machine) || (backlog->batch_count == 0 && !backlog->is_tight);
     if (!may_grow && batch_bytes > backlog->queue.backlog.padding_bytes)
@@ -214,17 +214,17 @@ static bool add_record(struct machine *machine, const struct areg_record *record
 
 static void end_op(struct machine *machine, const struct log_step *done)
 {
-    const bool is_lost = done->error == AREG_ECORRUPT && machine->backlog->request.kind == LOG_NEXT;
+    const bool is_lost = done->error == AREG_ECORRUPT && machine->queue.backlog->request.kind == LOG_NEXT;
     const char *detail = done->detail ? done->detail : done->error ? machine->detail : "";
     if (is_lost)
         detail = "the next jobs of the backlog are lost. If all hosts are up, give up these jobs with: "
                  "areg queue drop QUEUE 0";
-    machine->backlog->done(machine, done->error, detail);
+    machine->queue.backlog->done(machine, done->error, detail);
 }
 
 static void advance(struct machine *machine)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     for (;;) {
         const struct log_step *step = log_op_step(backlog->op);
         struct log_outcome outcome = {0};
@@ -256,7 +256,7 @@ static void advance(struct machine *machine)
 /* `done` may run another operation; its `detail` is lent until then. */
 static void run_op(struct machine *machine, enum log_op_kind kind, uint64_t position, log_done_fn *done)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     backlog->record = (struct areg_record){0, &backlog->id, 1, machine->data.at, machine->data.bytes};
     backlog->request = (struct log_request){
         .kind = kind,
@@ -265,8 +265,8 @@ static void run_op(struct machine *machine, enum log_op_kind kind, uint64_t posi
         .records = &backlog->record,
         .record_count = 1,
         .random_seed = random_next(&machine->random),
-        .part_bytes = machine->log_sizes.part_bytes ? machine->log_sizes.part_bytes : PART_BYTES,
-        .inline_bytes_max = machine->log_sizes.inline_bytes_max,
+        .part_bytes = machine->options.log.part_bytes ? machine->options.log.part_bytes : PART_BYTES,
+        .inline_bytes_max = machine->options.log.inline_bytes_max,
     };
     backlog->done = done;
     backlog->is_fresh = true;
@@ -282,7 +282,7 @@ static void run_op(struct machine *machine, enum log_op_kind kind, uint64_t posi
 /* Read a batch of records from `position` on; 0: from the first one. */
 static void read_batch(struct machine *machine, uint64_t position, log_done_fn *done)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     const size_t room_bytes = (is_listing(machine) ? LIST_BYTES : FETCH_BYTES) + JOB_HEADER_BYTES + AREG_JOB_BYTES_MAX;
     struct buffer *buffer = backlog->batch.owner ? backlog->batch.owner : buffer_create(room_bytes);
     if (!buffer) {
@@ -312,13 +312,13 @@ static void end_or_repeat(struct machine *machine, enum areg_error error, const 
 
 static void take_from(struct machine *machine, struct slice value)
 {
-    machine->backlog->has_swept = false;
-    update_edit(machine, &(struct machine_outcome){.detail = "", .tag = machine->backlog->tag, .value = value});
+    machine->queue.backlog->has_swept = false;
+    update_edit(machine, &(struct machine_outcome){.detail = "", .tag = machine->queue.backlog->tag, .value = value});
 }
 
 static void take_despite(struct machine *machine, enum areg_error obstacle, const char *detail)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     backlog->obstacle = obstacle;
     backlog->batch_count = 0;
     snprintf(backlog->obstacle_detail, sizeof backlog->obstacle_detail, "%s", detail);
@@ -327,7 +327,7 @@ static void take_despite(struct machine *machine, enum areg_error obstacle, cons
 
 static bool front_has(const struct machine *machine, enum areg_job_state state, uint32_t attempt_max)
 {
-    const struct slice jobs = machine->backlog->queue.jobs;
+    const struct slice jobs = machine->queue.backlog->queue.jobs;
     struct stored_job job;
     for (struct bytes_reader reader = bytes_reader_on(jobs.at, jobs.bytes); stored_job_get(&reader, &job);)
         if (stored_job_state(&job, machine->time.wall_ms) == state && job.attempt <= attempt_max)
@@ -340,9 +340,9 @@ static void take_without_room(struct machine *machine)
     char detail[LOG_DETAIL_BYTES];
     const bool is_busy = front_has(machine, AREG_JOB_TAKEN, UINT32_MAX);
     snprintf(detail, sizeof detail, "%s, so no job was taken from the backlog; %s",
-             machine->backlog->is_tight ? "the hosts are full" : "the taken, delayed and dead jobs have 1.5 MiB",
+             machine->queue.backlog->is_tight ? "the hosts are full" : "the taken, delayed and dead jobs have 1.5 MiB",
              is_busy ? "try again when a job is finished" : "retry or drop the dead and delayed jobs");
-    machine->backlog->is_tight = false;
+    machine->queue.backlog->is_tight = false;
     take_despite(machine, is_busy ? AREG_EBUSY : AREG_EFULL, detail);
 }
 
@@ -372,7 +372,7 @@ static struct slice with_batch(const struct backlog *backlog)
 
 static void after_fetch(struct machine *machine, enum areg_error error, const char *detail)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     struct slice value = error != AREG_ESTALE && backlog->batch_count > 0 ? with_batch(backlog) : (struct slice){0};
     if (value.owner)
         take_from(machine, value);
@@ -394,14 +394,14 @@ static void after_sweep(struct machine *machine, enum areg_error error, const ch
 {
     (void)error;
     (void)detail;
-    machine->backlog->has_swept = true;
+    machine->queue.backlog->has_swept = true;
     update_begin(machine);
 }
 
 /* Jobs that were released or have lapsed do not stop a fetch. So they take turns with those of the backlog. */
 static void take_job(struct machine *machine)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     const struct stored_backlog *stored = &backlog->queue.backlog;
     if (!backlog->has_swept && stored->unswept_bytes >= (stored->count > 0 ? SWEEP_BYTES : 1))
         run_op(machine, LOG_TRIM, 0, after_sweep);
@@ -415,7 +415,7 @@ static void take_job(struct machine *machine)
 
 enum areg_error backlog_explain(struct edit *edit)
 {
-    const struct backlog *backlog = edit->machine->backlog;
+    const struct backlog *backlog = edit->machine->queue.backlog;
     if (!backlog || !backlog->obstacle)
         return AREG_ENOTFOUND;
     edit->left_ms = (uint32_t)u64_min(edit->left_ms, OBSTACLE_PAUSE_MS);
@@ -424,7 +424,7 @@ enum areg_error backlog_explain(struct edit *edit)
 
 bool backlog_tightens(struct machine *machine)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     if (!backlog || backlog->batch_count == 0 || backlog->is_tight)
         return false;
     backlog->is_tight = true;
@@ -437,10 +437,10 @@ static void after_listed(struct machine *machine, enum areg_error error, const c
 
 static void list_more(struct machine *machine, const struct machine_outcome *outcome)
 {
-    const uint64_t position = machine->backlog->batch_position;
+    const uint64_t position = machine->queue.backlog->batch_position;
     machine->result.count = 0;
-    free(machine->jobs);
-    machine->result.jobs = machine->jobs = NULL;
+    free(machine->queue.jobs);
+    machine->result.jobs = machine->queue.jobs = NULL;
     slice_unref(&machine->value);
     machine_restart_timeout(machine);
     if (outcome->error)
@@ -461,7 +461,7 @@ static void show_jobs(struct machine *machine, struct slice jobs)
 /* The register may have been read again, and no longer have the next records: workers have fetched them. */
 static void after_listed(struct machine *machine, enum areg_error error, const char *detail)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     if (backlog->batch_count > 0 && !backlog->is_gone && error != AREG_ENOMEM)
         show_jobs(machine, batch_of(backlog));
     else if (error == AREG_ESTALE && !backlog->is_gone && backlog->request.position > 0)
@@ -474,7 +474,7 @@ static void after_listed(struct machine *machine, enum areg_error error, const c
 
 static void after_probe(struct machine *machine, enum areg_error error, const char *detail)
 {
-    const struct backlog *backlog = machine->backlog;
+    const struct backlog *backlog = machine->queue.backlog;
     const uint64_t lost = backlog->op ? log_op_step(backlog->op)->position : 0;
     if (error == AREG_ECORRUPT && backlog->batch_count == 0)
         run_op(machine, LOG_TRIM, backlog->is_last_part ? log_position(log_part_of(lost) + 1, 1) : lost + 1,
@@ -488,7 +488,7 @@ static void after_probe(struct machine *machine, enum areg_error error, const ch
 static void after_emptying(struct machine *machine, enum areg_error error, const char *detail)
 {
     machine->may_have_effect |= !error;
-    if (!error && ++machine->backlog->round_count == DELETE_ROUND_COUNT_MAX)
+    if (!error && ++machine->queue.backlog->round_count == DELETE_ROUND_COUNT_MAX)
         machine_end(machine, AREG_EMAYBE, "jobs keep arriving; stop the producers, and delete the queue again");
     else
         end_or_repeat(machine, error ? error : AREG_ESTALE, detail);
@@ -501,7 +501,7 @@ static bool needs_backlog(const struct machine *machine, const struct stored_que
     const struct areg_call_request *request = &machine->request;
     const bool has_jobs = queue->backlog.count > 0;
     if (request->kind == AREG_CALL_QUEUE_PUSH)
-        return (queue->is_long || machine->makes_long) && request->delay_ms == 0 &&
+        return (queue->is_long || machine->queue.makes_long) && request->delay_ms == 0 &&
                (has_jobs || queue->jobs.bytes >= FRONT_BYTES);
     if (request->kind == AREG_CALL_QUEUE_DELETE || (is_take(machine) && lease_action_of(machine) == LEASE_OBTAIN))
         return has_jobs || queue->backlog.unswept_bytes > 0;
@@ -512,15 +512,16 @@ bool backlog_takes_over(struct machine *machine, const struct machine_outcome *o
 {
     const enum areg_call_kind kind = machine->request.kind;
     struct stored_queue queue;
-    if (machine->backlog) {
-        machine->backlog->obstacle = AREG_OK;
-        machine->backlog->batch_count = 0;
+    if (machine->queue.backlog) {
+        machine->queue.backlog->obstacle = AREG_OK;
+        machine->queue.backlog->batch_count = 0;
     }
-    if (kind < AREG_CALL_QUEUE_PUSH || outcome->error || !stored_queue_decode(outcome->value, &queue) ||
+    if (machine->kind->family->edit != edit_queue || outcome->error || !stored_queue_decode(outcome->value, &queue) ||
         !needs_backlog(machine, &queue))
         return false;
-    machine->backlog = machine->backlog ? machine->backlog : calloc(1, sizeof *machine->backlog);
-    if (!machine->backlog || !keep_register(machine->backlog, outcome))
+    machine->queue.backlog =
+        machine->queue.backlog ? machine->queue.backlog : calloc(1, sizeof *machine->queue.backlog);
+    if (!machine->queue.backlog || !keep_register(machine->queue.backlog, outcome))
         lease_after_update(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
     else if (kind == AREG_CALL_QUEUE_PUSH)
         run_op(machine, LOG_APPEND, 0, end_or_repeat);
@@ -537,7 +538,7 @@ bool backlog_takes_over(struct machine *machine, const struct machine_outcome *o
 
 void backlog_fini(struct machine *machine)
 {
-    struct backlog *backlog = machine->backlog;
+    struct backlog *backlog = machine->queue.backlog;
     if (!backlog)
         return;
     log_op_destroy(backlog->op);

@@ -5,37 +5,16 @@
  */
 #include "client/call/inside.h"
 
-#include "core/lineage.h"
-
 #include <string.h>
 
 bool expiry_has_lease(const struct machine *machine)
 {
-    return machine->request.kind >= AREG_CALL_LEASE_ACQUIRE && machine->request.kind <= AREG_CALL_LEASE_RELEASE;
-}
-
-const char *expiry_check_request(const struct areg_call_request *request)
-{
-    const enum areg_call_kind kind = request->kind;
-    const bool is_too_long = request->ttl_ms > TTL_MS_MAX || request->ttl_ms == AREG_FOREVER;
-    if (kind == AREG_CALL_TRANSACT || kind == AREG_CALL_TXN_COMMIT)
-        return is_too_long ? "keep must be at most 100 years: a request key always expires" : NULL;
-    if (request->ttl_ms > 0 && kind != AREG_CALL_PUT && (kind < AREG_CALL_CREATE || kind > AREG_CALL_INCREMENT))
-        return "only a put, a create, an update and an increment take ttl_ms; a lease takes lease_ms";
-    if (is_too_long)
-        return "a TTL must be between 1 ms and 100 years; to keep a key for ever, write it without a TTL";
-    if (kind < AREG_CALL_LEASE_ACQUIRE || kind > AREG_CALL_LEASE_RELEASE)
-        return NULL;
-    if (request->lease_ms == AREG_FOREVER)
-        return "a lease can last up to 49 days; to keep a key for ever, create it without a TTL";
-    if (kind != AREG_CALL_LEASE_ACQUIRE && !request->base)
-        return "the tag of the lease is missing";
-    return NULL;
+    return machine->kind->family->edit == edit_expiring;
 }
 
 static enum areg_error write_with_ttl(struct edit *edit, struct slice value)
 {
-    edit->machine->next_ttl_ms = lease_new(edit->machine).lease_ms;
+    edit->machine->update.next_ttl_ms = lease_new(edit->machine).lease_ms;
     if (value.owner) {
         edit->next = slice_ref(value);
         return AREG_OK;
@@ -51,7 +30,7 @@ enum areg_error edit_expiring(struct edit *edit)
 {
     struct machine *machine = edit->machine;
     const enum lease_action action = lease_action_of(machine);
-    machine->next_ttl_ms = 0;
+    machine->update.next_ttl_ms = 0;
     if (action == LEASE_OBTAIN && edit->has_value)
         return edit_refuse(edit, AREG_EBUSY,
                            edit->has_ttl ? "the lease is held; try again later"

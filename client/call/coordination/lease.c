@@ -23,40 +23,31 @@ enum {
 
 static bool obtains(const struct machine *machine)
 {
-    return machine->request.kind == AREG_CALL_LOCK_ACQUIRE || machine->request.kind == AREG_CALL_QUEUE_TAKE ||
-           machine->request.kind == AREG_CALL_LEASE_ACQUIRE;
+    return machine->kind->lease == LEASE_OBTAIN;
 }
 
 static bool keeps(const struct machine *machine)
 {
-    return machine->request.kind == AREG_CALL_LOCK_KEEP || machine->request.kind == AREG_CALL_QUEUE_KEEP ||
-           machine->request.kind == AREG_CALL_LEASE_KEEP;
+    return machine->kind->traits & CALL_KEEPS;
 }
 
 enum lease_action lease_action_of(const struct machine *machine)
 {
-    const enum areg_call_kind kind = machine->request.kind;
-    if (machine->lease_phase == LEASE_GIVING_BACK)
+    if (machine->holder.phase == LEASE_GIVING_BACK)
         return LEASE_UNDO;
-    if (machine->lease_phase == LEASE_RENEWING || keeps(machine) || kind == AREG_CALL_LOCK_RENEW ||
-        kind == AREG_CALL_QUEUE_RENEW || kind == AREG_CALL_LEASE_RENEW)
-        return LEASE_RENEW;
-    if (kind == AREG_CALL_LOCK_RELEASE || kind == AREG_CALL_QUEUE_RELEASE || kind == AREG_CALL_QUEUE_FINISH ||
-        kind == AREG_CALL_LEASE_RELEASE)
-        return LEASE_END;
-    return obtains(machine) ? LEASE_OBTAIN : LEASE_NONE;
+    return machine->holder.phase == LEASE_RENEWING ? LEASE_RENEW : machine->kind->lease;
 }
 
 /* ---------------------------------------------------------------- the time that is left */
 
 static uint32_t whole_ms(const struct machine *machine)
 {
-    return lease_begin(0, 0, machine->request.lease_ms).lease_ms + machine->extra_ms;
+    return lease_begin(0, 0, machine->request.lease_ms).lease_ms + machine->holder.extra_ms;
 }
 
 struct lease lease_new(struct machine *machine)
 {
-    machine->lease_begin = machine->time;
+    machine->holder.begin = machine->time;
     return lease_begin(machine->token, machine->time.wall_ms, whole_ms(machine));
 }
 
@@ -125,7 +116,7 @@ void lease_keep_begin(struct machine *machine)
 
 void lease_give_back(struct machine *machine)
 {
-    machine->lease_phase = LEASE_GIVING_BACK;
+    machine->holder.phase = LEASE_GIVING_BACK;
     machine->lease.end_ns = 0;
     machine->result.token = 0;
     machine_restart_timeout(machine);
@@ -149,31 +140,31 @@ bool lease_outlasts_cancel(const struct machine *machine)
 static void renew_late(struct machine *machine)
 {
     char detail[sizeof machine->detail];
-    if (++machine->late_count > LATE_COUNT_MAX && !machine_may_wait(machine)) {
+    if (++machine->holder.late_count > LATE_COUNT_MAX && !machine_may_wait(machine)) {
         snprintf(detail, sizeof detail, "a lease of %u ms ends about as fast as it is written; choose a longer one",
                  whole_ms(machine));
         end_without_lease(machine, AREG_EUNAVAIL, detail);
         return;
     }
     /* The first write may have met an outage. Later ones show how long a write takes. */
-    const uint64_t write_ms = (machine->time.now_ns - machine->lease_begin.now_ns) / MS + 1;
-    if (machine->late_count > 1 && whole_ms(machine) < AREG_FOREVER - EXTRA_MS_MAX)
-        machine->extra_ms = (uint32_t)u64_min(2 * write_ms, EXTRA_MS_MAX);
-    machine->lease_phase = LEASE_RENEWING;
-    if (machine->late_count == 1 || machine_may_wait(machine))
+    const uint64_t write_ms = (machine->time.now_ns - machine->holder.begin.now_ns) / MS + 1;
+    if (machine->holder.late_count > 1 && whole_ms(machine) < AREG_FOREVER - EXTRA_MS_MAX)
+        machine->holder.extra_ms = (uint32_t)u64_min(2 * write_ms, EXTRA_MS_MAX);
+    machine->holder.phase = LEASE_RENEWING;
+    if (machine->holder.late_count == 1 || machine_may_wait(machine))
         machine_restart_timeout(machine);
     update_begin(machine);
 }
 
 static void after_obtaining(struct machine *machine, enum areg_error error, const char *detail)
 {
-    const bool was_holder = machine->lease_phase == LEASE_RENEWING;
+    const bool was_holder = machine->holder.phase == LEASE_RENEWING;
     if (PLANTED(PLANT_CANCEL_KEEPS_LEASE) && machine->is_canceled && !error) {
         end_without_lease(machine, AREG_ECANCELED, "");
     } else if (machine->is_canceled && (!error || was_holder)) {
         lease_give_back(machine);
     } else if (error == AREG_ESTALE && was_holder) {
-        machine->lease_phase = LEASE_AS_REQUESTED;
+        machine->holder.phase = LEASE_AS_REQUESTED;
         update_begin(machine);
     } else if (error) {
         end_without_lease(machine, error, detail);
@@ -188,7 +179,7 @@ void lease_after_update(struct machine *machine, enum areg_error error, const ch
     const enum lease_action action = lease_action_of(machine);
     const bool has_new_lease = !error && (action == LEASE_OBTAIN || action == LEASE_RENEW);
     if (has_new_lease)
-        set_end(machine, PLANTED(PLANT_LEASE_FROM_REPLY) ? machine->time : machine->lease_begin, whole_ms(machine));
+        set_end(machine, PLANTED(PLANT_LEASE_FROM_REPLY) ? machine->time : machine->holder.begin, whole_ms(machine));
     if (has_new_lease && action == LEASE_OBTAIN && expiry_has_lease(machine)) {
         machine->base = machine->result.tag;
         machine->token = machine->base.z;
@@ -200,7 +191,7 @@ void lease_after_update(struct machine *machine, enum areg_error error, const ch
         plan_renewal(machine, machine_detail(machine, error, detail));
     else if (has_new_lease && !(machine->is_canceled && obtains(machine)) &&
              lease_left_ms(&machine->lease, machine->time) <=
-                 (machine->late_count ? 0 : whole_ms(machine) / LATE_SHARE))
+                 (machine->holder.late_count ? 0 : whole_ms(machine) / LATE_SHARE))
         renew_late(machine);
     else if (obtains(machine))
         after_obtaining(machine, error, detail);

@@ -244,9 +244,14 @@ static void run_op(struct machine *machine)
 
 void logs_begin(struct machine *machine)
 {
-    static const enum log_op_kind kinds[] = {LOG_APPEND, LOG_NEXT, LOG_PREV, LOG_TAIL, LOG_TRIM};
+    static const enum log_op_kind kinds[] = {[AREG_CALL_LOG_APPEND] = LOG_APPEND,
+                                             [AREG_CALL_LOG_NEXT] = LOG_NEXT,
+                                             [AREG_CALL_LOG_PREV] = LOG_PREV,
+                                             [AREG_CALL_LOG_TAIL] = LOG_TAIL,
+                                             [AREG_CALL_LOG_TRIM] = LOG_TRIM};
     const struct areg_call_request *request = &machine->request;
     const bool is_append = request->kind == AREG_CALL_LOG_APPEND;
+    const uint64_t after = request->after ? *request->after : 0;
     machine->result.position = request->kind == AREG_CALL_LOG_NEXT ? request->position : 0;
     machine->result.id = request->id;
     machine->log = calloc(1, sizeof *machine->log);
@@ -255,16 +260,16 @@ void logs_begin(struct machine *machine)
         return;
     }
     machine->log->request = (struct log_request){
-        .kind = kinds[request->kind - AREG_CALL_LOG_APPEND],
+        .kind = kinds[request->kind],
         .name = machine->key,
         .log_id = request->id,
-        .position = is_append ? machine->after : request->position,
+        .position = is_append ? after : request->position,
         .tag = request->tag,
         .is_conditional = is_append && request->after,
         .records = request->records,
         .record_count = request->record_count,
-        .part_bytes = machine->log_sizes.part_bytes,
-        .inline_bytes_max = machine->log_sizes.inline_bytes_max,
+        .part_bytes = machine->options.log.part_bytes,
+        .inline_bytes_max = machine->options.log.inline_bytes_max,
     };
     machine->step.needs_turn = is_append;
     run_op(machine);

@@ -54,7 +54,7 @@ static enum areg_error write_queue(struct edit *edit, const struct stored_queue 
 static enum areg_error push_job(struct edit *edit, struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
-    queue->is_long |= machine->makes_long;
+    queue->is_long |= machine->queue.makes_long;
     if (queue->jobs.bytes + JOB_HEADER_BYTES + machine->data.bytes > AREG_QUEUE_BYTES_MAX)
         return edit_refuse(
             edit, AREG_EFULL,
@@ -84,17 +84,17 @@ enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *qu
     }
     if (machine->request.kind == AREG_CALL_QUEUE_COUNT || count == 0)
         return AREG_OK;
-    result->jobs = machine->jobs = calloc(count, sizeof *machine->jobs);
-    if (!machine->jobs)
+    result->jobs = machine->queue.jobs = calloc(count, sizeof *machine->queue.jobs);
+    if (!machine->queue.jobs)
         return AREG_ENOMEM;
     machine->value = slice_ref(edit->value);
     for (struct bytes_reader reader = jobs_of(queue); stored_job_get(&reader, &job);)
-        machine->jobs[result->count++] = (struct areg_job_status){.id = job.id,
-                                                                  .state = stored_job_state(&job, now_ms),
-                                                                  .attempt = job.attempt,
-                                                                  .left_ms = lease_running_ms(&job.lease, now_ms),
-                                                                  .data = job.value.at,
-                                                                  .data_bytes = job.value.bytes};
+        machine->queue.jobs[result->count++] = (struct areg_job_status){.id = job.id,
+                                                                        .state = stored_job_state(&job, now_ms),
+                                                                        .attempt = job.attempt,
+                                                                        .left_ms = lease_running_ms(&job.lease, now_ms),
+                                                                        .data = job.value.at,
+                                                                        .data_bytes = job.value.bytes};
     return AREG_OK;
 }
 
@@ -238,4 +238,10 @@ enum areg_error edit_queue(struct edit *edit)
         return change_job(edit, &queue);
     const enum areg_error error = take_job(edit, &queue);
     return error == AREG_ENOTFOUND ? backlog_explain(edit) : error;
+}
+
+void queue_fini(struct machine *machine)
+{
+    backlog_fini(machine);
+    free(machine->queue.jobs);
 }

@@ -103,6 +103,14 @@ static void after_operation(struct machine *machine, const struct machine_outcom
     drive(machine);
 }
 
+static void after_submit(struct machine *machine)
+{
+    /* Only now does the commit hold up others. Until its first lock, it queues like any call. */
+    machine->step.is_urgent = machine->step.has_locks;
+    machine->transact->has_next = false;
+    drive(machine);
+}
+
 static void drive(struct machine *machine)
 {
     struct transact *transact = machine->transact;
@@ -130,6 +138,7 @@ static void drive(struct machine *machine)
     transact->slot_keys[transact->next_slot] = transact->next.key;
     transact->next.deadline_ns = transact->freeing_end_ns;
     machine_submit(machine, transact->next, after_operation);
+    machine->submitted = after_submit;
 }
 
 static void run(struct machine *machine, struct txn_op *op, op_end_fn *then)
@@ -146,14 +155,6 @@ static void run(struct machine *machine, struct txn_op *op, op_end_fn *then)
 bool transact_has_op(const struct machine *machine)
 {
     return machine->transact && machine->transact->op;
-}
-
-void transact_submitted(struct machine *machine)
-{
-    /* Only now does the commit hold up others. Until its first lock, it queues like any call. */
-    machine->step.is_urgent = machine->step.has_locks;
-    machine->transact->has_next = false;
-    drive(machine);
 }
 
 void transact_cancel(struct machine *machine)
@@ -179,8 +180,8 @@ static void finish(struct machine *machine, enum areg_error error, const char *d
 /* `*plain` is counted. An error sets the call's detail. */
 static enum areg_error reveal(struct machine *machine, struct slice key, struct slice stored, struct slice *plain)
 {
-    if (machine->cipher.arg)
-        return machine->cipher.reveal(machine->cipher.arg, key, stored, plain, machine->detail);
+    if (machine->options.cipher.arg)
+        return machine->options.cipher.reveal(machine->options.cipher.arg, key, stored, plain, machine->detail);
     *plain = slice_ref(stored);
     return AREG_OK;
 }
@@ -414,8 +415,8 @@ static enum areg_error seal(struct machine *machine, const struct txn_key *key)
 {
     struct txn_value value = key->next;
     const char *detail = "";
-    enum areg_error error =
-        machine->cipher.seal(machine->cipher.arg, key->name, key->next.bytes, &value.bytes, machine->detail);
+    enum areg_error error = machine->options.cipher.seal(machine->options.cipher.arg, key->name, key->next.bytes,
+                                                         &value.bytes, machine->detail);
     if (error)
         return error;
     error = txn_write(machine->result.txn->state, key->name, value, &detail);
@@ -429,7 +430,7 @@ static void after_pool(struct machine *machine, const struct machine_outcome *ou
     enum areg_error error = machine_detail(machine, outcome->error, outcome->detail);
     if (!error && outcome->cluster)
         error = check_pools(machine, outcome->cluster);
-    for (unsigned i = 0; !error && machine->cipher.arg && i < state->key_count; i++)
+    for (unsigned i = 0; !error && machine->options.cipher.arg && i < state->key_count; i++)
         if (state->keys[i].is_written && state->keys[i].next.exists)
             error = seal(machine, &state->keys[i]);
     if (error)
@@ -451,10 +452,10 @@ static void commit_begin(struct machine *machine, enum areg_error error)
         error = write_request(machine);
     if (error) {
         after_commit(machine, error, NULL);
-    } else if (!machine->uses_pool) {
+    } else if (!machine->options.uses_pool) {
         machine_sleep(machine, machine->deadline_ns, after_pool);
         machine->step.kind = MACHINE_GET_CLUSTER;
-    } else if (machine->cipher.arg) {
+    } else if (machine->options.cipher.arg) {
         machine_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_pool);
     } else {
         after_pool(machine, &(struct machine_outcome){.detail = ""});
@@ -566,23 +567,6 @@ static void try_again(struct machine *machine)
 }
 
 /* ---------------------------------------------------------------- beginning and end */
-
-const char *transact_check_request(const struct areg_call_request *request)
-{
-    const enum areg_call_kind kind = request->kind;
-    const bool has_key = request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
-    if ((request->txn == NULL) != (kind == AREG_CALL_TRANSACT))
-        return "a read, a condition and a commit need `txn`; AREG_CALL_TRANSACT begins its own";
-    if (request->base && kind != AREG_CALL_TXN_EXPECT)
-        return "a transaction takes conditions through areg_txn_expect(): `base` must be NULL";
-    if (!has_key && (request->key_bytes > 0 || kind == AREG_CALL_TXN_EXPECT))
-        return "a key must have 1..1024 bytes";
-    for (size_t i = 0; kind == AREG_CALL_TXN_GET && i < request->key_count; i++)
-        if (!request->keys || !request->keys[i].key ||
-            !key_is_valid(slice_borrow(request->keys[i].key, request->keys[i].key_bytes)))
-            return "a key must have 1..1024 bytes";
-    return expiry_check_request(request);
-}
 
 static void call_begin(struct machine *machine, struct areg_txn *txn)
 {

@@ -32,7 +32,7 @@ uint64_t edit_next_token(const struct edit *edit, uint64_t last)
     return u64_max(edit->tag.z, last) + 1;
 }
 
-static enum areg_error edit_counter(struct edit *edit)
+enum areg_error edit_counter(struct edit *edit)
 {
     const int64_t delta = edit->machine->request.delta;
     int64_t *sum = &edit->machine->result.sum;
@@ -51,18 +51,6 @@ static enum areg_error edit_counter(struct edit *edit)
     char text[COUNTER_TEXT_BYTES];
     edit->next = slice_copy(slice_borrow(text, stored_counter_print(*sum, text)));
     return edit->next.owner ? AREG_OK : AREG_ENOMEM;
-}
-
-static enum areg_error edit_any(struct edit *edit)
-{
-    const enum areg_call_kind kind = edit->machine->request.kind;
-    if (expiry_has_lease(edit->machine))
-        return edit_expiring(edit);
-    if (kind == AREG_CALL_INCREMENT)
-        return edit_counter(edit);
-    if (kind == AREG_CALL_FENCED_GET || kind == AREG_CALL_FENCED_PUT)
-        return edit_fenced(edit);
-    return kind <= AREG_CALL_LOCK_RELEASE ? edit_lock(edit) : edit_queue(edit);
 }
 
 /* ---------------------------------------------------------------- the loop */
@@ -111,10 +99,10 @@ static void end_try(struct machine *machine, enum areg_error error, const char *
 
 static void after_write(struct machine *machine, const struct machine_outcome *outcome)
 {
-    slice_unref(&machine->next);
+    slice_unref(&machine->update.next);
     machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
     if (!outcome->error) {
-        end_try(machine, machine->verdict, machine->verdict_detail);
+        end_try(machine, machine->update.verdict, machine->update.verdict_detail);
     } else if (outcome->error == AREG_EFULL && backlog_tightens(machine)) {
         update_begin(machine);
     } else if (outcome->error != AREG_ESTALE) {
@@ -130,15 +118,16 @@ static void after_write(struct machine *machine, const struct machine_outcome *o
 /* The write of a call that waits lasts through an outage, since the engine can find out its outcome afterwards. */
 static void write_next(struct machine *machine, enum client_op_kind kind)
 {
-    const uint64_t ttl_ms = expiry_has_lease(machine) ? machine->next_ttl_ms : machine->request.ttl_ms;
+    const uint64_t ttl_ms = expiry_has_lease(machine) ? machine->update.next_ttl_ms : machine->request.ttl_ms;
     const struct client_op op = {.kind = kind,
                                  .key = machine->key,
-                                 .value = machine->next,
+                                 .value = machine->update.next,
                                  .ttl_ms = kind == CLIENT_PUT ? ttl_ms : 0,
-                                 .is_renewal = machine->next_ttl_ms > 0 && lease_action_of(machine) == LEASE_RENEW,
+                                 .is_renewal =
+                                     machine->update.next_ttl_ms > 0 && lease_action_of(machine) == LEASE_RENEW,
                                  .is_unlocking = kind == CLIENT_PUT && may_exceed_quota(machine),
                                  .is_conditional = true,
-                                 .expected_tag = machine->read_tag,
+                                 .expected_tag = machine->update.read_tag,
                                  .is_zero_exact = true, /* or a token could be given out twice */
                                  .deadline_ns = machine->is_canceled ? 0 : machine->wait_end_ns};
     machine->step.needs_turn = true;
@@ -147,19 +136,19 @@ static void write_next(struct machine *machine, enum client_op_kind kind)
 
 static void after_change(struct machine *machine, const struct machine_outcome *outcome)
 {
-    machine->verdict_detail = "";
+    machine->update.verdict_detail = "";
     if (outcome->error || outcome->change == AREG_LEAVE) {
         machine_end(machine, outcome->error, outcome->detail);
         return;
     }
-    machine->next = slice_ref(outcome->value);
+    machine->update.next = slice_ref(outcome->value);
     write_next(machine, outcome->change == AREG_WRITE ? CLIENT_PUT : CLIENT_DEL);
 }
 
 static void wait_for_change(const struct edit *edit)
 {
     struct machine *machine = edit->machine;
-    machine_detail(machine, machine->verdict, machine->verdict_detail);
+    machine_detail(machine, machine->update.verdict, machine->update.verdict_detail);
     machine_wait_change(machine, machine->key, edit->tag, edit->left_ms, after_sleep);
 }
 
@@ -169,7 +158,7 @@ static void after_read(struct machine *machine, const struct machine_outcome *ou
         end_try(machine, outcome->error, outcome->detail);
         return;
     }
-    machine->read_tag = outcome->tag;
+    machine->update.read_tag = outcome->tag;
     machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
     if (machine->request.kind == AREG_CALL_UPDATE) {
         machine_show(machine, outcome->value);
@@ -188,15 +177,17 @@ void update_edit(struct machine *machine, const struct machine_outcome *outcome)
                         .tag = outcome->tag,
                         .has_ttl = !outcome->error && outcome->done && outcome->done->ttl_left_ms > 0,
                         .left_ms = AREG_FOREVER};
-    machine->verdict = edit_any(&edit);
-    machine->verdict_detail = edit.detail ? edit.detail : machine->verdict ? error_sentence(machine->verdict) : "";
-    machine->next = edit.next;
+    machine->update.verdict = machine->kind->family->edit(&edit);
+    machine->update.verdict_detail = edit.detail               ? edit.detail
+                                     : machine->update.verdict ? error_sentence(machine->update.verdict)
+                                                               : "";
+    machine->update.next = edit.next;
     if (edit.next.owner || edit.deletes)
         write_next(machine, edit.deletes ? CLIENT_DEL : CLIENT_PUT);
-    else if (is_worth_waiting(machine, machine->verdict) && machine_may_wait(machine))
+    else if (is_worth_waiting(machine, machine->update.verdict) && machine_may_wait(machine))
         wait_for_change(&edit);
     else
-        end_try(machine, machine->verdict, machine->verdict_detail);
+        end_try(machine, machine->update.verdict, machine->update.verdict_detail);
 }
 
 static bool is_likely_to_write(const struct machine *machine)
@@ -208,8 +199,7 @@ static bool is_likely_to_write(const struct machine *machine)
         return request->delta != 0;
     if (lease_action_of(machine) == LEASE_OBTAIN)
         return machine->poll_count == 0;
-    return request->kind != AREG_CALL_FENCED_GET && request->kind != AREG_CALL_QUEUE_COUNT &&
-           request->kind != AREG_CALL_QUEUE_LIST;
+    return !(machine->kind->traits & CALL_LOOKS);
 }
 
 void update_begin(struct machine *machine)

@@ -216,7 +216,7 @@ static void keep_stat(const struct machine *machine, struct key_stream *stream, 
     struct listed_key *head = &stream->head;
     head->is_intent = false;
     head->is_tombstone = outcome->error == AREG_ENOTFOUND;
-    if (head->is_tombstone && !machine->list_options.lists_deleted) {
+    if (head->is_tombstone && !machine->options.listing.lists_deleted) {
         stream_advance(stream);
     } else if (head->is_tombstone || !outcome->error) {
         head->tag = outcome->tag;
@@ -230,7 +230,7 @@ static void keep_stat(const struct machine *machine, struct key_stream *stream, 
 
 static bool is_backup(const struct machine *machine)
 {
-    return machine->list_options.lists_deleted && !machine->scan;
+    return machine->options.listing.lists_deleted && !machine->scan;
 }
 
 /*
@@ -313,7 +313,17 @@ static struct client_op op_for(const struct machine *machine, const struct key_s
                               .shard = stream->shard,
                               .after = stream->page.after,
                               .key_count_max = is_in_group ? KEY_PAGE_COUNT_MAX : machine->merge->page_key_count,
-                              .lists_deleted = machine->list_options.lists_deleted};
+                              .lists_deleted = machine->options.listing.lists_deleted};
+}
+
+static void after_submit(struct machine *machine)
+{
+    struct key_merge *merge = machine->merge;
+    struct key_stream *stream = &merge->streams[merge->next_stream];
+    stream->is_asked = true;
+    merge->asked[machine->step.slot] = stream;
+    merge->asked_count++;
+    fetch_pages(machine);
 }
 
 /* Make all streams ready, then go on merging. */
@@ -326,6 +336,7 @@ static void fetch_pages(struct machine *machine)
         for (machine->step.slot = 0; merge->asked[machine->step.slot];)
             machine->step.slot++;
         machine_submit(machine, op_for(machine, &merge->streams[merge->next_stream]), after_page);
+        machine->submitted = after_submit;
     } else if (merge->asked_count > 0) {
         machine->step.kind = MACHINE_AWAIT;
     } else if (merge->objects.deliver) {
@@ -337,16 +348,6 @@ static void fetch_pages(struct machine *machine)
     } else {
         make_batch(machine);
     }
-}
-
-void key_merge_submitted(struct machine *machine)
-{
-    struct key_merge *merge = machine->merge;
-    struct key_stream *stream = &merge->streams[merge->next_stream];
-    stream->is_asked = true;
-    merge->asked[machine->step.slot] = stream;
-    merge->asked_count++;
-    fetch_pages(machine);
 }
 
 /* ---------------------------------------------------------------- beginning and end */
@@ -386,7 +387,7 @@ static struct slice key_before(const struct machine *machine, uint8_t room[AREG_
 /* List the pools of `cluster` that may hold the prefix. If it is NULL, list the shards of the options. */
 static bool add_streams(struct machine *machine, const struct cluster *cluster)
 {
-    const struct list_options *options = &machine->list_options;
+    const struct list_options *options = &machine->options.listing;
     const uint32_t shard_count = cluster ? cluster->shard_count : options->shard_count;
     struct key_merge *merge = machine->merge;
     merge->has_host_order = is_backup(machine) || merge->objects.is_for_garbage || PLANTED(PLANT_LIST_BY_DIGEST);
@@ -415,8 +416,8 @@ static void after_cluster(struct machine *machine, const struct machine_outcome 
         return;
     }
     if (outcome->done) {
-        machine->list_options.shard_first = outcome->done->shard_first;
-        machine->list_options.shard_count = outcome->done->shard_count;
+        machine->options.listing.shard_first = outcome->done->shard_first;
+        machine->options.listing.shard_count = outcome->done->shard_count;
     }
     machine->merge = calloc(1, sizeof *machine->merge);
     machine_restart_timeout(machine);
@@ -428,9 +429,9 @@ static void after_cluster(struct machine *machine, const struct machine_outcome 
 
 void key_merge_begin(struct machine *machine)
 {
-    if (machine->list_options.shard_count > 0) {
+    if (machine->options.listing.shard_count > 0) {
         after_cluster(machine, &(struct machine_outcome){.detail = ""});
-    } else if (machine->uses_pool) {
+    } else if (machine->options.uses_pool) {
         machine_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_cluster);
     } else {
         machine_sleep(machine, machine->deadline_ns, after_cluster);

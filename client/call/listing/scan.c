@@ -129,6 +129,14 @@ static void after_value(struct machine *machine, const struct machine_outcome *o
     read_values(machine);
 }
 
+static void after_submit(struct machine *machine)
+{
+    struct scan *scan = machine->scan;
+    scan->asked[machine->step.slot] = &scan->entries[scan->next++];
+    scan->asked_count++;
+    read_values(machine);
+}
+
 static void read_values(struct machine *machine)
 {
     struct scan *scan = machine->scan;
@@ -139,19 +147,12 @@ static void read_values(struct machine *machine)
         machine_submit(machine,
                        (struct client_op){.kind = CLIENT_GET, .key = slice_borrow(entry->key, entry->key_bytes)},
                        after_value);
+        machine->submitted = after_submit;
     } else if (scan->asked_count > 0) {
         machine->step.kind = MACHINE_AWAIT;
     } else {
         show_batch(machine);
     }
-}
-
-void scan_submitted(struct machine *machine)
-{
-    struct scan *scan = machine->scan;
-    scan->asked[machine->step.slot] = &scan->entries[scan->next++];
-    scan->asked_count++;
-    read_values(machine);
 }
 
 void scan_deliver(struct machine *machine, machine_then_fn *then)
@@ -175,13 +176,14 @@ void scan_begin(struct machine *machine)
     scan->wants_values = machine->request.kind == AREG_CALL_SCAN;
     scan->left_count = limit ? limit : UINT64_MAX;
     machine->result.entries = scan->entries;
-    machine->list_options.lists_deleted = scan->wants_values; /* Only such pages have the sizes of the values. */
-    machine->list_options.key_count_max = limit < KEY_PAGE_COUNT_MAX ? limit : 0;
+    machine->options.listing.lists_deleted = scan->wants_values; /* Only such pages have the sizes of the values. */
+    machine->options.listing.key_count_max = limit < KEY_PAGE_COUNT_MAX ? limit : 0;
     key_merge_begin(machine);
 }
 
-void scan_fini(struct machine *machine)
+void listing_fini(struct machine *machine)
 {
+    key_merge_fini(machine);
     if (machine->scan)
         drop_batch(machine->scan);
     free(machine->scan);

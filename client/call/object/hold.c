@@ -12,7 +12,7 @@ struct client_op hold_op(enum client_op_kind kind, uint32_t shard, char key[HOLD
 
 static void submit(struct machine *machine, enum client_op_kind kind, machine_then_fn *then)
 {
-    object_submit(machine, hold_op(kind, machine->list_options.shard_first, (char *)machine->object->key.at), then);
+    object_submit(machine, hold_op(kind, machine->options.listing.shard_first, (char *)machine->object->key.at), then);
 }
 
 static void after_write(struct machine *machine, const struct machine_outcome *outcome)

@@ -149,7 +149,7 @@ enum areg_error object_list_init(struct machine *machine, const struct areg_obje
     lister->delimiter_bytes = query->delimiter_bytes;
     lister->is_after = has_zero || (query->flags & AREG_OBJECT_AFTER);
     lister->left_count = query->limit ? query->limit : UINT64_MAX;
-    machine->list_options.key_count_max = query->limit <= SHORT_COUNT_MAX ? 2 * (uint32_t)query->limit : 0;
+    machine->options.listing.key_count_max = query->limit <= SHORT_COUNT_MAX ? 2 * (uint32_t)query->limit : 0;
     machine->result.object = lister->batch;
     return AREG_OK;
 }

@@ -1,6 +1,5 @@
 #include "client/call/object/object.h"
 
-#include "client/call/object/hold.h"
 #include "core/key.h"
 #include "core/minmax.h"
 
@@ -82,14 +81,9 @@ struct slice object_key_at(struct machine *machine, enum object_level level)
     return object_key((struct object_place){.level = level, .name = object->name, .id = object->id}, &object->key);
 }
 
-static void only_wait(struct machine *machine)
-{
-    (void)machine;
-}
-
 void object_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
-    const struct list_options *pool = &machine->list_options;
+    const struct list_options *pool = &machine->options.listing;
     op.is_of_object = true;
     if (machine->object->has_own_pool && op.kind != CLIENT_LIST && !op.is_in_shard) {
         op.is_in_shard = true;
@@ -97,7 +91,6 @@ void object_submit(struct machine *machine, struct client_op op, machine_then_fn
     }
     machine->step.slot = 0;
     machine_submit(machine, op, then);
-    machine->submitted = only_wait;
 }
 
 void object_pause(struct machine *machine, machine_then_fn *then)
@@ -119,8 +112,8 @@ void object_window_note(const struct machine *machine, const struct client_done 
 
 enum areg_error object_seal(struct machine *machine, struct slice key, struct slice plain, struct slice *stored)
 {
-    if (machine->cipher.arg && plain.bytes > 0)
-        return machine->cipher.seal(machine->cipher.arg, key, plain, stored, machine->detail);
+    if (machine->options.cipher.arg && plain.bytes > 0)
+        return machine->options.cipher.seal(machine->options.cipher.arg, key, plain, stored, machine->detail);
     *stored = plain.owner ? slice_ref(plain) : slice_copy(plain);
     return stored->bytes == plain.bytes ? AREG_OK : AREG_ENOMEM;
 }
@@ -135,12 +128,12 @@ enum areg_error object_open_body(struct machine *machine, struct slice key, stru
                                  struct object_body *body)
 {
     *plain = (struct slice){0};
-    if (!machine->cipher.arg && looks_sealed(stored))
+    if (!machine->options.cipher.arg && looks_sealed(stored))
         return object_fail(machine, AREG_EACCES,
                            "the object is encrypted; give this client the writer's file of value keys");
     enum areg_error error = AREG_OK;
-    if (machine->cipher.arg && stored.bytes > 0)
-        error = machine->cipher.reveal(machine->cipher.arg, key, stored, plain, machine->detail);
+    if (machine->options.cipher.arg && stored.bytes > 0)
+        error = machine->options.cipher.reveal(machine->options.cipher.arg, key, stored, plain, machine->detail);
     else
         *plain = slice_ref(stored);
     if (!error && !object_body_decode(*plain, body))
@@ -152,9 +145,10 @@ uint32_t object_open_label(struct machine *machine, struct slice key, struct sli
                            uint8_t label[AREG_LABEL_BYTES_MAX])
 {
     char detail[sizeof machine->detail];
-    struct slice copy = machine->cipher.arg ? slice_copy(stored) : (struct slice){0};
-    struct slice plain = machine->cipher.arg ? (struct slice){0} : slice_borrow(stored.at, stored.bytes);
-    const bool is_open = !copy.owner || !machine->cipher.reveal(machine->cipher.arg, key, copy, &plain, detail);
+    struct slice copy = machine->options.cipher.arg ? slice_copy(stored) : (struct slice){0};
+    struct slice plain = machine->options.cipher.arg ? (struct slice){0} : slice_borrow(stored.at, stored.bytes);
+    const bool is_open =
+        !copy.owner || !machine->options.cipher.reveal(machine->options.cipher.arg, key, copy, &plain, detail);
     const uint32_t bytes = is_open && plain.bytes <= AREG_LABEL_BYTES_MAX ? (uint32_t)plain.bytes : 0;
     if (bytes > 0)
         memcpy(label, plain.at, bytes);
@@ -226,8 +220,7 @@ static bool is_listing(enum areg_call_kind kind)
     return kind == AREG_CALL_OBJECT_LIST || kind == AREG_CALL_UPLOAD_LIST;
 }
 
-enum areg_error object_init(struct machine *machine, const struct areg_call_request *request,
-                            const struct object_settings *settings)
+enum areg_error object_init(struct machine *machine, const struct areg_call_request *request)
 {
     const struct areg_object_options options = request->object ? *request->object : (struct areg_object_options){0};
     const struct areg_object_query query = request->query ? *request->query : (struct areg_object_query){0};
@@ -235,7 +228,7 @@ enum areg_error object_init(struct machine *machine, const struct areg_call_requ
     struct object_call *object = machine->object = calloc(1, sizeof *object);
     if (!object)
         return machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
-    object->settings = with_defaults(*settings);
+    object->settings = with_defaults(machine->options.object);
     object->name = slice_borrow(machine->key.at, machine->key.bytes);
     object->info = (struct areg_object_info){.name = object->name.at, .name_bytes = object->name.bytes};
     object->flags = options.flags;
@@ -255,7 +248,7 @@ enum areg_error object_init(struct machine *machine, const struct areg_call_requ
         request->kind != AREG_CALL_OBJECT_READ)
         return object_fail(machine, AREG_ETOOBIG, "an object can have at most 5 TiB");
     const enum areg_error error = object_take_options(machine, &options);
-    return error || request->kind < AREG_CALL_UPLOAD_BEGIN ? error : upload_init(machine, request);
+    return error || !(machine->kind->traits & CALL_IN_PARTS) ? error : upload_init(machine, request);
 }
 
 void *object_own(struct machine *machine, size_t bytes, void (*fini)(struct machine *machine))
@@ -268,39 +261,22 @@ void *object_own(struct machine *machine, size_t bytes, void (*fini)(struct mach
     return object->own;
 }
 
-static void begin_in_pool(struct machine *machine)
-{
-    const enum areg_call_kind kind = machine->request.kind;
-    if (kind == AREG_CALL_OBJECT_WRITE || kind == AREG_CALL_UPLOAD_PART)
-        object_write_begin(machine);
-    else if (kind == AREG_CALL_OBJECT_READ)
-        object_read_begin(machine);
-    else if (kind == AREG_CALL_OBJECT_DELETE)
-        object_delete_begin(machine);
-    else if (kind == AREG_CALL_OBJECT_COLLECT)
-        hold_begin_collecting(machine);
-    else if (is_listing(kind))
-        object_list_begin(machine);
-    else
-        upload_begin(machine);
-}
-
 static void after_pool(struct machine *machine, const struct machine_outcome *outcome)
 {
     if (object_error(machine, outcome)) {
         object_end(machine, outcome->error);
         return;
     }
-    machine->list_options.shard_first = outcome->done->shard_first;
-    machine->list_options.shard_count = outcome->done->shard_count;
-    begin_in_pool(machine);
+    machine->options.listing.shard_first = outcome->done->shard_first;
+    machine->options.listing.shard_count = outcome->done->shard_count;
+    machine->kind->begin(machine);
 }
 
-void object_begin(struct machine *machine)
+void object_prepare(struct machine *machine)
 {
-    machine->object->has_own_pool = machine->list_options.shard_count > 0 && !machine->object->settings.only_sweeps;
-    if (machine->list_options.shard_count > 0)
-        begin_in_pool(machine);
+    machine->object->has_own_pool = machine->options.listing.shard_count > 0 && !machine->object->settings.only_sweeps;
+    if (machine->options.listing.shard_count > 0)
+        machine->kind->begin(machine);
     else
         object_submit(machine, (struct client_op){.kind = CLIENT_FIND_POOL}, after_pool);
 }
@@ -310,6 +286,7 @@ void object_fini(struct machine *machine)
     struct object_call *object = machine->object;
     if (!object)
         return;
+    key_merge_fini(machine);
     if (object->own && object->fini)
         object->fini(machine);
     free(object->own);

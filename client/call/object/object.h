@@ -67,9 +67,9 @@ struct object_call {
 
 /* ---------------------------------------------------------------- object.c */
 
-enum areg_error object_init(struct machine *machine, const struct areg_call_request *request,
-                            const struct object_settings *settings) MUST_USE;
-void object_begin(struct machine *machine);
+enum areg_error object_init(struct machine *machine, const struct areg_call_request *request) MUST_USE;
+/** Find the shards of the pool, and then begin the call. */
+void object_prepare(struct machine *machine);
 void object_fini(struct machine *machine);
 /** Take the metadata, the label and the condition. Errors have a detail, and change nothing. */
 enum areg_error object_take_options(struct machine *machine, const struct areg_object_options *options) MUST_USE;

@@ -122,8 +122,9 @@ static void reveal(struct machine *machine, const struct piece_get *get, struct 
 {
     const struct reader *reader = machine->object->own;
     const bool is_sealed = done->value_bytes == get->bytes + AREG_ENCRYPTION_BYTES;
-    if ((is_sealed || reader->is_sealed) && machine->cipher.arg)
-        machine->cipher.open(machine->cipher.arg, key_of(machine->object, get, reader->body.seal_id), done);
+    if ((is_sealed || reader->is_sealed) && machine->options.cipher.arg)
+        machine->options.cipher.open(machine->options.cipher.arg, key_of(machine->object, get, reader->body.seal_id),
+                                     done);
     if (done->error || done->value_bytes == get->bytes)
         return;
     done->error = is_sealed ? AREG_EACCES : AREG_ECORRUPT;

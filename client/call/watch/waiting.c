@@ -37,8 +37,7 @@ static void after_hint(struct machine *machine, const struct machine_outcome *ou
 void machine_wait_change(struct machine *machine, struct slice key, struct tag tag, uint32_t left_ms,
                          machine_then_fn *then)
 {
-    const enum areg_call_kind kind = machine->request.kind;
-    const bool competes = machine->may_watch && kind != AREG_CALL_LOG_NEXT && kind != AREG_CALL_WAIT_CHANGE;
+    const bool competes = machine->options.may_watch && machine->kind->lease == LEASE_OBTAIN;
     machine->after_wait = then;
     if (left_ms != AREG_FOREVER && left_ms > LEASE_SLEEP_MS_MAX)
         left_ms = LEASE_SLEEP_MS_MAX;

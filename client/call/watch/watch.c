@@ -68,6 +68,7 @@ void machine_close_watch(struct machine *machine, struct client *engine)
 /* ---------------------------------------------------------------- AREG_CALL_WATCH */
 
 static void after_step(struct machine *machine, const struct machine_outcome *outcome);
+static void after_submit(struct machine *machine);
 
 static void free_slot(struct read_slot *slot)
 {
@@ -116,12 +117,13 @@ static bool submit_read(struct machine *machine)
         machine_submit(machine,
                        (struct client_op){.kind = slot->read.needs_value ? CLIENT_GET : CLIENT_STAT, .key = slot->key},
                        after_step);
+        machine->submitted = after_submit;
         return true;
     }
     return false;
 }
 
-void watcher_submitted(struct machine *machine)
+static void after_submit(struct machine *machine)
 {
     machine->watcher->slots[machine->step.slot].state = SLOT_READING;
     if (!submit_read(machine))
@@ -330,7 +332,7 @@ void machine_await_change(struct machine *machine, struct slice key, struct tag 
                           machine_then_fn *then)
 {
     machine_poll(machine, AREG_OK, then);
-    if (!machine->may_watch)
+    if (!machine->options.may_watch)
         return;
     machine->change = (struct awaited_change){.key = key,
                                               .tag = tag,

@@ -329,7 +329,7 @@ static enum areg_error run_call(struct areg_client *client, const struct areg_ca
 static bool fail_a_kind(struct areg_client *model, enum areg_call_kind kind, unsigned nth)
 {
     static const struct areg_record record = {.data = "r", .data_bytes = 1};
-    const bool reads_log = kind > AREG_CALL_LOG_APPEND;
+    const bool reads_log = kind == AREG_CALL_LOG_NEXT;
     char key[32];
     struct areg_call_request request = {.key = key, .records = &record, .record_count = 1, .count_max = 1};
     request.key_bytes = (size_t)snprintf(key, sizeof key, "%d-%u.", kind, nth);

@@ -1,0 +1,244 @@
+#include "client/call/kinds.h"
+
+#include "client/call/object/hold.h"
+#include "core/key.h"
+#include "core/lineage.h"
+
+#include <string.h>
+
+/* ---------------------------------------------------------------- checks of requests */
+
+#define BAD_KEY_TEXT "a key must have 1..1024 bytes"
+#define NO_TTL_TEXT "only a put, a create, an update and an increment take ttl_ms; a lease takes lease_ms"
+
+static bool has_key(const struct areg_call_request *request)
+{
+    return request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
+}
+
+static bool is_ttl_too_long(const struct areg_call_request *request)
+{
+    return request->ttl_ms > TTL_MS_MAX || request->ttl_ms == AREG_FOREVER;
+}
+
+/* Logs need only this, because they check their names and records themselves. */
+static const char *check_options(const struct areg_call_request *request)
+{
+    if (request->base && !call_has(request->kind, CALL_TAKES_BASE))
+        return "this call chooses its own base: options->base must be NULL";
+    if (request->delay_ms == AREG_FOREVER)
+        return "a job can be delayed by up to 49 days";
+    if (request->ttl_ms > 0 && !call_has(request->kind, CALL_TAKES_TTL))
+        return NO_TTL_TEXT;
+    if (is_ttl_too_long(request))
+        return "a TTL must be between 1 ms and 100 years; to keep a key for ever, write it without a TTL";
+    return NULL;
+}
+
+static const char *check_key(const struct areg_call_request *request)
+{
+    return has_key(request) ? check_options(request) : BAD_KEY_TEXT;
+}
+
+static const char *check_wait_change(const struct areg_call_request *request)
+{
+    return has_key(request) ? NULL : BAD_KEY_TEXT;
+}
+
+static const char *check_watch(const struct areg_call_request *request)
+{
+    if (!(request->flags & AREG_CALL_PREFIX))
+        return check_wait_change(request);
+    if (request->base)
+        return "only a watch of one key can begin after a tag";
+    return has_key(request) || request->key_bytes == 0 ? NULL : "a prefix must have 0..1024 bytes";
+}
+
+/* The next page starts at the last key and a zero byte, also after a key of the greatest length. */
+static bool is_start(struct slice start)
+{
+    return start.bytes <= AREG_KEY_BYTES_MAX ||
+           (start.at && start.bytes == AREG_KEY_BYTES_MAX + 1 && start.at[AREG_KEY_BYTES_MAX] == 0);
+}
+
+static const char *check_listing(const struct areg_call_request *request)
+{
+    if (!has_key(request) && request->key_bytes > 0)
+        return "a prefix must have 0..1024 bytes";
+    if (!is_start(slice_borrow(request->data, request->data_bytes)))
+        return "the key at which a listing starts must have 0..1024 bytes; a zero byte may follow";
+    return check_options(request);
+}
+
+static const char *check_fenced_put(const struct areg_call_request *request)
+{
+    const char *fault = check_key(request);
+    return !fault && request->token == 0 ? "a fenced write needs the token of a lock or a job" : fault;
+}
+
+static const char *check_lease(const struct areg_call_request *request)
+{
+    const char *fault = check_key(request);
+    if (fault)
+        return fault;
+    if (request->lease_ms == AREG_FOREVER)
+        return "a lease can last up to 49 days; to keep a key for ever, create it without a TTL";
+    return call_has(request->kind, CALL_TAKES_BASE) && !request->base ? "the tag of the lease is missing" : NULL;
+}
+
+static const char *check_long_push(const struct areg_call_request *request)
+{
+    if (!has_key(request) || request->key_bytes > AREG_LOG_NAME_BYTES_MAX ||
+        memchr(request->key, 0, request->key_bytes))
+        return "the key of a long queue must have 1..960 bytes, none of them zero";
+    return check_options(request);
+}
+
+static const char *check_append(const struct areg_call_request *request)
+{
+    if (request->tag != 0 && !request->after)
+        return "the option `tag` needs `after`; to tag a record, set its `tags`";
+    return check_options(request);
+}
+
+static const char *check_txn(const struct areg_call_request *request)
+{
+    if ((request->txn == NULL) != (request->kind == AREG_CALL_TRANSACT))
+        return "a read, a condition and a commit need `txn`; AREG_CALL_TRANSACT begins its own";
+    if (request->base && !call_has(request->kind, CALL_TAKES_BASE))
+        return "a transaction takes conditions through areg_txn_expect(): `base` must be NULL";
+    if (!has_key(request) && (request->key_bytes > 0 || request->kind == AREG_CALL_TXN_EXPECT))
+        return BAD_KEY_TEXT;
+    return NULL;
+}
+
+static const char *check_txn_read(const struct areg_call_request *request)
+{
+    const char *fault = check_txn(request);
+    for (size_t i = 0; !fault && request->kind == AREG_CALL_TXN_GET && i < request->key_count; i++)
+        if (!request->keys || !request->keys[i].key ||
+            !key_is_valid(slice_borrow(request->keys[i].key, request->keys[i].key_bytes)))
+            return BAD_KEY_TEXT;
+    return !fault && request->ttl_ms > 0 ? NO_TTL_TEXT : fault;
+}
+
+static const char *check_commit(const struct areg_call_request *request)
+{
+    const char *fault = check_txn(request);
+    return !fault && is_ttl_too_long(request) ? "keep must be at most 100 years: a request key always expires" : fault;
+}
+
+static const char *refuse_unknown(const struct areg_call_request *request)
+{
+    (void)request;
+    return "this kind of call needs a later release of the library";
+}
+
+/* ---------------------------------------------------------------- families */
+
+static const struct call_family registers = {.pool = POOL_PLAIN};
+static const struct call_family watches = {.pool = POOL_PLAIN, .fini = watcher_fini};
+static const struct call_family listings = {.pool = POOL_PLAIN, .has_slots = true, .fini = listing_fini};
+static const struct call_family updates = {.pool = POOL_DECIDED};
+static const struct call_family counters = {.pool = POOL_DECIDED, .edit = edit_counter};
+static const struct call_family fences = {.pool = POOL_DECIDED, .edit = edit_fenced};
+static const struct call_family locks = {.pool = POOL_DECIDED, .edit = edit_lock};
+static const struct call_family leases = {.pool = POOL_TRANSACTIONAL, .edit = edit_expiring};
+static const struct call_family queues = {.pool = POOL_DECIDED, .edit = edit_queue, .fini = queue_fini};
+static const struct call_family logs = {.pool = POOL_DECIDED, .fini = logs_fini};
+/* The operations of client/txn/ ask for a transactional pool themselves. */
+static const struct call_family transactions = {
+    .pool = POOL_DECIDED, .has_slots = true, .cancel = transact_cancel, .fini = transact_fini};
+static const struct call_family objects = {
+    .pool = POOL_OBJECTS, .has_slots = true, .init = object_init, .prepare = object_prepare, .fini = object_fini};
+
+/* ---------------------------------------------------------------- kinds */
+
+static const struct call_kind kinds[] = {
+    [AREG_CALL_GET] = {"get", &registers, check_key, single_op_begin, LEASE_NONE, 0},
+    [AREG_CALL_PUT] = {"put", &registers, check_key, single_op_begin, LEASE_NONE, CALL_TAKES_BASE | CALL_TAKES_TTL},
+    [AREG_CALL_DEL] = {"del", &registers, check_key, single_op_begin, LEASE_NONE, CALL_TAKES_BASE},
+    [AREG_CALL_STAT] = {"stat", &registers, check_key, single_op_begin, LEASE_NONE, 0},
+    [AREG_CALL_WAIT_CHANGE] = {"wait change", &registers, check_wait_change, wait_change_begin, LEASE_NONE, CALL_WAITS},
+    [AREG_CALL_WATCH] = {"watch", &watches, check_watch, watcher_begin, LEASE_NONE, CALL_SHARES_LINK},
+
+    [AREG_CALL_LIST] = {"list", &listings, check_listing, key_merge_begin, LEASE_NONE, CALL_SHARES_LINK},
+    [AREG_CALL_SCAN] = {"scan", &listings, check_listing, scan_begin, LEASE_NONE, CALL_SHARES_LINK},
+    [AREG_CALL_SCAN_KEYS] = {"scan keys", &listings, check_listing, scan_begin, LEASE_NONE, CALL_SHARES_LINK},
+
+    [AREG_CALL_CREATE] = {"create", &updates, check_key, create_begin, LEASE_NONE, CALL_TAKES_TTL},
+    [AREG_CALL_UPDATE] = {"update", &updates, check_key, update_begin, LEASE_NONE, CALL_TAKES_TTL},
+    [AREG_CALL_INCREMENT] = {"increment", &counters, check_key, update_begin, LEASE_NONE, CALL_TAKES_TTL},
+    [AREG_CALL_FENCED_GET] = {"fenced get", &fences, check_key, update_begin, LEASE_NONE, CALL_LOOKS},
+    [AREG_CALL_FENCED_PUT] = {"fenced put", &fences, check_fenced_put, update_begin, LEASE_NONE, 0},
+
+    [AREG_CALL_LOCK_ACQUIRE] = {"lock acquire", &locks, check_key, update_begin, LEASE_OBTAIN, CALL_WAITS},
+    [AREG_CALL_LOCK_RENEW] = {"lock renew", &locks, check_key, update_begin, LEASE_RENEW, 0},
+    [AREG_CALL_LOCK_KEEP] = {"lock keep", &locks, check_key, lease_keep_begin, LEASE_RENEW, CALL_KEEPS},
+    [AREG_CALL_LOCK_RELEASE] = {"lock release", &locks, check_key, update_begin, LEASE_END, 0},
+
+    [AREG_CALL_LEASE_ACQUIRE] = {"lease acquire", &leases, check_lease, update_begin, LEASE_OBTAIN, CALL_WAITS},
+    [AREG_CALL_LEASE_RENEW] = {"lease renew", &leases, check_lease, update_begin, LEASE_RENEW, CALL_TAKES_BASE},
+    [AREG_CALL_LEASE_KEEP] = {"lease keep", &leases, check_lease, lease_keep_begin, LEASE_RENEW,
+                              CALL_TAKES_BASE | CALL_KEEPS},
+    [AREG_CALL_LEASE_RELEASE] = {"lease release", &leases, check_lease, update_begin, LEASE_END, CALL_TAKES_BASE},
+
+    [AREG_CALL_QUEUE_PUSH] = {"queue push", &queues, check_key, update_begin, LEASE_NONE, 0},
+    [AREG_CALL_QUEUE_PUSH_LONG] = {"queue push long", &queues, check_long_push, update_begin, LEASE_NONE, 0},
+    [AREG_CALL_QUEUE_TAKE] = {"queue take", &queues, check_key, update_begin, LEASE_OBTAIN, CALL_WAITS},
+    [AREG_CALL_QUEUE_RENEW] = {"queue renew", &queues, check_key, update_begin, LEASE_RENEW, 0},
+    [AREG_CALL_QUEUE_KEEP] = {"queue keep", &queues, check_key, lease_keep_begin, LEASE_RENEW, CALL_KEEPS},
+    [AREG_CALL_QUEUE_FINISH] = {"queue finish", &queues, check_key, update_begin, LEASE_END, 0},
+    [AREG_CALL_QUEUE_RELEASE] = {"queue release", &queues, check_key, update_begin, LEASE_END, 0},
+    [AREG_CALL_QUEUE_COUNT] = {"queue count", &queues, check_key, update_begin, LEASE_NONE, CALL_LOOKS},
+    [AREG_CALL_QUEUE_LIST] = {"queue list", &queues, check_key, update_begin, LEASE_NONE, CALL_LOOKS},
+    [AREG_CALL_QUEUE_RETRY] = {"queue retry", &queues, check_key, update_begin, LEASE_NONE, 0},
+    [AREG_CALL_QUEUE_DROP] = {"queue drop", &queues, check_key, update_begin, LEASE_NONE, 0},
+    [AREG_CALL_QUEUE_DELETE] = {"queue delete", &queues, check_key, update_begin, LEASE_NONE, 0},
+
+    [AREG_CALL_LOG_APPEND] = {"log append", &logs, check_append, logs_begin, LEASE_NONE, 0},
+    [AREG_CALL_LOG_NEXT] = {"log next", &logs, check_options, logs_begin, LEASE_NONE, CALL_WAITS},
+    [AREG_CALL_LOG_PREV] = {"log prev", &logs, check_options, logs_begin, LEASE_NONE, 0},
+    [AREG_CALL_LOG_TAIL] = {"log tail", &logs, check_options, logs_begin, LEASE_NONE, 0},
+    [AREG_CALL_LOG_TRIM] = {"log trim", &logs, check_options, logs_begin, LEASE_NONE, 0},
+
+    [AREG_CALL_TRANSACT] = {"transact", &transactions, check_commit, transact_begin, LEASE_NONE, 0},
+    [AREG_CALL_TXN_GET] = {"txn get", &transactions, check_txn_read, transact_begin, LEASE_NONE, 0},
+    [AREG_CALL_TXN_EXPECT] = {"txn expect", &transactions, check_txn_read, transact_begin, LEASE_NONE, CALL_TAKES_BASE},
+    [AREG_CALL_TXN_COMMIT] = {"txn commit", &transactions, check_commit, transact_begin, LEASE_NONE, 0},
+
+    [AREG_CALL_OBJECT_WRITE] = {"object write", &objects, NULL, object_write_begin, LEASE_NONE, CALL_STREAMS},
+    [AREG_CALL_OBJECT_READ] = {"object read", &objects, NULL, object_read_begin, LEASE_NONE,
+                               CALL_STREAMS | CALL_SHARES_LINK},
+    [AREG_CALL_OBJECT_DELETE] = {"object delete", &objects, NULL, object_delete_begin, LEASE_NONE, 0},
+    [AREG_CALL_OBJECT_LIST] = {"object list", &objects, NULL, object_list_begin, LEASE_NONE, CALL_SHARES_LINK},
+    [AREG_CALL_OBJECT_COLLECT] = {"collect", &objects, NULL, hold_begin_collecting, LEASE_NONE, 0},
+    [AREG_CALL_UPLOAD_BEGIN] = {"upload begin", &objects, NULL, upload_begin, LEASE_NONE, CALL_IN_PARTS},
+    [AREG_CALL_UPLOAD_PART] = {"upload part", &objects, NULL, object_write_begin, LEASE_NONE,
+                               CALL_IN_PARTS | CALL_STREAMS},
+    [AREG_CALL_UPLOAD_PARTS] = {"upload parts", &objects, NULL, upload_begin, LEASE_NONE, CALL_IN_PARTS},
+    [AREG_CALL_UPLOAD_COMPLETE] = {"upload complete", &objects, NULL, upload_begin, LEASE_NONE, CALL_IN_PARTS},
+    [AREG_CALL_UPLOAD_ABORT] = {"upload abort", &objects, NULL, upload_begin, LEASE_NONE, CALL_IN_PARTS},
+    [AREG_CALL_UPLOAD_LIST] = {"upload list", &objects, NULL, object_list_begin, LEASE_NONE, CALL_SHARES_LINK},
+};
+
+const struct call_kind *call_kind_of(enum areg_call_kind kind)
+{
+    static const struct call_kind unknown = {"call", &registers, refuse_unknown, NULL, LEASE_NONE, 0};
+    return (size_t)kind < sizeof kinds / sizeof kinds[0] && kinds[kind].name ? &kinds[kind] : &unknown;
+}
+
+bool call_is_listing(enum areg_call_kind kind)
+{
+    return call_kind_of(kind)->family == &listings;
+}
+
+bool call_is_txn(enum areg_call_kind kind)
+{
+    return call_kind_of(kind)->family == &transactions;
+}
+
+bool call_is_object(enum areg_call_kind kind)
+{
+    return call_kind_of(kind)->family == &objects;
+}
