@@ -1,3 +1,7 @@
 # Links the build of the engines that contains the planted bugs (core/plant.h).
 areg_folder(SUBFOLDERS disaster study subjects
-            LIBRARIES areg_sim_history areg_reconfig_plan areg_server_tasks_planted areg_client_call_planted m)
+            LIBRARIES areg_sim_history areg_reconfig_plan areg_server_tasks_planted areg_client_call_planted
+                      areg_client_health_planted m)
+
+# Simulated hosts report with the code of aregd, whose library cannot be linked with the planted engines.
+target_sources(areg_sim PRIVATE ${PROJECT_SOURCE_DIR}/server/daemon/status.c)

@@ -94,7 +94,7 @@ static struct task_turn turn_of(const struct sim *sim, uint32_t client_index, en
                               .may_serve = (sim->options.repairs == SIM_REPAIRS_ON || sim->options.has_ttls) &&
                                            heartbeats_serves(sim, agent_host(sim, client_index)),
                               .now_ns = now_ns,
-                              .wall_s = 1 + now_ns / SECOND + sim->hosts[agent_host(sim, client_index)].date_s};
+                              .wall_s = host_wall_s(sim, agent_host(sim, client_index))};
 }
 
 uint64_t agent_wake_ns(const struct sim *sim, uint32_t client_index)
@@ -122,6 +122,8 @@ static bool take_effect(const struct task_effect *effect, void *arg)
         access_send_settled(taker->sim, taker->host_index, effect->answer.token, &effect->answer.reply);
     else if (effect->kind == TASK_EFFECT_ASK)
         tasks_ask(taker->sim->hosts[taker->host_index].tasks, effect->asked);
+    else if (effect->kind == TASK_EFFECT_DATA_LOST)
+        taker->sim->hosts[taker->host_index].was_refused = true;
     return true;
 }
 

@@ -137,11 +137,18 @@ bool sequence_has_chosen(const struct sim *sim, uint32_t number)
     return parent != CONFIG_NONE && sim->configs[parent]->chosen == number;
 }
 
-bool sequence_has_reason(const struct sim *sim, const char *reason)
+bool sequence_is_proposed_by(const struct sim *sim, uint32_t number, const struct sim_change *change)
+{
+    const struct config *config = &sim->configs[number]->config;
+    return change->goal == RECONFIGURE_CHANGE && config->shard == sim->configs[change->expected]->config.shard &&
+           config->time_ns == change->wanted.time_ns && strcmp(config->author, change->wanted.author) == 0 &&
+           strcmp(config->reason, change->wanted.reason) == 0;
+}
+
+bool sequence_has_decided(const struct sim *sim, const struct sim_change *change)
 {
     for (uint32_t i = 0; i < sim->config_count; i++)
-        if (strcmp(sim->configs[i]->config.reason, reason) == 0 &&
-            (sequence_contains(sim, i) || sequence_has_chosen(sim, i)))
+        if (sequence_is_proposed_by(sim, i, change) && (sequence_contains(sim, i) || sequence_has_chosen(sim, i)))
             return true;
     return false;
 }

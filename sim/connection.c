@@ -97,6 +97,14 @@ void connection_send_requests(struct sim *sim, uint32_t client_index)
     }
 }
 
+void connection_ask_directly(struct sim *sim, uint32_t client_index, uint32_t host_index, const struct request *request)
+{
+    struct transit like = to_host(sim, client_index, host_index);
+    like.connection = CONNECTION_DIRECT;
+    add(sim, sim->writers[host_index], request, NULL, &like);
+    network_flush(sim, sim->writers[host_index], &like);
+}
+
 bool connection_hear_reply(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet)
 {
     struct peer_link *asks = link_of(sim, client_index, host_index)->asks;
@@ -110,7 +118,7 @@ bool connection_hear_reply(struct sim *sim, uint32_t client_index, uint32_t host
 
 /* ---------------------------------------------------------------- a host's end */
 
-static struct transit to_client(const struct caller *caller)
+static struct transit to_client(const struct sim_caller *caller)
 {
     return (struct transit){.client_index = caller->client_index,
                             .client_life = caller->client_life,
@@ -118,7 +126,12 @@ static struct transit to_client(const struct caller *caller)
                             .connection = caller->connection};
 }
 
-static struct peer_link *find_end(struct sim *sim, const struct caller *caller)
+static bool has_link(const struct sim *sim, const struct sim_caller *caller)
+{
+    return sim->hosts[caller->host_index].has_links && caller->connection != CONNECTION_DIRECT;
+}
+
+static struct peer_link *find_end(struct sim *sim, const struct sim_caller *caller)
 {
     struct sim_end *ends = link_of(sim, caller->client_index, caller->host_index)->answers;
     for (unsigned i = 0; i < SIM_END_MAX; i++)
@@ -129,7 +142,7 @@ static struct peer_link *find_end(struct sim *sim, const struct caller *caller)
 
 /* Create the host's end for a connection's first packet, replacing the oldest end. Returns NULL if the connection is
  * older than all ends that the host keeps. */
-static struct peer_link *make_end(struct sim *sim, const struct caller *caller)
+static struct peer_link *make_end(struct sim *sim, const struct sim_caller *caller)
 {
     struct sim_end *ends = link_of(sim, caller->client_index, caller->host_index)->answers;
     struct sim_end *end = &ends[0];
@@ -146,9 +159,9 @@ static struct peer_link *make_end(struct sim *sim, const struct caller *caller)
     return end->link;
 }
 
-bool connection_hear_request(struct sim *sim, const struct caller *from, struct packet *packet)
+bool connection_hear_request(struct sim *sim, const struct sim_caller *from, struct packet *packet)
 {
-    if (!sim->hosts[from->host_index].has_links)
+    if (!has_link(sim, from))
         return true;
     struct peer_link *end = find_end(sim, from);
     if (!end)
@@ -162,11 +175,11 @@ bool connection_hear_request(struct sim *sim, const struct caller *from, struct 
     return error == AREG_OK;
 }
 
-void connection_answer(struct sim *sim, const struct caller *to, const struct reply *reply)
+void connection_answer(struct sim *sim, const struct sim_caller *to, const struct reply *reply)
 {
     const struct transit like = to_client(to);
     struct peer_link *end = find_end(sim, to);
-    if (!sim->hosts[to->host_index].has_links) {
+    if (!has_link(sim, to)) {
         add(sim, sim->reply_writer, NULL, reply, &like);
     } else if (end) {
         const enum areg_error error = link_post_reply(end, host_now(sim, to->host_index), reply);
@@ -174,29 +187,29 @@ void connection_answer(struct sim *sim, const struct caller *to, const struct re
     }
 }
 
-void connection_send_replies(struct sim *sim, const struct caller *to)
+void connection_send_replies(struct sim *sim, const struct sim_caller *to)
 {
     const struct transit like = to_client(to);
     struct peer_link *end = find_end(sim, to);
-    if (!sim->hosts[to->host_index].has_links)
+    if (!has_link(sim, to))
         network_flush(sim, sim->reply_writer, &like);
     else if (end)
         flush(sim, end, host_now(sim, to->host_index), &like);
 }
 
-bool connection_is_clogged(struct sim *sim, const struct caller *caller)
+bool connection_is_clogged(struct sim *sim, const struct sim_caller *caller)
 {
     const struct peer_link *end = find_end(sim, caller);
     return end && link_queued_bytes(end) >= LINK_CLOG_BYTES;
 }
 
-unsigned connection_begin_work(struct sim *sim, const struct caller *caller, unsigned count)
+unsigned connection_begin_work(struct sim *sim, const struct sim_caller *caller, unsigned count)
 {
     struct peer_link *end = find_end(sim, caller);
     return end ? link_work_begin(end, count) : 0;
 }
 
-void connection_end_work(struct sim *sim, const struct caller *caller, unsigned turn, unsigned count)
+void connection_end_work(struct sim *sim, const struct sim_caller *caller, unsigned turn, unsigned count)
 {
     struct peer_link *end = find_end(sim, caller);
     if (end)

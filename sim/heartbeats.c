@@ -259,7 +259,7 @@ bool heartbeats_is_fenced(const struct sim *sim, uint32_t host_index)
     return fence && fence_state(fence) == FENCE_WENT_BACK;
 }
 
-bool heartbeats_intercept(struct sim *sim, const struct caller *from, const struct request *request)
+bool heartbeats_intercept(struct sim *sim, const struct sim_caller *from, const struct request *request)
 {
     const struct fence *fence = state_of(sim, from->host_index)->fence;
     if (!fence || fence_admits(fence, request))
@@ -281,6 +281,12 @@ void heartbeats_take_roll_call(struct sim *sim, uint32_t host_index, struct stor
     heartbeat_take_roll_call(state->engine, host_now(sim, host_index), txn, request, reply);
     if (reply->status == REPLY_OK)
         numbers_note_roll_call(sim, host_index, request);
+    heartbeats_wake_now(sim, host_index);
+}
+
+void heartbeats_wake_now(struct sim *sim, uint32_t host_index)
+{
+    struct sim_heartbeat *state = state_of(sim, host_index);
     state->wake_ns = sim->now_ns;
     sim_push(sim, sim->now_ns, (struct event){.kind = EVENT_FENCE_WAKE, .a = host_index, .b = ++state->timer_count});
 }

@@ -12,7 +12,7 @@
 #include "core/map.h"
 #include "server/replica/heartbeat.h"
 
-struct caller;
+struct sim_caller;
 struct sim;
 struct transit;
 
@@ -60,10 +60,12 @@ void heartbeats_deliver(struct sim *sim, struct transit *transit);
 bool heartbeats_serves(const struct sim *sim, uint32_t host_index);
 bool heartbeats_is_fenced(const struct sim *sim, uint32_t host_index);
 /** Refuse a request that the fence does not admit. Returns whether it was refused. */
-bool heartbeats_intercept(struct sim *sim, const struct caller *from, const struct request *request);
+bool heartbeats_intercept(struct sim *sim, const struct sim_caller *from, const struct request *request);
 /** Pass the replica's reply to a roll call through the heartbeat. */
 void heartbeats_take_roll_call(struct sim *sim, uint32_t host_index, struct store_txn *txn,
                                const struct request *request, struct reply *reply);
+/** The heartbeat has been given work from outside its own turn. */
+void heartbeats_wake_now(struct sim *sim, uint32_t host_index);
 bool heartbeats_admits_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** The host's writer calls these three as aregd's does: for each request, and around each commit. */
 void heartbeats_note_write(struct sim *sim, uint32_t host_index, const struct request *request, struct reply *reply);

@@ -37,6 +37,11 @@ uint64_t host_now(const struct sim *sim, uint32_t host_index)
     return clock_local(&sim->hosts[host_index].clock, sim->now_ns);
 }
 
+uint64_t host_wall_s(const struct sim *sim, uint32_t host_index)
+{
+    return 1 + host_now(sim, host_index) / SECOND + sim->hosts[host_index].date_s;
+}
+
 struct store_txn *host_begin(const struct sim_host *host, enum store_mode mode)
 {
     struct store_txn *txn;
@@ -168,7 +173,7 @@ static void drop_jobs(struct sim_host *host)
 
 /* ---------------------------------------------------------------- replies */
 
-static void answer_read(struct sim *sim, const struct request *request, const struct caller *to)
+static void answer_read(struct sim *sim, const struct request *request, const struct sim_caller *to)
 {
     const uint32_t host_index = to->host_index;
     const struct sim_host *host = &sim->hosts[host_index];
@@ -501,7 +506,7 @@ void host_wake(struct sim *sim, uint32_t host_index)
 }
 
 /* Reply like a host that supports only version 1. */
-static void answer_version(struct sim *sim, const struct caller *to)
+static void answer_version(struct sim *sim, const struct sim_caller *to)
 {
     const struct reply reply = {.kind = MESSAGE_HELLO,
                                 .status = REPLY_VERSION,
@@ -511,7 +516,7 @@ static void answer_version(struct sim *sim, const struct caller *to)
     connection_answer(sim, to, &reply);
 }
 
-void host_receive(struct sim *sim, const struct caller *from, struct packet *packet)
+void host_receive(struct sim *sim, const struct sim_caller *from, struct packet *packet)
 {
     struct sim_host *host = &sim->hosts[from->host_index];
     struct packet_reader reader;
@@ -524,7 +529,8 @@ void host_receive(struct sim *sim, const struct caller *from, struct packet *pac
     if (error == AREG_EVERSION)
         answer_version(sim, from);
     while (error == AREG_OK && (error = packet_next_request(&reader, &request)) == AREG_OK) {
-        if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request))
+        if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request) ||
+            reports_intercept(sim, from, &request))
             continue;
         const struct reply busy = reply_for(&request, REPLY_BUSY);
         if (request.kind == MESSAGE_WATCH)
@@ -565,6 +571,8 @@ void host_start(struct sim *sim, uint32_t host_index)
     CHECK(store_commit(txn) == AREG_OK);
     publish_configs(host);
     host->life++;
+    host->started_ns = host_now(sim, host_index);
+    host->was_refused = false;
     watch_hosts_start(sim, host_index);
     host->wake_ns = UINT64_MAX;
     trace(sim, TRACE_HOST_UP, host_index, host->life, 0, 0);

@@ -6,9 +6,11 @@
  *   network.c       packets in flight and network faults
  *   connection.c    the links at both ends of each connection
  *   host.c          a host: its disk, its writer, its process
+ *   reports.c       its answers to the direct requests of procedures
  *   batches.c       the choice of a host's batch, and Q1 and Q2
  *   addresses.c     the addresses of hosts, and their moves
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
+ *   port.c          a process that runs a procedure, such as a rescue
  *   agent.c         the client engine that runs a host's worker
  *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
  *   heartbeats.c    a host's heartbeat, and old copies of its disk (numbers.c has the checks of the fence)
@@ -64,6 +66,7 @@
 #include "sim/heartbeats.h"
 #include "sim/invariants.h"
 #include "sim/nemesis.h"
+#include "sim/port.h"
 #include "sim/sequence.h"
 #include "sim/sim.h"
 #include "sim/subjects/access.h"
@@ -160,8 +163,11 @@ struct transit {
     struct slice payloads[];
 };
 
+/** The `connection` of direct requests and their replies, which pass no link. */
+enum { CONNECTION_DIRECT = (1 << 24) - 1 };
+
 /** The sender of a request, and the connection that it used. */
-struct caller {
+struct sim_caller {
     uint32_t client_index;
     uint32_t client_life;
     uint32_t host_index;
@@ -171,7 +177,7 @@ struct caller {
 /** A host's end of one connection. */
 struct sim_end {
     struct peer_link *link; /* NULL: unused */
-    struct caller caller;
+    struct sim_caller caller;
 };
 
 /* The current connection and the previous one, which may still have packets in flight. */
@@ -250,18 +256,21 @@ void connection_drop_host(struct sim *sim, uint32_t host_index);
 /** Queue a request for connection_send_requests(). */
 void connection_ask(struct sim *sim, uint32_t client_index, uint32_t host_index, const struct request *request);
 void connection_send_requests(struct sim *sim, uint32_t client_index);
+/** Send a direct request of a port at once. */
+void connection_ask_directly(struct sim *sim, uint32_t client_index, uint32_t host_index,
+                             const struct request *request);
 /** Queue a reply for connection_send_replies(). */
-void connection_answer(struct sim *sim, const struct caller *to, const struct reply *reply);
-void connection_send_replies(struct sim *sim, const struct caller *to);
+void connection_answer(struct sim *sim, const struct sim_caller *to, const struct reply *reply);
+void connection_send_replies(struct sim *sim, const struct sim_caller *to);
 /** As link_is_clogged(), link_work_begin() and link_work_end(). */
-bool connection_is_clogged(struct sim *sim, const struct caller *caller);
-unsigned connection_begin_work(struct sim *sim, const struct caller *caller, unsigned count);
-void connection_end_work(struct sim *sim, const struct caller *caller, unsigned turn, unsigned count);
+bool connection_is_clogged(struct sim *sim, const struct sim_caller *caller);
+unsigned connection_begin_work(struct sim *sim, const struct sim_caller *caller, unsigned count);
+void connection_end_work(struct sim *sim, const struct sim_caller *caller, unsigned turn, unsigned count);
 /** Grant any free receive memory of a host to the links that wait for it. */
 void connection_grant(struct sim *sim, uint32_t host_index);
 /** Pass a received packet through its link. Returns false if the link consumed it and left no messages. */
 bool connection_hear_reply(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet);
-bool connection_hear_request(struct sim *sim, const struct caller *from, struct packet *packet);
+bool connection_hear_request(struct sim *sim, const struct sim_caller *from, struct packet *packet);
 
 /* ---------------------------------------------------------------- processes */
 
@@ -285,7 +294,7 @@ struct host_job_item {
 struct host_job {
     struct queued_write queued; /* its bytes are those of the payloads */
     struct host_job *next;      /* in a batch */
-    struct caller caller;       /* client_index is PROCESS_NONE for a note of the worker */
+    struct sim_caller caller;   /* client_index is PROCESS_NONE for a note of the worker */
     unsigned turn;              /* from connection_begin_work() */
     bool is_answered;
     struct slice header;  /* the requests' keys point into it */
@@ -328,6 +337,8 @@ struct sim_host {
     bool has_links;    /* false: the process supports only version 1 of the protocol */
     struct room *room; /* receive memory, shared by its links */
     uint32_t life;
+    uint64_t started_ns;  /* by its clock */
+    bool was_refused;     /* in this life, the other members have shown that they know another disk of it */
     uint64_t incarnation; /* identifies the disk; written at the first start */
     bool is_lost;         /* the disk is lost and not yet replaced */
     bool has_left;        /* it has left the map, and was not added again */
@@ -378,6 +389,7 @@ const char *host_name(const struct sim *sim, uint32_t host_index);
 uint32_t host_of_id(const struct sim *sim, const struct host_id *id);
 /** The time by the host's own clock. */
 uint64_t host_now(const struct sim *sim, uint32_t host_index);
+uint64_t host_wall_s(const struct sim *sim, uint32_t host_index);
 /** Begin a transaction on the host's disk. */
 struct store_txn *host_begin(const struct sim_host *host, enum store_mode mode);
 struct store_stats host_stats(const struct sim_host *host);
@@ -386,13 +398,15 @@ void host_start(struct sim *sim, uint32_t host_index);
 void host_renew(struct sim *sim, uint32_t host_index);
 /** Like kill -9. A commit in progress may or may not reach the disk. */
 void host_crash(struct sim *sim, uint32_t host_index);
-void host_receive(struct sim *sim, const struct caller *from, struct packet *packet);
+void host_receive(struct sim *sim, const struct sim_caller *from, struct packet *packet);
 void host_wake(struct sim *sim, uint32_t host_index);
 void host_commit(struct sim *sim, uint32_t host_index);
 /** Queue a note from the host's worker for the next commit. Copies the note's slices. */
 void host_note(struct sim *sim, uint32_t host_index, const struct request *note);
 /** The same, for a caller that calls host_wake() later. */
 void host_queue_note(struct sim *sim, uint32_t host_index, const struct request *note);
+/** Answer a STATUS or a SCRUB as aregd does. Returns false for other requests. */
+bool reports_intercept(struct sim *sim, const struct sim_caller *from, const struct request *request);
 /** Remove the jobs of the next commit from the host's queue. */
 struct host_job *batches_take(struct sim *sim, uint32_t host_index);
 /** UINT32_MAX for a register of a log, and for a key with a flipped bit. */
@@ -415,6 +429,7 @@ struct sim_client {
     struct client *engine; /* NULL: an agent whose host is down */
     struct sim_access access;
     struct sim_binding binding;
+    struct sim_port *port;       /* NULL: it runs no procedure */
     struct sim_watcher *watcher; /* NULL: it does not watch */
     uint64_t map_serial;         /* of its engine's map at the last check */
     bool is_old;                 /* a reconfigurer: it proposes like a release before the map */
@@ -457,6 +472,8 @@ void process_connection(struct sim *sim, uint32_t client_index, uint32_t host_in
 void process_drop_peer(struct sim *sim, uint32_t client_index, uint32_t host_index);
 /** Handle all effects of the engine: requests, results and timers. */
 void process_drain(struct sim *sim, uint32_t client_index);
+/** Release the slices that are left in an outcome. */
+void process_drop_outcome(struct client_done *done);
 uint64_t process_now(const struct sim *sim, uint32_t client_index);
 /** An agent is paused whenever its host is. */
 uint64_t process_paused_until(const struct sim *sim, uint32_t client_index);
@@ -527,6 +544,8 @@ struct change_request {
     uint64_t map_serial;         /* of the map that the plan is based on */
 };
 
+enum { CHANGE_UNRECORDED = UINT32_MAX };
+
 struct changes {
     struct sim_change **items;
     uint32_t count;
@@ -543,6 +562,9 @@ struct wish reconfigurer_wish_of(const struct sim *sim, uint32_t number);
 void reconfigurer_fit_code(struct wish *wish);
 /** Start a reconfiguration without a rate limit. Returns the index of the change. */
 uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struct change_request *request);
+/** A procedure has submitted this operation. Returns the index of its change; CHANGE_UNRECORDED: it is no
+ * reconfiguration. */
+uint32_t reconfigurer_record(struct sim *sim, uint32_t client_index, const struct client_op *op, uint64_t engine_id);
 /** Start a random reconfiguration: a change, a look or a finish. */
 void reconfigurer_strike(struct sim *sim);
 /** Whether the process sends this request. Now and then a reconfigurer dies after the first ACCEPT of a proposal. */
@@ -554,7 +576,8 @@ uint32_t reconfigurer_finish(struct sim *sim, const struct sequence *sequence);
 /** Start a random change that uses only running hosts. Returns the index of the change. */
 uint32_t reconfigurer_change(struct sim *sim);
 void reconfigurer_cancel(struct sim *sim, struct sim_change *change);
-void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct client_done *done);
+/** Record and check the outcome of a change. */
+void reconfigurer_end(struct sim *sim, uint32_t change_index, const struct client_done *done);
 void reconfigurer_died(struct sim *sim, uint32_t client_index);
 /** After the faults have ended, cancel the changes that need a host that stays down. */
 void reconfigurer_heal(struct sim *sim);

@@ -322,9 +322,10 @@ void network_deliver(struct sim *sim, struct transit *transit)
         heartbeats_deliver(sim, transit);
         return;
     }
-    const bool is_gone = transit->to_host
-                             ? !host_is_up(sim, transit->host_index)
-                             : client->life != transit->client_life || link->connection != transit->connection;
+    const bool is_direct = transit->connection == CONNECTION_DIRECT;
+    const bool is_awaited =
+        client->life == transit->client_life && (is_direct || link->connection == transit->connection);
+    const bool is_gone = transit->to_host ? !host_is_up(sim, transit->host_index) : !is_awaited;
     if (is_gone || link->cut[transit->to_host] > 0) {
         drop(sim, transit);
         return;
@@ -336,16 +337,18 @@ void network_deliver(struct sim *sim, struct transit *transit)
         link->read_sent_ns[transit->to_host] = transit->sent_ns;
     }
     trace(sim, TRACE_ARRIVE, transit->client_index, transit->host_index, transit->to_host, transit->kind);
-    const struct caller caller = {.client_index = transit->client_index,
-                                  .client_life = transit->client_life,
-                                  .host_index = transit->host_index,
-                                  .connection = transit->connection};
+    const struct sim_caller caller = {.client_index = transit->client_index,
+                                      .client_life = transit->client_life,
+                                      .host_index = transit->host_index,
+                                      .connection = transit->connection};
     struct packet packet = {.header = transit->header, .payload_count = transit->payload_count};
     memcpy(packet.payloads, transit->payloads, transit->payload_count * sizeof packet.payloads[0]);
     const bool to_host = transit->to_host;
     free(transit);
     if (to_host)
         host_receive(sim, &caller, &packet);
+    else if (is_direct)
+        sim_port_receive(client->port, caller.host_index, &packet);
     else
         process_receive(sim, caller.client_index, caller.host_index, &packet);
     packet_fini(&packet);

@@ -166,6 +166,16 @@ static void schedule_wake(struct sim *sim, uint32_t client_index)
         (struct event){.kind = EVENT_CLIENT_WAKE, .a = client_index, .b = client->life, .c = ++client->timer_count});
 }
 
+void process_drop_outcome(struct client_done *done)
+{
+    for (unsigned i = 0; i < done->piece_count; i++)
+        slice_unref(&done->pieces[i]);
+    slice_unref(&done->page);
+    slice_unref(&done->more_after);
+    slice_unref(&done->current);
+    slice_unref(&done->pending);
+}
+
 /* Returns whether any operation has ended, or a watch has woken its call. */
 static bool take_outcomes(struct sim *sim, uint32_t client_index)
 {
@@ -196,15 +206,10 @@ static bool take_outcomes(struct sim *sim, uint32_t client_index)
         else if (role == ROLE_CLIENT)
             workload_done(sim, client_index, &done);
         else if (role == ROLE_RECONFIGURER)
-            reconfigurer_done(sim, client_index, &done);
+            reconfigurer_end(sim, (uint32_t)(uintptr_t)done.context, &done);
         else
             agent_done(sim, client_index, &done);
-        for (unsigned i = 0; i < done.piece_count; i++)
-            slice_unref(&done.pieces[i]);
-        slice_unref(&done.page);
-        slice_unref(&done.more_after);
-        slice_unref(&done.current);
-        slice_unref(&done.pending);
+        process_drop_outcome(&done);
     }
     return has_ended;
 }
@@ -217,6 +222,8 @@ void process_drain(struct sim *sim, uint32_t client_index)
         agent_step(sim, client_index);
         while (take_outcomes(sim, client_index))
             agent_step(sim, client_index);
+    } else if (client->port) {
+        client->port->has_news = true; /* The outcomes stay in the engine until the procedure waits for them. */
     } else {
         do {
             calls_step(sim, client_index);
@@ -433,7 +440,10 @@ void process_crash(struct sim *sim, uint32_t client_index)
     sim->open_op_count -= client->binding.is_finding;
     editor_stop(sim, client_index);
     watching_stop(sim, client_index);
-    client_destroy(client->engine);
+    if (client->port)
+        sim_port_die(client->port);
+    else
+        client_destroy(client->engine);
     client->paused_until_ns = 0;
     process_start(sim, client_index);
 }

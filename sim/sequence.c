@@ -83,7 +83,7 @@ static bool is_canceled(const struct sim *sim, const struct sim_config *config, 
 {
     for (uint32_t i = 0; i < config->quiet_count; i++) {
         const struct sim_change *change = sim->changes.items[i];
-        if (strcmp(change->wanted.reason, sim->configs[successor]->config.reason) == 0)
+        if (sequence_is_proposed_by(sim, successor, change))
             return (change->has_ended || change->is_lost) && change->begun_count < config->quiet_count;
     }
     return false;

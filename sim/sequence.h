@@ -109,8 +109,10 @@ struct config_text {
 struct config_text sequence_describe(const struct sim *sim, uint32_t number);
 /** The number of the configuration with this descriptor; CONFIG_NONE: it does not decode. */
 uint32_t sequence_number(struct sim *sim, struct slice descriptor);
-/** Whether a configuration with this reason was decided. Every change has a unique reason. */
-bool sequence_has_reason(const struct sim *sim, const char *reason);
+struct sim_change;
+bool sequence_is_proposed_by(const struct sim *sim, uint32_t number, const struct sim_change *change);
+/** Whether the configuration that this change proposes was decided. */
+bool sequence_has_decided(const struct sim *sim, const struct sim_change *change);
 /** Like sequence_number(), but an unknown configuration gives CONFIG_NONE. */
 uint32_t sequence_find_descriptor(const struct sim *sim, struct slice descriptor);
 uint32_t sequence_find(const struct sim *sim, struct config_id id);

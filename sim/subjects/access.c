@@ -271,7 +271,7 @@ uint32_t access_sender(const struct sim *sim, uint32_t client_index, uint32_t ho
 /* ---------------------------------------------------------------- a host */
 
 /* Only forged requests, and those of operations outside the grant, may be denied. */
-static void watch_denial(struct sim *sim, const struct caller *from, const struct request *request)
+static void watch_denial(struct sim *sim, const struct sim_caller *from, const struct request *request)
 {
     char name[PROCESS_NAME_BYTES];
     const uint64_t id = request->op & OP_MASK;
@@ -291,7 +291,7 @@ static void watch_denial(struct sim *sim, const struct caller *from, const struc
 enum { TOKEN_FIELD_BITS = 24, TOKEN_FIELD_MASK = (1 << TOKEN_FIELD_BITS) - 1 };
 
 /* As in aregd, the reply to a ping waits for the task. The token holds the caller, and the turn of its link. */
-static enum areg_error pass_to_tasks(struct sim *sim, const struct caller *from, const struct request *request)
+static enum areg_error pass_to_tasks(struct sim *sim, const struct sim_caller *from, const struct request *request)
 {
     const uint32_t agent = agent_of_host(sim, from->host_index);
     CHECK(from->client_life <= TOKEN_FIELD_MASK && from->connection <= TOKEN_FIELD_MASK);
@@ -308,7 +308,7 @@ static enum areg_error pass_to_tasks(struct sim *sim, const struct caller *from,
     return error;
 }
 
-bool access_intercept(struct sim *sim, const struct caller *from, const struct request *request)
+bool access_intercept(struct sim *sim, const struct sim_caller *from, const struct request *request)
 {
     const struct grant *grant = &sim->clients[from->client_index].access.grant;
     const struct map *map = sim->hosts[from->host_index].snapshot->map;
@@ -334,10 +334,10 @@ void access_send_settled(struct sim *sim, uint32_t host_index, uint64_t token, c
 {
     const unsigned turn = token & 1;
     token >>= 1;
-    const struct caller to = {.client_index = (uint32_t)(token >> 2 * TOKEN_FIELD_BITS),
-                              .client_life = token >> TOKEN_FIELD_BITS & TOKEN_FIELD_MASK,
-                              .host_index = host_index,
-                              .connection = token & TOKEN_FIELD_MASK};
+    const struct sim_caller to = {.client_index = (uint32_t)(token >> 2 * TOKEN_FIELD_BITS),
+                                  .client_life = token >> TOKEN_FIELD_BITS & TOKEN_FIELD_MASK,
+                                  .host_index = host_index,
+                                  .connection = token & TOKEN_FIELD_MASK};
     if ((reply->op & OP_MASK) != FORGED_OP)
         sim->report->roles.settled[reply->settle.result]++;
     connection_answer(sim, &to, reply);

@@ -7,7 +7,7 @@
 #include "client/engine/client.h"
 #include "sim/sim.h"
 
-struct caller;
+struct sim_caller;
 struct op_request;
 struct sim;
 struct sim_op;
@@ -43,7 +43,7 @@ void access_ask(struct sim *sim, uint32_t client_index, uint32_t host_index, str
 uint32_t access_sender(const struct sim *sim, uint32_t client_index, uint32_t host_index, struct reply *reply);
 
 /** Deny a request, or pass a SETTLE to the tasks. False: the request is for the replica. */
-bool access_intercept(struct sim *sim, const struct caller *from, const struct request *request);
+bool access_intercept(struct sim *sim, const struct sim_caller *from, const struct request *request);
 /** Send a task's reply to a SETTLE. */
 void access_send_settled(struct sim *sim, uint32_t host_index, uint64_t token, const struct reply *reply);
 /** Check a task's read like one of a client. */

@@ -54,7 +54,8 @@ void maps_sent(struct sim *sim, const struct request *request)
     maps->sent[maps->sent_count++] = (struct sent_map){.digest = entry->value_digest, .map = map};
 }
 
-void maps_handled(struct sim *sim, const struct caller *from, const struct request *request, const struct reply *reply)
+void maps_handled(struct sim *sim, const struct sim_caller *from, const struct request *request,
+                  const struct reply *reply)
 {
     const struct sim_host *host = &sim->hosts[from->host_index];
     const bool is_vote = request->kind == MESSAGE_PREPARE || request->kind == MESSAGE_ACCEPT;

@@ -13,7 +13,7 @@
 #include "core/quorum.h"
 #include "sim/sim.h"
 
-struct caller;
+struct sim_caller;
 struct map_edit;
 struct op_request;
 struct sim;
@@ -77,7 +77,8 @@ bool maps_is_register(const struct request *request);
 /** A process sends this request. */
 void maps_sent(struct sim *sim, const struct request *request);
 /** A host's writer has handled this request. */
-void maps_handled(struct sim *sim, const struct caller *from, const struct request *request, const struct reply *reply);
+void maps_handled(struct sim *sim, const struct sim_caller *from, const struct request *request,
+                  const struct reply *reply);
 /** A host has committed this entry of the map's register. If that completes a quorum, the map takes effect (P1). */
 void maps_stored(struct sim *sim, uint32_t host_index, uint32_t number, const struct entry *entry);
 /** A host or a process has this map: it must be one that has taken effect (P1). */

@@ -200,12 +200,21 @@ static uint64_t draw_pace(struct sim *sim)
     return random_below(&sim->random, 4) == 0 ? draw_scale(sim, 1 << 20, 64 << 20) : 0;
 }
 
-static void submit(struct sim *sim, struct sim_change *change, uint32_t expected, uint64_t bytes_per_s,
-                   uint64_t timeout_ns, const struct rescue *rescue)
+/* The last change of the list begins with this operation. */
+static void begin(struct sim *sim, struct sim_change *change, uint32_t expected, const struct client_op *op)
 {
     change->expected = expected;
     change->floor = sim->configs[expected]->sequence->floor;
-    change->is_rescue = rescue != NULL;
+    change->is_rescue = op->rescue != NULL;
+    change->is_limited = op->deadline_ns != UINT64_MAX;
+    sim->clients[change->client_index].outstanding_count++;
+    sim->report->reconfigurations.begun++;
+    trace(sim, TRACE_CHANGE, change->client_index, sim->changes.count - 1, change->goal, 0);
+}
+
+static void submit(struct sim *sim, struct sim_change *change, uint32_t expected, uint64_t bytes_per_s,
+                   uint64_t timeout_ns, const struct rescue *rescue)
+{
     const uint32_t client_index = change->client_index;
     const uint32_t change_index = sim->changes.count - 1;
     const uint64_t now_ns = process_now(sim, client_index);
@@ -221,10 +230,7 @@ static void submit(struct sim *sim, struct sim_change *change, uint32_t expected
         .deadline_ns = timeout_ns == UINT64_MAX ? UINT64_MAX : now_ns + timeout_ns,
         .context = (void *)(uintptr_t)change_index,
     };
-    change->is_limited = timeout_ns != UINT64_MAX;
-    sim->clients[client_index].outstanding_count++;
-    sim->report->reconfigurations.begun++;
-    trace(sim, TRACE_CHANGE, client_index, change_index, change->goal, 0);
+    begin(sim, change, expected, &op);
     CHECK(client_submit(sim->clients[client_index].engine, now_ns, &op, &change->engine_id) == AREG_OK);
     process_drain(sim, client_index);
 }
@@ -244,6 +250,26 @@ uint32_t reconfigurer_submit(struct sim *sim, uint32_t client_index, const struc
         losses_allow_rescue(sim, request->rescue);
     submit(sim, change, request->expected, 0, request->timeout_ns, request->rescue);
     return change_index;
+}
+
+uint32_t reconfigurer_record(struct sim *sim, uint32_t client_index, const struct client_op *op, uint64_t engine_id)
+{
+    const struct sequence *sequence = op->kind == CLIENT_RECONFIGURE ? sequence_find_shard(sim, op->shard) : NULL;
+    if (!sequence || sequence->count == 0)
+        return CHANGE_UNRECORDED;
+    struct sim_change *change = add_change(sim, client_index, op->goal);
+    const uint32_t expected = op->wanted ? sequence_find(sim, op->expected) : sequence->numbers[0];
+    CHECK(expected != CONFIG_NONE);
+    change->engine_id = engine_id;
+    change->map_serial = op->map_serial;
+    if (op->wanted)
+        change->wanted = *op->wanted;
+    for (unsigned i = 0; i < change->wanted.member_count; i++)
+        host_set_add(&change->wanted_hosts, host_of_id(sim, &change->wanted.members[i].id));
+    if (op->rescue)
+        losses_allow_rescue(sim, op->rescue);
+    begin(sim, change, expected, op);
+    return sim->changes.count - 1;
 }
 
 /* A genesis shard. Runs with one shard draw no number. */
@@ -267,6 +293,8 @@ static uint64_t draw_timeout(struct sim *sim)
 void reconfigurer_strike(struct sim *sim)
 {
     const uint32_t client_index = draw_reconfigurer(sim);
+    if (sim->clients[client_index].port)
+        return;
     if (editor_is(sim, client_index)) {
         if (sim->clients[client_index].paused_until_ns <= sim->now_ns)
             editor_strike(sim, client_index);
@@ -399,8 +427,9 @@ static void check_error(struct sim *sim, const struct sim_change *change)
 }
 
 /* The returned configurations must be in the sequence (I3), and at least as new as earlier results (I2). */
-static void check_end(struct sim *sim, struct sim_change *change, const struct client_done *done)
+static void check_end(struct sim *sim, uint32_t change_index, const struct client_done *done)
 {
+    struct sim_change *change = sim->changes.items[change_index];
     struct sequence *sequence = sim->configs[change->expected]->sequence;
     const uint32_t current = done->current.bytes ? sequence_number(sim, done->current) : CONFIG_NONE;
     const uint32_t pending = done->pending.bytes ? sequence_number(sim, done->pending) : CONFIG_NONE;
@@ -417,9 +446,9 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
         broken(sim, "outcome", "\"%s\" ended with an unknown outcome, without a cause", change->wanted.reason);
     const bool is_said_undone =
         done->error == AREG_ESTALE || done->error == AREG_EUNAVAIL || done->error == AREG_ECANCELED;
-    /* With a map, all rescues have the same reason. */
+    /* With a map, a rescue may propose its plan again after a refusal. */
     if (change->goal == RECONFIGURE_CHANGE && is_said_undone && pending == CONFIG_NONE && change->map_serial == 0 &&
-        sequence_has_reason(sim, change->wanted.reason))
+        sequence_has_decided(sim, change))
         broken(sim, "outcome", "\"%s\" failed with %s, but took effect", change->wanted.reason,
                error_name(done->error));
     if (done->error != AREG_OK || sim->is_broken)
@@ -434,21 +463,22 @@ static void check_end(struct sim *sim, struct sim_change *change, const struct c
     if (found->index < change->floor && pending == CONFIG_NONE)
         broken(sim, "I2", "a reconfiguration returned c%u, but c%u was finalized before it began", found->index,
                change->floor);
-    if (change->goal == RECONFIGURE_CHANGE && !sequence_has_reason(sim, change->wanted.reason))
+    if (change->goal == RECONFIGURE_CHANGE && !sequence_has_decided(sim, change))
         broken(sim, "outcome", "\"%s\" succeeded, but is not in the sequence", change->wanted.reason);
     /* A rescue stores no empty vote, since its own proposal follows. */
     if (change->goal == RECONFIGURE_FINISH && !change->is_rescue)
-        watch_finished(sim, current, (uint32_t)(uintptr_t)done->context);
+        watch_finished(sim, current, change_index);
     if (found->index > sequence->floor)
         sequence->floor = found->index;
 }
 
-void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
+void reconfigurer_end(struct sim *sim, uint32_t change_index, const struct client_done *done)
 {
-    struct sim_change *change = sim->changes.items[(uintptr_t)done->context];
+    struct sim_change *change = sim->changes.items[change_index];
+    const uint32_t client_index = change->client_index;
     struct sim_reconfigurations *counts = &sim->report->reconfigurations;
     if (change->has_ended)
-        broken(sim, "I12", "change %u has ended twice", (unsigned)(uintptr_t)done->context);
+        broken(sim, "I12", "change %u has ended twice", change_index);
     change->has_ended = true;
     change->begun_count = sim->changes.count;
     change->error = done->error;
@@ -460,12 +490,12 @@ void reconfigurer_done(struct sim *sim, uint32_t client_index, const struct clie
     counts->stale += done->error == AREG_ESTALE;
     counts->unknown += done->error == AREG_EMAYBE;
     counts->failed += done->error != AREG_OK && done->error != AREG_ESTALE && done->error != AREG_EMAYBE;
-    trace(sim, TRACE_CHANGED, client_index, (uintptr_t)done->context, done->error, 0);
+    trace(sim, TRACE_CHANGED, client_index, change_index, done->error, 0);
     if (sim->losses.has_struck && done->detail[0])
         trace_note(sim, "%s", done->detail);
     if (!done->later_serial || !sim_has_map(sim))
         check_error(sim, change);
-    check_end(sim, change, done);
+    check_end(sim, change_index, done);
 }
 
 void reconfigurer_died(struct sim *sim, uint32_t client_index)

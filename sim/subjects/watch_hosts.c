@@ -31,7 +31,7 @@ void watch_hosts_start(struct sim *sim, uint32_t host_index)
     CHECK(host->watchers != NULL);
 }
 
-void watch_hosts_take(struct sim *sim, const struct caller *from, const struct request *request)
+void watch_hosts_take(struct sim *sim, const struct sim_caller *from, const struct request *request)
 {
     const struct watch_caller caller = {.words = {from->client_index, from->client_life, from->connection}};
     const struct reply busy = reply_for(request, REPLY_BUSY);
@@ -52,7 +52,7 @@ uint64_t watch_hosts_answer(struct sim *sim, uint32_t host_index)
         store_abort(txn);
         if (!has_ended)
             continue;
-        const struct caller to = {caller.words[0], caller.words[1], host_index, caller.words[2]};
+        const struct sim_caller to = {caller.words[0], caller.words[1], host_index, caller.words[2]};
         connection_answer(sim, &to, &reply);
         connection_send_replies(sim, &to);
         slice_unref(&reply.payload);

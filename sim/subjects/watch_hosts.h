@@ -7,11 +7,11 @@
 
 #include "server/replica/watchers.h"
 
-struct caller;
+struct sim_caller;
 struct sim;
 
 void watch_hosts_start(struct sim *sim, uint32_t host_index);
-void watch_hosts_take(struct sim *sim, const struct caller *from, const struct request *request);
+void watch_hosts_take(struct sim *sim, const struct sim_caller *from, const struct request *request);
 /** Send the replies that are due. Returns when the next one is, by the host's clock. */
 uint64_t watch_hosts_answer(struct sim *sim, uint32_t host_index);
 
