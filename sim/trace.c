@@ -45,21 +45,7 @@ static void print_op(const struct sim *sim, uint64_t client, uint64_t op_index)
 
 const char *trace_call_name(uint64_t kind)
 {
-    static const char *const names[] = {"get",          "put",         "del",         "stat",         "list",
-                                        "create",       "update",      "increment",   "fenced get",   "fenced put",
-                                        "lock acquire", "lock renew",  "lock keep",   "lock release", "queue push",
-                                        "queue take",   "queue renew", "queue keep",  "queue finish", "queue release",
-                                        "queue count",  "queue list",  "queue retry", "queue drop",   "log append",
-                                        "log next",     "log prev",    "log tail",    "log trim"};
-    static const char *const txn_names[] = {"transact", "txn get", "txn expect", "txn commit"};
-    static const char *const object_names[] = {"object write",    "object read",  "object delete", "object list",
-                                               "collect",         "upload begin", "upload part",   "upload parts",
-                                               "upload complete", "upload abort", "upload list"};
-    if (call_is_object((enum areg_call_kind)kind))
-        return object_names[kind - AREG_CALL_OBJECT_WRITE];
-    if (call_is_txn((enum areg_call_kind)kind))
-        return txn_names[kind - AREG_CALL_TRANSACT];
-    return kind <= AREG_CALL_LOG_TRIM ? names[kind - AREG_CALL_GET] : "call";
+    return call_kind_of((enum areg_call_kind)kind)->name;
 }
 
 static void print_call(FILE *log, enum trace_kind kind, uint64_t client, uint64_t call, uint64_t number, uint64_t error)

@@ -148,20 +148,27 @@ static void *create(struct sim *sim)
     return objects;
 }
 
+static bool needs_upload(enum areg_call_kind kind)
+{
+    return call_has(kind, CALL_IN_PARTS) && kind != AREG_CALL_UPLOAD_BEGIN;
+}
+
 static enum areg_call_kind draw_kind(struct sim *sim, const struct objects *objects, bool reads_only)
 {
-    /* In the order of enum areg_call_kind: write, read, delete, list, collect; begin, part, parts, complete, abort, and
-     * list of uploads. */
+    static const enum areg_call_kind kinds[] = {
+        AREG_CALL_OBJECT_WRITE,    AREG_CALL_OBJECT_READ,  AREG_CALL_OBJECT_DELETE, AREG_CALL_OBJECT_LIST,
+        AREG_CALL_OBJECT_COLLECT,  AREG_CALL_UPLOAD_BEGIN, AREG_CALL_UPLOAD_PART,   AREG_CALL_UPLOAD_PARTS,
+        AREG_CALL_UPLOAD_COMPLETE, AREG_CALL_UPLOAD_ABORT, AREG_CALL_UPLOAD_LIST};
     static const uint8_t weights[][11] = {[SIM_OBJECTS_STREAMS] = {10, 4, 2, 1, 7},
                                           [SIM_OBJECTS_PARTS] = {1, 3, 1, 0, 5, 2, 14, 1, 4, 1, 1},
                                           [SIM_OBJECTS_LISTINGS] = {6, 1, 6, 9, 1},
                                           [SIM_OBJECTS_ALL] = {6, 4, 2, 4, 3, 2, 6, 1, 2, 1, 1}};
     for (;;) {
         const uint64_t index = random_below(&sim->random, sizeof weights[0]);
-        const enum areg_call_kind kind = (enum areg_call_kind)(AREG_CALL_OBJECT_WRITE + index);
+        const enum areg_call_kind kind = kinds[index];
         const bool reads = kind == AREG_CALL_OBJECT_READ || kind == AREG_CALL_OBJECT_LIST ||
                            kind == AREG_CALL_UPLOAD_PARTS || kind == AREG_CALL_UPLOAD_LIST;
-        const bool has_subject = objects->uploads[0].name || kind <= AREG_CALL_UPLOAD_BEGIN;
+        const bool has_subject = objects->uploads[0].name || !(needs_upload(kind) || kind == AREG_CALL_UPLOAD_LIST);
         if (random_below(&sim->random, 16) < weights[objects->mix][index] && (reads || !reads_only) && has_subject)
             return kind;
     }
@@ -282,7 +289,7 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
     *work = (struct work){.name = call->is_final ? objects->final.name : names[random_below(&sim->random, name_count)],
                           .begin_at = sim->objects->clock,
                           .options.flags = objects->final.flags};
-    if (kind > AREG_CALL_UPLOAD_BEGIN && kind != AREG_CALL_UPLOAD_LIST) {
+    if (needs_upload(kind)) {
         if (is_limited && upload->name[0] != 'a') {
             kind = AREG_CALL_UPLOAD_LIST;
         } else {
