@@ -1,0 +1,1 @@
+areg_folder(PLANTED LIBRARIES areg_client_engine)
