@@ -17,6 +17,8 @@ CLEAN = {
 
 #define AREG_API
 
+enum areg_call_kind { AREG_CALL_GET = 1 };
+
 /** What it does. */
 AREG_API int areg_it(void);
 
@@ -28,6 +30,7 @@ AREG_API int areg_it(void);
     "server/store/store_lmdb.c": "/* Disk. */\n#include <unistd.h>\n\nint file(void);\n",
     "server/store/store_memory.c": "/* Memory. */\nint memory(void);\n",
     "server/dap/abd.c": '/* Answers. */\n#include "server/store/store.h"\n',
+    "client/call/kinds.c": '/* Calls. */\n#include <areg.h>\n\nconst int rows[] = {[AREG_CALL_GET] = 1};\n',
     "net/socket/loop.h": "/* Loop. */\n#ifndef NET_SOCKET_LOOP_H\n#define NET_SOCKET_LOOP_H\n#endif\n",
     "tests/unit/core/CMakeLists.txt": "areg_unit_tests()\n",
     "tests/unit/core/test_it.c": '#include "core/it.h"\n',
@@ -93,6 +96,9 @@ PLANTED = [
     ("purity", source("client/engine/a.c", "int a = rand();\n"), "rand()"),
     ("purity", source("codec/a.c", 'int a = printf("x");\n'), "printf()"),
     ("purity", source("server/replica/a.c", "int a = pthread_self();\n"), "pthread_self()"),
+    ("calls", {"include/areg.h": CLEAN["include/areg.h"].replace("= 1 }", "= 1, AREG_CALL_PUT }")}, "has no row"),
+    ("calls", source("sim/a.c", "int a = kind >= AREG_CALL_GET;\n"), "the order of the kinds"),
+    ("calls", source("sim/a.c", "int a = AREG_CALL_GET + 1;\n"), "the order of the kinds"),
     ("size", source("core/a.c", "int a;\n" * 800), "801 lines"),
     ("size", source("core/a.c", function(91)), "91 lines"),
     ("text", {"README.md": "No end"}, "does not end"),

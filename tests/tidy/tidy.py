@@ -217,6 +217,27 @@ def rule_purity(tree):
                 yield path, line, f"{match.group(1)}(): time, randomness, threads and I/O belong to drivers"
 
 
+CALL_TABLE = "client/call/kinds.c"
+
+
+def rule_calls(tree):
+    """Each kind of call has a row in the table, and no code depends on the order of the kinds."""
+    listed = "include/areg.h" in tree.text and re.search(r"enum areg_call_kind \{[^}]*", tree.code("include/areg.h"))
+    if not listed:
+        return
+    kinds = re.findall(r"AREG_CALL_\w+", listed.group(0))
+    rows = tree.code(CALL_TABLE) if CALL_TABLE in tree.text else ""
+    for kind in kinds:
+        if f"[{kind}] =" not in rows:
+            yield "include/areg.h", 0, f"{kind} has no row in {CALL_TABLE}"
+    any_kind = rf"\b(?:{'|'.join(kinds)})\b"
+    by_order = re.compile(rf"(?:[<>]=?|[-+]|\.\.\.)\s*{any_kind}|{any_kind}\s*(?:[<>+-]|\.\.\.)")
+    for path in tree.files(C_NAMES):
+        code = tree.code(path) if "AREG_CALL_" in tree.text[path] else ""
+        for match in by_order.finditer(code):
+            yield path, line_of(code, match), f"the order of the kinds means nothing: ask their rows in {CALL_TABLE}"
+
+
 def rule_globals(tree):
     """What the pure folders' libraries hold in writable memory."""
     if not tree.build or not shutil.which("objdump"):
