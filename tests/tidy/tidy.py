@@ -56,6 +56,7 @@ IMPURE_FILES = [
     SECURE_IMPURE_FILES,
     STORE_DISK_FILES,
     r"server/store/memtable\.c",  # maps huge pages
+    r"sim/reports\.c",  # includes the table of metrics, whose struct has figures of the daemon
     r"core/check\.c",  # says which claim failed before it aborts
     r"core/text/(escape|json)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given
     r"sim/trace\.c|sim/scenario/scenario\.c",  # the same
