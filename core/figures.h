@@ -5,6 +5,7 @@
 #ifndef CORE_FIGURES_H
 #define CORE_FIGURES_H
 
+#define FIGURE_VERSION "version"
 #define FIGURE_GENESIS "genesis"
 #define FIGURE_UPTIME_S "uptime_s"
 #define FIGURE_SYNC "sync"
@@ -20,6 +21,7 @@
 #define FIGURE_IS_FULL "store.is_full"
 #define FIGURE_PUTS "replica.puts"
 #define FIGURE_PUT_BYTES "replica.put_bytes"
+#define FIGURE_REFUSED "replica.full"
 #define FIGURE_DAMAGED "replica.damaged"
 #define FIGURE_MEMBERSHIPS "replica.memberships"
 #define FIGURE_COMMIT_P50_US "writer.commit_p50_us"

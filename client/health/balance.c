@@ -30,10 +30,9 @@ bool host_is_obstacle(const struct map *map, unsigned position, const struct clu
                  id, id);
     else if (!asked->hello.knows_maps)
         snprintf(why, room, "%s runs an older release, which has no map: upgrade it, and keep its directory", id);
-    else if (asked->facts.is_fenced || asked->facts.is_stalled || host_is_foreign(asked, map->cluster))
+    else if (asked->status.is_fenced || asked->facts.is_stalled || host_is_foreign(asked, map->cluster))
         snprintf(why, room, "%s does not serve: see its log, and areg-reconfig status", id);
-    else if (host->incarnation ? host->incarnation != asked->hello.incarnation
-                               : host_says(asked, FIGURE_HAS_LOST_DATA, "true"))
+    else if (host->incarnation ? host->incarnation != asked->hello.incarnation : asked->status.has_lost_data)
         snprintf(why, room, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s", id, id);
     else
         return false;
@@ -98,7 +97,7 @@ static bool has_room_without(const struct map *map, const struct host_set *lost,
         if (!host || host_set_has(lost, i) || host_capacity_bytes(host) == 0 || map->hosts[i].weight == 0)
             continue;
         weight += map->hosts[i].weight;
-        used_bytes += (double)host->facts.used_bytes;
+        used_bytes += (double)host->status.used_bytes.value;
         capacity_bytes += (double)host_capacity_bytes(host);
     }
     return used_bytes * all_weight <= capacity_bytes * weight;
@@ -121,14 +120,16 @@ bool map_can_spare(const struct map *map, const struct host_set *lost, const str
 
 uint64_t host_capacity_bytes(const struct host_asked *host)
 {
-    const bool is_known = host && host_is_there(host) && host->facts.has_free_bytes;
-    return is_known ? u64_min(host->facts.used_bytes, HOST_BYTES_MAX) + u64_min(host->facts.free_bytes, HOST_BYTES_MAX)
+    const bool is_known = host && host_is_there(host) && host->status.free_bytes.is_known;
+    return is_known ? u64_min(host->status.used_bytes.value, HOST_BYTES_MAX) +
+                          u64_min(host->status.free_bytes.value, HOST_BYTES_MAX)
                     : 0;
 }
 
 double host_fullness(const struct host_asked *host)
 {
-    return host_capacity_bytes(host) > 0 ? (double)host->facts.used_bytes / (double)host_capacity_bytes(host) : 0;
+    return host_capacity_bytes(host) > 0 ? (double)host->status.used_bytes.value / (double)host_capacity_bytes(host)
+                                         : 0;
 }
 
 bool host_is_nearly_full(const struct host_asked *host)
@@ -187,10 +188,10 @@ static void find_shortfall(struct repair *repair, struct capacity *capacity)
     for (unsigned i = 0; i < map->host_count; i++) {
         if (repair->taken_counts[i] == 0)
             continue;
-        const double used_bytes = (double)u64_min(lost->facts.used_bytes, HOST_BYTES_MAX);
+        const double used_bytes = (double)u64_min(lost->status.used_bytes.value, HOST_BYTES_MAX);
         const uint64_t needed_bytes = (uint64_t)(used_bytes * repair->taken_counts[i] / slot_count);
         capacity->largest = lost;
-        capacity->shortfall_bytes += needed_bytes - u64_min(needed_bytes, repair->up[i]->facts.free_bytes);
+        capacity->shortfall_bytes += needed_bytes - u64_min(needed_bytes, repair->up[i]->status.free_bytes.value);
     }
 }
 
@@ -204,13 +205,13 @@ struct capacity capacity_of(const struct cluster_view *view)
         const int position = map ? map_host_index(map, &host->id) : -1;
         if (!host_is_there(host) || (position < 0 && host->membership_count == 0))
             continue;
-        capacity.used_bytes += u64_min(host->facts.used_bytes, HOST_BYTES_MAX);
-        capacity.free_bytes += u64_min(host->facts.free_bytes, HOST_BYTES_MAX);
+        capacity.used_bytes += u64_min(host->status.used_bytes.value, HOST_BYTES_MAX);
+        capacity.free_bytes += u64_min(host->status.free_bytes.value, HOST_BYTES_MAX);
         capacity.fullness = host_fullness(host) > capacity.fullness ? host_fullness(host) : capacity.fullness;
         if (position < 0 || map->hosts[position].weight == 0)
             continue;
         repair.up[position] = host;
-        if (!largest || host->facts.used_bytes > largest->facts.used_bytes) {
+        if (!largest || host->status.used_bytes.value > largest->status.used_bytes.value) {
             largest = host;
             repair.lost = (unsigned)position;
         }

@@ -31,12 +31,12 @@ static bool is_absent(const struct cluster_view *view, const struct host_asked *
 
 static bool is_older(const struct cluster_view *view, const struct host_asked *host)
 {
-    return !host->facts.checks_data && is_serving(view, host);
+    return !host->status.can_scrub && is_serving(view, host);
 }
 
 static bool is_checked(const struct cluster_view *view, const struct host_asked *host)
 {
-    return host->facts.checks_data && is_serving(view, host);
+    return host->status.can_scrub && is_serving(view, host);
 }
 
 static bool is_unchecked(const struct cluster_view *view, const struct host_asked *host)
@@ -56,18 +56,17 @@ static bool is_behind(const struct cluster_view *view, const struct host_asked *
 
 static bool is_scrubbing(const struct cluster_view *view, const struct host_asked *host)
 {
-    return host_says(host, FIGURE_SCRUB_IS_RUNNING, "true") && is_checked(view, host);
+    return host->status.scrub.is_running && is_checked(view, host);
 }
 
 static bool is_never_scrubbed(const struct cluster_view *view, const struct host_asked *host)
 {
-    uint64_t age_s;
-    return !host_number(host, FIGURE_SCRUB_AGE_S, &age_s) && is_checked(view, host);
+    return !host->status.scrub.age_s.is_known && is_checked(view, host);
 }
 
 static bool is_unscheduled(const struct cluster_view *view, const struct host_asked *host)
 {
-    return host_says(host, FIGURE_SCRUB_EVERY_S, "0") && is_checked(view, host);
+    return host->status.scrub.is_off && is_checked(view, host);
 }
 
 static bool has_any(const struct cluster_view *view, host_test_fn *passes)
@@ -83,8 +82,8 @@ static const struct host_asked *find_oldest_scrub(const struct cluster_view *vie
 {
     const struct host_asked *oldest = NULL;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        uint64_t age_s;
-        if (host_number(host, FIGURE_SCRUB_AGE_S, &age_s) && is_checked(view, host) && (!oldest || age_s > *oldest_s)) {
+        const uint64_t age_s = host->status.scrub.age_s.value;
+        if (host->status.scrub.age_s.is_known && is_checked(view, host) && (!oldest || age_s > *oldest_s)) {
             oldest = host;
             *oldest_s = age_s;
         }

@@ -24,13 +24,14 @@ uint64_t health_needed_bytes(struct code code, unsigned member_index, const stru
     if (!voters_has(code_holders(code), member_index))
         return RECORD_BYTES;
     const uint64_t largest_bytes = codec_fragment_bytes(AREG_VALUE_BYTES_MAX, code.k);
-    const uint64_t quota_bytes = host->facts.quota_bytes;
+    const uint64_t quota_bytes = host->status.quota_bytes.value;
     return quota_bytes ? u64_min(largest_bytes, u64_max(quota_bytes / 2, NEEDED_BYTES_MIN)) : largest_bytes;
 }
 
 bool health_is_full(struct code code, unsigned member_index, const struct host_asked *host)
 {
-    return host->facts.has_free_bytes && host->facts.free_bytes < health_needed_bytes(code, member_index, host);
+    return host->status.free_bytes.is_known &&
+           host->status.free_bytes.value < health_needed_bytes(code, member_index, host);
 }
 
 /* The host of a member that serves the configuration; otherwise NULL. */
@@ -145,13 +146,11 @@ static bool count_config(struct shard_health *health, struct code code, struct c
 
 static enum change_state reported_change(const struct host_asked *host, const struct config *pending)
 {
-    if (!host->facts.has_transfers)
-        return CHANGE_UNKNOWN;
-    if (host_transfer_is(host, pending, "moving"))
-        return CHANGE_MOVING;
-    if (host_transfer_is(host, pending, "paused"))
-        return CHANGE_PAUSED;
-    return host_transfer_is(host, pending, "stuck") ? CHANGE_STUCK : CHANGE_IDLE;
+    static const enum change_state CHANGES[] = {[REPORTED_IDLE] = CHANGE_IDLE,
+                                                [REPORTED_MOVING] = CHANGE_MOVING,
+                                                [REPORTED_PAUSED] = CHANGE_PAUSED,
+                                                [REPORTED_STUCK] = CHANGE_STUCK};
+    return host->status.transfers.text ? CHANGES[status_transfer_into(&host->status, pending)] : CHANGE_UNKNOWN;
 }
 
 /* Whether some new member reaches no quorum of the old ones, from which it has to read its share of the registers. */
@@ -178,9 +177,9 @@ static struct config_health judge_receivers(const struct evidence *evidence, con
     for (unsigned i = 0; i < shard->pending.member_count; i++) {
         const struct host_asked *host = find_serving(evidence, &shard->pending, i);
         const int before = config_member_index(&shard->current, &shard->pending.members[i].id);
-        if (host && host->facts.shares_fragments &&
-            (shard->pending.kind >= POOL_TRANSACTIONAL || host->facts.free_bytes >= RECORD_BYTES) && before >= 0 &&
-            find_serving(evidence, &shard->current, (unsigned)before) &&
+        if (host && host->status.shares_fragments &&
+            (shard->pending.kind >= POOL_TRANSACTIONAL || host->status.free_bytes.value >= RECORD_BYTES) &&
+            before >= 0 && find_serving(evidence, &shard->current, (unsigned)before) &&
             code_same_fragment(shard->current.code, (unsigned)before, shard->pending.code, i))
             voters_remove(&members.full, i);
     }

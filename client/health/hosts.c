@@ -1,8 +1,6 @@
 #include "client/health/hosts.h"
 
 #include "client/engine/moved.h"
-#include "core/digest.h"
-#include "core/text/json_reader.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +15,12 @@ struct host_asked host_query(const struct host_id *id, const char *address, enum
     struct host_asked host = {.id = *id, .request.kind = MESSAGE_STATUS, .wait = wait};
     snprintf(host.address, sizeof host.address, "%s", address);
     return host;
+}
+
+void host_set_status(struct host_asked *host, char *text)
+{
+    host->text = text;
+    host->status = host_status_decode(text);
 }
 
 static bool awaits_list(const struct host_asked *host)
@@ -41,7 +45,7 @@ static void dismiss_if_idle(struct direct *direct, unsigned index)
 {
     const struct host_asked *host = (const struct host_asked *)direct->arg + index;
     direct->hosts[index].is_dismissed =
-        host->is_up && host->has_answered && (host->facts.is_fenced || host->facts.is_waiting);
+        host->is_up && host->has_answered && (host->status.is_fenced || host->status.is_waiting);
 }
 
 /* Ask for all that the host has not answered yet. Only the handshake shows whether we may ask for its list. */
@@ -53,7 +57,7 @@ static void ask(struct direct *direct, unsigned index)
         allow_unref(host->list);
         free(host->text);
         host->list = NULL;
-        host->text = NULL;
+        host_set_status(host, NULL);
         host->is_up = host->has_answered = false;
     }
     host->proof = direct->hosts[index].proof;
@@ -93,15 +97,14 @@ static enum direct_verdict hear_hello(struct host_asked *host, const struct dire
 static enum direct_verdict hear_request(struct host_asked *host, const struct reply *reply, uint64_t now_ns)
 {
     host->has_answered = true;
-    host->status = reply->status;
+    host->reply_status = reply->status;
     if (reply->kind == MESSAGE_TRANSFER && reply->status == REPLY_OK)
         host->transfer = reply->transfer;
     if (reply->kind != MESSAGE_STATUS || reply->status != REPLY_OK || reply->payload.bytes > STATUS_BYTES_MAX)
         return DIRECT_ACCEPT;
     free(host->text);
-    host->text = strndup((const char *)reply->payload.at, reply->payload.bytes);
-    host_take_fence(host);
-    host->has_answered = !host->facts.is_waiting || !is_newly_heard(host, now_ns);
+    host_set_status(host, strndup((const char *)reply->payload.at, reply->payload.bytes));
+    host->has_answered = !host->status.is_waiting || !is_newly_heard(host, now_ns);
     return host->has_answered ? DIRECT_ACCEPT : DIRECT_RETRY_SOON;
 }
 
@@ -131,8 +134,8 @@ static enum direct_verdict hear_probe(struct host_asked *host, struct host_probe
     slice_unref(&probe->next.descriptor);
     if (reply->next.descriptor.bytes > 0)
         probe->next = (struct link){reply->next.status, slice_copy(reply->next.descriptor)};
-    probe->has_answered = is_serving || !is_newly_heard(host, now_ns) ||
-                          host_says(host, FIGURE_HAS_LOST_DATA, "true") || host_is_foreign(host, probe->cluster);
+    probe->has_answered = is_serving || !is_newly_heard(host, now_ns) || host->status.has_lost_data ||
+                          host_is_foreign(host, probe->cluster);
     return probe->has_answered ? DIRECT_ACCEPT : DIRECT_RETRY;
 }
 
@@ -222,7 +225,7 @@ void hosts_fini(struct host_asked *hosts, unsigned host_count)
         free(hosts[i].probes);
         allow_unref(hosts[i].list);
         hosts[i].list = NULL;
-        hosts[i].text = NULL;
+        host_set_status(&hosts[i], NULL);
         hosts[i].probes = NULL;
     }
 }
@@ -258,30 +261,6 @@ const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned hos
 }
 
 /* ---------------------------------------------------------------- reading a host's replies */
-
-bool host_figure(const struct host_asked *host, const char *path, struct json_field *figure)
-{
-    return host->text && json_find(host->text, path, figure);
-}
-
-bool host_text(const struct host_asked *host, const char *path, char *to, size_t room_bytes)
-{
-    struct json_field figure;
-    return host_figure(host, path, &figure) && json_get_string(&figure, to, room_bytes);
-}
-
-bool host_number(const struct host_asked *host, const char *path, uint64_t *number)
-{
-    struct json_field figure;
-    return host_figure(host, path, &figure) && json_get_count(&figure, number);
-}
-
-bool host_says(const struct host_asked *host, const char *path, const char *text)
-{
-    struct json_field figure;
-    return host_figure(host, path, &figure) && figure.text_bytes == strlen(text) &&
-           memcmp(figure.text, text, figure.text_bytes) == 0;
-}
 
 enum areg_error hosts_merge_lists(const struct host_asked *hosts, unsigned host_count, struct allow_list **list)
 {
@@ -319,51 +298,24 @@ bool host_is_proved(const struct host_asked *host)
 
 bool host_key(const struct host_asked *host, struct public_key *key)
 {
-    char text[PUBLIC_KEY_TEXT_BYTES];
-    return host_text(host, FIGURE_SECURITY_KEY, text, sizeof text) && public_key_parse(text, key);
-}
-
-static bool lists_shard(const struct host_asked *host, const char *figure, uint32_t wanted)
-{
-    struct json_field shards;
-    if (!host_figure(host, figure, &shards) || shards.kind != JSON_NESTED)
-        return false;
-    struct json_reader reader = json_reader_on(shards.text, shards.text_bytes);
-    uint64_t shard;
-    for (struct json_field element; json_next_element(&reader, &element);)
-        if (!json_get_count(&element, &shard) || shard == wanted) /* "*" ends a long list, and stands for the rest */
-            return true;
-    return false;
+    *key = host->status.security.key;
+    return host->status.security.has_key;
 }
 
 bool host_is_restored(const struct host_asked *host, const struct config *config)
 {
-    return !host->facts.is_unrestored && lists_shard(host, FIGURE_RESTORED_SHARDS, config->shard);
+    return status_lists_shard(&host->status.restored_shards, config->shard);
 }
 
 bool host_keeps_data(const struct host_asked *host, const struct config *current)
 {
-    return lists_shard(host, FIGURE_KEPT_SHARDS, current->shard) ||
+    return status_lists_shard(&host->status.kept_shards, current->shard) ||
            (host_is_restored(host, current) && config_member_index(current, &host->id) < 0);
-}
-
-bool host_is_older(const struct host_asked *host)
-{
-    char version[32];
-    return host_text(host, "version", version, sizeof version) &&
-           (strncmp(version, "0.0.", 4) == 0 || strncmp(version, "0.1.", 4) == 0);
-}
-
-bool host_genesis(const struct host_asked *host, struct config_id *digest)
-{
-    char text[2 * sizeof digest->bytes + 1];
-    return host_text(host, FIGURE_GENESIS, text, sizeof text) && hex_parse(text, digest->bytes, sizeof digest->bytes);
 }
 
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
 {
-    struct config_id digest;
-    return host_genesis(host, &digest) && !config_id_equal(digest, cluster);
+    return host->status.has_genesis && !config_id_equal(host->status.genesis, cluster);
 }
 
 /* Only a refusal matters, so the many probes of a host without one are not searched. */
@@ -382,10 +334,10 @@ enum member_state member_state(const struct config *config, unsigned member_inde
         return host && host->denial ? MEMBER_DENIED : MEMBER_DOWN;
     if (!host_id_equal(&member->id, &host->hello.host))
         return MEMBER_STRANGER;
-    if (host->facts.is_fenced)
+    if (host->status.is_fenced)
         return MEMBER_FENCED;
     const enum reply_status status = probed_status(config, host);
-    if (status == REPLY_BUSY || (host->facts.is_waiting && status != REPLY_UNKNOWN_CONFIG))
+    if (status == REPLY_BUSY || (host->status.is_waiting && status != REPLY_UNKNOWN_CONFIG))
         return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
     if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && status != REPLY_UNKNOWN_CONFIG)
         return host->facts.is_stalled ? MEMBER_STALLED : MEMBER_UP;

@@ -3,6 +3,7 @@
 #define CLIENT_HEALTH_HOSTS_H
 
 #include "client/health/facts.h"
+#include "client/health/host_status.h"
 #include "client/health/inquiry.h"
 #include "client/port/direct.h"
 #include "core/figures.h"
@@ -45,11 +46,12 @@ struct host_asked {
     bool is_hurried;   /* the timeout is used up, so a host that is starting is not asked again */
     bool has_answered; /* the host answered `request` */
     bool has_refused;  /* a probe, at some time */
-    enum reply_status status;
+    enum reply_status reply_status;
     struct transfer_progress transfer; /* TRANSFER, REPLY_OK */
     char *text;                        /* STATUS: a JSON object, to be freed with hosts_fini(); or NULL */
+    struct host_status status;         /* decoded from `text` */
     struct allow_list *list;           /* to be released with hosts_fini(); or NULL */
-    struct host_facts facts;           /* by hosts_take_facts(); those of host_take_fence() by hosts_ask(), too */
+    struct host_facts facts;           /* by hosts_take_facts() */
 };
 
 /** A query for the host's status. */
@@ -62,18 +64,13 @@ void hosts_find_silent(struct inquiry *inquiry, uint64_t until_ns);
 void hosts_fini(struct host_asked *hosts, unsigned host_count);
 /** The same, and free the array. */
 void hosts_free(struct host_asked *hosts, unsigned host_count);
+/** Take `text`, which may be NULL, as the host's status, and decode it. The former text is not freed. */
+void host_set_status(struct host_asked *host, char *text);
 /** Also ask the host whether it serves `config`. False: out of memory. */
 bool host_probe_add(struct host_asked *host, const struct config *config) MUST_USE;
 
 /** The host with this id, or NULL. */
 const struct host_asked *hosts_find(const struct host_asked *hosts, unsigned host_count, const struct host_id *id);
-/** Look up a figure in the host's status by its path (core/figures.h); false if it is missing. */
-bool host_figure(const struct host_asked *host, const char *path, struct json_field *figure);
-/** The same for a string, which must fit, and for a number. */
-bool host_text(const struct host_asked *host, const char *path, char *to, size_t room_bytes);
-bool host_number(const struct host_asked *host, const char *path, uint64_t *number);
-/** Whether the figure at `path` equals `text`. Booleans compare as "true" and "false". */
-bool host_says(const struct host_asked *host, const char *path, const char *text);
 /** The merge of the hosts' allow-lists; `*list` is NULL if none has sent one. AREG_ENOMEM, AREG_ETOOBIG. */
 enum areg_error hosts_merge_lists(const struct host_asked *hosts, unsigned host_count,
                                   struct allow_list **list) MUST_USE;
@@ -89,10 +86,6 @@ bool host_key(const struct host_asked *host, struct public_key *key) MUST_USE;
 bool host_is_restored(const struct host_asked *host, const struct config *config);
 /** Whether the host was restored, and has data of this shard in a configuration before `current`. */
 bool host_keeps_data(const struct host_asked *host, const struct config *current);
-/** Whether the host reports a release before 0.2.0. */
-bool host_is_older(const struct host_asked *host);
-/** The digest of the host's cluster file; false if it reports none. */
-bool host_genesis(const struct host_asked *host, struct config_id *digest) MUST_USE;
 /** Whether the host reports another cluster file than the one with this digest. */
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster);
 

@@ -52,8 +52,8 @@ void lack_print_json(FILE *to, struct lack lack)
 
 struct json_reader lack_reader_on(const struct host_asked *host)
 {
-    const struct json_field *shards = &host->facts.lacking_shards;
-    return json_reader_on(host->facts.checks_data ? shards->text : "", shards->text_bytes);
+    const struct json_field *shards = &host->status.repair.shards;
+    return json_reader_on(shards->text ? shards->text : "", shards->text_bytes);
 }
 
 static bool read_shard(const struct json_field *entry, uint32_t *shard)
@@ -130,9 +130,8 @@ struct lack lack_in_all(const struct host_asked *host)
 
 struct json_reader lacking_key_reader_on(const struct host_asked *host)
 {
-    struct json_field keys;
-    const bool is_there = host_figure(host, FIGURE_REPAIR_KEYS, &keys) && keys.kind == JSON_NESTED;
-    return is_there ? json_reader_on(keys.text, keys.text_bytes) : json_reader_on("", 0);
+    const struct json_field *keys = &host->status.repair.keys;
+    return json_reader_on(keys->text ? keys->text : "", keys->text_bytes);
 }
 
 static bool read_key(const struct json_field *element, struct lacking_key *key)

@@ -34,7 +34,7 @@ const char *lack_print(struct lack lack, char text[LACK_TEXT_BYTES]);
 /** `{"damaged":0,...}`. */
 void lack_print_json(FILE *to, struct lack lack);
 
-/** A reader for lack_next(), after hosts_take_facts(). It borrows the host's status. */
+/** A reader for lack_next(). It borrows the host's status. */
 struct json_reader lack_reader_on(const struct host_asked *host);
 /** The next shard in which the host lacks something, or SHARD_OTHERS. */
 bool lack_next(const struct host_asked *host, struct json_reader *reader, uint32_t *shard, struct lack *lack);

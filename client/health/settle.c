@@ -33,8 +33,8 @@ static void ask_again(struct inquiry *inquiry, struct cluster_view *view, uint64
         if (!again || !again->text || !host_is_there(again))
             continue;
         free(view->hosts[i].text);
-        view->hosts[i].text = again->text;
-        hosts[again - hosts].text = NULL;
+        host_set_status(&view->hosts[i], again->text);
+        host_set_status(&hosts[again - hosts], NULL);
     }
     hosts_free(hosts, host_count);
 }

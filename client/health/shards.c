@@ -278,19 +278,40 @@ const struct shard *shards_next_of(const struct shards *shards, const struct sha
     return NULL;
 }
 
-double shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count, const char *path)
+/* A negative `least` is unknown. */
+static void lower_share(double *least, struct status_number total, unsigned membership_count)
 {
-    double least = -1;
+    const double share = (double)total.value / membership_count;
+    if (total.is_known && (*least < 0 || share < *least))
+        *least = share;
+}
+
+static double zero_if_unknown(double share)
+{
+    return share < 0 ? 0 : share;
+}
+
+struct shard_share shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
+{
+    struct shard_share least = {-1, -1, -1, -1, -1};
     for (unsigned i = 0; i < shard->current.member_count && shard->has_current; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &shard->current.members[i].id);
-        uint64_t number;
-        if (!voters_has(code_holders(shard->current.code), i) || !host || host->membership_count == host->map_count ||
-            !host_number(host, path, &number))
+        if (!voters_has(code_holders(shard->current.code), i) || !host || host->membership_count == host->map_count)
             continue;
-        const double share = (double)number / (host->membership_count - host->map_count);
-        least = least < 0 || share < least ? share : least;
+        const unsigned count = host->membership_count - host->map_count;
+        lower_share(&least.register_count, host->status.register_count, count);
+        lower_share(&least.tombstone_count, host->status.tombstone_count, count);
+        lower_share(&least.entry_count, host->status.entry_count, count);
+        lower_share(&least.fragment_bytes, host->status.fragment_bytes, count);
+        lower_share(&least.used_bytes, host->status.used_bytes, count);
     }
-    return least < 0 ? 0 : least;
+    return (struct shard_share){
+        .register_count = zero_if_unknown(least.register_count),
+        .tombstone_count = zero_if_unknown(least.tombstone_count),
+        .entry_count = zero_if_unknown(least.entry_count),
+        .fragment_bytes = zero_if_unknown(least.fragment_bytes),
+        .used_bytes = zero_if_unknown(least.used_bytes),
+    };
 }
 
 bool configs_are_alike(const struct config *a, const struct config *b)

@@ -70,11 +70,16 @@ void shards_count_memberships(const struct shards *shards, struct host_asked *ho
 /** The next shard after `after` (NULL: the first) in which the host is not known to be `apart`; NULL: there is none. */
 const struct shard *shards_next_of(const struct shards *shards, const struct shard *after,
                                    const struct host_asked *host);
-/**
- * Estimate one shard's part of a figure that hosts report only in total, such as the number of registers. Each holder's
- * figure is divided by its memberships, and the smallest result is taken. 0 if it is unknown.
- */
-double shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count, const char *path);
+/** What one holder stores of one shard. A figure is 0 if it is unknown. */
+struct shard_share {
+    double register_count;
+    double tombstone_count;
+    double entry_count;
+    double fragment_bytes;
+    double used_bytes;
+};
+/** An estimate, since hosts report only totals: the least of the holders' totals, each divided by its memberships. */
+struct shard_share shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count);
 
 /** Whether a host is a member of any current or pending configuration. */
 bool shards_have_host(const struct shards *shards, const struct host_id *id);

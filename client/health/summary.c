@@ -4,8 +4,6 @@
 #include "client/health/census.h"
 #include "client/health/findings.h"
 
-#include <inttypes.h>
-
 const char *member_problem_name(enum member_problem problem)
 {
     static const char *const NAMES[PROBLEM_COUNT] = {
@@ -32,7 +30,7 @@ static struct member_summary summarize_member(const struct cluster_view *view, c
     const struct host_findings findings = findings_of_host(view, host);
     const enum member_state state = findings.state;
     const struct lack lack = findings_lack(view, host);
-    const bool is_gone = state == MEMBER_SILENT && host_says(host, FIGURE_HAS_LOST_DATA, "true");
+    const bool is_gone = state == MEMBER_SILENT && host->status.has_lost_data;
     bool is_cut = false;
     for (unsigned i = 0; i < view->host_count; i++)
         is_cut |= findings_is_cut(view, host, &view->hosts[i]);
@@ -71,36 +69,18 @@ static void add_shard(struct pool_summary *pool, struct shard_health shard)
     pool->health_counts[shard.health]++;
 }
 
-/* False: the host reports nothing of this pool. */
-static bool add_garbage(struct garbage *sum, const struct host_asked *host, const struct pool *pool)
-{
-    char name[16];
-    struct json_field field;
-    snprintf(name, sizeof name, "%" PRIu32, pool->shard_first);
-    if (!host_figure(host, FIGURE_POOL_GARBAGE, &field) || field.kind != JSON_NESTED)
-        return false;
-    struct json_reader reader = json_reader_on(field.text, field.text_bytes);
-    do {
-        if (!json_next(&reader, &field))
-            return false;
-    } while (!json_name_is(&field, name) || field.kind != JSON_NESTED);
-    for (reader = json_reader_on(field.text, field.text_bytes); json_next(&reader, &field);) {
-        uint64_t count;
-        sum->is_held |= json_name_is(&field, "is_held") && field.kind == JSON_TRUE;
-        sum->bytes += json_name_is(&field, "bytes") && json_get_count(&field, &count) ? (double)count : 0;
-        sum->upload_count += json_name_is(&field, "uploads") && json_get_count(&field, &count) ? (double)count : 0;
-    }
-    return true;
-}
-
 /* Hosts report one sum for their slots in a pool. The slots of those that serve stand for all. */
 static struct garbage garbage_of(const struct cluster_view *view, const struct shard *first)
 {
     struct garbage garbage = {0};
     unsigned slot_count = 0;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        if (findings_of_host(view, host).state != MEMBER_UP || !add_garbage(&garbage, host, first->pool))
+        const struct reported_garbage reported = status_garbage_in(&host->status, first->pool->shard_first);
+        if (!reported.is_known || findings_of_host(view, host).state != MEMBER_UP)
             continue;
+        garbage.is_held |= reported.is_held;
+        garbage.bytes += (double)reported.bytes;
+        garbage.upload_count += (double)reported.upload_count;
         for (const struct shard *shard = first; shard < first + first->pool->shard_count; shard++)
             slot_count += shard->has_current && config_member_index(&shard->current, &host->id) >= 0;
     }

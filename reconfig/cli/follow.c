@@ -204,7 +204,7 @@ static void ask_rebalancer(struct follow *follow)
     if (!own.at || shards_ask_hosts(inquiry, &own, inquiry_answer_ns(inquiry), &hosts, &host_count) != AREG_OK)
         return;
     for (unsigned i = 0; i < host_count; i++)
-        if (host_text(&hosts[i], FIGURE_HELD_UP, why, sizeof why) && why[0])
+        if (status_copy_text(&hosts[i].status.held_up, why, sizeof why))
             problems_add(&follow->obstacles, EXIT_CODE_UNAVAILABLE, "%s", make_printable(why));
     hosts_free(hosts, host_count);
 }

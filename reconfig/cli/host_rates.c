@@ -5,39 +5,29 @@
 /* An uptime has whole seconds, and a status takes some time to arrive. */
 #define UPTIME_SLACK_S 3.0
 
-static void read_buckets(const struct host_asked *host, const char *path, uint64_t buckets[LATENCY_BUCKET_COUNT])
-{
-    struct json_field array;
-    struct json_field element;
-    if (!host_figure(host, path, &array) || array.kind != JSON_NESTED)
-        return;
-    struct json_reader reader = json_reader_on(array.text, array.text_bytes);
-    for (unsigned i = 0; i < LATENCY_BUCKET_COUNT && json_next_element(&reader, &element); i++)
-        if (!json_get_count(&element, &buckets[i]))
-            buckets[i] = 0;
-}
-
 struct host_reading host_reading_of(const struct host_asked *host)
 {
-    static const char *const counters[COUNTER_COUNT] = {[COUNTER_GETS] = FIGURE_GETS,
-                                                        [COUNTER_PUTS] = FIGURE_PUTS,
-                                                        [COUNTER_BYTES_IN] = FIGURE_BYTES_IN,
-                                                        [COUNTER_BYTES_OUT] = FIGURE_BYTES_OUT};
-    static const char *const timings[TIMING_COUNT] = {
-        [TIMING_GET] = FIGURE_READ_US, [TIMING_PUT] = FIGURE_WRITE_US, [TIMING_COMMIT] = FIGURE_COMMIT_US};
+    const struct host_status *status = &host->status;
+    const struct status_number counters[COUNTER_COUNT] = {[COUNTER_GETS] = status->get_count,
+                                                          [COUNTER_PUTS] = status->put_count,
+                                                          [COUNTER_BYTES_IN] = status->received_bytes,
+                                                          [COUNTER_BYTES_OUT] = status->sent_bytes};
     struct host_reading reading = {.used_bytes = NAN, .free_bytes = NAN};
-    uint64_t bytes;
-    if (!host_is_there(host) || !host_number(host, FIGURE_UPTIME_S, &reading.uptime_s))
+    if (!host_is_there(host) || !status->uptime_s.is_known)
         return reading;
     reading.time_ns = host->heard_ns;
-    if (host_number(host, FIGURE_USED_BYTES, &bytes))
-        reading.used_bytes = (double)bytes;
-    if (host_free_bytes(host, &bytes))
-        reading.free_bytes = (double)bytes;
-    for (unsigned i = 0; i < COUNTER_COUNT; i++)
-        reading.has_counter[i] = host_number(host, counters[i], &reading.counters[i]);
-    for (unsigned i = 0; i < TIMING_COUNT; i++)
-        read_buckets(host, timings[i], reading.buckets[i]);
+    reading.uptime_s = status->uptime_s.value;
+    if (status->used_bytes.is_known)
+        reading.used_bytes = (double)status->used_bytes.value;
+    if (status->free_bytes.is_known)
+        reading.free_bytes = (double)status->free_bytes.value;
+    for (unsigned i = 0; i < COUNTER_COUNT; i++) {
+        reading.has_counter[i] = counters[i].is_known;
+        reading.counters[i] = counters[i].value;
+    }
+    status_copy_latencies(&status->read_latencies, reading.buckets[TIMING_GET]);
+    status_copy_latencies(&status->write_latencies, reading.buckets[TIMING_PUT]);
+    status_copy_latencies(&status->commit_latencies, reading.buckets[TIMING_COMMIT]);
     return reading;
 }
 

@@ -117,10 +117,8 @@ enum exit_code map_set_pace(struct admin *admin, struct pace pace)
 /* The mean of the host's current shards; 0: unknown. Its figure also counts the registers that have moved. */
 static double registers_per_shard(const struct follow *follow, const struct host_asked *host)
 {
-    uint64_t register_count;
+    uint64_t register_count = host->status.register_count.value;
     unsigned shard_count = 0;
-    if (!host_number(host, FIGURE_REGISTER_COUNT, &register_count))
-        return 0;
     for (const struct shard *shard = NULL; (shard = shards_next_of(follow->shards, shard, host));)
         shard_count += shard->shard != MAP_SHARD && config_member_index(&shard->current, &host->id) >= 0;
     for (const struct run *run = follow->runs.at; run < follow->runs.at + follow->runs.count; run++)

@@ -17,10 +17,13 @@ enum { COMMIT_US_MAX = 60 * 1000 * 1000 };
 
 struct host_counts host_counts_of(const struct host_asked *host)
 {
-    struct host_counts counts = {0};
-    counts.is_told = host_number(host, FIGURE_GETS, &counts.gets) && host_number(host, FIGURE_PUTS, &counts.puts) &&
-                     host_number(host, FIGURE_PUT_BYTES, &counts.put_bytes);
-    return counts;
+    const struct host_status *status = &host->status;
+    return (struct host_counts){
+        .is_told = status->get_count.is_known && status->put_count.is_known && status->put_bytes.is_known,
+        .gets = status->get_count.value,
+        .puts = status->put_count.value,
+        .put_bytes = status->put_bytes.value,
+    };
 }
 
 static uint64_t value_bytes_of(double mean)
@@ -98,14 +101,13 @@ static void note_machines(struct measuring *measuring, const struct host_asked *
     uint64_t longest_sum_us = 0;
     unsigned count = 0;
     for (unsigned i = 0; i < host_count; i++) {
-        uint64_t median_us;
-        uint64_t longest_us;
+        const uint64_t median_us = hosts[i].status.commit_p50_us.value;
+        const uint64_t longest_us = hosts[i].status.commit_p99_us.value;
         if (!shards_select_host(measuring->shards, &hosts[i].id) || !hosts[i].is_up)
             continue;
         if (measuring->round_trip_count < ROUND_TRIP_COUNT_MAX)
             measuring->round_trips_us[measuring->round_trip_count++] = hosts[i].round_trip_us;
-        if (!host_number(&hosts[i], FIGURE_COMMIT_P50_US, &median_us) ||
-            !host_number(&hosts[i], FIGURE_COMMIT_P99_US, &longest_us) || longest_us == 0 || median_us > longest_us ||
+        if (!hosts[i].status.commit_p50_us.is_known || longest_us == 0 || median_us > longest_us ||
             longest_us > COMMIT_US_MAX)
             continue;
         median_sum_us += median_us;
@@ -133,8 +135,9 @@ static void note_registers(const struct measuring *measuring, const struct host_
         const struct shard *shard = &measuring->shards->at[i];
         if (!shard->is_selected)
             continue;
-        register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
-        bytes += shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * shard->current.code.k;
+        const struct shard_share share = shard_share(shard, hosts, host_count);
+        register_count += share.register_count;
+        bytes += share.fragment_bytes * shard->current.code.k;
     }
     set_size(measuring->measured, register_count, bytes);
 }

@@ -34,7 +34,7 @@ bool moves_apply(const struct admin *admin, struct config *config)
 static const struct host_asked *find_waiting(const struct host_asked *hosts, unsigned host_count)
 {
     for (unsigned i = 0; i < host_count; i++)
-        if (hosts[i].facts.is_waiting)
+        if (hosts[i].status.is_waiting)
             return &hosts[i];
     return NULL;
 }

@@ -27,7 +27,7 @@ static enum standing standing_of(enum member_state state, const struct host_aske
     case MEMBER_SILENT:
         return STANDING_EMPTY;
     case MEMBER_FENCED:
-        return host_says(host, FIGURE_FENCE, "went_back") ? STANDING_FENCED : STANDING_DAMAGED;
+        return host->status.is_old_copy ? STANDING_FENCED : STANDING_DAMAGED;
     case MEMBER_DENIED:
     case MEMBER_FOREIGN:
     case MEMBER_STALLED:
@@ -48,7 +48,7 @@ static struct config_facts config_facts_of(const struct cluster_view *view, cons
     for (unsigned i = 0; i < config->member_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &config->members[i].id);
         facts.standings[i] = standing_of(member_state(config, i, host), host, if_down);
-        is_new_cluster &= facts.standings[i] == STANDING_EMPTY && !host_says(host, FIGURE_HAS_LOST_DATA, "true");
+        is_new_cluster &= facts.standings[i] == STANDING_EMPTY && !host->status.has_lost_data;
     }
     for (unsigned i = 0; is_new_cluster && i < config->member_count; i++)
         facts.standings[i] = STANDING_STARTING;
@@ -70,7 +70,7 @@ static bool is_successor_stuck(const struct cluster_view *view, const struct con
     struct config successor = *pending;
     successor.index++;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host->facts.has_stuck_transfer && host_transfer_is(host, &successor, "stuck"))
+        if (status_transfer_into(&host->status, &successor) == REPORTED_STUCK)
             return true;
     return false;
 }
@@ -108,12 +108,23 @@ static void add_to_accept(struct remedy *remedy, const struct host_asked *host)
     remedy_add(remedy, &(struct remedy){.host_count = 1, .hosts = {{.id = host->id}}});
 }
 
-/* The step for the damaged members whose status has this figure. */
-static struct remedy mend_of(const struct cluster_view *view, const struct shard *shard, const char *figure)
+static bool can_mend(const struct host_asked *host)
+{
+    return host->status.can_mend;
+}
+
+static bool has_index(const struct host_asked *host)
+{
+    return host->status.has_index;
+}
+
+/* The step for the damaged members that pass this test. */
+static struct remedy mend_of(const struct cluster_view *view, const struct shard *shard,
+                             bool (*passes)(const struct host_asked *))
 {
     struct remedy mend = {.step = REMEDY_ACCEPT_DATA};
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host->facts.is_fenced && shard_count_memberships(shard, &host->id) > 0 && host_says(host, figure, "true"))
+        if (host->status.is_fenced && shard_count_memberships(shard, &host->id) > 0 && passes(host))
             add_to_accept(&mend, host);
     return mend;
 }
@@ -139,12 +150,12 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
     if (shard->is_guess && remedy.step == REMEDY_NONE && start_leavers(view).host_count > 0)
         remedy = if_down == STANDING_GONE ? (struct remedy){.step = REMEDY_START_OVER} : start_leavers(view);
     const bool gives_up_all = remedy.step == REMEDY_START_OVER || remedy.loses_values;
-    const struct remedy mend = mend_of(view, shard, FIGURE_FENCE_CAN_MEND);
+    const struct remedy mend = mend_of(view, shard, can_mend);
     if (mend.host_count > 0 && (gives_up_all || remedy.needs_rescue || remedy.step == REMEDY_ACCEPT_DATA ||
                                 (facts->has_lost && remedy.step != REMEDY_START_HOSTS)))
         return mend;
     /* Without its log, a directory is an old copy. */
-    const struct remedy older = mend_of(view, shard, FIGURE_FENCE_HAS_INDEX);
+    const struct remedy older = mend_of(view, shard, has_index);
     if (older.host_count > 0 && gives_up_all)
         return older;
     struct remedy revive = {.step = REMEDY_ACCEPT_DATA};
@@ -459,7 +470,7 @@ static void print_preparation_and_command(FILE *to, const struct next_step *next
 bool find_stuck_intent(const struct cluster_view *view, char text[STUCK_TEXT_BYTES])
 {
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_text(host, FIGURE_EXPIRY_STUCK, text, STUCK_TEXT_BYTES) && text[0])
+        if (status_copy_text(&host->status.stuck_intent, text, STUCK_TEXT_BYTES))
             return true;
     return false;
 }
@@ -523,8 +534,8 @@ static void print_accept(FILE *to, const struct cluster_view *view, const struct
     bool revives = false;
     for (unsigned i = 0; i < remedy->host_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &remedy->hosts[i].id);
-        mends_all &= host_says(host, FIGURE_FENCE_CAN_MEND, "true");
-        revives |= !host->facts.is_fenced;
+        mends_all &= host->status.can_mend;
+        revives |= !host->status.is_fenced;
     }
     if (mends_all)
         print_hosts(to, "mend the records of", remedy,

@@ -78,7 +78,7 @@ static enum areg_error count_cost(struct outlook *outlook, struct inquiry *inqui
     }
     for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
         if (shard->has_current && shard->shard != MAP_SHARD && !map_is_content_with(after, &shard->current))
-            outlook->register_count += shard_share(shard, view->hosts, view->host_count, FIGURE_REGISTER_COUNT);
+            outlook->register_count += shard_share(shard, view->hosts, view->host_count).register_count;
     return error;
 }
 
@@ -107,7 +107,7 @@ static void check_room(struct outlook *outlook, const struct host_load *host, co
     struct problems *list = is_allowed ? &outlook->notes : problems;
     char needed[UNITS_TEXT_BYTES];
     char room[UNITS_TEXT_BYTES];
-    const bool fills = percent_of(host) > FILL_PERCENT_MAX && host->bytes > (double)asked->facts.used_bytes;
+    const bool fills = percent_of(host) > FILL_PERCENT_MAX && host->bytes > (double)asked->status.used_bytes.value;
     if (fills && outlook->replaces_lost)
         problems_add(list, EXIT_CODE_REFUSED, "%s would be about %.0f %% full: %s", asked->id.text, percent_of(host),
                      is_allowed ? "add hosts, or delete values"
@@ -117,10 +117,10 @@ static void check_room(struct outlook *outlook, const struct host_load *host, co
         problems_add(list, EXIT_CODE_REFUSED,
                      "%s would be about %.0f %% full, above %d %%: add hosts, delete values, or lower its weight%s",
                      asked->id.text, percent_of(host), FILL_PERCENT_MAX, is_allowed ? "" : ", or use --force");
-    else if (needed_bytes > (double)asked->facts.free_bytes)
+    else if (needed_bytes > (double)asked->status.free_bytes.value)
         problems_add(list, EXIT_CODE_REFUSED,
                      "%s has %s of free space, but needs about %s during the change: delete values, or raise its quota",
-                     asked->id.text, units_print_bytes(asked->facts.free_bytes, room),
+                     asked->id.text, units_print_bytes(asked->status.free_bytes.value, room),
                      units_print_bytes((uint64_t)needed_bytes, needed));
 }
 

@@ -9,7 +9,6 @@
 
 #include <stdlib.h>
 
-#define FIGURE_REFUSED "replica.full"
 #define LOOK_NS_FIRST UINT64_C(5000000)
 #define LOOK_NS_MAX UINT64_C(250000000)
 
@@ -120,9 +119,7 @@ static bool repair_doubtful(struct audit *audit)
 {
     unsigned count = 0;
     for (const struct host_asked *host = audit->hosts; host < audit->hosts + audit->host_count; host++) {
-        uint64_t refused_count;
-        if (host_is_there(host) && (receipt_of(audit, host).is_full ||
-                                    (host_number(host, FIGURE_REFUSED, &refused_count) && refused_count > 0)))
+        if (host_is_there(host) && (receipt_of(audit, host).is_full || host->status.refused_count.value > 0))
             audit->repairs[count++] = scrub_run_begin(host, MEMBER_UP, (struct scrub){0}, clock_now_ns());
     }
     for (uint64_t pause_ns = LOOK_NS_FIRST;; pause_ns = u64_min(2 * pause_ns, LOOK_NS_MAX)) {

@@ -158,9 +158,8 @@ struct search {
 /* An older release would drop the packet, and a fenced or waiting host would refuse it. */
 static bool keeps_history(const struct host_asked *host, struct config_id cluster)
 {
-    uint64_t count_max;
-    return host_number(host, FIGURE_HISTORY_MAX, &count_max) && host_is_there(host) &&
-           !host_is_foreign(host, cluster) && !host->facts.is_fenced && !host->facts.is_waiting;
+    return host->status.keeps_history && host_is_there(host) && !host_is_foreign(host, cluster) &&
+           !host->status.is_fenced && !host->status.is_waiting;
 }
 
 /* Choose the hosts that keep history. Call search_close() in any case. */

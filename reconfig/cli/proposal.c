@@ -341,7 +341,7 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
                      host->address);
     else if (!host->hello.knows_maps)
         problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_NO_MAP_FORMAT, id);
-    else if (host->facts.is_fenced)
+    else if (host->status.is_fenced)
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is fenced, and cannot be a member: start it with an empty directory, and repeat the command",
                      id);
@@ -362,10 +362,10 @@ static bool check_member(const struct plan *plan, unsigned position, const struc
                      member->id.text, member->address, before >= 0 ? if_down : "");
     } else if (!check_identity(host, plan->base.cluster, problems)) {
         return false;
-    } else if (host->facts.is_fenced && problems->needs_rescue) {
+    } else if (host->status.is_fenced && problems->needs_rescue) {
         problems_add(problems, EXIT_CODE_REFUSED, "%s is fenced; for the next step, run: areg-reconfig status",
                      member->id.text);
-    } else if (host->facts.is_fenced) {
+    } else if (host->status.is_fenced) {
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is fenced, and cannot be a member: put another host in its place, or start it with an empty "
                      "directory and add to this change: replace %s %s",
@@ -393,8 +393,7 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
                            (plan_is_switch(plan) && config_member_index(&plan->base, &host->id) >= 0);
     const bool is_transactional = plan->wanted.kind >= POOL_TRANSACTIONAL;
     const char *kind = pool_kind_name(pool_kind_of_registers(plan->wanted.kind));
-    if (!is_needed || !host_is_there(host) ||
-        host_says(host, is_transactional ? FIGURE_CAN_COMPACT : FIGURE_CAN_DECIDE, "true"))
+    if (!is_needed || !host_is_there(host) || (is_transactional ? host->status.can_compact : host->status.can_decide))
         return true;
     if (host->text)
         problems_add(problems, EXIT_CODE_REFUSED,
@@ -412,21 +411,20 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
  */
 static void check_room(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
-    uint64_t index_bytes;
-    const bool can_share = host_number(host, FIGURE_INDEX_BYTES, &index_bytes) && host->membership_count > 0;
+    const bool can_share = host->status.shares_fragments && host->membership_count > 0;
     double needed_bytes = 0;
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         const struct plan *plan = &proposal->plans[i];
         const int position = config_member_index(&plan->wanted, &host->id);
         if (position >= 0 && can_share && voters_has(plan->keeping, (unsigned)position))
-            needed_bytes += (double)index_bytes / host->membership_count;
+            needed_bytes += (double)host->status.index_bytes.value / host->membership_count;
         else if (position >= 0 && voters_has(code_holders(plan->wanted.code), (unsigned)position))
             needed_bytes += plan_wanted_holder_bytes(plan);
     }
-    uint64_t room_bytes;
+    uint64_t room_bytes = host->status.free_bytes.value;
     char needed[UNITS_TEXT_BYTES];
     char room[UNITS_TEXT_BYTES];
-    if (proposal->is_forced || !host_free_bytes(host, &room_bytes) || needed_bytes <= (double)room_bytes ||
+    if (proposal->is_forced || !host->status.free_bytes.is_known || needed_bytes <= (double)room_bytes ||
         tombstones_can_drop(proposal, host, &needed_bytes, &room_bytes))
         return;
     problems_add(problems, EXIT_CODE_REFUSED,
@@ -439,8 +437,8 @@ static void check_room(const struct proposal *proposal, const struct host_asked 
 static void check_memberships(const struct proposal *proposal, const struct host_asked *host, struct problems *problems)
 {
     enum { COUNT_MAX = 4096 };
-    uint64_t count;
-    if (host->hello.knows_maps || !host_number(host, FIGURE_MEMBERSHIPS, &count))
+    uint64_t count = host->status.membership_count.value;
+    if (host->hello.knows_maps || !host->status.membership_count.is_known)
         return;
     for (unsigned i = 0; i < proposal->plan_count; i++)
         count += config_member_index(&proposal->plans[i].wanted, &host->id) >= 0;
@@ -528,7 +526,7 @@ static void check_host(const struct proposal *proposal, const struct host_asked 
             return;
         if (!check_release(&proposal->plans[i], host, problems))
             return;
-        if (position >= 0 && proposal->is_rescue && host_is_older(host)) {
+        if (position >= 0 && proposal->is_rescue && host->text && !host->status.can_rescue) {
             problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_OLDER_FORMAT, host->id.text);
             return;
         }
@@ -576,12 +574,13 @@ static void estimate(const struct shards *shards, const struct host_asked *hosts
     for (unsigned i = 0; i < proposal->plan_count; i++) {
         struct plan *plan = &proposal->plans[i];
         const struct shard *shard = shards_find(shards, plan->base.shard);
-        plan->data_bytes = shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES) * plan->base.code.k;
-        const double entry_count = shard_share(shard, hosts, host_count, FIGURE_ENTRY_COUNT);
+        const struct shard_share share = shard_share(shard, hosts, host_count);
+        plan->data_bytes = share.fragment_bytes * plan->base.code.k;
+        const double entry_count = share.entry_count;
         const double mean_bytes = entry_count > 0 ? plan->data_bytes / entry_count + 0.5 : 0;
-        proposal->register_count += shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
+        proposal->register_count += share.register_count;
         plan->value_bytes = mean_bytes < AREG_VALUE_BYTES_MAX ? (uint64_t)mean_bytes : AREG_VALUE_BYTES_MAX;
-        plan->holder_bytes = shard_share(shard, hosts, host_count, FIGURE_USED_BYTES);
+        plan->holder_bytes = share.used_bytes;
         if (plan->wanted.kind >= POOL_TRANSACTIONAL)
             plan->holder_bytes -= tombstones_bytes(shard, hosts, host_count);
     }

@@ -1,7 +1,6 @@
 #include "reconfig/cli/reach.h"
 
 #include "core/text/append.h"
-#include "core/text/json_reader.h"
 #include "reconfig/cli/print/print.h"
 
 #include <stdio.h>
@@ -21,13 +20,15 @@ struct reach {
 static bool hears(const struct reach *reach, const struct member *from, const struct member *to)
 {
     const struct host_asked *host = hosts_find(reach->hosts, reach->host_count, &from->id);
-    char path[sizeof FIGURE_HEARD_MS + HOST_ID_BYTES_MAX + ADDRESS_BYTES_MAX + 2];
-    struct json_field heard;
-    uint64_t age_ms;
-    if (host_id_equal(&from->id, &to->id) || (host && host->text && !json_find(host->text, FIGURE_HEARD_MS, &heard)))
+    if (host_id_equal(&from->id, &to->id) || (host && host->text && !host->status.heard.text))
         return true;
-    snprintf(path, sizeof path, FIGURE_HEARD_MS ".%s@%s", to->id.text, to->address);
-    return host && host_number(host, path, &age_ms) && age_ms <= reach->age_ms_max;
+    if (!host)
+        return false;
+    struct json_reader reader = status_heard_reader(&host->status);
+    for (struct heard_peer peer; status_next_heard(&reader, &peer);)
+        if (host_id_equal(&peer.id, &to->id) && strcmp(peer.address, to->address) == 0)
+            return peer.age_ms <= reach->age_ms_max;
+    return false;
 }
 
 enum direction { HEARS, IS_HEARD_BY };

@@ -61,7 +61,7 @@ static void add_replaced(const struct cluster_view *view, const struct map *map,
         const uint64_t incarnation = map->hosts[listed].incarnation;
         const bool is_renewed = is_there(view, id) && incarnation != 0 && incarnation != host->hello.incarnation;
         const bool has_left = !is_member(begun->after, id);
-        if (is_renewed || (has_left && (!is_there(view, id) || host->facts.is_fenced)))
+        if (is_renewed || (has_left && (!is_there(view, id) || host->status.is_fenced)))
             remedy_add(rescue, &(struct remedy){.host_count = 1,
                                                 .hosts = {{*id, has_left ? SUCCESSOR_OTHER : SUCCESSOR_ITSELF}}});
     }

@@ -300,10 +300,8 @@ static bool may_older_move(struct run *run, const struct workers *workers, const
     run->stored_count = 0;
     for (unsigned i = 0; i < workers->count; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &workers->hosts[i].id);
-        uint64_t count;
-        if (host_number(host, FIGURE_REGISTER_COUNT, &count))
-            run->stored_count += count;
-        has_older |= voters_has(workers_busy(workers), i) && host_is_older(host);
+        run->stored_count += host->status.register_count.value;
+        has_older |= voters_has(workers_busy(workers), i) && host->text && !host->status.shows_every_move;
         is_throttled |= workers->hosts[i].transfer.bytes_per_s > 0;
     }
     return has_older && (is_throttled || run->stored_count != before_count);

@@ -3,10 +3,12 @@
 #include "client/health/lack.h"
 
 /* Take a figure, if the host reports it. Returns whether it has changed. */
-static bool update(const struct host_asked *host, const char *path, uint64_t *number)
+static bool update(struct status_number reported, uint64_t *number)
 {
     const uint64_t before = *number;
-    return host_number(host, path, number) && *number != before;
+    if (reported.is_known)
+        *number = reported.value;
+    return *number != before;
 }
 
 struct scrub_run scrub_run_begin(const struct host_asked *host, enum member_state state, struct scrub request,
@@ -19,10 +21,10 @@ struct scrub_run scrub_run_begin(const struct host_asked *host, enum member_stat
                             .progress_ns = now_ns};
     if (state != MEMBER_UP || !host->text)
         run.state = state == MEMBER_DENIED ? SCRUB_DENIED : SCRUB_NOT_SERVING;
-    else if (!host->facts.checks_data)
+    else if (!host->status.can_scrub)
         run.state = SCRUB_UNSUPPORTED;
-    update(host, FIGURE_UPTIME_S, &run.uptime_s);
-    update(host, FIGURE_REPAIR_FRAGMENTS, &run.repaired_count);
+    update(host->status.uptime_s, &run.uptime_s);
+    update(host->status.repair.fragment_count, &run.repaired_count);
     return run;
 }
 
@@ -56,13 +58,12 @@ static void hear_acceptance(struct scrub_run *run, enum reply_status status, uin
 static bool take_comparisons(struct scrub_run *run, const struct host_asked *host)
 {
     const uint64_t before = run->compared_count;
-    uint64_t register_count;
-    if (!update(host, FIGURE_REPAIR_COMPARED, &run->compared_count))
+    if (!update(host->status.repair.compared_count, &run->compared_count))
         return false;
     if (before > 0 && run->compared_count > before)
         run->idle_compared_count += run->compared_count - before;
-    return !host_number(host, FIGURE_REGISTER_COUNT, &register_count) ||
-           run->idle_compared_count <= 2 * (register_count + lack_in_all(host).missing_count);
+    return !host->status.register_count.is_known ||
+           run->idle_compared_count <= 2 * (host->status.register_count.value + lack_in_all(host).missing_count);
 }
 
 /* Counters begin again at 0 when the host restarts. Returns whether there was progress. */
@@ -70,37 +71,36 @@ static bool take_figures(struct scrub_run *run, const struct host_asked *host)
 {
     const uint64_t uptime_s = run->uptime_s;
     const uint64_t repaired_count = run->repaired_count;
-    bool has_moved = update(host, FIGURE_REPAIR_FRAGMENTS, &run->repaired_count);
-    update(host, FIGURE_UPTIME_S, &run->uptime_s);
+    bool has_moved = update(host->status.repair.fragment_count, &run->repaired_count);
+    update(host->status.uptime_s, &run->uptime_s);
     const bool has_restarted = run->uptime_s < uptime_s || run->repaired_count < repaired_count;
     run->rebuilt_count += run->repaired_count - (has_restarted ? 0 : repaired_count);
     run->has_restarted |= has_restarted || run->is_away;
-    if (has_moved || has_restarted || (run->reads_fragments && host_says(host, FIGURE_SCRUB_IS_RUNNING, "true")))
+    if (has_moved || has_restarted || (run->reads_fragments && host->status.scrub.is_running))
         run->idle_compared_count = 0;
     const bool has_compared = take_comparisons(run, host);
     if (!run->reads_fragments)
         return has_moved || has_compared;
     /* Periodic surveys go on while a scrub hangs. */
-    has_moved |= has_compared && !host_says(host, FIGURE_SCRUB_IS_RUNNING, "true");
-    has_moved |= host_says(host, FIGURE_SCRUB_CHECKS_INDEX, "true");
-    has_moved |= update(host, FIGURE_SCRUB_REGISTERS, &run->register_count);
-    has_moved |= update(host, FIGURE_SCRUB_BYTES, &run->bytes);
-    update(host, FIGURE_SCRUB_DAMAGED, &run->damaged_count);
+    has_moved |= has_compared && !host->status.scrub.is_running;
+    has_moved |= host->status.scrub.checks_index;
+    has_moved |= update(host->status.scrub.register_count, &run->register_count);
+    has_moved |= update(host->status.scrub.bytes, &run->bytes);
+    update(host->status.scrub.damaged_count, &run->damaged_count);
     return has_moved;
 }
 
 static bool is_busy(const struct scrub_run *run, const struct host_asked *host)
 {
-    return host_says(host, FIGURE_REPAIR_IS_RUNNING, "true") || lack_in_all(host).is_catching_up ||
-           (run->reads_fragments && host_says(host, FIGURE_SCRUB_IS_RUNNING, "true"));
+    return host->status.repair.is_running || lack_in_all(host).is_catching_up ||
+           (run->reads_fragments && host->status.scrub.is_running);
 }
 
 /* A host continues its scrub after a restart, unless it ended before it had stored the request. */
 static void ask_for_rest(struct scrub_run *run, const struct host_asked *host, uint64_t now_ns)
 {
-    uint64_t age_s;
-    const bool is_scrubbed =
-        host_number(host, FIGURE_SCRUB_AGE_S, &age_s) && age_s <= (now_ns - run->accepted_ns) / 1000000000 + 1;
+    const struct status_number age_s = host->status.scrub.age_s;
+    const bool is_scrubbed = age_s.is_known && age_s.value <= (now_ns - run->accepted_ns) / 1000000000 + 1;
     run->request.reads_fragments &= !is_scrubbed;
     run->has_restarted = false;
     run->state = SCRUB_ASKING;
@@ -120,8 +120,8 @@ static void end_round(struct scrub_run *run, const struct host_asked *host)
 
 static void hear_status(struct scrub_run *run, const struct host_asked *host, uint64_t now_ns)
 {
-    if (host->facts.is_fenced || !host->facts.checks_data) {
-        run->state = host->facts.is_fenced ? SCRUB_NOT_SERVING : SCRUB_UNSUPPORTED;
+    if (host->status.is_fenced || !host->status.can_scrub) {
+        run->state = host->status.is_fenced ? SCRUB_NOT_SERVING : SCRUB_UNSUPPORTED;
         return;
     }
     if (take_figures(run, host))
@@ -137,11 +137,11 @@ static void hear_status(struct scrub_run *run, const struct host_asked *host, ui
 void scrub_run_hear(struct scrub_run *run, const struct host_asked *reply, uint64_t now_ns, uint64_t timeout_ns)
 {
     const bool is_there = reply->is_up && reply->has_answered && host_id_equal(&reply->hello.host, &run->host->id) &&
-                          !reply->facts.is_waiting;
+                          !reply->status.is_waiting;
     if (reply->denial)
         run->state = SCRUB_DENIED;
     else if (is_there && run->state == SCRUB_ASKING)
-        hear_acceptance(run, reply->status, now_ns);
+        hear_acceptance(run, reply->reply_status, now_ns);
     else if (is_there && reply->text)
         hear_status(run, reply, now_ns);
     run->is_away = !is_there;

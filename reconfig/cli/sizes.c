@@ -115,7 +115,7 @@ enum areg_error sizes_estimate(struct inquiry *inquiry, const struct cluster_vie
     direct_fini(&sampling.direct);
     double used_bytes = 0;
     for (unsigned i = 0; i < view->host_count; i++)
-        used_bytes += sampling.has_slot[i] ? (double)view->hosts[i].facts.used_bytes : 0;
+        used_bytes += sampling.has_slot[i] ? (double)view->hosts[i].status.used_bytes.value : 0;
     for (const struct shard *first = view->shards.at; first < end; first += first->pool->shard_count) {
         const struct sample *sample = sample_of(&sampling, first);
         sizes[sample - sampling.pools] = size_of(sample, first, slot_bytes_of(&sampling, sample, used_bytes));

@@ -24,13 +24,13 @@ bool shard_is_switching(const struct shard *shard)
 
 static bool presses(const struct host_asked *host, uint64_t count)
 {
-    return host->facts.has_free_bytes && tombstones_press(count, host->facts.used_bytes, host->facts.free_bytes);
+    return host->status.free_bytes.is_known &&
+           tombstones_press(count, host->status.used_bytes.value, host->status.free_bytes.value);
 }
 
 bool host_has_tombstone_pile(const struct host_asked *host)
 {
-    uint64_t count;
-    return host_number(host, FIGURE_TOMBSTONE_COUNT, &count) && presses(host, count);
+    return host->status.tombstone_count.is_known && presses(host, host->status.tombstone_count.value);
 }
 
 bool view_has_tombstone_pile(const struct cluster_view *view)
@@ -43,45 +43,28 @@ bool view_has_tombstone_pile(const struct cluster_view *view)
 
 double tombstones_bytes(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
 {
-    const double register_count = shard_share(shard, hosts, host_count, FIGURE_REGISTER_COUNT);
-    const double record_bytes = shard_share(shard, hosts, host_count, FIGURE_USED_BYTES) -
-                                shard_share(shard, hosts, host_count, FIGURE_FRAGMENT_BYTES);
-    const double tombstone_count = shard_share(shard, hosts, host_count, FIGURE_TOMBSTONE_COUNT);
-    return register_count > 0 && record_bytes > 0 ? record_bytes * tombstone_count / register_count : 0;
+    const struct shard_share share = shard_share(shard, hosts, host_count);
+    const double record_bytes = share.used_bytes - share.fragment_bytes;
+    return share.register_count > 0 && record_bytes > 0 ? record_bytes * share.tombstone_count / share.register_count
+                                                        : 0;
 }
 
 /* A compaction copies the records of the values. It may exceed the quota, and use half of the disk's reserve. */
 bool tombstones_can_drop(const struct proposal *proposal, const struct host_asked *host, double *needed_bytes,
                          uint64_t *room_bytes)
 {
-    uint64_t register_count;
-    uint64_t tombstone_count;
-    uint64_t disk_bytes;
+    const struct host_status *status = &host->status;
     for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
         const int position = config_member_index(&plan->wanted, &host->id);
         if (position >= 0 &&
             !(plan->wanted.kind >= POOL_TRANSACTIONAL && voters_has(plan->keeping, (unsigned)position)))
             return false;
     }
-    if (!host_number(host, FIGURE_REGISTER_COUNT, &register_count) ||
-        !host_number(host, FIGURE_TOMBSTONE_COUNT, &tombstone_count) ||
-        !host_number(host, FIGURE_DISK_FREE_BYTES, &disk_bytes) || register_count == 0)
+    if (!status->tombstone_count.is_known || !status->disk_free_bytes.is_known || status->register_count.value == 0)
         return false;
-    *needed_bytes *= 1 - (double)tombstone_count / (double)register_count;
-    *room_bytes = u64_max(*room_bytes, disk_bytes / 2);
+    *needed_bytes *= 1 - (double)status->tombstone_count.value / (double)status->register_count.value;
+    *room_bytes = u64_max(*room_bytes, status->disk_free_bytes.value / 2);
     return *needed_bytes <= (double)*room_bytes;
-}
-
-static uint64_t count_in(const struct json_field *pools, const struct pool *pool)
-{
-    char name[16];
-    uint64_t count;
-    snprintf(name, sizeof name, "%" PRIu32, pool->shard_first);
-    struct json_reader reader = json_reader_on(pools->text, pools->text_bytes);
-    for (struct json_field field; json_next(&reader, &field);)
-        if (json_name_is(&field, name) && json_get_count(&field, &count))
-            return count;
-    return 0;
 }
 
 /* Hosts report one sum for their slots in a pool. The slots of those that answer stand for all. */
@@ -91,12 +74,10 @@ static struct pile pile_of(const struct cluster_view *view, const struct shard *
     double sum = 0;
     unsigned slot_count = 0;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        struct json_field pools;
-        uint64_t register_count;
-        if (!host_figure(host, FIGURE_POOL_TOMBSTONES, &pools) || pools.kind != JSON_NESTED ||
-            !host_number(host, FIGURE_REGISTER_COUNT, &register_count))
+        if (!host->status.pool_tombstones.text || !host->status.register_count.is_known)
             continue;
-        const uint64_t count = count_in(&pools, first->pool);
+        const uint64_t register_count = host->status.register_count.value;
+        const uint64_t count = status_tombstones_in(&host->status, first->pool->shard_first);
         for (const struct shard *shard = first; shard < first + first->pool->shard_count; shard++)
             slot_count += shard->has_current && config_member_index(&shard->current, &host->id) >= 0;
         sum += (double)count;
@@ -146,17 +127,8 @@ static void print_pool(FILE *to, const struct cluster_view *view, const struct m
 /* The pools' counts leave out retired configurations, which the host is deleting. */
 static bool is_freeing(const struct host_asked *host)
 {
-    struct json_field pools;
-    uint64_t all_count;
-    uint64_t count;
-    double sum = 0;
-    if (!host_has_tombstone_pile(host) || !host_number(host, FIGURE_TOMBSTONE_COUNT, &all_count) ||
-        !host_figure(host, FIGURE_POOL_TOMBSTONES, &pools) || pools.kind != JSON_NESTED)
-        return false;
-    struct json_reader reader = json_reader_on(pools.text, pools.text_bytes);
-    for (struct json_field field; json_next(&reader, &field);)
-        sum += json_get_count(&field, &count) ? (double)count : 0;
-    return 2 * sum < (double)all_count;
+    return host_has_tombstone_pile(host) && host->status.pool_tombstones.text &&
+           2 * status_tombstones_in_pools(&host->status) < (double)host->status.tombstone_count.value;
 }
 
 void tombstones_print(FILE *to, const struct cluster_view *view, const struct map *map, bool is_verbose)

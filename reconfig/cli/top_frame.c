@@ -30,10 +30,10 @@ static double estimate_registers(const struct cluster_view *view, const struct t
     for (unsigned i = 0; i < change->from.member_count; i++) {
         const struct host_id *id = &change->from.members[i].id;
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
-        uint64_t count;
         if (!voters_has(code_holders(change->from.code), i) || !host || !host_is_there(host) ||
-            member_state(&change->from, i, host) != MEMBER_UP || !host_number(host, FIGURE_REGISTER_COUNT, &count))
+            member_state(&change->from, i, host) != MEMBER_UP || !host->status.register_count.is_known)
             continue;
+        const uint64_t count = host->status.register_count.value;
         const uint64_t moved_count = config_member_index(&change->to, id) >= 0 ? change->register_count : 0;
         const unsigned held_count = host->membership_count; /* It may hold only some shards of the pool. */
         const uint64_t factor = held_count > 0 ? (change->shard_count + held_count - 1) / held_count : 1;

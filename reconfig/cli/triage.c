@@ -123,7 +123,7 @@ static enum exit_code check_members(const struct triage *triage, const struct sh
                           "%s%s%s to the command",
                           id->text, findings_state_text(state, host, text), id->text, stays ? "=" : "",
                           stays ? successor : "");
-        if (is_survivor && host_is_older(host))
+        if (is_survivor && host->text && !host->status.can_rescue)
             return refuse(triage, shard, EXIT_CODE_REFUSED, PROPOSAL_OLDER_FORMAT, id->text);
     }
     return EXIT_CODE_OK;

@@ -8,7 +8,7 @@
 
 bool worker_has_told(const struct host_asked *host)
 {
-    return host->has_answered && host->status == REPLY_OK;
+    return host->has_answered && host->reply_status == REPLY_OK;
 }
 
 static void sum_up(struct workers *workers)

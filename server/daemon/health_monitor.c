@@ -51,7 +51,6 @@ static bool is_denied(const struct shards *shards)
 static unsigned count_judges(struct inquiry *inquiry, unsigned first, unsigned host_count)
 {
     struct host_asked *hosts = calloc(host_count, sizeof *hosts);
-    struct json_field address;
     unsigned count = 0;
     if (!hosts)
         return 0;
@@ -59,8 +58,8 @@ static unsigned count_judges(struct inquiry *inquiry, unsigned first, unsigned h
         hosts[i] = host_query(&inquiry->map->hosts[first + i].id, inquiry->map->hosts[first + i].address, DIRECT_QUICK);
     const enum areg_error error = hosts_ask(inquiry, hosts, host_count, clock_now_ns() + ROLL_CALL_NS);
     for (const struct host_asked *host = hosts; host < hosts + host_count && !error; host++)
-        count += host_is_there(host) && !host->facts.is_fenced && !host_is_foreign(host, inquiry->map->cluster) &&
-                 host_figure(host, FIGURE_METRICS_ADDRESS, &address);
+        count += host_is_there(host) && !host->status.is_fenced && !host_is_foreign(host, inquiry->map->cluster) &&
+                 host->status.serves_metrics;
     hosts_free(hosts, host_count);
     return count;
 }

@@ -109,7 +109,7 @@ static const struct metric METRICS[] = {
     TEXT(FIGURE_GENESIS, genesis, "digest of the cluster file; the same on all hosts", .label = "genesis"),
     TEXT("incarnation", incarnation, "random number, drawn when the data directory was created",
         .label = "incarnation"),
-    TEXT("version", version, "release of `aregd`", .label = "version"),
+    TEXT(FIGURE_VERSION, version, "release of `aregd`", .label = "version"),
     GAUGE("protocol", "", protocol, "version of the protocol between programs"),
     GAUGE(FIGURE_CAN_DECIDE, "", can_decide, "`true`: the host can serve decided pools; since 0.1.0",
         .series = NO_SERIES),
@@ -180,7 +180,7 @@ static const struct metric METRICS[] = {
     COUNTER("replica.trims", "", replica.trims, "older values dropped"),
     COUNTER("replica.trims_forced", "", replica.trims_forced, "values dropped early: a register had too many"),
     COUNTER(FIGURE_DAMAGED, "", replica.damaged, "fragments found with a wrong checksum, each time that they are read"),
-    COUNTER("replica.full", "", replica.full, "replies \"no room\" to writes. A write asks for space before it sends "
+    COUNTER(FIGURE_REFUSED, "", replica.full, "replies \"no room\" to writes. A write asks for space before it sends "
         "its value, and again while it waits; refused writes that sent their value anyway count, too"),
     COUNTER("replica.invalid", "", replica.invalid, "invalid requests, which were refused"),
     GAUGE(FIGURE_MEMBERSHIPS, "", replica.memberships, "configurations that the host is a member of"),

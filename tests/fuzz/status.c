@@ -54,7 +54,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
     char *status = strndup(bytes > 0 ? (const char *)at : "", bytes);
     CHECK(status != NULL);
     reported_init(&reported, "repl:3");
-    reported.hosts[0].text = reported.hosts[1].text = status;
+    host_set_status(&reported.hosts[0], status);
+    host_set_status(&reported.hosts[1], status);
     hosts_take_facts(reported.hosts, reported.view.host_count);
     census_take(&reported.view, &census);
     check_text(&reported.view, &census);

@@ -129,7 +129,7 @@ static void print_hosts(const struct map *map, const struct cluster_view *view)
         snprintf(row->state, sizeof row->state, "%s%s%s", asked && host_is_there(asked) ? "up" : "down",
                  asked && findings_of_host(view, asked).is_full ? ", full" : "", host->is_leaving ? ", leaving" : "");
         if (asked && host_capacity_bytes(asked) > 0) {
-            units_print_bytes(asked->facts.used_bytes, row->used);
+            units_print_bytes(asked->status.used_bytes.value, row->used);
             units_print_bytes(host_capacity_bytes(asked), row->capacity);
         }
         table_fit(columns, row);
@@ -150,7 +150,7 @@ static void print_hosts_json(const struct map *map, const struct cluster_view *v
                i > 0 ? "," : "", host->id.text, host->address, host->rack, host->weight, count_slots(map, i),
                asked && host_is_there(asked) ? "true" : "false", host->is_leaving ? "true" : "false");
         if (asked && host_capacity_bytes(asked) > 0)
-            printf("\"used_bytes\":%" PRIu64 ",\"capacity_bytes\":%" PRIu64 "}", asked->facts.used_bytes,
+            printf("\"used_bytes\":%" PRIu64 ",\"capacity_bytes\":%" PRIu64 "}", asked->status.used_bytes.value,
                    host_capacity_bytes(asked));
         else
             fputs("\"used_bytes\":null,\"capacity_bytes\":null}", stdout);

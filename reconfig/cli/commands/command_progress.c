@@ -319,7 +319,7 @@ static double prepare(struct admin *admin, const struct shards *shards)
     for (unsigned i = 0; i < shards->count; i++) {
         if (!is_pending(&shards->at[i]))
             continue;
-        sum += shard_share(&shards->at[i], hosts, host_count, FIGURE_REGISTER_COUNT);
+        sum += shard_share(&shards->at[i], hosts, host_count).register_count;
         next[next_count++] = &shards->at[i].pending;
     }
     past_hand_over(admin, shards, next, next_count, hosts, host_count);

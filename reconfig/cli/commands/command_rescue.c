@@ -115,7 +115,7 @@ static enum exit_code look(struct rescuer *rescuer)
 static bool has_waiting_host(const struct cluster_view *view)
 {
     for (unsigned i = 0; i < view->host_count; i++)
-        if (view->hosts[i].facts.is_waiting)
+        if (view->hosts[i].status.is_waiting)
             return true;
     return false;
 }
@@ -406,7 +406,7 @@ static bool finish_pending(struct rescuer *rescuer)
         end_pause_and_limit(rescuer, shard);
         add_run(rescuer, &rescuer->finishes, shard, NULL);
         if (shard->has_pending)
-            register_count += shard_share(shard, rescuer->view.hosts, rescuer->view.host_count, FIGURE_REGISTER_COUNT);
+            register_count += shard_share(shard, rescuer->view.hosts, rescuer->view.host_count).register_count;
     }
     carry_out_runs(rescuer, &rescuer->finishes, register_count);
     for (const struct run *run = rescuer->finishes.at; run < rescuer->finishes.at + rescuer->finishes.count; run++) {

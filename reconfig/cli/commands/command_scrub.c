@@ -76,11 +76,10 @@ static void show_progress(const struct scrubbing *scrubbing)
     unsigned host_count = 0;
     char bytes[UNITS_TEXT_BYTES];
     for (const struct scrub_run *run = scrubbing->runs; run < scrubbing->runs + scrubbing->run_count; run++) {
-        uint64_t count;
         if (run->state > SCRUB_FINISHED)
             continue;
         host_count++;
-        total_count += host_number(run->host, FIGURE_REGISTER_COUNT, &count) ? count : 0;
+        total_count += run->host->status.register_count.value;
         sum.register_count += run->register_count;
         sum.bytes += run->bytes;
         sum.damaged_count += run->damaged_count;

@@ -52,20 +52,19 @@ static void fill_row(const struct host_asked *host, struct security_row *row)
         [SECURITY_CLOSED] = "closed",
     };
     const enum host_security security = host_security(host);
-    uint64_t count;
     *row = (struct security_row){0};
     snprintf(row->id, sizeof row->id, "%s", host->id.text);
-    if (host_number(host, FIGURE_SEALED_CONNECTIONS, &count))
-        snprintf(row->sealed, sizeof row->sealed, "%" PRIu64, count);
-    if (host_number(host, FIGURE_OPEN_CONNECTIONS, &count))
-        snprintf(row->open, sizeof row->open, "%" PRIu64, count);
+    if (host->status.security.sealed_count.is_known)
+        snprintf(row->sealed, sizeof row->sealed, "%" PRIu64, host->status.security.sealed_count.value);
+    if (host->status.security.open_count.is_known)
+        snprintf(row->open, sizeof row->open, "%" PRIu64, host->status.security.open_count.value);
     if (security == SECURITY_UNKNOWN && host->denial)
         snprintf(row->state, sizeof row->state, "denied: %s", denial_sentence(host->denial));
     else if (security == SECURITY_UNKNOWN && host->is_up)
         snprintf(row->state, sizeof row->state, "no status from this host");
     else
         snprintf(row->state, sizeof row->state, "%s%s", states[security],
-                 host_says(host, FIGURE_SECURITY_IS_CONFIRMED, "false") ? ", allow-list not confirmed" : "");
+                 host->status.security.is_unconfirmed ? ", allow-list not confirmed" : "");
 }
 
 static void print_hosts(const struct cluster_view *view)
@@ -234,11 +233,10 @@ static const struct host_id *find_unverified(const struct allow_place *place, en
         view_ask_again(place->admin->inquiry, view, inquiry_answer_ns(place->admin->inquiry), &host_count);
     for (unsigned i = 0; i < view->host_count && !unverified; i++) {
         const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
-        uint64_t open_count = 0;
         if (!place->has_stored[i] || view->hosts[i].membership_count == 0)
             continue;
         if (!host || host_security(host) != wanted ||
-            (wanted == SECURITY_CLOSED && host_number(host, FIGURE_OPEN_CONNECTIONS, &open_count) && open_count > 0))
+            (wanted == SECURITY_CLOSED && host->status.security.open_count.value > 0))
             unverified = &view->hosts[i].id;
     }
     hosts_free(hosts, host_count);

@@ -137,8 +137,8 @@ static const char *state_text_of(enum member_state state, const struct host_aske
 {
     if (state != MEMBER_SILENT || !next_step_rebuilds(next, &host->id))
         return findings_state_text(state, host, text);
-    const bool is_gone = host_says(host, FIGURE_HAS_LOST_DATA, "true");
-    if (!is_gone && host_says(host, FIGURE_IS_READY, "false"))
+    const bool is_gone = host->status.has_lost_data;
+    if (!is_gone && host->status.is_unready)
         return findings_state_text(state, host, text);
     snprintf(text, STATE_TEXT_BYTES, "not serving: its data is gone (run: areg-reconfig apply replace %s %s)%s",
              host->id.text, host->id.text, is_gone ? "" : ", or it is still starting");
@@ -155,7 +155,6 @@ static void fill_row(const struct cluster_view *view, const struct next_step *ne
     const bool is_leaving = shards_founded_map(&view->shards) && (!mapped || mapped->is_leaving);
     const bool is_catching_up = findings_lack(view, host).is_catching_up;
     char state_text[STATE_TEXT_BYTES];
-    uint64_t bytes;
     *row = (struct host_row){.is_notable = findings.state != MEMBER_UP || findings.is_full || is_catching_up ||
                                            is_leaving || host_is_nearly_full(host)};
     snprintf(row->rack, sizeof row->rack, "%s", mapped && mapped->rack[0] ? mapped->rack : "-");
@@ -163,14 +162,14 @@ static void fill_row(const struct cluster_view *view, const struct next_step *ne
              slots.wanted_count);
     snprintf(row->id, sizeof row->id, "%s", host->id.text);
     snprintf(row->address, sizeof row->address, "%s", host->address);
-    if (host_number(host, FIGURE_USED_BYTES, &bytes))
-        units_print_bytes(bytes, row->used);
-    if (host->facts.has_free_bytes)
-        units_print_bytes(host->facts.free_bytes, row->free);
+    if (host->status.used_bytes.is_known)
+        units_print_bytes(host->status.used_bytes.value, row->used);
+    if (host->status.free_bytes.is_known)
+        units_print_bytes(host->status.free_bytes.value, row->free);
     snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s%s", is_red ? "\033[31m" : "",
              state_text_of(findings.state, host, next, state_text), findings.is_full ? ", full" : "",
              is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "", is_leaving ? ", leaving" : "",
-             host_says(host, FIGURE_SYNC, "none") ? ", sync none" : "");
+             host->status.skips_sync ? ", sync none" : "");
 }
 
 /* The members of the selected shards, and the other hosts of the map unless a pool is selected. */
@@ -242,8 +241,8 @@ static void print_late_expiry(const struct cluster_view *view)
     const struct host_asked *latest = NULL;
     uint64_t latest_s = LATE_S_MIN;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        uint64_t late_s;
-        if (host_number(host, FIGURE_EXPIRY_LATE_S, &late_s) && late_s >= latest_s) {
+        const uint64_t late_s = host->status.expiry_late_s.value;
+        if (late_s >= latest_s) {
             latest = host;
             latest_s = late_s;
         }
@@ -293,19 +292,19 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
 static void print_facts_json(const struct cluster_view *view, const struct host_asked *host,
                              const struct host_findings *findings)
 {
-    if (host->facts.has_free_bytes)
-        printf("\"free_bytes\":%" PRIu64, host->facts.free_bytes);
+    if (host->status.free_bytes.is_known)
+        printf("\"free_bytes\":%" PRIu64, host->status.free_bytes.value);
     else
         fputs("\"free_bytes\":null", stdout);
     printf(",\"full\":%s,\"other_cluster\":%s,\"damaged\":%" PRIu64 ",\"cannot_reach\":[",
            findings->is_full ? "true" : "false", findings->state == MEMBER_FOREIGN ? "true" : "false",
-           host->facts.damaged_count);
+           host->status.damaged_count.value);
     for (unsigned i = 0, count = 0; i < view->host_count; i++)
         if (findings_is_cut(view, host, &view->hosts[i]))
             printf("%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
     printf("],\"fenced\":%s,\"waiting\":%s,\"lacks\":", findings->state == MEMBER_FENCED ? "true" : "false",
            findings->state == MEMBER_WAITING ? "true" : "false");
-    if (host->facts.checks_data)
+    if (host->status.can_scrub)
         lack_print_json(stdout, findings_lack(view, host));
     else
         fputs("null", stdout);
@@ -486,7 +485,7 @@ static void warn_of_doubts(const struct admin *admin, const struct cluster_view 
         lacking_count += is_lacking;
         for (unsigned i = 0; i < admin->call->word_count; i++)
             is_one_stopped |= is_lacking && host_id_equal(&host->id, &ids[i]);
-        if (host->facts.damaged_count > 0 && !host->facts.checks_data)
+        if (host->status.damaged_count.value > 0 && !host->status.can_scrub)
             call_warn(admin->call, "%s has met damaged fragments: their values may need the hosts that you stop",
                       host->id.text);
     }

@@ -11,18 +11,11 @@
 
 enum host_security host_security(const struct host_asked *host)
 {
-    struct json_field figure;
     if (host->denial == DENIAL_HOST_OPEN)
         return SECURITY_OFF;
     if (host->denial == DENIAL_NO_KEY)
         return SECURITY_CLOSED;
-    if (!host_is_there(host) || !host->text)
-        return SECURITY_UNKNOWN;
-    if (!json_find(host->text, FIGURE_SECURITY_STATE, &figure))
-        return SECURITY_OLDER;
-    if (host_says(host, FIGURE_SECURITY_STATE, "off"))
-        return SECURITY_OFF;
-    return host_says(host, FIGURE_SECURITY_STATE, "closed") ? SECURITY_CLOSED : SECURITY_OPEN;
+    return host_is_there(host) ? host->status.security.state : SECURITY_UNKNOWN;
 }
 
 const char *host_security_name(enum host_security security)
@@ -74,17 +67,14 @@ void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool
 {
     char digests[DEALER_COUNT_MAX][2 * DIGEST_BYTES + 1];
     unsigned known_count = 0;
-    for (unsigned i = 0; i < host_count; i++) {
-        if (!host_text(&hosts[i], FIGURE_SECURITY_LIST, digests[i], sizeof digests[i]))
-            digests[i][0] = 0;
-        known_count += digests[i][0] != 0;
-    }
+    for (unsigned i = 0; i < host_count; i++)
+        known_count += status_copy_text(&hosts[i].status.security.list_digest, digests[i], sizeof digests[i]);
     for (unsigned i = 0; i < host_count; i++) {
         unsigned same_count = 0;
         for (unsigned j = 0; j < host_count; j++)
             same_count += strcmp(digests[i], digests[j]) == 0;
-        is_adrift[i] = digests[i][0] && (same_count < quorum_majority(known_count) ||
-                                         host_says(&hosts[i], FIGURE_SECURITY_IS_CONFIRMED, "false"));
+        is_adrift[i] =
+            digests[i][0] && (same_count < quorum_majority(known_count) || hosts[i].status.security.is_unconfirmed);
     }
 }
 
@@ -110,9 +100,9 @@ static bool read_caller(const char *text, size_t text_bytes, struct open_caller 
 /* The array holds flat objects, and no address has a brace. Returns the number of callers. */
 static unsigned read_callers(const struct host_asked *host, struct open_caller callers[OPEN_CALLER_COUNT_MAX])
 {
-    struct json_field array;
+    const struct json_field array = host->status.security.open_callers;
     unsigned count = 0;
-    if (!host_figure(host, FIGURE_OPEN_CALLERS, &array))
+    if (!array.text)
         return 0;
     const char *end = array.text + array.text_bytes;
     for (const char *at = array.text; count < OPEN_CALLER_COUNT_MAX;) {

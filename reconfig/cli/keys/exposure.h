@@ -5,13 +5,6 @@
 #include "client/health/hosts.h"
 #include "net/server/gate.h"
 
-enum host_security {
-    SECURITY_UNKNOWN, /* no answer, or another host's */
-    SECURITY_OLDER,   /* its release has no keys */
-    SECURITY_OFF,     /* it has no key */
-    SECURITY_OPEN,    /* it has a key, and also serves open connections */
-    SECURITY_CLOSED,
-};
 enum host_security host_security(const struct host_asked *host);
 /** "unknown", "older_release", "off", "open" or "closed". */
 const char *host_security_name(enum host_security security);

@@ -134,9 +134,9 @@ const char *findings_state_text(enum member_state state, const struct host_asked
         [MEMBER_FENCED] = "not serving: fenced",
         [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
     };
-    if (state == MEMBER_SILENT && host_says(host, FIGURE_HAS_LOST_DATA, "true"))
+    if (state == MEMBER_SILENT && host->status.has_lost_data)
         return "not serving: its data is gone";
-    if (state == MEMBER_SILENT && host_says(host, FIGURE_IS_READY, "false"))
+    if (state == MEMBER_SILENT && host->status.is_unready)
         return "not serving: starting with a new directory; stop no host until the other members have accepted it";
     if (state != MEMBER_DENIED)
         return texts[state];
@@ -159,25 +159,23 @@ static void warn_of_cuts(FILE *to, const struct cluster_view *view, const struct
 
 static void warn_of_fullness(FILE *to, const struct host_asked *host, uint64_t needed_bytes)
 {
+    static const char *const REMEDIES[] = {
+        [SPACE_LIMIT_UNKNOWN] = "give it more space",
+        [SPACE_LIMIT_DISK] = "free space on its disk (storage.reserve stays free)",
+        [SPACE_LIMIT_QUOTA] = "raise its storage.quota",
+        [SPACE_LIMIT_FILE_SIZE] = "raise its limit on file sizes (ulimit -f)",
+    };
     /* An emptied store still uses some space, so deletions may never free enough on a small host. */
-    uint64_t used_bytes;
-    const bool is_small =
-        host_number(host, FIGURE_USED_BYTES, &used_bytes) && used_bytes + host->facts.free_bytes < 2 * needed_bytes;
+    const bool is_small = host->status.used_bytes.is_known &&
+                          host->status.used_bytes.value + host->status.free_bytes.value < 2 * needed_bytes;
     char needed_text[UNITS_TEXT_BYTES];
     char free_text[UNITS_TEXT_BYTES];
-    const char *remedy = "give it more space"; /* older releases do not report what limits them */
-    if (host_says(host, FIGURE_LIMITED_BY, "quota"))
-        remedy = "raise its storage.quota";
-    else if (host_says(host, FIGURE_LIMITED_BY, "disk"))
-        remedy = "free space on its disk (storage.reserve stays free)";
-    else if (host_says(host, FIGURE_LIMITED_BY, "file_size"))
-        remedy = "raise its limit on file sizes (ulimit -f)";
     fprintf(to, "warning: %s is full: %s is free, and it needs at least %s; %s%s\n", host->id.text,
-            units_print_bytes(host->facts.free_bytes, free_text), units_print_bytes(needed_bytes, needed_text),
+            units_print_bytes(host->status.free_bytes.value, free_text), units_print_bytes(needed_bytes, needed_text),
             host_has_tombstone_pile(host) ? "drop its tombstones (see below), or "
             : is_small                    ? ""
                                           : "delete values, or ",
-            remedy);
+            REMEDIES[host->status.space_limit]);
 }
 
 static void warn_of_lack(FILE *to, const struct host_asked *host, struct lack lack, bool is_full)
@@ -202,13 +200,13 @@ static void warn_of_fence(FILE *to, const struct host_asked *host)
 {
     const char *id = host->id.text;
     char why[FENCE_WHY_BYTES_MAX];
-    if (!host_text(host, FIGURE_FENCE_WHY, why, sizeof why) || !why[0])
+    if (!status_copy_text(&host->status.fence_why, why, sizeof why))
         snprintf(why, sizeof why, "%s",
-                 host->facts.is_fenced ? "see its log" : "in some shards, too few members have answered it");
-    fprintf(to, "warning: %s is %s: ", id, host->facts.is_fenced ? "fenced" : "starting");
+                 host->status.is_fenced ? "see its log" : "in some shards, too few members have answered it");
+    fprintf(to, "warning: %s is %s: ", id, host->status.is_fenced ? "fenced" : "starting");
     escape_print_message(to, why);
     fputc('\n', to);
-    if (host_says(host, FIGURE_FENCE, "went_back"))
+    if (host->status.is_old_copy)
         fputs("  if the whole cluster was restored on purpose: stop it, run aregd --accept-data DIR, and start it\n",
               to);
 }
@@ -218,8 +216,8 @@ static bool is_outnumbered(const struct cluster *cluster, const struct cluster_v
 {
     int lead = 0;
     for (unsigned i = 0; i < view->host_count; i++) {
-        struct config_id digest;
-        if (host_genesis(&view->hosts[i], &digest))
+        const struct config_id digest = view->hosts[i].status.genesis;
+        if (view->hosts[i].status.has_genesis)
             lead += config_id_equal(digest, cluster->digest) - config_id_equal(digest, other);
     }
     return lead > 0;
@@ -229,18 +227,17 @@ static bool is_outnumbered(const struct cluster *cluster, const struct cluster_v
 static void warn_of_other_cluster(FILE *to, const struct cluster *cluster, const struct cluster_view *view,
                                   const struct host_asked *host)
 {
-    struct config_id digest;
+    const struct config_id digest = host->status.genesis;
     char text[CONFIG_ID_TEXT_BYTES];
     char own_text[CONFIG_ID_TEXT_BYTES];
-    uint64_t register_count;
-    if (!host_genesis(host, &digest))
+    if (!host->status.has_genesis)
         return;
     fprintf(to, "warning: %s was started from another cluster file (genesis): its digest is %s, not %s\n",
             host->id.text, config_id_print(digest, text), config_id_print(cluster->digest, own_text));
     if (!is_outnumbered(cluster, view, digest))
         fprintf(to, "  the seed that answered may be the host with the wrong file: ask again with %s as the seed\n",
                 host->address);
-    else if (host_number(host, FIGURE_REGISTER_COUNT, &register_count) && register_count == 0)
+    else if (host->status.register_count.is_known && host->status.register_count.value == 0)
         fprintf(to, "  stop %s, move its data directory aside, and start it with the cluster file of the others\n",
                 host->id.text);
     else
@@ -269,11 +266,11 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
                     100 * host_fullness(host),
                     host_has_tombstone_pile(host) ? "drop its tombstones (see below)" : "delete values");
         warn_of_lack(to, host, findings_lack(view, host), findings.is_full);
-        if (host->facts.damaged_count > 0 && !host->facts.checks_data)
+        if (host->status.damaged_count.value > 0 && !host->status.can_scrub)
             fprintf(to,
                     "warning: %s has met a damaged fragment %" PRIu64
                     " time%s since its start; values may be lost: its log names the registers\n",
-                    host->id.text, host->facts.damaged_count, host->facts.damaged_count == 1 ? "" : "s");
+                    host->id.text, host->status.damaged_count.value, host->status.damaged_count.value == 1 ? "" : "s");
         warn_of_cuts(to, view, host);
     }
 }

@@ -257,7 +257,7 @@ static void print_obstacles(FILE *to, const struct cluster_view *view)
 {
     char why[OBSTACLE_BYTES_MAX];
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_text(host, FIGURE_HELD_UP, why, sizeof why) && why[0]) {
+        if (status_copy_text(&host->status.held_up, why, sizeof why)) {
             char *advice = strstr(why, "; for the next step, run: areg-reconfig status");
             if (advice)
                 *advice = 0;
@@ -300,7 +300,7 @@ void capacity_print_warning(FILE *to, const struct cluster_view *view)
         fprintf(to,
                 "warning: the loss of %s could not be repaired: it stores %s, and the hosts that would take "
                 "its slots lack about %s; add a host, or delete values\n",
-                capacity.largest->id.text, units_print_bytes(capacity.largest->facts.used_bytes, used),
+                capacity.largest->id.text, units_print_bytes(capacity.largest->status.used_bytes.value, used),
                 units_print_bytes(capacity.shortfall_bytes, shortfall));
 }
 

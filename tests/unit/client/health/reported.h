@@ -24,6 +24,7 @@ static inline void reported_set(struct reported *reported, unsigned index, const
 {
     snprintf(reported->texts[index], sizeof reported->texts[index], "{\"repair\":{\"shards\":{%s},\"keys\":[%s]}%s%s}",
              shards, keys, more[0] ? "," : "", more);
+    host_set_status(&reported->hosts[index], reported->texts[index]);
     hosts_take_facts(reported->hosts, reported->view.host_count);
 }
 
@@ -40,7 +41,6 @@ static inline void reported_init(struct reported *reported, const char *code_tex
         snprintf(host->id.text, sizeof host->id.text, "s%u", i);
         host->is_up = host->has_answered = true;
         host->hello.host = host->id;
-        host->text = reported->texts[i];
         reported_set(reported, i, "", "", "");
     }
     for (unsigned i = 0; i < REPORTED_SHARD_COUNT; i++) {

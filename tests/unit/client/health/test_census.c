@@ -93,9 +93,11 @@ static void hosts_of_older_releases_are_named_as_not_checked(void **state)
     (void)state;
     reported_init(&cluster, "repl:2");
     snprintf(cluster.texts[0], sizeof cluster.texts[0], "{}");
+    host_set_status(&cluster.hosts[0], cluster.texts[0]);
     reported_set(&cluster, 1, "", "", "");
     assert_non_null(strstr(printed(FORM_TEXT), "missing\n  not checked: s0 (an older release"));
     snprintf(cluster.texts[1], sizeof cluster.texts[1], "{}");
+    host_set_status(&cluster.hosts[1], cluster.texts[1]);
     hosts_take_facts(cluster.hosts, 2);
     assert_non_null(strstr(printed(FORM_TEXT), "data: not checked\n"));
     assert_string_equal(printed(FORM_SCRUBS), "");

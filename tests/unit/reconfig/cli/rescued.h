@@ -43,8 +43,10 @@ static inline struct shard *shard_at(uint32_t number)
 /** Give these hosts a status with these figures. */
 static inline void report(const char *hosts, const char *figures)
 {
-    for (; *hosts; hosts++)
+    for (; *hosts; hosts++) {
         snprintf(rescued.texts[*hosts - '1'], sizeof rescued.texts[0], "{%s}", figures);
+        host_set_status(&rescued.hosts[*hosts - '1'], rescued.texts[*hosts - '1']);
+    }
     hosts_take_facts(rescued.hosts, RESCUED_HOST_COUNT);
 }
 
@@ -151,7 +153,7 @@ static inline void rescued_open(void)
         rescued.hosts[i].is_up = rescued.hosts[i].has_answered = true;
         rescued.hosts[i].hello =
             (struct hello_reply){.host = member.id, .incarnation = member.incarnation, .knows_maps = true};
-        rescued.hosts[i].text = rescued.texts[i];
+        host_set_status(&rescued.hosts[i], rescued.texts[i]);
     }
     for (unsigned i = 0; i < RESCUED_SHARD_COUNT; i++) {
         struct shard *shard = &rescued.shards[i];

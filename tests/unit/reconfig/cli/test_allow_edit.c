@@ -123,8 +123,9 @@ static void a_member_keeps_every_key_that_it_may_be_using(void **state)
     char status[128];
     snprintf(status, sizeof status, "{\"security\":{\"key\":\"%s\"}}",
              public_key_print(&(struct public_key){{S1_NEW}}, key));
-    struct host_asked hosts[] = {{.id = {"s1"}, .membership_count = 1, .proof = {{"s1"}, ROLE_ADMIN}, .text = status},
+    struct host_asked hosts[] = {{.id = {"s1"}, .membership_count = 1, .proof = {{"s1"}, ROLE_ADMIN}},
                                  {.id = {"s2"}, .membership_count = 1}};
+    host_set_status(&hosts[0], status);
     const struct key_users users = {.hosts = hosts, .host_count = 2};
     assert_safety(*state, edit_of(EDIT_REMOVE_KEY, "", S1_OLD, 0), users, NULL);
     assert_safety(*state, edit_of(EDIT_REMOVE_KEY, "", S1_NEW, 0), users, "s1 still uses");

@@ -11,7 +11,9 @@
 
 static struct host_asked member_with(const char *status)
 {
-    return (struct host_asked){.membership_count = 1, .is_up = status != NULL, .text = status ? strdup(status) : NULL};
+    struct host_asked host = {.membership_count = 1, .is_up = status != NULL};
+    host_set_status(&host, status ? strdup(status) : NULL);
+    return host;
 }
 
 static void a_cluster_is_closed_only_if_every_member_that_answers_is(void **state)

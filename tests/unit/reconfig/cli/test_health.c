@@ -169,7 +169,7 @@ static void set_free(struct host_asked hosts[HOST_MAX], uint32_t which, uint64_t
 {
     for (unsigned i = 0; i < HOST_MAX; i++)
         if (which >> i & 1)
-            hosts[i].facts = (struct host_facts){.has_free_bytes = true, .free_bytes = free_bytes};
+            hosts[i].status.free_bytes = (struct status_number){true, free_bytes};
 }
 
 /* The dumb twin of the spare counts: for each set of members, try the loss of each one. */
@@ -220,7 +220,7 @@ static void every_mix_of_down_and_full_members_is_judged_right_with_every_code(v
 
 static bool is_full_with(const char *code, unsigned member_index, uint64_t free_bytes)
 {
-    const struct host_asked host = {.facts = {.has_free_bytes = true, .free_bytes = free_bytes}};
+    const struct host_asked host = {.status.free_bytes = {true, free_bytes}};
     return health_is_full(config_of(code, 0).code, member_index, &host);
 }
 
@@ -238,9 +238,9 @@ static void a_small_quota_is_full_when_half_of_it_is_used(void **state)
 {
     (void)state;
     const struct code code = config_of("repl:3", 0).code;
-    struct host_asked host = {.facts = {.quota_bytes = 4 << 20, .has_free_bytes = true, .free_bytes = 2 << 20}};
+    struct host_asked host = {.status = {.quota_bytes = {true, 4 << 20}, .free_bytes = {true, 2 << 20}}};
     assert_false(health_is_full(code, 0, &host));
-    host.facts.free_bytes--;
+    host.status.free_bytes.value--;
     assert_true(health_is_full(code, 0, &host));
 }
 
@@ -270,7 +270,7 @@ static void nearly_full_members_that_share_their_fragments_block_no_change(void 
     set_free(hosts, 0x1F, 1 << 20);
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_BLOCKED);
     for (unsigned i = 0; i < 5; i++)
-        hosts[i].facts.shares_fragments = true;
+        hosts[i].status.shares_fragments = true;
     assert_int_equal(shard_health(&shard, hosts, HOST_MAX, NULL, 0).change, CHANGE_UNKNOWN);
 }
 
@@ -297,25 +297,6 @@ static void a_change_is_blocked_while_a_new_member_reaches_no_quorum_of_the_old_
         assert_int_equal(findings_is_cut(&view, &hosts[4], &hosts[0]), missed & 1);
         assert_false(findings_is_cut(&view, &hosts[0], &hosts[4]));
     }
-}
-
-static uint64_t free_bytes_of(const char *store)
-{
-    char text[STATUS_TEXT_BYTES];
-    uint64_t free_bytes;
-    snprintf(text, sizeof text, "{\"store\":{\"used_bytes\":30,\"file_bytes\":50,%s}}", store);
-    return host_free_bytes(&(struct host_asked){.text = text}, &free_bytes) ? free_bytes : UINT64_MAX;
-}
-
-static void the_free_space_of_an_older_release_is_estimated(void **state)
-{
-    (void)state;
-    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"free_bytes\":7"), 7);
-    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"quota_bytes\":0"), 920);
-    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"quota_bytes\":100"), 70);
-    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"quota_bytes\":10"), 0);
-    assert_int_equal(free_bytes_of("\"disk_free_bytes\":900,\"is_full\":true"), 0);
-    assert_int_equal(free_bytes_of("\"disk_free_bytes\":\"much\""), UINT64_MAX);
 }
 
 /* ---------------------------------------------------------------- cuts */
@@ -361,8 +342,8 @@ static bool s0_misses_s1(unsigned uptime_s, unsigned other_uptime_s, const char 
     make_hosts(hosts, 0x03);
     snprintf(texts[0], sizeof texts[0], "{\"uptime_s\":%u%s}", uptime_s, heard);
     snprintf(texts[1], sizeof texts[1], "{\"uptime_s\":%u}", other_uptime_s);
-    hosts[0].text = texts[0];
-    hosts[1].text = texts[1];
+    host_set_status(&hosts[0], texts[0]);
+    host_set_status(&hosts[1], texts[1]);
     hosts_take_facts(hosts, HOST_MAX);
     return host_misses(hosts, &hosts[0], &hosts[1]);
 }
@@ -392,7 +373,7 @@ static struct shard_health health_of_change(const char *first, const char *secon
     make_hosts(hosts, 0x07);
     for (unsigned i = 0; i < 3; i++) {
         snprintf(texts[i], sizeof texts[i], "{\"transfers\":{%s}}", reports[i] ? reports[i] : "");
-        hosts[i].text = reports[i] ? texts[i] : NULL;
+        host_set_status(&hosts[i], reports[i] ? texts[i] : NULL);
     }
     hosts_take_facts(hosts, HOST_MAX);
     return shard_health(&shard, hosts, HOST_MAX, NULL, 0);
@@ -429,8 +410,9 @@ static bool advises_to_empty(unsigned register_count)
     snprintf(other, sizeof other, "{\"genesis\":\"%032d\",\"store\":{\"register_count\":%u}}", 1, register_count);
     shard.current.members[0].incarnation = 7;
     make_hosts(hosts, 0x07);
-    hosts[0].text = other;
-    hosts[1].text = hosts[2].text = own;
+    host_set_status(&hosts[0], other);
+    host_set_status(&hosts[1], own);
+    host_set_status(&hosts[2], own);
     const struct cluster_view view = {.shards = {.at = &shard, .count = 1}, .hosts = hosts, .host_count = 3};
     FILE *to = fmemopen(warnings, sizeof warnings, "w");
     findings_print_warnings(to, &cluster, &view);
@@ -456,30 +438,12 @@ static void a_silent_host_with_another_digest_is_of_another_cluster(void **state
     config.cluster = (struct config_id){{[0] = 0xab, [15] = 1}};
     config.members[0].incarnation = 7;
     make_hosts(hosts, 0x07);
-    hosts[0].text = same;
+    host_set_status(&hosts[0], same);
     assert_int_equal(member_state(&config, 0, &hosts[0]), MEMBER_SILENT);
-    hosts[0].text = nonsense;
+    host_set_status(&hosts[0], nonsense);
     assert_int_equal(member_state(&config, 0, &hosts[0]), MEMBER_SILENT);
-    hosts[0].text = other;
+    host_set_status(&hosts[0], other);
     assert_int_equal(member_state(&config, 0, &hosts[0]), MEMBER_FOREIGN);
-}
-
-static void numbers_are_found_in_a_status_and_nonsense_is_not(void **state)
-{
-    (void)state;
-    char text[] = "{\"store\":{\"used_bytes\":123,\"disk_free_bytes\":-1,\"is_full\":true},\"sync\":\"none\"}";
-    const struct host_asked host = {.text = text};
-    uint64_t number = 0;
-    assert_true(host_number(&host, "store.used_bytes", &number));
-    assert_int_equal(number, 123);
-    assert_false(host_number(&host, "store.disk_free_bytes", &number));
-    assert_false(host_number(&host, "store.bytes", &number));
-    assert_false(host_number(&host, "used_bytes", &number));
-    assert_true(host_says(&host, "store.is_full", "true"));
-    assert_true(host_says(&host, "sync", "none"));
-    assert_false(host_says(&host, "sync", "batch"));
-    const struct host_asked silent = {0};
-    assert_false(host_number(&silent, "store.used_bytes", &number));
 }
 
 int main(void)
@@ -497,13 +461,11 @@ int main(void)
         cmocka_unit_test(a_small_quota_is_full_when_half_of_it_is_used),
         cmocka_unit_test(nearly_full_members_that_share_their_fragments_block_no_change),
         cmocka_unit_test(during_a_change_only_the_new_members_need_room),
-        cmocka_unit_test(the_free_space_of_an_older_release_is_estimated),
         cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),
         cmocka_unit_test(a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long),
         cmocka_unit_test(a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable),
         cmocka_unit_test(nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster),
         cmocka_unit_test(a_silent_host_with_another_digest_is_of_another_cluster),
-        cmocka_unit_test(numbers_are_found_in_a_status_and_nonsense_is_not),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

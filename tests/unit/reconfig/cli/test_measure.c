@@ -20,7 +20,7 @@ static struct host_counts counts_of(const char *text)
     struct host_asked host = {0};
     char copy[256];
     snprintf(copy, sizeof copy, "%s", text);
-    host.text = copy;
+    host_set_status(&host, copy);
     return host_counts_of(&host);
 }
 

@@ -25,6 +25,7 @@ static void set_space(struct cluster_view *view, unsigned position, unsigned use
 {
     snprintf(host_at(view, position)->text, STATUS_BYTES, "{\"store\":{\"used_bytes\":%llu,\"free_bytes\":%llu}}",
              (unsigned long long)used_gib << 30, (unsigned long long)free_mib << 20);
+    host_set_status(host_at(view, position), host_at(view, position)->text);
 }
 
 /* Shard i is on the hosts from i on. */

@@ -35,7 +35,7 @@ static void set_heard(unsigned host_index, const char *others, unsigned age_ms)
         used_bytes += snprintf(text + used_bytes, sizeof texts[0] - (size_t)used_bytes, "%s\"s%c@tcp://h%c:1\":%u",
                                i ? "," : "", others[i], others[i], age_ms);
     snprintf(text + used_bytes, sizeof texts[0] - (size_t)used_bytes, "%s}", others ? "}" : "");
-    hosts[host_index].text = text;
+    host_set_status(&hosts[host_index], text);
 }
 
 /* A change from one set of members to another; each has just heard from all. */
@@ -101,6 +101,7 @@ static void what_was_heard_too_long_ago_or_under_another_name_does_not_count(voi
     assert_false(is_proven());
     assert_string_equal(why, "s2 cannot reach s1 at tcp://h1:1");
     snprintf(texts[2], sizeof texts[2], "{\"v\":1,\"heard_ms\":{\"s2@tcp://h1:1\":0}}");
+    host_set_status(&hosts[2], texts[2]);
     assert_false(is_proven());
 }
 
@@ -121,7 +122,7 @@ static void one_that_does_not_answer_proves_nothing(void **state)
 {
     (void)state;
     open_change("repl:3", "123", "repl:3", "124");
-    hosts[4].text = NULL;
+    host_set_status(&hosts[4], NULL);
     assert_false(is_proven());
     set_heard(1, "23", 0);
     set_heard(2, "13", 0);

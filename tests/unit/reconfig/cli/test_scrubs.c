@@ -34,7 +34,8 @@ static struct host_asked host_with(struct figures figures)
              figures.uptime_s, figures.is_scrubbing ? "true" : "false", figures.register_count, figures.age_s,
              figures.is_repairing ? "true" : "false", figures.repaired_count, figures.compared_count,
              figures.damaged_count, figures.missing_count, figures.lost_count, figures.fence ? figures.fence : "none");
-    struct host_asked host = {.id = {"s1"}, .hello.host = {"s1"}, .is_up = true, .has_answered = true, .text = text};
+    struct host_asked host = {.id = {"s1"}, .hello.host = {"s1"}, .is_up = true, .has_answered = true};
+    host_set_status(&host, text);
     hosts_take_facts(&host, 1);
     return host;
 }
@@ -138,7 +139,7 @@ static void a_host_that_comes_back_fenced_or_downgraded_is_asked_no_more(void **
     assert_int_equal(hear(&run, 1, host_with((struct figures){.fence = "damaged"})), SCRUB_NOT_SERVING);
     run = accepted((struct scrub){0});
     struct host_asked host = host_with((struct figures){0});
-    host.text = older;
+    host_set_status(&host, older);
     hosts_take_facts(&host, 1);
     assert_int_equal(hear(&run, 1, host), SCRUB_UNSUPPORTED);
     assert_int_equal(scrub_run_begin(&host, MEMBER_UP, (struct scrub){0}, 0).state, SCRUB_UNSUPPORTED);

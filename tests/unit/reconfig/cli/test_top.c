@@ -14,7 +14,8 @@ static struct host_reading reading_at(uint64_t time_s, const char *status)
 {
     char text[512];
     snprintf(text, sizeof text, "%s", status);
-    const struct host_asked host = {.is_up = true, .heard_ns = time_s * UINT64_C(1000000000), .text = text};
+    struct host_asked host = {.is_up = true, .heard_ns = time_s * UINT64_C(1000000000)};
+    host_set_status(&host, text);
     return host_reading_of(&host);
 }
 

@@ -42,7 +42,7 @@ static void what_a_host_has_not_told_now_is_not_counted(void **state)
     char text[256];
     make_workers(&workers, (uint32_t[]){2, 2, 2}, 3);
     workers.hosts[0].has_answered = false;
-    workers.hosts[2].status = REPLY_INVALID;
+    workers.hosts[2].reply_status = REPLY_INVALID;
     workers_list_stuck(&workers, text, sizeof text);
     assert_string_equal(text, "s2: 2 registers cannot be moved: see its log");
 }
