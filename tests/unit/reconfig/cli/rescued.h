@@ -137,9 +137,16 @@ static inline int rescued_close(void **state)
     return 0;
 }
 
+static inline uint64_t stopped_clock_ns(const struct port *port)
+{
+    (void)port;
+    return 0;
+}
+
 /** Begin anew: all hosts are up, and all shards are as the map wants them. */
 static inline void rescued_open(void)
 {
+    static const struct port_driver driver = {.now_ns = stopped_clock_ns};
     static const struct program program = {.name = "areg-reconfig"};
     static const uint32_t numbers[RESCUED_SHARD_COUNT] = {0, 1, MAP_SHARD, MEDIA};
     rescued_close(NULL);
@@ -164,6 +171,7 @@ static inline void rescued_open(void)
     }
     report("12345678", "");
     rescued.call.program = &program;
+    rescued.port.driver = &driver;
     rescued.inquiry = (struct inquiry){.port = &rescued.port, .map = map};
     rescued.admin = (struct admin){.call = &rescued.call, .inquiry = &rescued.inquiry};
 }
