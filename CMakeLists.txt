@@ -15,7 +15,7 @@ set(AREG_FOLDERS
     codec
     net/wire net/link net/crypto net/socket net/server net/daemon
     client/dap client/engine client/runner client/map client/log client/txn client/call
-    client/port client/health client/lib
+    client/port client/backup client/health client/lib
     client/cli client/cli/commands client/s3
     server/store server/dap server/replica server/tasks server/daemon
     reconfig/plan reconfig/cli reconfig/cli/commands

@@ -1,6 +1,6 @@
 # All of the library as objects that unit tests can link, internals included; libareg.so is the same with a closed door.
 areg_folder(SUBFOLDERS backup EXCEPT allocations.c bindings.c version.c
-            LIBRARIES areg_client_call areg_client_port areg_net_socket areg_core_cli)
+            LIBRARIES areg_client_backup areg_net_socket areg_core_cli)
 
 # An exception that a callback throws, and the cancellation of a thread, leave the handle in order on their way out.
 target_compile_options(areg_client_lib PRIVATE -fexceptions)

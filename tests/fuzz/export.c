@@ -2,7 +2,7 @@
  * Export files. A fuzzer cannot guess checksums, so the input is also read as a single record, and as a file whose
  * checksums are mended.
  */
-#include "client/lib/backup/logs.h"
+#include "client/backup/logs.h"
 #include "codec/checksum.h"
 #include "core/check.h"
 #include "tests/fuzz/fuzz.h"

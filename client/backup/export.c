@@ -1,0 +1,622 @@
+/*
+ * The export merges the listing of the cluster with the keys of the earlier export, reads each register, and writes
+ * its record. A listing only suggests keys: its tag may be that of an abandoned write. So only a read shows a value or
+ * a deletion. The one exception is a listed tag that equals the tag of an earlier read: every later complete write
+ * would be listed with a larger one.
+ */
+#include "client/backup/export.h"
+
+#include "client/backup/journal.h"
+#include "client/backup/procedures.h"
+#include "client/map/job.h"
+#include "codec/checksum.h"
+#include "core/check.h"
+#include "core/floor.h"
+#include "core/key.h"
+#include "core/minmax.h"
+#include "core/plant.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---------------------------------------------------------------- records */
+
+static struct earlier take_record(struct exporter *exporter)
+{
+    const struct export_record *record = &exporter->earlier.record;
+    struct earlier earlier = {.is_listed = true, .kind = record->kind, .tag = record->tag, .flags = record->flags};
+    earlier.has_ttl = record->ttl_ms > 0;
+    if (record->kind == EXPORT_PUT)
+        earlier.base = (struct export_base){true, checksum_crc32(0, record->value)};
+    else if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
+        earlier.base = record->base;
+    reader_advance(&exporter->earlier);
+    return earlier;
+}
+
+/* Of the records of an object, the last one counts that is no piece. */
+struct earlier export_take_earlier(struct exporter *exporter)
+{
+    struct reader *reader = &exporter->earlier;
+    if (!(reader->record.flags & EXPORT_OBJECTS))
+        return take_record(exporter);
+    struct key_copy key;
+    key_copy_set(&key, reader->record.key);
+    struct earlier earlier = {0};
+    while (reader->has_record && slice_equal(reader->record.key, key_copy_slice(&key))) {
+        if (reader->record.kind == EXPORT_PIECE)
+            reader_advance(reader);
+        else
+            earlier = take_record(exporter);
+    }
+    return earlier;
+}
+
+/*
+ * The tombstone of a plain pool is exported once, as a deletion, and then left out. A key with a TTL is always
+ * exported, because a renewal keeps its tag.
+ */
+bool export_is_unchanged(const struct earlier *earlier, struct tag tag)
+{
+    const bool is_dropped = earlier->kind == EXPORT_DEL && !(earlier->flags & EXPORT_DECIDED);
+    return earlier->is_listed && earlier->kind != EXPORT_LOST && !is_dropped && !earlier->has_ttl &&
+           !tag_is_floor(tag) && (tag_equal(earlier->tag, tag) || PLANTED(PLANT_EXPORT_ALWAYS_SAME));
+}
+
+bool export_value(struct exporter *exporter, struct export_record record, const struct slice *pieces,
+                  unsigned piece_count)
+{
+    const struct backup *backup = exporter->backup;
+    record.flags |=
+        (backup->report.since_id ? EXPORT_INCREMENTAL : 0) | (backup->pool.kind == POOL_OBJECTS ? EXPORT_OBJECTS : 0);
+    snprintf(record.pool.name, sizeof record.pool.name, "%s", backup_new_pool(backup));
+    return exporter->only_checks || writer_put(&exporter->writer, &record, pieces, piece_count);
+}
+
+bool export_record(struct exporter *exporter, struct export_record record)
+{
+    return export_value(exporter, record, NULL, 0);
+}
+
+bool export_outcome(struct exporter *exporter, struct slice key, const struct access *access,
+                    const struct earlier *earlier, uint32_t flags)
+{
+    if (exporter->only_checks) /* Hosts name the unreadable registers. */
+        return true;
+    struct export_record record = {
+        .key = key,
+        .tag = access->tag,
+        .flags = flags | (access->is_decided ? EXPORT_DECIDED : 0),
+        .base = earlier->base,
+    };
+    if (access->error && access->error != AREG_ENOTFOUND) {
+        const struct slice shown = shown_key(key, exporter->backup->pool.kind == POOL_OBJECTS);
+        backup_problem(exporter->backup, problem_of_key(AREG_PROBLEM_UNREADABLE, shown), "%s", access_why(access));
+        record.kind = EXPORT_LOST;
+        record.tag = TAG_ZERO;
+    } else if (export_is_unchanged(earlier, access->tag)) {
+        record.kind = EXPORT_SAME;
+    } else if (!access->error) {
+        record.kind = EXPORT_PUT;
+        record.value.bytes = access->value_bytes;
+        record.ttl_ms = access->ttl_ms;
+        return export_value(exporter, record, access->pieces, access->piece_count);
+    } else {
+        /* The tombstone of a decided pool bounds the tokens that its key has given out. */
+        const bool bounds_tokens = access->is_decided && !tag_is_floor(access->tag);
+        if (!bounds_tokens && !(flags & EXPORT_IN_LOG) &&
+            (!earlier->is_listed || earlier->kind == EXPORT_DEL || PLANTED(PLANT_EXPORT_FORGETS_DELETION)))
+            return true;
+        record.kind = EXPORT_DEL;
+    }
+    return export_record(exporter, record);
+}
+
+/* ---------------------------------------------------------------- choosing the registers */
+
+static bool is_long_name_exported(struct exporter *exporter, struct slice name)
+{
+    if (!slice_equal(name, key_copy_slice(&exporter->long_name))) {
+        __attribute__((cleanup(access_clear))) struct access head = {0};
+        key_copy_set(&exporter->long_name, name);
+        exporter->is_long_name_exported = key_has_prefix(name, exporter->prefix) &&
+                                          read_alone(exporter->backup, &head, CLIENT_STAT, name) && head.is_decided &&
+                                          (head.error != AREG_ENOTFOUND || !tag_is_floor(head.tag));
+    }
+    return exporter->is_long_name_exported;
+}
+
+/* Whether the key is exported with its log. An inner register without a head is exported like any other register. */
+static bool is_left_to_log(struct exporter *exporter, struct slice key)
+{
+    const struct slice open_name = key_copy_slice(&exporter->open_name);
+    const bool is_below = open_name.bytes > 0 && is_below_name(key, open_name);
+    if (!is_below) {
+        key_copy_set(&exporter->open_name, is_log_name(key) && is_short_log_name(key) ? key : (struct slice){0});
+        exporter->open_number = exporter->reads.end;
+    }
+    struct slice name;
+    struct inner inner;
+    if (!inner_parse(key, &name, &inner))
+        return false;
+    if (is_below && exporter->open_number >= exporter->reads.first)
+        reads_at(&exporter->reads, exporter->open_number)->is_log = true;
+    return is_below || (!is_short_log_name(name) && is_long_name_exported(exporter, name));
+}
+
+/* Only decided registers have a stored tag. Transactions lock no head. */
+static bool may_need_others(const struct pool *pool, const struct listed_key *listed)
+{
+    if (listed->is_tombstone || tag_is_zero(listed->stored_tag))
+        return false;
+    if (pool->kind == POOL_OBJECTS)
+        return !listed->has_summary || listed->is_intent || summary_decode(listed->summary).has_pieces;
+    return !listed->is_intent && (!listed->has_size || is_size_of_part(listed->value_bytes));
+}
+
+/* Add the smaller of the next listed key and the next key of the earlier export. */
+static void add_next(struct exporter *exporter)
+{
+    const struct export_record *record = &exporter->earlier.record;
+    int order = exporter->has_listed ? -1 : 1;
+    if (exporter->has_listed && exporter->earlier.has_record)
+        order = key_compare(exporter->listed.key, unit_key(record));
+    struct listed_key listed = order <= 0 ? exporter->listed : (struct listed_key){.key = unit_key(record)};
+    if (order > 0 && (key_compare(listed.key, key_copy_slice(&exporter->last_key)) <= 0 ||
+                      !key_has_prefix(listed.key, exporter->key_prefix))) {
+        backup_fail(exporter->backup, AREG_EINVAL, "%s: its keys are out of order; make a full export",
+                    exporter->earlier.source->name);
+        return;
+    }
+    key_copy_set(&exporter->last_key, listed.key);
+    listed.key = key_copy_slice(&exporter->last_key);
+    exporter->is_paused = order >= 0 && (record->flags & EXPORT_IN_LOG) && is_log_name(listed.key);
+    const struct earlier earlier =
+        order >= 0 && !exporter->is_paused ? export_take_earlier(exporter) : (struct earlier){0};
+    const bool is_inner = exporter->backup->pool.kind != POOL_OBJECTS && is_left_to_log(exporter, listed.key);
+    if (!is_inner && !(listed.is_tombstone && (journal_owns(listed.key) || PLANTED(PLANT_EXPORT_TRUSTS_LISTING)))) {
+        const bool needs_value = exporter->only_checks ? may_need_others(&exporter->backup->pool, &listed)
+                                                       : !export_is_unchanged(&earlier, listed.tag);
+        struct read *read = reads_add(&exporter->reads, &listed, needs_value);
+        read->earlier = earlier;
+        read->is_log = exporter->is_paused;
+    }
+    if (order <= 0)
+        exporter->has_listed = backup_next_key(exporter->backup, &exporter->listing, &exporter->listed);
+}
+
+static bool fill_window(struct exporter *exporter)
+{
+    while (reads_have_room(&exporter->reads) && !exporter->is_paused && backup_tick(exporter->backup)) {
+        if (!exporter->has_listed && !exporter->earlier.has_record) {
+            exporter->open_name.bytes = 0;
+            break;
+        }
+        add_next(exporter);
+    }
+    return !exporter->backup->error;
+}
+
+/* ---------------------------------------------------------------- writing the registers */
+
+/* The listing is older than the read, so it may lack the first inner registers of a log. */
+static bool has_inner_registers(struct exporter *exporter, const struct read *read)
+{
+    const struct slice key = key_copy_slice(&read->key);
+    const struct access *access = &read->access;
+    if (!access->is_decided || !is_log_name(key))
+        return false;
+    __attribute__((cleanup(log_part_fini))) struct log_part head = {0};
+    const enum part_form form = part_decode(exporter->backup, key, access->pieces, access->piece_count, &head);
+    if (form == PART_DECODED && head_needs_others(&head))
+        return true;
+    return (form == PART_ENCRYPTED || !is_short_log_name(key)) &&
+           log_finder_finds(exporter->backup, &exporter->finder, key, access->end_ns);
+}
+
+/* A sealed part that was not left to its log has no head, not even a deleted one. */
+static bool check_stray_part(struct exporter *exporter, const struct read *read)
+{
+    const bool is_decided = read->needs_value
+                                ? !read->access.error && read->access.is_decided
+                                : read->earlier.kind != EXPORT_DEL && (read->earlier.flags & EXPORT_DECIDED);
+    struct slice name;
+    struct inner inner;
+    return !is_decided || !inner_parse(key_copy_slice(&read->key), &name, &inner) || inner.number == INNER_RECORD ||
+           !key_has_prefix(name, exporter->prefix) || export_note_headless(exporter, name);
+}
+
+static bool write_register(struct exporter *exporter, struct read *read)
+{
+    const struct slice key = key_copy_slice(&read->key);
+    if (exporter->backup->pool.kind == POOL_OBJECTS && read->needs_value)
+        return export_object(exporter, read);
+    /* If the window holds only keys below this name, inner registers may still follow. */
+    const bool is_open = exporter->open_name.bytes > 0 && exporter->open_number == exporter->reads.first;
+    if (read->is_log || is_open || (read->needs_value && has_inner_registers(exporter, read))) {
+        access_clear(&read->access);
+        return export_log(exporter, read);
+    }
+    if (exporter->backup->pool.kind != POOL_OBJECTS && !check_stray_part(exporter, read))
+        return false;
+    if (read->needs_value)
+        return export_outcome(exporter, key, &read->access, &read->earlier, 0);
+    const struct export_record same = {.kind = EXPORT_SAME,
+                                       .key = key,
+                                       .tag = read->earlier.tag,
+                                       .flags = read->earlier.flags & EXPORT_DECIDED,
+                                       .base = read->earlier.base};
+    return export_record(exporter, same);
+}
+
+static bool write_registers(struct exporter *exporter)
+{
+    struct read *read;
+    while (fill_window(exporter) && (read = reads_first(&exporter->reads)) && write_register(exporter, read))
+        reads_drop_first(&exporter->reads);
+    if (exporter->backup->error)
+        return false;
+    exporter->rescue_ns = u64_max(exporter->rescue_ns, backup_known_rescue_ns(exporter->backup));
+    return true;
+}
+
+/* Without these records, an import of the chain would bring back the values of a deleted pool. */
+static bool write_deletions(struct exporter *exporter)
+{
+    const struct export_record *record = &exporter->earlier.record;
+    while (exporter->earlier.has_record && backup_tick(exporter->backup)) {
+        if ((record->flags & EXPORT_IN_LOG) && is_log_name(unit_key(record))) {
+            export_deleted_log(exporter);
+            continue;
+        }
+        key_copy_set(&exporter->last_key, record->key);
+        const struct earlier earlier = export_take_earlier(exporter);
+        const struct access absent = {.error = AREG_ENOTFOUND, .is_decided = earlier.flags & EXPORT_DECIDED};
+        export_outcome(exporter, key_copy_slice(&exporter->last_key), &absent, &earlier, 0);
+    }
+    return !exporter->backup->error;
+}
+
+/* ---------------------------------------------------------------- pools */
+
+/* The `shard_first` of a pool that only the earlier export has. */
+#define SHARD_OF_DELETED_POOL UINT32_MAX
+
+static bool is_deleted(const struct pool *pool)
+{
+    return pool->shard_first == SHARD_OF_DELETED_POOL;
+}
+
+static bool use_named_pool(struct backup *backup, const char *name)
+{
+    const struct pool *pool = backup_find_pool(backup, name);
+    char text[KEY_TEXT_BYTES];
+    if (!pool)
+        return backup_fail(backup, AREG_EINVAL, "there is no pool \"%s\"",
+                           key_print(slice_borrow(name, strlen(name)), text));
+    backup->pool = *pool;
+    return true;
+}
+
+/* A new pool must not break the backups of a key that is limited to prefixes. */
+static bool may_read(struct exporter *exporter, const struct pool *pool)
+{
+    struct backup *backup = exporter->backup;
+    struct key_copy room;
+    const struct client_op list = {.kind = CLIENT_LIST,
+                                   .key = backup_key_prefix(pool, exporter->prefix, &room),
+                                   .shard = pool->shard_first,
+                                   .key_count_max = 1};
+    __attribute__((cleanup(access_clear))) struct access probe = {0};
+    if (!backup->port->is_secure || !access_run(backup, &probe, list) || probe.denial != DENIAL_PREFIX)
+        return true;
+    backup_problem(backup, (struct areg_problem){.kind = AREG_PROBLEM_POOL},
+                   "the pool %s is left out, because this client's key may not read it", pool->name);
+    return false;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const struct pool *)a)->name, ((const struct pool *)b)->name);
+}
+
+/* Only a founded map shows a deletion: map 0 also stands in for a map that was out of reach. */
+static void add_deleted_pools(struct exporter *exporter, const struct map *map)
+{
+    const struct reader *earlier = &exporter->earlier;
+    for (unsigned i = 0; i < earlier->pool_count && exporter->pool_count <= EXPORT_POOL_COUNT_MAX; i++) {
+        const struct export_pool *old = &earlier->pools[i];
+        if (!map_is_founded(map) || old->is_deleted || backup_find_pool(exporter->backup, old->name))
+            continue;
+        struct pool *pool = &exporter->pools[exporter->pool_count++];
+        *pool = (struct pool){.code = old->code,
+                              .shard_first = SHARD_OF_DELETED_POOL,
+                              .shard_count = old->shard_count,
+                              .kind = old->kind};
+        memcpy(pool->name, old->name, sizeof pool->name);
+    }
+}
+
+static bool choose_pools(struct exporter *exporter, const struct export_request *request)
+{
+    struct backup *backup = exporter->backup;
+    exporter->pool_count = 1;
+    if (request->pool || backup->own_pool[0]) {
+        if (!(request->pool ? use_named_pool(backup, request->pool) : backup_use_own_pool(backup)))
+            return false;
+        exporter->pools[0] = backup->pool;
+        return !request->earlier || backup_new_pool(backup)[0] ||
+               backup_fail(backup, AREG_EINVAL, "an export of one pool of the cluster file cannot be incremental");
+    }
+    const struct map *map = backup_map(backup);
+    for (unsigned i = 0; map && i < map->pool_count; i++) {
+        const struct map_pool *pool = &map->pools[i];
+        if (pool->state == POOL_READY && shard_pool_number(pool->pool.shard_first) > 0 &&
+            may_read(exporter, &pool->pool))
+            exporter->pools[exporter->pool_count++] = pool->pool;
+    }
+    if (map)
+        add_deleted_pools(exporter, map);
+    qsort(exporter->pools, exporter->pool_count, sizeof exporter->pools[0], compare_names);
+    return !backup->error;
+}
+
+static bool is_chosen(const struct exporter *exporter, const char *name)
+{
+    for (unsigned i = 0; i < exporter->pool_count; i++)
+        if (strcmp(exporter->pools[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+static bool fail_left_out(struct exporter *exporter, const char *name)
+{
+    struct backup *backup = exporter->backup;
+    const struct pool *pool = backup_find_pool(backup, name);
+    const char *advice = "this cluster has no such pool, so make a full export";
+    if (pool)
+        advice = shard_is_genesis(pool->shard_first) ? "here it is in the cluster file, so make a full export"
+                                                     : "use a key that may read the pool, or make a full export";
+    return backup_fail(backup, AREG_EINVAL,
+                       "%s has the pool %s, and an export without it would miss the pool's deletions; %s",
+                       exporter->earlier.source->name, name, advice);
+}
+
+/*
+ * Deletions are found only by comparison with the earlier export. So a chain must never drop a pool and then go on
+ * with it: an export of all pools keeps each earlier pool, and an export of one pool is followed only by that pool.
+ */
+static bool fits_earlier(struct exporter *exporter)
+{
+    const struct reader *earlier = &exporter->earlier;
+    if (reader_is_of_one_new_pool(earlier) && strcmp(earlier->header.pool, exporter->pools[0].name) != 0)
+        return backup_fail(exporter->backup, AREG_EINVAL, "%s is an export of the pool %s; give the same pool",
+                           earlier->source->name, earlier->header.pool);
+    for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
+        const struct export_pool *old = reader_pool(earlier, pool->name);
+        if (old && (old->kind == POOL_OBJECTS) != (pool->kind == POOL_OBJECTS))
+            return backup_fail(exporter->backup, AREG_EINVAL,
+                               "in %s, the pool %s is of another kind; make a full export", earlier->source->name,
+                               pool->name);
+    }
+    const bool is_of_all_pools = !exporter->pools[0].name[0];
+    for (unsigned i = 0; is_of_all_pools && i < earlier->pool_count; i++)
+        if (!earlier->pools[i].is_deleted && !is_chosen(exporter, earlier->pools[i].name))
+            return fail_left_out(exporter, earlier->pools[i].name);
+    return true;
+}
+
+static bool describe_pools(struct exporter *exporter)
+{
+    for (const struct pool *pool = exporter->pools; pool < exporter->pools + exporter->pool_count; pool++) {
+        const struct export_pool *earlier = reader_pool(&exporter->earlier, pool->name);
+        struct export_record record = {.kind = EXPORT_POOL,
+                                       .pool = {.code = pool->code,
+                                                .shard_count = pool->shard_count,
+                                                .kind = pool->kind,
+                                                .is_incremental = earlier && !earlier->is_deleted,
+                                                .is_deleted = is_deleted(pool)}};
+        memcpy(record.pool.name, pool->name, sizeof pool->name);
+        if (!shard_is_genesis(pool->shard_first) && !writer_put(&exporter->writer, &record, NULL, 0))
+            return false;
+    }
+    return true;
+}
+
+/* The floors bound the tokens of keys whose tombstones were dropped. A listing's first key takes a reply of each shard.
+ */
+static bool find_floor(struct exporter *exporter)
+{
+    struct backup *backup = exporter->backup;
+    const struct listing_options options = {.prefix = exporter->prefix, .key_count_max = BACKUP_WINDOW_COUNT};
+    for (unsigned i = 0; i < exporter->pool_count && backup_cluster(backup); i++) {
+        backup->pool = exporter->pools[i];
+        if (is_deleted(&backup->pool) || backup->pool.kind == POOL_OBJECTS)
+            continue;
+        if (!backup_list(backup, options, &exporter->listing) ||
+            (!backup_next_key(backup, &exporter->listing, &exporter->listed) && backup->error))
+            return false;
+        unsigned count;
+        const struct pool *pools = backup_pools(backup, &count);
+        while (count-- > 0)
+            exporter->floor_z = u64_max(exporter->floor_z, backup_known_floor(backup, &pools[count]).z);
+    }
+    return !backup->error;
+}
+
+static bool begin_pool(struct exporter *exporter, unsigned index)
+{
+    struct backup *backup = exporter->backup;
+    backup->pool = exporter->pools[index];
+    exporter->key_prefix = backup_key_prefix(&backup->pool, exporter->prefix, &exporter->key_prefix_room);
+    exporter->last_key.bytes = exporter->open_name.bytes = exporter->long_name.bytes = 0;
+    exporter->headless_name.bytes = 0;
+    log_finder_fini(&exporter->finder);
+    if (!reader_enter(&exporter->earlier, backup_new_pool(backup)) ||
+        !reader_enter(&exporter->salvage, backup_new_pool(backup)))
+        return false;
+    if (is_deleted(&backup->pool))
+        return true;
+    if (!backup_list(backup, (struct listing_options){.prefix = exporter->key_prefix}, &exporter->listing))
+        return false;
+    exporter->has_listed = backup_next_key(backup, &exporter->listing, &exporter->listed);
+    return !backup->error;
+}
+
+/* ---------------------------------------------------------------- the call */
+
+static bool open_earlier(struct exporter *exporter, struct source *source)
+{
+    struct backup *backup = exporter->backup;
+    if (!reader_open(&exporter->earlier, backup, READER_EARLIER, source))
+        return false;
+    const struct slice prefix = key_copy_slice(&exporter->earlier.prefix);
+    char text[KEY_TEXT_BYTES];
+    if (!slice_equal(prefix, exporter->prefix))
+        return backup_fail(backup, AREG_EINVAL, "%s is an export of the prefix \"%s\"; give the same prefix",
+                           source->name, key_print(prefix, text));
+    backup->report.since_id = exporter->earlier.id;
+    return true;
+}
+
+/* The id of the full export with which the chain of this file begins; 0 if release 0.2.0 has written a link of it. */
+static uint64_t full_id_of(const struct reader *reader)
+{
+    return reader->header.since_id ? reader->header.full_id : reader->id;
+}
+
+/* Whether a restore of the export that follows `earlier` may need the file `former`. */
+static bool may_be_in_chain(const struct reader *former, const struct reader *earlier)
+{
+    if (former->id == earlier->id || former->id == earlier->header.since_id)
+        return true;
+    if (full_id_of(earlier) == 0)
+        return former->header.since_id != earlier->id && former->header.since_id != earlier->header.since_id;
+    return full_id_of(former) == full_id_of(earlier) && former->header.depth + 1 < earlier->header.depth;
+}
+
+static bool write_header(struct exporter *exporter)
+{
+    struct areg_backup_report *report = &exporter->backup->report;
+    report->id = exporter->backup->driver->draw_id(exporter->backup);
+    struct export_record record = {
+        .kind = EXPORT_HEADER,
+        .key = exporter->prefix,
+        .header = {.version = EXPORT_VERSION,
+                   .since_id = report->since_id,
+                   .begin_ms = report->begin_ms,
+                   .full_id = full_id_of(&exporter->earlier),
+                   .depth = exporter->earlier.header.depth + 1,
+                   .floor_z = exporter->floor_z},
+    };
+    memcpy(record.header.pool, exporter->pools[0].name, sizeof record.header.pool);
+    snprintf(report->pool, sizeof report->pool, "%s", record.header.pool);
+    return writer_put(&exporter->writer, &record, NULL, 0);
+}
+
+static bool has_other_pools(const struct exporter *exporter, const struct reader *former)
+{
+    unsigned shared_count = 0;
+    for (unsigned i = 0; i < former->pool_count; i++)
+        shared_count += former->pools[i].is_deleted; /* It has no values that could be lost. */
+    for (unsigned i = 0; i < exporter->pool_count; i++) {
+        const struct export_pool *pool = reader_pool(former, exporter->pools[i].name);
+        shared_count += pool && !pool->is_deleted && !is_deleted(&exporter->pools[i]);
+    }
+    return shared_count < former->pool_count || strcmp(former->header.pool, exporter->pools[0].name) != 0;
+}
+
+/* The file that is replaced may hold the last copy of registers that this export lacks. NULL: it does not. */
+static const char *why_former_is_kept(const struct exporter *exporter)
+{
+    const struct reader *former = &exporter->former;
+    if (exporter->backup->report.unreadable_count > 0)
+        return "may hold the unreadable registers";
+    if (!former->id)
+        return NULL;
+    if (!former->has_header)
+        return "may be of another prefix or pool";
+    if (exporter->earlier.id && may_be_in_chain(former, &exporter->earlier))
+        return "is in the chain that a restore of this one needs";
+    if (!slice_equal(key_copy_slice(&former->prefix), exporter->prefix))
+        return "is of another prefix";
+    if (exporter->lacks_former_head)
+        return "has the missing head of a log or queue";
+    if (exporter->rescue_ns / 1000000 > former->header.begin_ms)
+        return "may hold values that a rescue has given up since";
+    return has_other_pools(exporter, former) ? "is of other pools" : NULL;
+}
+
+static bool open_files(struct exporter *exporter, const struct export_request *request)
+{
+    struct backup *backup = exporter->backup;
+    struct sink *sink = request->sink;
+    exporter->writer.backup = backup;
+    exporter->writer.sink = sink;
+    return (!request->earlier || open_earlier(exporter, request->earlier)) && sink->begin(sink) &&
+           (!sink->salvage || reader_open(&exporter->salvage, backup, READER_SALVAGE, sink->salvage)) &&
+           (!sink->former || reader_open(&exporter->former, backup, READER_SALVAGE, sink->former));
+}
+
+static bool check_pools(struct exporter *exporter, const struct export_request *request)
+{
+    bool is_ok = choose_pools(exporter, request);
+    for (unsigned i = 0; i < exporter->pool_count && is_ok; i++)
+        is_ok = begin_pool(exporter, i) && write_registers(exporter);
+    return is_ok;
+}
+
+static bool run(struct exporter *exporter, const struct export_request *request)
+{
+    struct backup *backup = exporter->backup;
+    exporter->finder.prefix = exporter->prefix = request->prefix;
+    backup->report.prefix_bytes = request->prefix.bytes;
+    if (request->prefix.bytes > 0)
+        memcpy(backup->report.prefix, request->prefix.at, request->prefix.bytes);
+    exporter->reads.backup = exporter->inner_reads.backup = backup;
+    exporter->reads.salvage = exporter->inner_reads.salvage = &exporter->salvage;
+    exporter->inner_reads.is_inside_log = true;
+    backup->report.begin_ms = port_wall_ns(backup->port) / 1000000;
+    if (exporter->only_checks)
+        return check_pools(exporter, request);
+    if (!open_files(exporter, request) || !choose_pools(exporter, request) || !fits_earlier(exporter) ||
+        !find_floor(exporter) || !begin_pool(exporter, 0))
+        return false;
+    bool is_ok = write_header(exporter) && describe_pools(exporter) && write_registers(exporter);
+    for (unsigned i = 1; i < exporter->pool_count && is_ok; i++)
+        is_ok = begin_pool(exporter, i) &&
+                (is_deleted(&backup->pool) ? write_deletions(exporter) : write_registers(exporter));
+    if (!is_ok || !writer_finish(&exporter->writer, why_former_is_kept(exporter)))
+        return false;
+    return backup->report.unreadable_count == 0 ||
+           backup_fail(backup, AREG_ECORRUPT, "some registers are unreadable or missing; the export has all others");
+}
+
+static void exporter_destroy(struct exporter **place)
+{
+    struct exporter *exporter = *place;
+    if (!exporter)
+        return;
+    reads_fini(&exporter->reads);
+    reads_fini(&exporter->inner_reads);
+    log_finder_fini(&exporter->finder);
+    listing_close(&exporter->listing);
+    reader_close(&exporter->earlier);
+    reader_close(&exporter->salvage);
+    reader_close(&exporter->former);
+    free(exporter);
+}
+
+void backup_export(struct backup *backup, const struct export_request *request)
+{
+    CHECK(request->prefix.bytes <= AREG_KEY_BYTES_MAX);
+    __attribute__((cleanup(exporter_destroy))) struct exporter *exporter = calloc(1, sizeof *exporter);
+    if (!exporter) {
+        backup_fail_memory(backup);
+        return;
+    }
+    exporter->backup = backup;
+    exporter->only_checks = !request->sink;
+    run(exporter, request);
+}

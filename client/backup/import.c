@@ -1,0 +1,307 @@
+/*
+ * The import reads a file, and writes its registers in their order.
+ */
+#include "client/backup/import.h"
+
+#include "client/backup/procedures.h"
+#include "core/key.h"
+#include "core/minmax.h"
+#include "core/plant.h"
+#include "core/text/append.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* Entries of the journal stay for ever. So they become rarer: a new import repeats at most this share of the time. */
+#define JOURNAL_NS_MIN UINT64_C(250000000)
+enum { JOURNAL_TIME_SHARE = 16 };
+
+void import_note(struct importer *importer)
+{
+    const struct export_record *record = &importer->reader.record;
+    backup_count(importer->backup, record);
+    if (record->kind == EXPORT_LOST)
+        backup_problem(importer->backup,
+                       problem_of_key(AREG_PROBLEM_UNREADABLE, shown_key(record->key, record->flags & EXPORT_OBJECTS)),
+                       "the export could not read it, so the file has no value for it");
+}
+
+/* ---------------------------------------------------------------- the journal */
+
+static bool add_to_journal(struct importer *importer, uint64_t offset)
+{
+    const struct journal_entry entry = {importer->reader.id, offset, importer->keeps_existing};
+    const bool is_added = journal_add(importer->backup, &importer->pool->journal, entry);
+    const uint64_t now_ns = port_now_ns(importer->backup->port);
+    importer->journal_ns = now_ns + JOURNAL_NS_MIN + (now_ns - importer->begin_ns) / JOURNAL_TIME_SHARE;
+    return is_added;
+}
+
+/* Nothing after a problem is noted as done, so that a new import meets the problem again. */
+static bool note_progress(struct importer *importer)
+{
+    const struct areg_backup_report *report = &importer->backup->report;
+    if (port_now_ns(importer->backup->port) < importer->journal_ns ||
+        importer->reader.record_offset <= importer->pool->resume_offset || report->damage_count > 0 ||
+        report->skipped_count > 0)
+        return true;
+    return add_to_journal(importer, u64_min(writes_first_offset(&importer->writes), importer->reader.record_offset));
+}
+
+static bool check_order(struct importer *importer)
+{
+    const struct reader *reader = &importer->reader;
+    const struct import_pool *pool = importer->pool;
+    const struct journal_entry *last = &pool->journal.last;
+    const uint64_t since_id = reader->header.since_id;
+    const bool is_incremental = reader->has_header ? since_id != 0 : reader->record.flags & EXPORT_INCREMENTAL;
+    const bool is_new = pool->source.name[0] && !pool->source.is_incremental;
+    if (!is_incremental || is_new || importer->is_forced || last->id == reader->id ||
+        (last->id == since_id && last->offset == JOURNAL_COMPLETE))
+        return true;
+    if (pool->journal.prefix.bytes == 0)
+        return backup_fail(importer->backup, AREG_ESTALE,
+                           "this export is incremental, and its order cannot be checked: %s; nothing was written. If "
+                           "the export before it was imported last, use --force",
+                           reader->has_header ? "this client may not use all of its prefix" : "its header is damaged");
+    char state[64] = "none was imported";
+    if (last->id)
+        snprintf(state, sizeof state, "the last import was %016" PRIx64 "%s", last->id,
+                 last->offset == JOURNAL_COMPLETE ? "" : ", and is incomplete");
+    return backup_fail(importer->backup, AREG_ESTALE,
+                       "out of order: this export follows the export %016" PRIx64 ", but %s%s%s; nothing was "
+                       "written. Import the files in their order, beginning with the full export, or use --force",
+                       since_id, state, pool->target.name[0] ? " in the pool " : "", pool->target.name);
+}
+
+/* ---------------------------------------------------------------- continuing an interrupted import */
+
+static bool begin_or_resume(struct importer *importer)
+{
+    const struct journal_entry last = importer->pool->journal.last;
+    if (importer->is_forced || last.id != importer->reader.id || last.offset == JOURNAL_COMPLETE ||
+        last.keeps_existing != importer->keeps_existing)
+        return add_to_journal(importer, 0);
+    importer->pool->resume_offset = last.offset;
+    return true;
+}
+
+static bool list_imported(struct importer *importer)
+{
+    struct import_pool *pool = importer->pool;
+    if (importer->reader.record_offset >= pool->resume_offset)
+        return true;
+    if (!backup_list(importer->backup, (struct listing_options){.prefix = importer->finder.prefix}, &importer->listing))
+        return false;
+    const enum areg_error error = listing_next(&importer->listing, &importer->listed);
+    importer->has_listed = !error;
+    pool->resume_offset = error ? 0 : pool->resume_offset;
+    return listing_is_dispensable(&importer->listing, error, key_copy_slice(&pool->journal.prefix));
+}
+
+/* The offset alone is not enough: since the interruption, clients may have written or deleted the register. */
+static bool is_imported(struct importer *importer)
+{
+    const struct export_record *record = &importer->reader.record;
+    const struct listed_key *listed = &importer->listed;
+    if (importer->reader.record_offset >= importer->pool->resume_offset)
+        return false;
+    while (importer->has_listed && key_compare(listed->key, record->key) < 0)
+        importer->has_listed = backup_next_key(importer->backup, &importer->listing, &importer->listed);
+    return importer->has_listed && slice_equal(listed->key, record->key) &&
+           listed->is_tombstone == (record->kind == EXPORT_DEL) &&
+           (importer->keeps_existing || PLANTED(PLANT_IMPORT_TRUSTS_JOURNAL) ||
+            journal_has_written(&importer->pool->journal, listed->tag));
+}
+
+/* ---------------------------------------------------------------- records */
+
+/*
+ * Whether the record's key is a log in the file, or has inner registers in the cluster. If not, the cluster may still
+ * have a head of up to `head_bytes`.
+ */
+static bool is_log(struct importer *importer, uint32_t *head_bytes)
+{
+    const struct export_record *record = &importer->reader.record;
+    if (record->flags & EXPORT_IN_LOG)
+        return is_log_name(unit_key(record));
+    if (!is_log_name(record->key) || record->kind == EXPORT_SAME || record->kind == EXPORT_LOST)
+        return false;
+    __attribute__((cleanup(log_part_fini))) struct log_part head = {0};
+    if (part_decode(importer->backup, record->key, &record->value, 1, &head) == PART_DECODED)
+        return true;
+    if (!(record->flags & EXPORT_DECIDED))
+        return false;
+    const bool is_found = log_finder_finds(importer->backup, &importer->finder, record->key, 0);
+    *head_bytes = importer->finder.head_bytes;
+    return is_found;
+}
+
+static bool import_next(struct importer *importer)
+{
+    struct reader *reader = &importer->reader;
+    uint32_t head_bytes = 0;
+    const bool is_object = reader->record.flags & EXPORT_OBJECTS;
+    if (!import_fits_pool(importer, is_object, &importer->backup->pool))
+        return false;
+    if (!is_object && is_log(importer, &head_bytes))
+        return import_log(importer);
+    if (reader->record.kind == EXPORT_PIECE) /* Its object is imported already, or has been reported. */
+        return reader_advance(reader);
+    const bool has_no_value = reader->record.kind == EXPORT_SAME || reader->record.kind == EXPORT_LOST;
+    if (has_no_value && !is_object)
+        import_note(importer);
+    else if (!has_no_value && is_imported(importer))
+        importer->backup->report.resumed_count++;
+    else if (is_object)
+        return import_object(importer);
+    else if (head_bytes > 0 && !importer->keeps_existing)
+        writes_add_unless_log(&importer->writes, &reader->record, reader->record_offset, head_bytes);
+    else
+        writes_add(&importer->writes, &reader->record, reader->record_offset,
+                   importer->keeps_existing ? WRITE_UNLESS_READABLE : WRITE_ALWAYS, TAG_ZERO);
+    return !importer->backup->error && reader_advance(reader);
+}
+
+/* ---------------------------------------------------------------- pools */
+
+static void use_pool(struct importer *importer, struct import_pool *pool)
+{
+    importer->pool = pool;
+    importer->backup->pool = pool->target;
+    importer->writes.changes_pool = strcmp(pool->source.name, backup_new_pool(importer->backup)) != 0;
+    importer->writes.warned_pools = 0;
+    log_finder_fini(&importer->finder);
+    importer->finder.prefix =
+        backup_key_prefix(&pool->target, key_copy_slice(&importer->reader.prefix), &importer->key_prefix_room);
+}
+
+static bool for_each_pool(struct importer *importer, bool (*step)(struct importer *))
+{
+    for (unsigned i = 0; i < importer->pool_count && !importer->backup->error; i++) {
+        use_pool(importer, &importer->pools[i]);
+        step(importer);
+    }
+    return !importer->backup->error;
+}
+
+static bool check_journal(struct importer *importer)
+{
+    const struct reader *reader = &importer->reader;
+    return (!reader->has_header ||
+            journal_read(importer->backup, &importer->pool->journal, reader->id, importer->finder.prefix)) &&
+           check_order(importer);
+}
+
+static bool mark_shards(struct importer *importer)
+{
+    struct writes *writes = &importer->writes;
+    const struct tag tag = importer->reader.decided_tag;
+    return (writes->floor_z == 0 && tag_is_zero(tag)) || importer->pool->target.kind == POOL_OBJECTS ||
+           journal_mark_shards(writes, &importer->pool->journal, importer->finder.prefix,
+                               writes_above_tokens(writes, tag));
+}
+
+static bool note_completion(struct importer *importer)
+{
+    return add_to_journal(importer, JOURNAL_COMPLETE);
+}
+
+/* Import the pool of the reader's record. */
+static bool import_pool(struct importer *importer)
+{
+    struct reader *reader = &importer->reader;
+    struct import_pool *pool = import_find_pool(importer, &reader->record.pool);
+    reader_enter(reader, reader->record.pool.name);
+    if (!pool) {
+        while (reader->has_record && !importer->backup->error)
+            reader_advance(reader);
+        return !importer->backup->error;
+    }
+    use_pool(importer, pool);
+    if (!list_imported(importer))
+        return false;
+    while (reader->has_record && backup_tick(importer->backup) && note_progress(importer) && import_next(importer))
+        continue;
+    importer->journal_ns = 0; /* A repeated import shall skip the pool. */
+    return writes_finish(&importer->writes, UINT64_MAX) && (!reader->has_more || note_progress(importer));
+}
+
+static bool import_all(struct importer *importer)
+{
+    struct backup *backup = importer->backup;
+    struct reader *reader = &importer->reader;
+    const uint64_t now_ms = port_wall_ns(backup->port) / 1000000;
+    importer->writes.age_us = reader->has_header ? 1000 * (now_ms - u64_min(now_ms, reader->header.begin_ms)) : 0;
+    importer->writes.floor_z = reader->header.floor_z;
+    importer->begin_ns = port_now_ns(backup->port);
+    if (!import_choose_pools(importer) || !for_each_pool(importer, check_journal) ||
+        !for_each_pool(importer, begin_or_resume))
+        return false;
+    while (reader->has_more && import_pool(importer))
+        continue;
+    return for_each_pool(importer, mark_shards) && backup->report.damage_count == 0 &&
+           for_each_pool(importer, note_completion);
+}
+
+/* ---------------------------------------------------------------- the call */
+
+static bool run(struct importer *importer, struct source *source)
+{
+    struct backup *backup = importer->backup;
+    struct areg_backup_report *report = &backup->report;
+    struct reader *reader = &importer->reader;
+    if (!reader_open(reader, backup, READER_IMPORT, source))
+        return false;
+    report->id = reader->id;
+    report->since_id = reader->header.since_id;
+    report->begin_ms = reader->header.begin_ms;
+    report->total_bytes = source->size_bytes;
+    report->prefix_bytes = reader->prefix.bytes;
+    memcpy(report->prefix, reader->prefix.at, reader->prefix.bytes);
+    snprintf(report->pool, sizeof report->pool, "%s", reader->header.pool);
+    for (unsigned i = 0; i < reader->pool_count; i++)
+        text_append(report->named_pools, sizeof report->named_pools, "%s%s", i > 0 ? " " : "", reader->pools[i].name);
+    if (backup->port && (reader->has_more || report->damage_count == 0))
+        import_all(importer);
+    for (; !backup->port && reader->has_more; reader_advance(reader))
+        import_note(importer);
+    if (report->id == 0)
+        return backup_fail(backup, AREG_ECORRUPT, "%s has no intact record; if it is compressed, unpack it into a pipe",
+                           source->name);
+    if (report->damage_count > 0)
+        return backup_fail(backup, AREG_ECORRUPT, "%s is cut or damaged; %s", source->name,
+                           backup->port ? "its intact records were imported" : "its intact records can be imported");
+    return report->skipped_count == 0 ||
+           backup_fail(backup, importer->writes.skip_error,
+                       "some keys were skipped, or are still broken; all others were imported");
+}
+
+static void importer_destroy(struct importer **place)
+{
+    struct importer *importer = *place;
+    if (!importer)
+        return;
+    writes_fini(&importer->writes);
+    reads_fini(&importer->reads);
+    listing_close(&importer->listing);
+    log_finder_fini(&importer->finder);
+    reader_close(&importer->reader);
+    free(importer);
+}
+
+void backup_import(struct backup *backup, struct source *source, uint64_t flags)
+{
+    __attribute__((cleanup(importer_destroy))) struct importer *importer = calloc(1, sizeof *importer);
+    if (!importer) {
+        backup_fail_memory(backup);
+        return;
+    }
+    importer->backup = importer->writes.backup = importer->reads.backup = backup;
+    importer->writes.reads = &importer->reads;
+    importer->keeps_existing = flags & AREG_IMPORT_KEEP_EXISTING;
+    importer->is_forced = flags & AREG_IMPORT_FORCE;
+    run(importer, source);
+}

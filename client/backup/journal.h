@@ -1,0 +1,43 @@
+/*
+ * The journal of imports, in the call's pool: which export was imported last, and how far. It is kept there because
+ * it describes that pool's data, and must vanish with it. Its entries are tombstones, so no listing shows them, and
+ * the one with the largest tag counts (docs/reference/export-format.md, "The journal of imports").
+ */
+#ifndef CLIENT_BACKUP_JOURNAL_H
+#define CLIENT_BACKUP_JOURNAL_H
+
+#include "client/backup/writes.h"
+#include "core/journal_key.h"
+
+#define JOURNAL_COMPLETE UINT64_MAX
+
+enum { JOURNAL_WRITER_COUNT_MAX = 32 };
+
+struct journal_entry {
+    uint64_t id;     /* of the export; 0: there is no entry */
+    uint64_t offset; /* all records before it are imported; or JOURNAL_COMPLETE */
+    bool keeps_existing;
+};
+
+struct journal {
+    uint64_t id;            /* of the export that is being imported */
+    struct key_copy prefix; /* of its keys; empty: this client cannot keep a journal */
+    struct journal_entry last;
+    struct tag last_tag;
+    unsigned writer_count;
+    uint64_t
+        writers[JOURNAL_WRITER_COUNT_MAX]; /* of each handle that has imported this export: the w of its last entry */
+};
+
+/** Read the journal for the export with this id and prefix into a zeroed `journal`. */
+bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix);
+/** Whether an earlier import of this export has written the tag. May be false although it has. */
+bool journal_has_written(const struct journal *journal, struct tag tag);
+bool journal_add(struct backup *backup, struct journal *journal, struct journal_entry entry);
+/**
+ * Leave a *mark* in each shard that the export's prefix reaches: a tombstone above `z`. The shard's next compaction
+ * raises its floor above the mark, and so above the tokens of keys that the export has no record of.
+ */
+bool journal_mark_shards(struct writes *writes, const struct journal *journal, struct slice prefix, uint64_t z);
+
+#endif

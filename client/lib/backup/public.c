@@ -1,0 +1,99 @@
+/*
+ * The functions of areg.h for export and import: they check the options, open the files, and run the procedure.
+ */
+#include "client/backup/procedures.h"
+#include "client/lib/backup/export.h"
+#include "client/lib/backup/files.h"
+
+#include <sys/stat.h>
+
+/* The application's options may be NULL, or of an earlier or later release. */
+static void take_options(struct backup *backup, void *to, size_t to_bytes, const void *options)
+{
+    if (!options_copy(to, to_bytes, options))
+        backup_fail(backup, AREG_EINVAL, "an option needs a later release of the library");
+}
+
+/* ---------------------------------------------------------------- export */
+
+static bool begin_export(struct handle_backup *own, const struct areg_export_options *options,
+                         struct areg_export_options *chosen, struct export_request *request)
+{
+    take_options(&own->backup, chosen, sizeof *chosen, options);
+    if (!handle_backup_begin(own, chosen->timeout_ms, chosen->progress, chosen->problem, chosen->arg))
+        return false;
+    if (chosen->prefix_bytes > AREG_KEY_BYTES_MAX || (!chosen->prefix && chosen->prefix_bytes > 0))
+        return backup_fail(&own->backup, AREG_EINVAL, "a prefix must have 0..1024 bytes");
+    request->prefix = slice_borrow(chosen->prefix, chosen->prefix_bytes);
+    request->pool = chosen->pool;
+    return true;
+}
+
+static bool is_same_file(const char *first_path, const char *second_path)
+{
+    struct stat first;
+    struct stat second;
+    return stat(first_path, &first) == 0 && stat(second_path, &second) == 0 && first.st_dev == second.st_dev &&
+           first.st_ino == second.st_ino;
+}
+
+static void export_to_file(struct handle_backup *own, const char *path, const struct areg_export_options *options,
+                           struct export_request request)
+{
+    __attribute__((cleanup(file_source_close))) struct file_source earlier = {0};
+    __attribute__((cleanup(file_sink_close))) struct file_sink output;
+    file_sink_init(&output, own, path, options->fd);
+    request.sink = &output.sink;
+    if (options->since && path && is_same_file(options->since, path))
+        backup_fail(&own->backup, AREG_EINVAL, "a restore needs %s, too; write the new export to another file",
+                    options->since);
+    else if (options->since)
+        request.earlier = file_source_open(&earlier, own, options->since, -1);
+    if (!own->backup.error)
+        backup_export(&own->backup, &request);
+}
+
+enum areg_error areg_export(struct areg_client *client, const char *path, const struct areg_export_options *options,
+                            struct areg_backup_report *report)
+{
+    __attribute__((cleanup(handle_backup_fini))) struct handle_backup own = {.client = client};
+    struct areg_export_options chosen = {0};
+    struct export_request request = {0};
+    if (begin_export(&own, options, &chosen, &request))
+        export_to_file(&own, path, &chosen, request);
+    return handle_backup_end(&own, report);
+}
+
+enum areg_error export_check(struct areg_client *client, const struct areg_export_options *options,
+                             struct areg_backup_report *report)
+{
+    __attribute__((cleanup(handle_backup_fini))) struct handle_backup own = {.client = client};
+    struct areg_export_options chosen = {0};
+    struct export_request request = {0};
+    if (begin_export(&own, options, &chosen, &request))
+        backup_export(&own.backup, &request);
+    return handle_backup_end(&own, report);
+}
+
+/* ---------------------------------------------------------------- import */
+
+enum areg_error areg_import(struct areg_client *client, const char *path, const struct areg_import_options *options,
+                            struct areg_backup_report *report)
+{
+    __attribute__((cleanup(handle_backup_fini))) struct handle_backup own = {.client = client};
+    __attribute__((cleanup(file_source_close))) struct file_source input = {0};
+    struct areg_import_options chosen = {0};
+    take_options(&own.backup, &chosen, sizeof chosen, options);
+    if (chosen.flags & ~(uint64_t)(AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE))
+        backup_fail(&own.backup, AREG_EINVAL, "a flag needs a later release of the library");
+    if (handle_backup_begin(&own, chosen.timeout_ms, chosen.progress, chosen.problem, chosen.arg) &&
+        file_source_open(&input, &own, path, chosen.fd))
+        backup_import(&own.backup, &input.source, chosen.flags);
+    return handle_backup_end(&own, report);
+}
+
+enum areg_error areg_import_check(const char *path, const struct areg_import_options *options,
+                                  struct areg_backup_report *report)
+{
+    return areg_import(NULL, path, options, report);
+}
