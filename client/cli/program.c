@@ -5,7 +5,7 @@
 #include "core/cli/standard_fds.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 
 #include <inttypes.h>
@@ -70,9 +70,10 @@ static void talk(const struct call *call, const char *name, const char *format, 
     const char *text = completed ? completed : areg_strerror(AREG_ENOMEM);
     print_line(call->program->name, call->command, text);
     if (name && call->flags.json) {
-        printf("{\"v\":1,\"error\":\"%s\",", name);
-        json_print_member(stdout, "message", text, strlen(text));
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "error", name);
+        json_text(&json, "message", text);
+        json_end_document(&json);
     }
     free(completed);
 }

@@ -7,7 +7,7 @@
 #include "client/s3/stored.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 #include "net/daemon/notify.h"
 
@@ -222,12 +222,14 @@ static void announce(const struct call *call, struct service *service)
         log_write(&gateway->log, LOG_INFO, "metrics at http://%s/metrics",
                   http_server_address(service->metrics_server));
     if (call->flags.json) {
-        fputs("{\"v\":1", stdout);
-        json_print_next(stdout, "endpoint", service->endpoint);
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "endpoint", service->endpoint);
         if (service->metrics_server)
-            json_print_next(stdout, "metrics", http_server_address(service->metrics_server));
+            json_string(&json, "metrics", http_server_address(service->metrics_server));
+        json_end_document(&json);
+    } else {
+        puts(service->endpoint);
     }
-    puts(call->flags.json ? "}" : service->endpoint);
     fflush(stdout);
     notify_send(&service->notifier, "READY=1\nSTATUS=serving %s", service->endpoint);
     if (service->ready_fd > 0) {

@@ -6,7 +6,7 @@
 #include "core/cli/table.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 
 #include <errno.h>
@@ -120,11 +120,15 @@ static enum exit_code run_add(struct call *call)
         return code;
     if (!creates && !user->read[0] && !user->write[0])
         call_say(call, "without --create-buckets, --read or --write, %s can use only buckets that it owns", name);
-    if (call->flags.json)
-        printf("{\"v\":1,\"name\":\"%s\",\"access_key\":\"%s\",\"secret_key\":\"%s\"}\n", name, user->access_key,
-               user->secret_key);
-    else if (user->access_key[0])
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "name", name);
+        json_string(&json, "access_key", user->access_key);
+        json_string(&json, "secret_key", user->secret_key);
+        json_end_document(&json);
+    } else if (user->access_key[0]) {
         printf("AWS_ACCESS_KEY_ID=%s\nAWS_SECRET_ACCESS_KEY=%s\n", user->access_key, user->secret_key);
+    }
     return EXIT_CODE_OK;
 }
 
@@ -139,24 +143,30 @@ static enum exit_code run_del(struct call *call)
         return call_fail(call, EXIT_CODE_NOT_FOUND, "%s has no user %s", edit.path, call->words[0]);
     memmove(user, user + 1, (--edit.users.count - (size_t)(user - edit.users.at)) * sizeof *user);
     code = edit_commit(call, &edit);
-    if (!code && call->flags.json)
-        printf("{\"v\":1,\"name\":\"%s\"}\n", call->words[0]);
+    if (!code && call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "name", call->words[0]);
+        json_end_document(&json);
+    }
     return code;
 }
 
 static void print_json(const struct users *users)
 {
-    fputs("{\"v\":1,\"users\":[", stdout);
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "users");
     for (size_t i = 0; i < users->count; i++) {
         const struct user *user = &users->at[i];
-        printf("%s{\"name\":\"%s\",\"create_buckets\":%s", i ? "," : "", user->name,
-               user->creates_buckets ? "true" : "false");
-        json_print_next(stdout, "access_key", user->access_key);
-        json_print_next(stdout, "read", user->read);
-        json_print_next(stdout, "write", user->write);
-        putchar('}');
+        json_begin_object(&json, NULL);
+        json_string(&json, "name", user->name);
+        json_bool(&json, "create_buckets", user->creates_buckets);
+        json_string(&json, "access_key", user->access_key);
+        json_string(&json, "read", user->read);
+        json_string(&json, "write", user->write);
+        json_end_object(&json);
     }
-    puts("]}");
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 static void print_table(const struct users *users)

@@ -10,7 +10,7 @@
 #include "core/os/clock.h"
 #include "core/pace.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -83,24 +83,23 @@ static void fail_item(struct batch *batch, const struct item *item, enum areg_er
     call_warn(batch->call, "%s: %s", key_print(slice_borrow(item->key, item->key_bytes), key), why);
     if (!batch->call->flags.json || !batch->prints_results)
         return;
-    fputs("{\"v\":1,", stdout);
-    cli_print_escaped_member("key", item->key, item->key_bytes);
-    printf(",\"error\":\"%s\",", areg_error_name(error));
-    cli_print_escaped_member("message", why, strlen(why));
-    puts("}");
+    struct json_writer json = json_begin_document(stdout);
+    json_bytes(&json, "key", item->key, item->key_bytes);
+    json_string(&json, "error", areg_error_name(error));
+    json_text(&json, "message", why);
+    json_end_document(&json);
 }
 
 static void print_json(const struct batch *batch, const struct item *item, struct slice value)
 {
-    char tag[AREG_TAG_TEXT_BYTES];
-    fputs("{\"v\":1,", stdout);
-    cli_print_escaped_member("key", item->key, item->key_bytes);
-    printf(",\"tag\":\"%s\"", areg_tag_print(item->tag, tag));
+    struct json_writer json = json_begin_document(stdout);
+    json_bytes(&json, "key", item->key, item->key_bytes);
+    cli_json_tag(&json, item->tag);
     if (batch->op == AREG_GET) {
-        printf(",\"bytes\":%zu,", value.bytes);
-        json_print_member(stdout, "value", value.at, value.bytes);
+        json_uint(&json, "bytes", value.bytes);
+        json_bytes(&json, "value", value.at, value.bytes);
     }
-    puts("}");
+    json_end_document(&json);
 }
 
 static void print_field(const struct batch *batch, struct slice field, char end)

@@ -2,7 +2,7 @@
 
 #include "core/os/clock.h"
 #include "core/text/append.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -96,42 +96,22 @@ struct shell_word cli_quote_key(const struct call *call)
     return quoted;
 }
 
-void cli_begin_json(const struct call *call, struct areg_tag tag)
+void cli_json_tag(struct json_writer *json, struct areg_tag tag)
 {
-    char tag_text[AREG_TAG_TEXT_BYTES];
-    fputs("{\"v\":1,", stdout);
-    json_print_member(stdout, "key", call->words[0], strlen(call->words[0]));
-    printf(",\"tag\":\"%s\"", areg_tag_print(tag, tag_text));
+    char text[AREG_TAG_TEXT_BYTES];
+    json_string(json, "tag", areg_tag_print(tag, text));
 }
 
-void cli_end_json_list(struct call *call, enum areg_error error)
+void cli_json_register(struct json_writer *json, const struct call *call, struct areg_tag tag)
 {
-    if (call->flags.json)
-        printf("],\"error\":%s%s%s}\n", error ? "\"" : "", error ? areg_error_name(error) : "null", error ? "\"" : "");
+    json_text(json, "key", call->words[0]);
+    cli_json_tag(json, tag);
+}
+
+void cli_json_outcome(struct json_writer *json, struct call *call, enum areg_error error)
+{
+    json_string(json, "error", error ? areg_error_name(error) : NULL);
     call->flags.json = false; /* an error must not print a second document */
-}
-
-void cli_print_escaped_member(const char *name, const void *data, size_t bytes)
-{
-    const uint8_t *at = data;
-    if (!json_is_utf8(at, bytes)) {
-        json_print_member(stdout, name, data, bytes);
-        return;
-    }
-    printf("\"%s\":\"", name);
-    for (size_t i = 0; i < bytes; i++) {
-        if (escape_begins_wide_control(at + i))
-            printf("\\u%04x", at[++i]);
-        else if (at[i] == '\n' || at[i] == '\t')
-            fputs(at[i] == '\n' ? "\\n" : "\\t", stdout);
-        else if (at[i] < 0x20 || at[i] == 0x7F)
-            printf("\\u%04x", at[i]);
-        else if (at[i] == '"' || at[i] == '\\')
-            printf("\\%c", at[i]);
-        else
-            putchar(at[i]);
-    }
-    putchar('"');
 }
 
 void cli_catch_signals(void (*handler)(int number))

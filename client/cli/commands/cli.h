@@ -6,6 +6,7 @@
 
 #include "client/cli/program.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 
 extern const struct command command_collect;
 extern const struct command command_del;
@@ -40,12 +41,11 @@ enum exit_code cli_fail_why(const struct call *call, enum areg_error error, cons
 const char *cli_next_step(enum areg_error error);
 /** The key words[0] as the end of a suggested command. */
 struct shell_word cli_quote_key(const struct call *call);
-/** Begin a JSON document about the register words[0], up to its tag. */
-void cli_begin_json(const struct call *call, struct areg_tag tag);
-/** With --json, end the open list and its document with this outcome. Later errors go only to stderr. */
-void cli_end_json_list(struct call *call, enum areg_error error);
-/** Like json_print_member() to stdout, but also escapes the control characters U+0080 to U+009F. */
-void cli_print_escaped_member(const char *name, const void *data, size_t bytes);
+void cli_json_tag(struct json_writer *json, struct areg_tag tag);
+/** The members "key", which is words[0], and "tag". */
+void cli_json_register(struct json_writer *json, const struct call *call, struct areg_tag tag);
+/** The member "error" after a list, which may be incomplete. Later errors go only to stderr. */
+void cli_json_outcome(struct json_writer *json, struct call *call, enum areg_error error);
 /** Handle SIGHUP, SIGINT and SIGTERM, unless they are ignored. */
 void cli_catch_signals(void (*handler)(int number));
 /** A shell leaves its loop after Ctrl-C only if the signal itself ends the process. Safe in a handler. */

@@ -7,7 +7,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "core/time_units.h"
 
@@ -24,9 +24,9 @@ struct display {
     struct call *call;
     const char *file; /* its name in messages */
     bool is_terminal;
-    bool has_open_line; /* of progress, on the terminal */
-    bool has_problem;
-    uint64_t progress_ns; /* when the next line of progress is due */
+    bool has_open_line;      /* of progress, on the terminal */
+    struct json_writer json; /* with --json: inside the array of problems */
+    uint64_t progress_ns;    /* when the next line of progress is due */
 };
 
 /* ---------------------------------------------------------------- signals */
@@ -120,26 +120,24 @@ static const char *name_of(enum areg_problem_kind kind)
     return (size_t)kind < sizeof names / sizeof names[0] ? names[kind] : "other";
 }
 
-static void print_message_json(const struct call *call, const char *message)
+static void print_message_json(struct display *display, const char *message)
 {
-    char *completed = call_complete(call, message);
-    message = completed ? completed : message;
-    json_print_member(stdout, "message", message, strlen(message));
+    char *completed = call_complete(display->call, message);
+    json_text(&display->json, "message", completed ? completed : message);
     free(completed);
 }
 
 static void print_problem_json(struct display *display, const struct areg_problem *problem)
 {
-    printf("%s{\"kind\":\"%s\",", display->has_problem ? "," : "", name_of(problem->kind));
-    if (problem->key) {
-        cli_print_escaped_member("key", problem->key, problem->key_bytes);
-        putchar(',');
-    }
+    struct json_writer *json = &display->json;
+    json_begin_object(json, NULL);
+    json_string(json, "kind", name_of(problem->kind));
+    if (problem->key)
+        json_bytes(json, "key", problem->key, problem->key_bytes);
     if (problem->kind == AREG_PROBLEM_DAMAGED)
-        printf("\"offset\":%" PRIu64 ",", problem->offset);
-    print_message_json(display->call, problem->detail);
-    putchar('}');
-    display->has_problem = true;
+        json_uint(json, "offset", problem->offset);
+    print_message_json(display, problem->detail);
+    json_end_object(json);
 }
 
 static void show_problem(const struct areg_problem *problem, void *arg)
@@ -168,46 +166,43 @@ static struct display display_begin(struct call *call, struct areg_client *clien
 {
     open_client = client;
     catch_signals();
-    if (call->flags.json)
-        fputs("{\"v\":1,\"problems\":[", stdout);
+    struct json_writer json = {0};
+    if (call->flags.json) {
+        json = json_begin_document(stdout);
+        json_begin_array(&json, "problems");
+    }
     const bool is_terminal = isatty(STDERR_FILENO);
     return (struct display){.call = call,
                             .file = file,
+                            .json = json,
                             .is_terminal = is_terminal,
                             .progress_ns = call->begin_ns + (is_terminal ? 0 : SECOND / 2)};
 }
 
-static void print_id_json(const char *name, uint64_t id)
+static void print_id_json(struct json_writer *json, const char *name, uint64_t id)
 {
     if (id)
-        printf(",\"%s\":\"%016" PRIx64 "\"", name, id);
+        json_hex(json, name, id);
     else
-        printf(",\"%s\":null", name);
+        json_null(json, name);
 }
 
-static void print_report_json(const struct call *call, const struct areg_backup_report *report, enum areg_error error)
+static void print_report_json(struct json_writer *json, const struct areg_backup_report *report)
 {
-    const struct {
-        const char *name;
-        uint64_t number;
-    } numbers[] = {
-        {"begin_ms", report->begin_ms},     {"file_bytes", report->file_bytes},
-        {"values", report->value_count},    {"value_bytes", report->value_bytes},
-        {"deleted", report->deleted_count}, {"unchanged", report->unchanged_count},
-        {"kept", report->kept_count},       {"resumed", report->resumed_count},
-        {"plain", report->plain_count},     {"unreadable", report->unreadable_count},
-        {"damaged", report->damage_count},  {"skipped", report->skipped_count},
-    };
-    putchar(']');
-    print_id_json("id", report->id);
-    print_id_json("since", report->since_id);
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
-        printf(",\"%s\":%" PRIu64, numbers[i].name, numbers[i].number);
-    if (error) {
-        printf(",\"error\":\"%s\",", areg_error_name(error));
-        print_message_json(call, report->detail);
-    }
-    puts(error ? "}" : ",\"error\":null}");
+    print_id_json(json, "id", report->id);
+    print_id_json(json, "since", report->since_id);
+    json_uint(json, "begin_ms", report->begin_ms);
+    json_uint(json, "file_bytes", report->file_bytes);
+    json_uint(json, "values", report->value_count);
+    json_uint(json, "value_bytes", report->value_bytes);
+    json_uint(json, "deleted", report->deleted_count);
+    json_uint(json, "unchanged", report->unchanged_count);
+    json_uint(json, "kept", report->kept_count);
+    json_uint(json, "resumed", report->resumed_count);
+    json_uint(json, "plain", report->plain_count);
+    json_uint(json, "unreadable", report->unreadable_count);
+    json_uint(json, "damaged", report->damage_count);
+    json_uint(json, "skipped", report->skipped_count);
 }
 
 static const char *print_summary(const struct areg_backup_report *report, char line[SUMMARY_BYTES])
@@ -243,9 +238,14 @@ static void display_end(struct display *display, const struct areg_backup_report
 {
     open_client = NULL;
     close_line(display);
-    if (display->call->flags.json)
-        print_report_json(display->call, report, error);
-    display->call->flags.json = false; /* an error must not print a second document */
+    if (!display->call->flags.json)
+        return;
+    json_end_array(&display->json);
+    print_report_json(&display->json, report);
+    cli_json_outcome(&display->json, display->call, error);
+    if (error)
+        print_message_json(display, report->detail);
+    json_end_document(&display->json);
 }
 
 /* End as a shell expects it after Ctrl-C: by the signal. */

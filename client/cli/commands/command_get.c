@@ -6,7 +6,7 @@
 #include "client/cli/commands/batch.h"
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/object.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -21,11 +21,14 @@ static enum exit_code print_value_json(const struct call *call, struct areg_valu
     const void *data = path ? "" : areg_value_data(value);
     if (!data)
         return call_fail_error(call, AREG_ENOMEM, "%s", areg_strerror(AREG_ENOMEM));
-    cli_begin_json(call, tag);
-    printf(",\"bytes\":%zu,", areg_value_bytes(value));
-    json_print_member(stdout, path ? "file" : "value", path ? path : data,
-                      path ? strlen(path) : areg_value_bytes(value));
-    puts("}");
+    struct json_writer json = json_begin_document(stdout);
+    cli_json_register(&json, call, tag);
+    json_uint(&json, "bytes", areg_value_bytes(value));
+    if (path)
+        json_text(&json, "file", path);
+    else
+        json_bytes(&json, "value", data, areg_value_bytes(value));
+    json_end_document(&json);
     return EXIT_CODE_OK;
 }
 
@@ -108,11 +111,12 @@ static void print_stat(const struct call *call, struct areg_tag tag, uint64_t va
     char tag_text[AREG_TAG_TEXT_BYTES];
     char text[UNITS_TEXT_BYTES];
     if (call->flags.json) {
-        cli_begin_json(call, tag);
-        printf(",\"bytes\":%" PRIu64, value_bytes);
+        struct json_writer json = json_begin_document(stdout);
+        cli_json_register(&json, call, tag);
+        json_uint(&json, "bytes", value_bytes);
         if (ttl_ms > 0)
-            printf(",\"ttl_ms\":%" PRIu64, ttl_ms);
-        puts("}");
+            json_uint(&json, "ttl_ms", ttl_ms);
+        json_end_document(&json);
     } else {
         printf("tag    %s\nbytes  %" PRIu64, areg_tag_print(tag, tag_text), value_bytes);
         if (value_bytes >= 1024)

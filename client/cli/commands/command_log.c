@@ -4,6 +4,7 @@
 #include "client/cli/commands/log.h"
 
 #include "client/cli/commands/batch.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 #include <poll.h>
@@ -107,10 +108,11 @@ enum areg_error cli_log_tail(const struct call *call, struct areg_client *client
     return error;
 }
 
-void cli_log_begin_json(const struct call *call)
+void cli_json_log_id(struct json_writer *json, uint64_t id)
 {
-    fputs("{\"v\":1,", stdout);
-    cli_print_escaped_member("log", call->words[0], strlen(call->words[0]));
+    char text[sizeof "18446744073709551615"];
+    snprintf(text, sizeof text, "%" PRIu64, id);
+    json_string(json, "log_id", text);
 }
 
 /* ---------------------------------------------------------------- tail */
@@ -129,10 +131,12 @@ static enum exit_code run_tail(struct call *call)
     if (error) {
         code = cli_fail_why(call, error, detail);
     } else if (call->flags.json) {
-        cli_log_begin_json(call);
-        /* The id is a string, since many parsers round numbers of 64 bits. */
-        printf(",\"last\":%" PRIu64 ",\"trimmed\":%" PRIu64 ",\"log_id\":\"%" PRIu64 "\"}\n", tail.last, tail.trimmed,
-               tail.id);
+        struct json_writer json = json_begin_document(stdout);
+        json_text(&json, "log", call->words[0]);
+        json_uint(&json, "last", tail.last);
+        json_uint(&json, "trimmed", tail.trimmed);
+        cli_json_log_id(&json, tail.id);
+        json_end_document(&json);
     } else {
         printf("%" PRIu64 "\n", prints_id ? tail.id : tail.last);
     }
@@ -194,8 +198,10 @@ static enum exit_code run_trim(struct call *call)
     } else if (error) {
         code = cli_fail_why(call, error, detail_of(client));
     } else if (call->flags.json) {
-        cli_log_begin_json(call);
-        printf(",\"before\":%" PRIu64 "}\n", before);
+        struct json_writer json = json_begin_document(stdout);
+        json_text(&json, "log", log);
+        json_uint(&json, "before", before);
+        json_end_document(&json);
     }
     cli_log_close(call, client);
     return code;
@@ -240,8 +246,9 @@ static enum exit_code delete_log(const struct call *call, struct areg_client *cl
                                cli_log_why(client, error, why));
     }
     if (call->flags.json) {
-        cli_log_begin_json(call);
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        json_text(&json, "log", log);
+        json_end_document(&json);
     }
     return EXIT_CODE_OK;
 }

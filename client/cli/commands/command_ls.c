@@ -6,7 +6,7 @@
 #include "client/cli/commands/object.h"
 #include "core/key.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -17,9 +17,8 @@ struct printer {
     const struct call *call;
     bool wants_values;
     enum areg_error unreadable; /* the first such error */
-    bool is_json;
+    struct json_writer *json;   /* NULL without --json */
     bool is_terminal;
-    bool is_first;
     bool has_zeros;
     bool has_escaped;       /* in a pipe */
     uint64_t omitted_count; /* keys with a zero byte, other than those of logs */
@@ -66,20 +65,17 @@ static void print_with_zero(struct printer *printer, const struct areg_entry *en
         print_bytes(printer, entry->data, entry->data_bytes, 0);
 }
 
-static void print_json(struct printer *printer, const struct areg_entry *entry)
+static void print_json(const struct printer *printer, const struct areg_entry *entry)
 {
-    char tag_text[AREG_TAG_TEXT_BYTES];
-    fputs(printer->is_first ? "{" : ",{", stdout);
-    printer->is_first = false;
-    json_print_member(stdout, "key", entry->key, entry->key_bytes);
-    printf(",\"tag\":\"%s\"", areg_tag_print(entry->tag, tag_text));
-    if (entry->error) {
-        printf(",\"error\":\"%s\"", areg_error_name(entry->error));
-    } else if (printer->wants_values) {
-        putchar(',');
-        cli_print_escaped_member("value", entry->data, entry->data_bytes);
-    }
-    putchar('}');
+    struct json_writer *json = printer->json;
+    json_begin_object(json, NULL);
+    json_bytes(json, "key", entry->key, entry->key_bytes);
+    cli_json_tag(json, entry->tag);
+    if (entry->error)
+        json_string(json, "error", areg_error_name(entry->error));
+    else if (printer->wants_values)
+        json_bytes(json, "value", entry->data, entry->data_bytes);
+    json_end_object(json);
 }
 
 static bool print_entry(const struct areg_entry *entry, void *arg)
@@ -91,7 +87,7 @@ static bool print_entry(const struct areg_entry *entry, void *arg)
                   areg_strerror(entry->error), entry->detail);
         printer->unreadable = printer->unreadable ? printer->unreadable : entry->error;
     }
-    if (printer->is_json) {
+    if (printer->json) {
         print_json(printer, entry);
     } else if (entry->error) {
         return true;
@@ -106,34 +102,40 @@ static bool print_entry(const struct areg_entry *entry, void *arg)
     return !ferror(stdout);
 }
 
-static enum exit_code list_registers(struct call *call, const struct any_pool *pool, struct printer *printer,
+static enum exit_code list_registers(struct call *call, const struct any_pool *pool, struct printer printer,
                                      const char *start, uint32_t count)
 {
     const char *prefix = call->word_count > 0 ? call->words[0] : "";
-    printer->is_json = call->flags.json;
     call_say(call, "weak: keys being written or deleted right now may or may not be listed");
-    if (printer->is_json) {
-        fputs("{\"v\":1,\"weak\":true,", stdout);
-        json_print_member(stdout, "prefix", prefix, strlen(prefix));
-        fputs(",\"keys\":[", stdout);
+    struct json_writer json;
+    if (call->flags.json) {
+        json = json_begin_document(stdout);
+        json_bool(&json, "weak", true);
+        json_text(&json, "prefix", prefix);
+        json_begin_array(&json, "keys");
+        printer.json = &json;
     }
     const struct areg_scan_options options = {.start = start,
                                               .start_bytes = strlen(start),
                                               .limit = count,
-                                              .wants_values = printer->wants_values,
+                                              .wants_values = printer.wants_values,
                                               .wants_unreadable = true};
     const enum areg_error error =
-        pool->error ? pool->error : areg_scan(pool->client, prefix, strlen(prefix), &options, print_entry, printer);
-    cli_end_json_list(call, error ? error : printer->unreadable);
+        pool->error ? pool->error : areg_scan(pool->client, prefix, strlen(prefix), &options, print_entry, &printer);
+    if (printer.json) {
+        json_end_array(&json);
+        cli_json_outcome(&json, call, error ? error : printer.unreadable);
+        json_end_document(&json);
+    }
     if (error)
         return cli_fail(call, pool->client, error);
-    if (printer->unreadable)
-        return call_fail_error(call, printer->unreadable, "some values are unreadable; all others were listed%s",
-                               cli_next_step(printer->unreadable));
-    if (printer->omitted_count > 0)
+    if (printer.unreadable)
+        return call_fail_error(call, printer.unreadable, "some values are unreadable; all others were listed%s",
+                               cli_next_step(printer.unreadable));
+    if (printer.omitted_count > 0)
         return call_fail(call, EXIT_CODE_ERROR,
                          "keys%s that contain a zero byte were left out: %" PRIu64 "; --json lists them",
-                         printer->wants_values ? " or values" : "", printer->omitted_count);
+                         printer.wants_values ? " or values" : "", printer.omitted_count);
     return EXIT_CODE_OK;
 }
 
@@ -143,7 +145,7 @@ static enum exit_code run_ls(struct call *call)
     const char *delimiter = "";
     uint64_t count = 0;
     bool is_long = false;
-    struct printer printer = {.call = call, .is_terminal = isatty(STDOUT_FILENO), .is_first = true};
+    struct printer printer = {.call = call, .is_terminal = isatty(STDOUT_FILENO)};
     const struct flag flags[] = {
         {"null", '0', FLAG_SWITCH, &printer.has_zeros, NULL, "end each key with a zero byte, not a newline", 0, 0},
         {"values", 0, FLAG_SWITCH, &printer.wants_values, NULL, "also print the value of each key", 0, 0},
@@ -171,7 +173,7 @@ static enum exit_code run_ls(struct call *call)
         code = cli_list_objects(call, pool.client, query,
                                 (struct object_printer){.is_long = is_long, .has_zeros = printer.has_zeros});
     } else {
-        code = list_registers(call, &pool, &printer, start, (uint32_t)count);
+        code = list_registers(call, &pool, printer, start, (uint32_t)count);
     }
     cli_close(call, pool.client);
     return code;

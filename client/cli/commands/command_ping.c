@@ -6,9 +6,9 @@
 #include "core/cli/table.h"
 #include "core/limits.h"
 #include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 struct ping_row {
@@ -20,7 +20,6 @@ struct ping_row {
 
 /* All answers so far. They are printed at the end, when the widths of the columns are known. */
 struct answers {
-    bool is_json;
     unsigned row_count;
     struct ping_row rows[DEALER_COUNT_MAX]; /* as many as a process can connect to */
 };
@@ -32,16 +31,28 @@ static bool is_object(const char *status)
     return bytes >= 2 && status[0] == '{' && status[bytes - 1] == '}' && json_is_utf8(status, bytes);
 }
 
-static void print_host_json(const struct areg_host_status *host, bool is_first)
+static void print_host_json(const struct areg_host_status *host, void *arg)
 {
-    fputs(is_first ? "{" : ",{", stdout);
-    json_print_member(stdout, "id", host->id, strlen(host->id));
-    putchar(',');
-    json_print_member(stdout, "address", host->address, strlen(host->address));
-    printf(",\"up\":%s,", host->is_up ? "true" : "false");
+    struct json_writer *json = arg;
+    json_begin_object(json, NULL);
+    json_text(json, "id", host->id);
+    json_text(json, "address", host->address);
+    json_bool(json, "up", host->is_up);
     if (host->is_up)
-        printf("\"round_trip_us\":%" PRIu32 ",", host->round_trip_us);
-    printf("\"status\":%s}", is_object(host->status) ? host->status : "null");
+        json_uint(json, "round_trip_us", host->round_trip_us);
+    json_raw(json, "status", is_object(host->status) ? host->status : NULL);
+    json_end_object(json);
+}
+
+static enum areg_error ping_as_json(struct call *call, struct areg_client *client)
+{
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "hosts");
+    const enum areg_error error = areg_ping(client, NULL, print_host_json, &json);
+    json_end_array(&json);
+    cli_json_outcome(&json, call, error);
+    json_end_document(&json);
+    return error;
 }
 
 static void fill_row(struct ping_row *row, const struct areg_host_status *host)
@@ -59,9 +70,7 @@ static void fill_row(struct ping_row *row, const struct areg_host_status *host)
 static void take_host(const struct areg_host_status *host, void *arg)
 {
     struct answers *answers = arg;
-    if (answers->is_json)
-        print_host_json(host, answers->row_count++ == 0);
-    else if (answers->row_count < DEALER_COUNT_MAX)
+    if (answers->row_count < DEALER_COUNT_MAX)
         fill_row(&answers->rows[answers->row_count++], host);
 }
 
@@ -79,19 +88,22 @@ static void print_table(const struct answers *answers)
         table_print(columns, &answers->rows[i], stdout);
 }
 
+static enum areg_error ping_as_table(struct areg_client *client)
+{
+    struct answers answers = {0};
+    const enum areg_error error = areg_ping(client, NULL, take_host, &answers);
+    if (error != AREG_EACCES) /* the table would show the hosts as down */
+        print_table(&answers);
+    return error;
+}
+
 static enum exit_code run_ping(struct call *call)
 {
     enum exit_code code;
     struct areg_client *client;
     if (!call_parse(call, NULL, &code) || !call_open(call, &client, &code))
         return code;
-    struct answers answers = {.is_json = call->flags.json};
-    if (answers.is_json)
-        fputs("{\"v\":1,\"hosts\":[", stdout);
-    const enum areg_error error = areg_ping(client, NULL, take_host, &answers);
-    cli_end_json_list(call, error);
-    if (!answers.is_json && error != AREG_EACCES) /* the table would show the hosts as down */
-        print_table(&answers);
+    const enum areg_error error = call->flags.json ? ping_as_json(call, client) : ping_as_table(client);
     if (error == AREG_EUNAVAIL)
         code = call_fail_error(call, error, "no host answered");
     else if (error)

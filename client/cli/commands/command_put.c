@@ -9,6 +9,7 @@
 #include "core/digest.h"
 #include "core/key.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -34,9 +35,13 @@ static enum areg_error put(struct areg_client *client, const char *key, struct a
 static void print_tag(const struct call *call, struct areg_tag tag)
 {
     char text[AREG_TAG_TEXT_BYTES];
-    if (call->flags.json)
-        cli_begin_json(call, tag);
-    puts(call->flags.json ? "}" : areg_tag_print(tag, text));
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        cli_json_register(&json, call, tag);
+        json_end_document(&json);
+    } else {
+        puts(areg_tag_print(tag, text));
+    }
 }
 
 /* Write the value, or delete the register, and print the tag. */
@@ -242,9 +247,11 @@ static enum exit_code delete_prefix(const struct call *call, bool is_confirmed)
         uint64_t count = 0;
         code = code ? EXIT_CODE_OK : batch_delete_prefix(call, client, prefix, &count);
         if (call->flags.json) {
-            fputs("{\"v\":1,", stdout);
-            cli_print_escaped_member("prefix", prefix.at, prefix.bytes);
-            printf(",\"deleted\":%" PRIu64 ",\"complete\":%s}\n", count, code ? "false" : "true");
+            struct json_writer json = json_begin_document(stdout);
+            json_bytes(&json, "prefix", prefix.at, prefix.bytes);
+            json_uint(&json, "deleted", count);
+            json_bool(&json, "complete", code == EXIT_CODE_OK);
+            json_end_document(&json);
         } else {
             printf("%" PRIu64 "\n", count);
         }

@@ -5,18 +5,13 @@
 
 #include "client/cli/commands/content.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 static const struct command command_queue_del;
-
-static void begin_json(const struct call *call)
-{
-    fputs("{\"v\":1,", stdout);
-    cli_print_escaped_member("queue", call->words[0], strlen(call->words[0]));
-}
 
 /* Report the outcome of a change, and close the handle. */
 static enum exit_code finish(const struct call *call, struct areg_client *client, enum areg_error error, uint64_t id)
@@ -34,10 +29,11 @@ static enum exit_code finish(const struct call *call, struct areg_client *client
     } else if (error) {
         code = cli_fail_why(call, error, areg_detail(client));
     } else if (call->flags.json) {
-        begin_json(call);
+        struct json_writer json = json_begin_document(stdout);
+        json_text(&json, "queue", call->words[0]);
         if (call->command != &command_queue_del)
-            printf(",\"id\":%" PRIu64, id);
-        puts("}");
+            json_uint(&json, "id", id);
+        json_end_document(&json);
     }
     cli_close(call, client);
     return code;
@@ -104,9 +100,8 @@ static const struct command command_queue_push = {
 /* ---------------------------------------------------------------- ls */
 
 struct printer {
-    bool is_json;
+    struct json_writer *json; /* NULL without --json */
     bool wants_dead;
-    bool is_first;
 };
 
 static bool print_job(const struct areg_job_status *job, void *arg)
@@ -118,41 +113,52 @@ static bool print_job(const struct areg_job_status *job, void *arg)
     struct printer *printer = arg;
     if (printer->wants_dead && job->state != AREG_JOB_DEAD)
         return true;
-    char left[sizeof "4294967295"];
-    if (job->state == AREG_JOB_WAITING || job->left_ms == AREG_FOREVER)
-        snprintf(left, sizeof left, "%s", printer->is_json ? "null" : "-");
-    else
-        snprintf(left, sizeof left, "%" PRIu32, job->left_ms);
-    if (printer->is_json) {
-        printf("%s{\"id\":%" PRIu64 ",\"state\":\"%s\",\"attempt\":%" PRIu32 ",\"left_ms\":%s,",
-               printer->is_first ? "" : ",", job->id, states[job->state], job->attempt, left);
-        cli_print_escaped_member("data", job->data, job->data_bytes);
-        putchar('}');
+    const bool has_deadline = job->state != AREG_JOB_WAITING && job->left_ms != AREG_FOREVER;
+    struct json_writer *json = printer->json;
+    if (json) {
+        json_begin_object(json, NULL);
+        json_uint(json, "id", job->id);
+        json_string(json, "state", states[job->state]);
+        json_uint(json, "attempt", job->attempt);
+        if (has_deadline)
+            json_uint(json, "left_ms", job->left_ms);
+        else
+            json_null(json, "left_ms");
+        json_bytes(json, "data", job->data, job->data_bytes);
+        json_end_object(json);
     } else {
+        char left[sizeof "4294967295"] = "-";
+        if (has_deadline)
+            snprintf(left, sizeof left, "%" PRIu32, job->left_ms);
         printf("%" PRIu64 "\t%s\t%" PRIu32 "\t%s\t", job->id, states[job->state], job->attempt, left);
         escape_print_bytes(stdout, job->data, job->data_bytes);
         putchar('\n');
     }
-    printer->is_first = false;
     return !ferror(stdout);
 }
 
 static enum exit_code run_ls(struct call *call)
 {
-    struct printer printer = {.is_first = true};
+    struct printer printer = {0};
     const struct flag flags[] = {{"dead", 0, FLAG_SWITCH, &printer.wants_dead, NULL, "list only dead jobs", 0, 0}, {0}};
     enum exit_code code;
     struct areg_client *client;
     if (!call_parse(call, flags, &code) || !call_open(call, &client, &code))
         return code;
-    printer.is_json = call->flags.json;
-    if (printer.is_json) {
-        begin_json(call);
-        fputs(",\"jobs\":[", stdout);
-    }
     const char *key = call->words[0];
+    struct json_writer json;
+    if (call->flags.json) {
+        json = json_begin_document(stdout);
+        json_text(&json, "queue", key);
+        json_begin_array(&json, "jobs");
+        printer.json = &json;
+    }
     const enum areg_error error = areg_queue_list(client, key, strlen(key), NULL, print_job, &printer);
-    cli_end_json_list(call, error);
+    if (printer.json) {
+        json_end_array(&json);
+        cli_json_outcome(&json, call, error);
+        json_end_document(&json);
+    }
     if (error)
         code = cli_fail_why(call, error, areg_detail(client));
     cli_close(call, client);

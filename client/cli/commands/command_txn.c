@@ -6,6 +6,7 @@
 #include "client/cli/commands/content.h"
 #include "core/buffer.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "core/time_units.h"
@@ -206,21 +207,24 @@ static void take_new_tags(const struct plan *plan, const struct areg_call *resul
 
 static void print_json(const struct plan *plan, bool is_repeat)
 {
-    char tag[AREG_TAG_TEXT_BYTES];
-    const char *comma = "";
-    printf("{\"v\":1,\"repeated\":%s,\"results\":[", is_repeat ? "true" : "false");
+    struct json_writer json = json_begin_document(stdout);
+    json_bool(&json, "repeated", is_repeat);
+    json_begin_array(&json, "results");
     for (const struct step *step = plan->steps; !is_repeat && step < plan->steps + plan->count; step++) {
         if (step->verb < VERB_GET)
             continue;
-        printf("%s{\"op\":\"%s\",", comma, verbs[step->verb]);
-        cli_print_escaped_member("key", step->key, strlen(step->key));
-        printf(",\"tag\":\"%s\"%s", areg_tag_print(step->tag, tag), step->verb == VERB_GET ? "," : "");
+        json_begin_object(&json, NULL);
+        json_string(&json, "op", verbs[step->verb]);
+        json_text(&json, "key", step->key);
+        cli_json_tag(&json, step->tag);
         if (step->verb == VERB_GET && step->value)
-            cli_print_escaped_member("value", areg_value_data(step->value), areg_value_bytes(step->value));
-        fputs(step->verb == VERB_GET && !step->value ? "\"value\":null}" : "}", stdout);
-        comma = ",";
+            json_bytes(&json, "value", areg_value_data(step->value), areg_value_bytes(step->value));
+        else if (step->verb == VERB_GET)
+            json_null(&json, "value");
+        json_end_object(&json);
     }
-    puts("]}");
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 static void print_line(const struct plan *plan, const struct step *step)

@@ -4,6 +4,7 @@
 #include "client/cli/commands/object.h"
 
 #include "core/digest.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -16,28 +17,48 @@ typedef void print_fn(const struct call *call, const struct areg_object_info *in
 static void print_nothing(const struct call *call, const struct areg_object_info *info)
 {
     (void)info;
-    if (call->flags.json)
-        puts("{\"v\":1}");
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_end_document(&json);
+    }
 }
 
 /* Only the latest attempt of a part counts, since the shell cannot choose another. */
+static bool is_latest(const struct areg_object_info *info, const struct areg_part *part)
+{
+    return part + 1 == info->parts + info->part_count || part[1].number != part->number;
+}
+
+static void print_parts_json(const struct areg_object_info *info)
+{
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "parts");
+    for (size_t i = 0; i < info->part_count; i++) {
+        const struct areg_part *part = &info->parts[i];
+        if (!is_latest(info, part))
+            continue;
+        json_begin_object(&json, NULL);
+        json_uint(&json, "number", part->number);
+        json_uint(&json, "bytes", part->bytes);
+        json_uint(&json, "time_ms", part->time_ms);
+        json_end_object(&json);
+    }
+    json_end_array(&json);
+    json_end_document(&json);
+}
+
 static void print_parts(const struct call *call, const struct areg_object_info *info)
 {
     char time_text[CLI_TIME_BYTES];
-    const char *comma = "";
-    fputs(call->flags.json ? "{\"v\":1,\"parts\":[" : "", stdout);
+    if (call->flags.json) {
+        print_parts_json(info);
+        return;
+    }
     for (size_t i = 0; i < info->part_count; i++) {
         const struct areg_part *part = &info->parts[i];
-        if (i + 1 < info->part_count && part[1].number == part->number)
-            continue;
-        if (call->flags.json)
-            printf("%s{\"number\":%u,\"bytes\":%" PRIu64 ",\"time_ms\":%" PRIu64 "}", comma, part->number, part->bytes,
-                   part->time_ms);
-        else
+        if (is_latest(info, part))
             printf("%u\t%" PRIu64 "\t%s\n", part->number, part->bytes, cli_print_time(part->time_ms, time_text));
-        comma = ",";
     }
-    fputs(call->flags.json ? "]}\n" : "", stdout);
 }
 
 static enum exit_code run_call(const struct call *call, struct areg_client *client, struct areg_call_request request,
@@ -207,12 +228,15 @@ static enum exit_code run_collect(struct call *call)
     const enum areg_error error = areg_object_collect(client, name, strlen(name), &options, &freed_bytes);
     if (error == AREG_EACCES && !name[0])
         call_warn(call, "a key that is limited to prefixes can only collect one name: areg collect NAME");
-    if (error)
+    if (error) {
         code = cli_fail_why(call, error, areg_detail(client));
-    else if (call->flags.json)
-        printf("{\"v\":1,\"freed_bytes\":%" PRIu64 "}\n", freed_bytes);
-    else
+    } else if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_uint(&json, "freed_bytes", freed_bytes);
+        json_end_document(&json);
+    } else {
         printf("freed %s\n", units_print_bytes(freed_bytes, size));
+    }
     cli_close(call, client);
     return code;
 }

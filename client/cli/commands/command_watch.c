@@ -4,6 +4,7 @@
 #include "client/cli/commands/log.h"
 
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -26,27 +27,21 @@ static bool is_change(const struct areg_event *event)
     return event->kind == AREG_EVENT_PUT || event->kind == AREG_EVENT_DELETE;
 }
 
-static void print_next_member(const char *name, const void *data, size_t bytes)
-{
-    putchar(',');
-    cli_print_escaped_member(name, data, bytes);
-}
-
 static void print_json(const struct areg_event *event)
 {
-    char tag_text[AREG_TAG_TEXT_BYTES];
-    printf("{\"v\":1,\"event\":\"%s\"", kind_names[event->kind]);
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "event", kind_names[event->kind]);
     if (event->key)
-        print_next_member("key", event->key, event->key_bytes);
+        json_bytes(&json, "key", event->key, event->key_bytes);
     if (is_change(event))
-        printf(",\"tag\":\"%s\"", areg_tag_print(event->tag, tag_text));
+        cli_json_tag(&json, event->tag);
     if (event->kind == AREG_EVENT_PUT)
-        print_next_member("value", event->data, event->data_bytes);
+        json_bytes(&json, "value", event->data, event->data_bytes);
     if (event->error) {
-        printf(",\"error\":\"%s\"", areg_error_name(event->error));
-        print_next_member("message", event->detail, strlen(event->detail));
+        json_string(&json, "error", areg_error_name(event->error));
+        json_text(&json, "message", event->detail);
     }
-    puts("}");
+    json_end_document(&json);
 }
 
 static void print_change(const struct areg_event *event)

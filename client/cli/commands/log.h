@@ -5,6 +5,7 @@
 #define CLIENT_CLI_COMMANDS_LOG_H
 
 #include "client/cli/commands/cli.h"
+#include "core/text/json_writer.h"
 
 struct log_tail {
     uint64_t id; /* 0: there is no log */
@@ -32,7 +33,7 @@ enum areg_error cli_log_await_news(struct areg_client *client, struct areg_call 
 /** Like areg_log_tail(), with the log's id. */
 enum areg_error cli_log_tail(const struct call *call, struct areg_client *client, struct log_tail *tail,
                              char detail[CLI_WHY_BYTES]);
-/** Print the beginning of a JSON document: its version and the log's name. */
-void cli_log_begin_json(const struct call *call);
+/** The member "log_id": a string, since many parsers round numbers of 64 bits. */
+void cli_json_log_id(struct json_writer *json, uint64_t id);
 
 #endif

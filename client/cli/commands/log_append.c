@@ -5,6 +5,7 @@
 
 #include "client/cli/commands/content.h"
 #include "client/cli/commands/doubts.h"
+#include "core/text/json_writer.h"
 #include "core/text/saved.h"
 
 #include <ctype.h>
@@ -190,12 +191,14 @@ static enum exit_code append_lines(struct appender *appender)
 static void print_appended(const struct appender *appender)
 {
     if (appender->call->flags.json) {
-        cli_log_begin_json(appender->call);
-        printf(",\"count\":%" PRIu64 ",\"position\":", appender->appended_count);
+        struct json_writer json = json_begin_document(stdout);
+        json_text(&json, "log", appender->call->words[0]);
+        json_uint(&json, "count", appender->appended_count);
         if (appender->appended_count > 0)
-            printf("%" PRIu64 "}\n", appender->position);
+            json_uint(&json, "position", appender->position);
         else
-            puts("null}");
+            json_null(&json, "position");
+        json_end_document(&json);
     } else if (appender->appended_count > 0) {
         printf("%" PRIu64 "\n", appender->position);
     }

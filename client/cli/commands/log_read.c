@@ -3,6 +3,7 @@
  */
 #include "client/cli/commands/log.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -18,6 +19,7 @@ struct reader {
     bool prints_lines;
     bool prints_raw;
     bool is_following;
+    struct json_writer json; /* of "log read --json": inside the array of records */
     uint64_t printed_count;
     bool is_unavailable;
     struct log_tail tail;       /* as last read */
@@ -58,17 +60,28 @@ static void print_tags(const struct areg_record *record)
         printf("%s%" PRIu64, i > 0 ? "," : "", record->tags[i]);
 }
 
-static void print_json(const struct reader *reader, const struct areg_record *record)
+static void print_members(struct json_writer *json, const struct areg_record *record, uint64_t log_id)
 {
-    if (reader->is_following)
-        fputs("{\"v\":1,", stdout);
-    else
-        fputs(reader->printed_count > 0 ? ",{" : "{", stdout);
-    printf("\"position\":%" PRIu64 ",\"log_id\":\"%" PRIu64 "\",\"tags\":[", record->position, reader->cursor.log_id);
-    print_tags(record);
-    fputs("],", stdout);
-    cli_print_escaped_member("value", record->data, record->data_bytes);
-    fputs(reader->is_following ? "}\n" : "}", stdout);
+    json_uint(json, "position", record->position);
+    cli_json_log_id(json, log_id);
+    json_begin_array(json, "tags");
+    for (size_t i = 0; i < record->tag_count; i++)
+        json_uint(json, NULL, record->tags[i]);
+    json_end_array(json);
+    json_bytes(json, "value", record->data, record->data_bytes);
+}
+
+static void print_json(struct reader *reader, const struct areg_record *record)
+{
+    if (reader->is_following) {
+        struct json_writer json = json_begin_document(stdout);
+        print_members(&json, record, reader->cursor.log_id);
+        json_end_document(&json);
+    } else {
+        json_begin_object(&reader->json, NULL);
+        print_members(&reader->json, record, reader->cursor.log_id);
+        json_end_object(&reader->json);
+    }
 }
 
 static bool print_record(const struct areg_record *record, void *arg)
@@ -190,15 +203,20 @@ static enum exit_code run_read(struct call *call)
     if (!parse(call, &reader, own, &code) || !call_open(call, &reader.client, &code))
         return code;
     if (call->flags.json) {
-        cli_log_begin_json(call);
-        fputs(",\"records\":[", stdout);
+        reader.json = json_begin_document(stdout);
+        json_text(&reader.json, "log", call->words[0]);
+        json_begin_array(&reader.json, "records");
     }
     enum areg_error error = is_backward ? print_backward(&reader) : print_forward(&reader);
     if (error == AREG_ESTALE) {
         const enum areg_error tail_error = read_tail(&reader);
         error = tail_error ? tail_error : error;
     }
-    cli_end_json_list(call, error);
+    if (call->flags.json) {
+        json_end_array(&reader.json);
+        cli_json_outcome(&reader.json, call, error);
+        json_end_document(&reader.json);
+    }
     if (error)
         code = fail(&reader, error);
     cli_close(call, reader.client);

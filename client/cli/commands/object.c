@@ -3,6 +3,7 @@
 #include "core/digest.h"
 #include "core/key.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -93,31 +94,32 @@ const char *cli_print_time(uint64_t time_ms, char text[CLI_TIME_BYTES])
     return gmtime_r(&seconds, &calendar) && strftime(text, CLI_TIME_BYTES, "%FT%TZ", &calendar) > 0 ? text : "-";
 }
 
-static void print_members(const struct areg_object_info *info)
+static void print_members(struct json_writer *json, const struct areg_object_info *info)
 {
     char id[ID_TEXT_BYTES];
-    cli_print_escaped_member("name", info->name, info->name_bytes);
+    json_bytes(json, "name", info->name, info->name_bytes);
     if (info->is_prefix) {
-        fputs(",\"is_prefix\":true", stdout);
+        json_bool(json, "is_prefix", true);
         return;
     }
-    printf(",\"id\":\"%s\",\"bytes\":%" PRIu64 ",\"time_ms\":%" PRIu64 ",", print_id(info, id), info->bytes,
-           info->time_ms);
-    cli_print_escaped_member("label", info->label, info->label_bytes);
-    if (info->metadata_bytes > 0) {
-        putchar(',');
-        cli_print_escaped_member("metadata", info->metadata, info->metadata_bytes);
-    }
+    json_string(json, "id", print_id(info, id));
+    json_uint(json, "bytes", info->bytes);
+    json_uint(json, "time_ms", info->time_ms);
+    json_bytes(json, "label", info->label, info->label_bytes);
+    if (info->metadata_bytes > 0)
+        json_bytes(json, "metadata", info->metadata, info->metadata_bytes);
 }
 
 void cli_print_object_id(const struct call *call, const struct areg_object_info *info)
 {
     char id[ID_TEXT_BYTES];
     if (call->flags.json) {
-        fputs("{\"v\":1,", stdout);
-        print_members(info);
+        struct json_writer json = json_begin_document(stdout);
+        print_members(&json, info);
+        json_end_document(&json);
+    } else {
+        puts(print_id(info, id));
     }
-    puts(call->flags.json ? "}" : print_id(info, id));
 }
 
 static void print_stat(const struct areg_object_info *info)
@@ -162,9 +164,10 @@ enum exit_code cli_delete_object(const struct call *call, struct areg_client *cl
     if (error && (error != AREG_ENOTFOUND || base))
         return cli_fail_object(call, error == AREG_ENOTFOUND ? AREG_ESTALE : error, areg_detail(client));
     if (call->flags.json) {
-        fputs("{\"v\":1,", stdout);
-        cli_print_escaped_member("name", call->words[0], strlen(call->words[0]));
-        printf(",\"deleted\":%d}\n", !error);
+        struct json_writer json = json_begin_document(stdout);
+        json_text(&json, "name", call->words[0]);
+        json_uint(&json, "deleted", error ? 0 : 1);
+        json_end_document(&json);
     }
     return EXIT_CODE_OK;
 }
@@ -176,11 +179,10 @@ static bool print_entry(const struct areg_object_info *info, void *arg)
     struct object_printer *printer = arg;
     char id[ID_TEXT_BYTES];
     char time_text[CLI_TIME_BYTES];
-    if (printer->is_json) {
-        fputs(printer->has_entry ? ",{" : "{", stdout);
-        printer->has_entry = true;
-        print_members(info);
-        putchar('}');
+    if (printer->json) {
+        json_begin_object(printer->json, NULL);
+        print_members(printer->json, info);
+        json_end_object(printer->json);
         return !ferror(stdout);
     }
     if (printer->lists_uploads)
@@ -204,15 +206,20 @@ enum exit_code cli_list_objects(struct call *call, struct areg_client *client, s
 {
     query.prefix = call->word_count > 0 ? call->words[0] : "";
     query.prefix_bytes = strlen(query.prefix);
-    printer.is_json = call->flags.json;
     printer.is_terminal = isatty(STDOUT_FILENO);
-    if (printer.is_json) {
-        fputs("{\"v\":1,", stdout);
-        cli_print_escaped_member("prefix", query.prefix, query.prefix_bytes);
-        printf(",\"%s\":[", printer.lists_uploads ? "uploads" : "objects");
+    struct json_writer json;
+    if (call->flags.json) {
+        json = json_begin_document(stdout);
+        json_bytes(&json, "prefix", query.prefix, query.prefix_bytes);
+        json_begin_array(&json, printer.lists_uploads ? "uploads" : "objects");
+        printer.json = &json;
     }
     const enum areg_error error =
         (printer.lists_uploads ? areg_upload_list : areg_object_list)(client, &query, print_entry, &printer);
-    cli_end_json_list(call, error);
+    if (printer.json) {
+        json_end_array(&json);
+        cli_json_outcome(&json, call, error);
+        json_end_document(&json);
+    }
     return error ? cli_fail_why(call, error, areg_detail(client)) : EXIT_CODE_OK;
 }

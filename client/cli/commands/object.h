@@ -6,6 +6,7 @@
 #define CLIENT_CLI_COMMANDS_OBJECT_H
 
 #include "client/cli/commands/cli.h"
+#include "core/text/json_writer.h"
 
 /** The caller sets the first two fields. */
 struct any_pool {
@@ -59,9 +60,8 @@ struct object_printer {
     bool lists_uploads;
     bool is_long;
     bool has_zeros;
-    bool is_json; /* cli_list_objects() sets this field and the following ones */
-    bool is_terminal;
-    bool has_entry;
+    bool is_terminal;         /* cli_list_objects() sets this field and the next one */
+    struct json_writer *json; /* NULL without --json */
 };
 
 /** The prefix is words[0], if there is one. */

@@ -7,6 +7,7 @@
 #include "core/cli/table.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <errno.h>
@@ -210,7 +211,10 @@ enum exit_code cli_put_object(const struct call *call, struct areg_client *clien
     } else if (!request.upload) {
         cli_print_object_id(call, transfer.stream->object);
     } else if (call->flags.json) {
-        printf("{\"v\":1,\"number\":%" PRIu64 ",\"bytes\":%" PRIu64 "}\n", request.position, transfer.done_bytes);
+        struct json_writer json = json_begin_document(stdout);
+        json_uint(&json, "number", request.position);
+        json_uint(&json, "bytes", transfer.done_bytes);
+        json_end_document(&json);
     }
     areg_call_free(transfer.stream);
     if (source.fd > STDIN_FILENO)
