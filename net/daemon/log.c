@@ -2,6 +2,7 @@
 
 #include "core/check.h"
 #include "core/limits.h"
+#include "core/text/json_writer.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -21,28 +22,6 @@ _Static_assert(sizeof LEVEL_NAMES / sizeof LEVEL_NAMES[0] == LOG_LEVEL_COUNT, "e
 const char *log_level_name(enum log_level level)
 {
     return (unsigned)level < LOG_LEVEL_COUNT ? LEVEL_NAMES[level] : NULL;
-}
-
-const char *log_quote(const char *text, char *to, size_t room_bytes)
-{
-    enum { ESCAPE_BYTES_MAX = 6, END_BYTES = 2 };
-    CHECK(room_bytes >= 1 + ESCAPE_BYTES_MAX + END_BYTES);
-    size_t used = 0;
-    to[used++] = '"';
-    for (; *text && used + ESCAPE_BYTES_MAX + END_BYTES <= room_bytes; text++) {
-        const unsigned char c = (unsigned char)*text;
-        if (c == '"' || c == '\\') {
-            to[used++] = '\\';
-            to[used++] = (char)c;
-        } else if (c < 0x20 || c == 0x7f) {
-            used += (size_t)snprintf(to + used, ESCAPE_BYTES_MAX + 1, "\\u%04x", c);
-        } else {
-            to[used++] = (char)c;
-        }
-    }
-    to[used++] = '"';
-    to[used] = 0;
-    return to;
 }
 
 /** "2025-03-01T12:00:00.123Z" */
@@ -138,10 +117,10 @@ static void queue_add(struct log_queue *queue, const struct iovec *parts, int pa
 /* ---------------------------------------------------------------- lines */
 
 /** Write a line to the queue, or to stderr if there is no queue. False if stderr failed. */
-static bool add_line(const struct log *log, const char *line, const char *object, const char *end)
+static bool add_line(const struct log *log, const char *line, size_t line_bytes, const char *object, const char *end)
 {
     struct iovec parts[] = {
-        {(void *)(uintptr_t)line, strlen(line)},
+        {(void *)(uintptr_t)line, line_bytes},
         {(void *)(uintptr_t)object, strlen(object)},
         {(void *)(uintptr_t)end, strlen(end)},
     };
@@ -162,20 +141,25 @@ static bool add_text(const struct log *log, enum log_level level, const char *me
     for (char *at = line; *at; at++)
         if ((unsigned char)*at < 0x20)
             *at = '?';
-    return add_line(log, line, object ? object : "", "\n");
+    return add_line(log, line, strlen(line), object ? object : "", "\n");
 }
 
 static bool add_json(const struct log *log, enum log_level level, const char *message, const char *object)
 {
-    char line[2 * LOG_LINE_BYTES_MAX + 256];
-    char quoted_message[2 * LOG_LINE_BYTES_MAX];
-    char quoted_host[64];
+    char line[JSON_ESCAPE_BYTES_MAX * LOG_LINE_BYTES_MAX + 512];
     char time_text[32];
     print_time(time_text);
-    snprintf(line, sizeof line, "{\"time\":\"%s\",\"level\":\"%s\",\"host\":%s,\"message\":%s%s", time_text,
-             log_level_name(level), log->host ? log_quote(log->host, quoted_host, sizeof quoted_host) : "null",
-             log_quote(message, quoted_message, sizeof quoted_message), object ? ",\"object\":" : "");
-    return add_line(log, line, object ? object : "", "}\n");
+    struct json_writer json = json_writer_in(line, sizeof line);
+    json_begin_object(&json, NULL);
+    json_string(&json, "time", time_text);
+    json_string(&json, "level", log_level_name(level));
+    json_string(&json, "host", log->host);
+    json_substring(&json, "message", message, strnlen(message, LOG_LINE_BYTES_MAX));
+    if (object)
+        json_raw(&json, "object", ""); /* It has any length, so add_line() inserts it. */
+    const size_t begin_bytes = json.used_bytes;
+    json_end_document(&json);
+    return add_line(log, line, begin_bytes, object ? object : "", line + begin_bytes);
 }
 
 static bool add_message(const struct log *log, enum log_level level, const char *message, const char *object)

@@ -52,7 +52,4 @@ void log_write(const struct log *log, enum log_level level, const char *format, 
 /** A message with a JSON object, of any length. */
 void log_object(const struct log *log, enum log_level level, const char *message, const char *object);
 
-/** Write `text` as a JSON string, with its quotes; cut to fit, never half a character escape. Returns `to`. */
-const char *log_quote(const char *text, char *to, size_t room_bytes);
-
 #endif

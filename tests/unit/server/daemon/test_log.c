@@ -28,7 +28,7 @@ static void a_message_is_one_json_object(void **state)
     const struct log log = {.level = LOG_INFO, .format = LOG_JSON, .host = "s1"};
     capture(state, &log, write_nasty, text, sizeof text);
     assert_contains(text, "Z\",\"level\":\"warn\",\"host\":\"s1\",\"message\":"
-                          "\"a \\\"quote\\\",\\u000aa line\\u0009and 7\"}\n");
+                          "\"a \\\"quote\\\",\\na line\\tand 7\"}\n");
     assert_int_equal(text[0], '{');
     assert_null(strstr(text, "too fine"));
 }
@@ -164,16 +164,19 @@ static void lines_that_nobody_reads_are_dropped_and_counted_in_their_place(void 
     fclose(pipe);
 }
 
-static void quoting_never_leaves_its_room(void **state)
+static void write_controls(const struct log *log)
 {
-    (void)state;
-    for (size_t room_bytes = 9; room_bytes < 40; room_bytes++) {
-        char *to = malloc(room_bytes);
-        log_quote("\x01\x02\"\\plain text\x03 and more of it", to, room_bytes);
-        assert_int_equal(to[0], '"');
-        assert_int_equal(to[strlen(to) - 1], '"');
-        free(to);
-    }
+    char message[2 * LOG_LINE_BYTES_MAX] = "";
+    memset(message, 1, sizeof message - 1);
+    log_write(log, LOG_ERROR, "%s", message);
+}
+
+static void the_longest_escapes_still_end_well(void **state)
+{
+    char text[8 * LOG_LINE_BYTES_MAX];
+    const struct log log = {.level = LOG_INFO, .format = LOG_JSON, .host = "s1"};
+    capture(state, &log, write_controls, text, sizeof text);
+    assert_contains(text, "\\u0001\"}\n");
 }
 
 static void a_flood_is_hidden_and_counted(void **state)
@@ -205,7 +208,7 @@ int main(void)
         CASE(when_the_log_is_stopped_all_lines_are_written),
         CASE(why_a_host_ends_at_once_is_in_its_log),
         cmocka_unit_test(lines_that_nobody_reads_are_dropped_and_counted_in_their_place),
-        cmocka_unit_test(quoting_never_leaves_its_room),
+        CASE(the_longest_escapes_still_end_well),
         cmocka_unit_test(a_flood_is_hidden_and_counted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
