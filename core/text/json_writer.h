@@ -14,10 +14,14 @@
 #ifndef CORE_TEXT_JSON_WRITER_H
 #define CORE_TEXT_JSON_WRITER_H
 
+#include "core/text/json_writer.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+
+enum { JSON_ESCAPE_BYTES_MAX = 6 }; /* for one byte of text */
 
 struct json_writer {
     FILE *file; /* NULL: the text goes to `memory` */

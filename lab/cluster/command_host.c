@@ -1,6 +1,7 @@
 /* areg-lab host: lists the hosts of a local cluster, and adds, kills, stops, starts, pauses or resumes them. */
 #include "core/cli/table.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
@@ -24,22 +25,36 @@ static const struct column host_columns[] = {{"HOST", -6, offsetof(struct proces
                                              {"ADDRESS", -7, offsetof(struct process_row, address)},
                                              {0}};
 
-static void print_host(const struct local_host *host, bool as_json)
+static const char *const STATE_NAMES[] = {
+    [PROCESS_GONE] = "down", [PROCESS_RUNNING] = "up", [PROCESS_PAUSED] = "paused"};
+
+static void print_hosts_json(const struct local_cluster *cluster)
 {
-    static const char *const state_names[] = {
-        [PROCESS_GONE] = "down", [PROCESS_RUNNING] = "up", [PROCESS_PAUSED] = "paused"};
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "hosts");
+    for (unsigned i = 0; i < cluster->host_count; i++) {
+        const struct local_host *host = &cluster->hosts[i];
+        const enum process_state state = process_state(host->process);
+        json_begin_object(&json, NULL);
+        json_string(&json, "id", host->id.text);
+        json_string(&json, "state", STATE_NAMES[state]);
+        json_int(&json, "pid", state == PROCESS_GONE ? 0 : host->process.pid);
+        json_string(&json, "address", host->address);
+        json_uint(&json, "cpu_ns", process_cpu_ns(host->process));
+        local_json_address(&json, "metrics", host->metrics_port);
+        json_end_object(&json);
+    }
+    json_end_array(&json);
+    json_end_document(&json);
+}
+
+static void print_host(const struct local_host *host)
+{
     const enum process_state state = process_state(host->process);
     const int pid = state == PROCESS_GONE ? 0 : (int)host->process.pid;
-    if (as_json) {
-        printf("{\"id\":\"%s\",\"state\":\"%s\",\"pid\":%d,\"address\":\"%s\",\"cpu_ns\":%llu", host->id.text,
-               state_names[state], pid, host->address, (unsigned long long)process_cpu_ns(host->process));
-        local_host_print_metrics(stdout, host);
-        putchar('}');
-        return;
-    }
     struct process_row row;
     snprintf(row.id, sizeof row.id, "%s", host->id.text);
-    snprintf(row.state, sizeof row.state, "%s", state_names[state]);
+    snprintf(row.state, sizeof row.state, "%s", STATE_NAMES[state]);
     snprintf(row.pid, sizeof row.pid, "%d", pid);
     snprintf(row.address, sizeof row.address, "%s", host->address);
     table_print(host_columns, &row, stdout);
@@ -52,17 +67,13 @@ static int list_hosts(const char *dir, bool as_json)
     const enum areg_error error = local_cluster_look(&cluster, dir, why);
     if (error)
         return program_fail(error, "%s", why);
-    if (as_json)
-        printf("{\"v\":1,\"hosts\":[");
-    else
-        table_print(host_columns, NULL, stdout);
-    for (unsigned i = 0; i < cluster.host_count; i++) {
-        if (as_json && i > 0)
-            putchar(',');
-        print_host(&cluster.hosts[i], as_json);
+    if (as_json) {
+        print_hosts_json(&cluster);
+        return EXIT_CODE_OK;
     }
-    if (as_json)
-        printf("]}\n");
+    table_print(host_columns, NULL, stdout);
+    for (unsigned i = 0; i < cluster.host_count; i++)
+        print_host(&cluster.hosts[i]);
     return EXIT_CODE_OK;
 }
 
@@ -111,21 +122,31 @@ static void forget_added(struct local_cluster *cluster, unsigned first)
         program_fail(AREG_EIO, "%s", why);
 }
 
+static void print_added_json(const struct local_cluster *cluster, unsigned first)
+{
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "hosts");
+    for (unsigned i = first; i < cluster->host_count; i++) {
+        const struct local_host *host = &cluster->hosts[i];
+        json_begin_object(&json, NULL);
+        json_string(&json, "id", host->id.text);
+        json_string(&json, "address", host->address);
+        json_int(&json, "pid", host->process.pid);
+        json_end_object(&json);
+    }
+    json_end_array(&json);
+    json_end_document(&json);
+}
+
 /* Print the new hosts in the form that areg-reconfig accepts. */
 static void print_added(const struct local_cluster *cluster, unsigned first, bool as_json)
 {
-    if (as_json)
-        printf("{\"v\":1,\"hosts\":[");
-    for (unsigned i = first; i < cluster->host_count; i++) {
-        const struct local_host *host = &cluster->hosts[i];
-        if (as_json)
-            printf("%s{\"id\":\"%s\",\"address\":\"%s\",\"pid\":%d}", i > first ? "," : "", host->id.text,
-                   host->address, (int)host->process.pid);
-        else
-            printf("%s@%s\n", host->id.text, host->address);
+    if (as_json) {
+        print_added_json(cluster, first);
+        return;
     }
-    if (as_json)
-        printf("]}\n");
+    for (unsigned i = first; i < cluster->host_count; i++)
+        printf("%s@%s\n", cluster->hosts[i].id.text, cluster->hosts[i].address);
 }
 
 static int run_add(const char *dir, const char *ids, const struct common_flags *common)

@@ -4,7 +4,7 @@
 #include "core/cli/cluster_file.h"
 #include "core/switch_command.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "lab/cluster/local_gateway.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/cluster/variables.h"
@@ -234,8 +234,12 @@ int up_end(const char *dir, const struct common_flags *common)
     local_cluster_close(&cluster);
     if (error)
         return program_fail(error, "%s", why);
-    if (common->json)
-        printf("{\"v\":1,\"ended\":%u,\"killed\":%u}\n", ended_count, killed_count);
+    if (common->json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_uint(&json, "ended", ended_count);
+        json_uint(&json, "killed", killed_count);
+        json_end_document(&json);
+    }
     if (common->quiet)
         return EXIT_CODE_OK;
     if (killed_count)
@@ -250,55 +254,65 @@ int up_end(const char *dir, const struct common_flags *common)
 
 /* ---------------------------------------------------------------- up */
 
-static void print_gateway(const struct local_cluster *cluster)
+static void print_gateway(struct json_writer *json, const struct local_cluster *cluster)
 {
     const struct local_gateway *gateway = &cluster->gateway;
     char path[LOCAL_PATH_BYTES];
-    printf(",\"s3\":{\"pid\":%d", (int)gateway->process.pid);
-    json_print_next(stdout, "endpoint", gateway->endpoint);
-    json_print_next(stdout, "region", LOCAL_S3_REGION);
-    json_print_next(stdout, "access_key", gateway->access_key);
-    json_print_next(stdout, "secret_key", gateway->secret_key);
-    json_print_next(stdout, "users", local_file_path(cluster, LOCAL_S3_USERS_NAME, path));
-    if (gateway->metrics_port)
-        printf(",\"metrics\":\"127.0.0.1:%u\"", gateway->metrics_port);
-    putchar('}');
+    json_begin_object(json, "s3");
+    json_int(json, "pid", gateway->process.pid);
+    json_string(json, "endpoint", gateway->endpoint);
+    json_string(json, "region", LOCAL_S3_REGION);
+    json_string(json, "access_key", gateway->access_key);
+    json_string(json, "secret_key", gateway->secret_key);
+    json_string(json, "users", local_file_path(cluster, LOCAL_S3_USERS_NAME, path));
+    local_json_address(json, "metrics", gateway->metrics_port);
+    json_end_object(json);
+}
+
+static void print_host(struct json_writer *json, const struct local_cluster *cluster, const struct local_host *host)
+{
+    char path[LOCAL_PATH_BYTES];
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    json_begin_object(json, NULL);
+    json_string(json, "id", host->id.text);
+    json_string(json, "address", host->address);
+    json_int(json, "pid", host->process.pid);
+    if (cluster->is_secure) {
+        json_string(json, "key", public_key_print(&host->key, key));
+        json_string(json, "secret", local_key_path(cluster, host->id.text, path));
+    }
+    local_json_address(json, "metrics", host->metrics_port);
+    json_end_object(json);
 }
 
 static void print_document(const struct local_cluster *cluster, const char *seeds)
 {
     char code[CODE_TEXT_BYTES];
     char path[LOCAL_PATH_BYTES];
-    char key[PUBLIC_KEY_TEXT_BYTES];
-    printf("{\"v\":1");
-    json_print_next(stdout, "dir", cluster->dir);
-    printf(",\"code\":\"%s\",\"decided\":%s,\"pools\":%s,\"secure\":%s,\"sync\":\"%s\",\"seeds\":\"%s\"",
-           code_print(cluster->code, code), cluster->kind >= POOL_DECIDED ? "true" : "false",
-           cluster->has_pools ? "true" : "false", cluster->is_secure ? "true" : "false", cluster->sync, seeds);
-    printf(",\"transactional\":%s,\"objects\":%s", cluster->kind >= POOL_TRANSACTIONAL ? "true" : "false",
-           cluster->has_objects ? "true" : "false");
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "dir", cluster->dir);
+    json_string(&json, "code", code_print(cluster->code, code));
+    json_bool(&json, "decided", cluster->kind >= POOL_DECIDED);
+    json_bool(&json, "pools", cluster->has_pools);
+    json_bool(&json, "secure", cluster->is_secure);
+    json_string(&json, "sync", cluster->sync);
+    json_string(&json, "seeds", seeds);
+    json_bool(&json, "transactional", cluster->kind >= POOL_TRANSACTIONAL);
+    json_bool(&json, "objects", cluster->has_objects);
     if (cluster->is_secure) {
-        json_print_next(stdout, "settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
-        json_print_next(stdout, "secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
-        json_print_next(stdout, "allow", local_file_path(cluster, LOCAL_ALLOW_NAME, path));
+        json_string(&json, "settings", local_file_path(cluster, LOCAL_CLIENT_NAME, path));
+        json_string(&json, "secret", local_key_path(cluster, LOCAL_ADMIN_NAME, path));
+        json_string(&json, "allow", local_file_path(cluster, LOCAL_ALLOW_NAME, path));
     }
     if (cluster->has_metrics)
-        json_print_next(stdout, "targets", local_file_path(cluster, LOCAL_TARGETS_NAME, path));
+        json_string(&json, "targets", local_file_path(cluster, LOCAL_TARGETS_NAME, path));
     if (cluster->gateway.port)
-        print_gateway(cluster);
-    printf(",\"hosts\":[");
-    for (unsigned i = 0; i < cluster->host_count; i++) {
-        const struct local_host *host = &cluster->hosts[i];
-        printf("%s{\"id\":\"%s\",\"address\":\"%s\",\"pid\":%d", i ? "," : "", host->id.text, host->address,
-               (int)host->process.pid);
-        if (cluster->is_secure) {
-            printf(",\"key\":\"%s\"", public_key_print(&host->key, key));
-            json_print_next(stdout, "secret", local_key_path(cluster, host->id.text, path));
-        }
-        local_host_print_metrics(stdout, host);
-        putchar('}');
-    }
-    printf("]}\n");
+        print_gateway(&json, cluster);
+    json_begin_array(&json, "hosts");
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        print_host(&json, cluster, &cluster->hosts[i]);
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 static enum exit_code print_up(const struct local_cluster *cluster, bool as_json)

@@ -5,8 +5,8 @@
 #include "core/cli/conf.h"
 #include "core/cli/file.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
 #include "core/text/json_reader.h"
+#include "core/text/json_writer.h"
 #include "lab/cluster/local_keys.h"
 
 #include <arpa/inet.h>
@@ -228,34 +228,56 @@ static enum areg_error write_genesis(const struct local_cluster *cluster, const 
     return error;
 }
 
-static void print_state(const struct local_cluster *cluster, FILE *to)
+static void print_cluster_line(const struct local_cluster *cluster, FILE *to)
 {
     char boot_id[BOOT_ID_BYTES];
     char code[CODE_TEXT_BYTES];
     process_boot_id(boot_id);
-    fprintf(to, "{\"v\":1,\"boot\":\"%s\",\"code\":\"%s\",\"sync\":\"%s\",\"aregd\":", boot_id,
-            code_print(cluster->code, code), cluster->sync);
-    json_print_string(to, cluster->aregd, strlen(cluster->aregd));
+    struct json_writer json = json_begin_document(to);
+    json_string(&json, "boot", boot_id);
+    json_string(&json, "code", code_print(cluster->code, code));
+    json_string(&json, "sync", cluster->sync);
+    json_string(&json, "aregd", cluster->aregd);
     const struct local_gateway *gateway = &cluster->gateway;
-    if (gateway->port)
-        fprintf(to, ",\"s3_port\":%u,\"s3_metrics_port\":%u,\"s3_pid\":%d,\"s3_started_ticks\":%" PRIu64, gateway->port,
-                gateway->metrics_port, (int)gateway->process.pid, gateway->process.started_ticks);
-    fprintf(to, "%s%s%s%s%s}\n", cluster->kind >= POOL_DECIDED ? ",\"decided\":true" : "",
-            cluster->kind >= POOL_TRANSACTIONAL ? ",\"transactional\":true" : "",
-            cluster->has_pools ? ",\"pools\":true" : "", cluster->has_objects ? ",\"objects\":true" : "",
-            cluster->is_secure ? ",\"secure\":true" : "");
+    if (gateway->port) {
+        json_uint(&json, "s3_port", gateway->port);
+        json_uint(&json, "s3_metrics_port", gateway->metrics_port);
+        json_int(&json, "s3_pid", gateway->process.pid);
+        json_uint(&json, "s3_started_ticks", gateway->process.started_ticks);
+    }
+    if (cluster->kind >= POOL_DECIDED)
+        json_bool(&json, "decided", true);
+    if (cluster->kind >= POOL_TRANSACTIONAL)
+        json_bool(&json, "transactional", true);
+    if (cluster->has_pools)
+        json_bool(&json, "pools", true);
+    if (cluster->has_objects)
+        json_bool(&json, "objects", true);
+    if (cluster->is_secure)
+        json_bool(&json, "secure", true);
+    json_end_document(&json);
+}
+
+static void print_state(const struct local_cluster *cluster, FILE *to)
+{
+    print_cluster_line(cluster, to);
     for (unsigned i = 0; i < cluster->host_count; i++) {
         const struct local_host *host = &cluster->hosts[i];
-        fprintf(to, "{\"id\":\"%s\",\"address\":\"%s\",\"joins\":%d,\"pid\":%d,\"started_ticks\":%" PRIu64,
-                host->id.text, host->address, host->joins, (int)host->process.pid, host->process.started_ticks);
+        struct json_writer json = json_writer_on(to);
+        json_begin_object(&json, NULL);
+        json_string(&json, "id", host->id.text);
+        json_string(&json, "address", host->address);
+        json_int(&json, "joins", host->joins);
+        json_int(&json, "pid", host->process.pid);
+        json_uint(&json, "started_ticks", host->process.started_ticks);
         if (host->metrics_port)
-            fprintf(to, ",\"metrics_port\":%u", host->metrics_port);
-        fputs("}\n", to);
+            json_uint(&json, "metrics_port", host->metrics_port);
+        json_end_document(&json);
     }
 }
 
 /* With this label, the alert rules can name a cluster whose hosts are all down. `job` may be NULL. */
-static void print_target_labels(const struct local_cluster *cluster, const char *job, FILE *to)
+static void print_target_labels(struct json_writer *json, const struct local_cluster *cluster, const char *job)
 {
     char path[LOCAL_PATH_BYTES];
     char why[CONF_WHY_BYTES];
@@ -265,31 +287,44 @@ static void print_target_labels(const struct local_cluster *cluster, const char 
         return; /* the hosts report that */
     const struct conf_text wanted = {"cluster", NULL, CLUSTER_NAME_BYTES_MAX};
     if (conf_get_text(config_root_setting(&conf), wanted, name, why) == AREG_OK) {
-        fputs(",\"labels\":{", to);
-        json_print_member(to, "cluster", name, strlen(name));
+        json_begin_object(json, "labels");
+        json_text(json, "cluster", name);
         if (job)
-            json_print_next(to, "job", job);
-        fputc('}', to);
+            json_string(json, "job", job);
+        json_end_object(json);
     }
     config_destroy(&conf);
+}
+
+static void print_targets(const struct local_cluster *cluster, FILE *to)
+{
+    struct json_writer json = json_writer_on(to);
+    json_begin_array(&json, NULL);
+    json_begin_object(&json, NULL);
+    json_begin_array(&json, "targets");
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        local_json_address(&json, NULL, cluster->hosts[i].metrics_port);
+    json_end_array(&json);
+    print_target_labels(&json, cluster, NULL);
+    json_end_object(&json);
+    if (cluster->gateway.metrics_port) {
+        json_begin_object(&json, NULL);
+        json_begin_array(&json, "targets");
+        local_json_address(&json, NULL, cluster->gateway.metrics_port);
+        json_end_array(&json);
+        print_target_labels(&json, cluster, "areg-s3");
+        json_end_object(&json);
+    }
+    json_end_array(&json);
+    fputc('\n', to);
 }
 
 static enum areg_error save_targets(const struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
     FILE *file = file_replace_begin(local_file_path(cluster, LOCAL_TARGETS_NAME, path));
-    if (file) {
-        fputs("[{\"targets\":[", file);
-        for (unsigned i = 0; i < cluster->host_count; i++)
-            fprintf(file, "%s\"127.0.0.1:%u\"", i ? "," : "", cluster->hosts[i].metrics_port);
-        fputc(']', file);
-        print_target_labels(cluster, NULL, file);
-        if (cluster->gateway.metrics_port) {
-            fprintf(file, "},{\"targets\":[\"127.0.0.1:%u\"]", cluster->gateway.metrics_port);
-            print_target_labels(cluster, "areg-s3", file);
-        }
-        fputs("}]\n", file);
-    }
+    if (file)
+        print_targets(cluster, file);
     return file_replace_end(file, path, why);
 }
 
@@ -668,10 +703,12 @@ char *local_cluster_seeds(const struct local_cluster *cluster, const struct loca
     return seeds;
 }
 
-void local_host_print_metrics(FILE *to, const struct local_host *host)
+void local_json_address(struct json_writer *json, const char *name, unsigned port)
 {
-    if (host->metrics_port)
-        fprintf(to, ",\"metrics\":\"127.0.0.1:%u\"", host->metrics_port);
+    char address[sizeof "127.0.0.1:4294967295"];
+    snprintf(address, sizeof address, "127.0.0.1:%u", port);
+    if (port)
+        json_string(json, name, address);
 }
 
 char *local_cluster_where(const struct local_cluster *cluster)

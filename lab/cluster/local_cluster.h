@@ -28,6 +28,7 @@
 
 #include "core/access.h"
 #include "core/config.h"
+#include "core/text/json_writer.h"
 #include "core/text/why.h"
 #include "lab/cluster/process.h"
 
@@ -169,8 +170,8 @@ int local_cluster_find(const struct local_cluster *cluster, const char *id);
 char *local_cluster_seeds(const struct local_cluster *cluster, const struct local_host *except);
 /** What clients give to areg_open(): the seeds, or the settings file of a secure cluster. Freed like the seeds. */
 char *local_cluster_where(const struct local_cluster *cluster);
-/** `,"metrics":"127.0.0.1:PORT"`, if the host has such a port. */
-void local_host_print_metrics(FILE *to, const struct local_host *host);
+/** Write "127.0.0.1:PORT", or nothing for port 0. */
+void local_json_address(struct json_writer *json, const char *name, unsigned port);
 /** Whether there is a cluster in `dir`. */
 bool local_cluster_exists(const char *dir);
 

@@ -178,7 +178,7 @@ static void print_features(const struct finished_trial *finished, const struct l
     fprintf(to, ",%" PRIu64 ",", bench_outcomes(tally).lost);
     columns_print_number(shares.on_time, to);
     fputc(',', to);
-    bench_print_rough(tally->latency_ns.count, "", "_us", " ", to);
+    bench_print_rough(tally->latency_ns.count, to);
     fputc(',', to);
     if (trial->mixed_count > 0)
         fprintf(to, "%u", trial->read_percent);

@@ -1,7 +1,7 @@
 /* areg-lab exp: lists experiments, and runs one of them or all of the paper's. */
 #include "core/cli/table.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "lab/experiment/run.h"
@@ -101,10 +101,12 @@ static void print_outcome(const struct experiment_outcome *outcome, bool as_json
         printf("%s%s\n", outcome->dir, outcome->has_report ? "/report.html" : "");
         return;
     }
-    printf("{\"v\":1,\"dir\":");
-    json_print_string(stdout, outcome->dir, strlen(outcome->dir));
-    printf(",\"tries\":%u,\"done\":%u,\"checks_failed\":%u}\n", outcome->trial_count, outcome->done_count,
-           outcome->failed_count);
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "dir", outcome->dir);
+    json_uint(&json, "tries", outcome->trial_count);
+    json_uint(&json, "done", outcome->done_count);
+    json_uint(&json, "checks_failed", outcome->failed_count);
+    json_end_document(&json);
 }
 
 /* Report the failed checks of a finished run, and return its exit code. */
@@ -278,10 +280,13 @@ static int print_listed(const struct exp_flags *exp, const char *configs, const 
     if (exit_code)
         return exit_code;
     if (exp->common.json) {
-        printf("{\"v\":1,\"name\":\"%s\",\"backend\":\"%s\",\"points\":%u,\"repeats\":%u,\"title\":", experiment.name,
-               experiment_backend_name(experiment.backend), experiment.point_count, experiment.repeats);
-        json_print_string(stdout, experiment.title, strlen(experiment.title));
-        printf("}\n");
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "name", experiment.name);
+        json_string(&json, "backend", experiment_backend_name(experiment.backend));
+        json_uint(&json, "points", experiment.point_count);
+        json_uint(&json, "repeats", experiment.repeats);
+        json_string(&json, "title", experiment.title);
+        json_end_document(&json);
     } else {
         struct listed_row row;
         snprintf(row.name, sizeof row.name, "%s", experiment.name);

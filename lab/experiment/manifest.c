@@ -2,15 +2,14 @@
 
 #include "codec/checksum.h"
 #include "core/cli/file.h"
-#include "core/text/json.h"
 #include "core/text/json_reader.h"
+#include "core/text/json_writer.h"
 #include "core/text/saved.h"
 
 #include <areg.h>
 
 #include <errno.h>
 #include <gnu/libc-version.h>
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/utsname.h>
@@ -29,10 +28,22 @@ void manifest_print_sets(const struct experiment_options *options, char *to, siz
 
 /* ---------------------------------------------------------------- writing */
 
-static void print_string(const char *name, const char *text, FILE *to)
+/* Each member of the manifest begins a line. Returns `json`. */
+static struct json_writer *on_new_line(struct json_writer *json)
 {
-    fprintf(to, ",\n\"%s\":", name);
-    json_print_string(to, text, strlen(text));
+    json_break_line(json);
+    return json;
+}
+
+static void print_versions(struct json_writer *json)
+{
+    char libc[64];
+    snprintf(libc, sizeof libc, "glibc %s", gnu_get_libc_version());
+    json_begin_object(json, "versions");
+    json_string(json, "areg", areg_version());
+    json_string(json, "compiler", "gcc " __VERSION__);
+    json_string(json, "libc", libc);
+    json_end_object(json);
 }
 
 /* The value in the first line that begins with `name`; "" if there is no such line. */
@@ -51,7 +62,7 @@ static void find_line(const char *path, const char *name, char *to, size_t room_
         fclose(file);
 }
 
-static void print_machine(FILE *to)
+static void print_machine(struct json_writer *json)
 {
     char os[128];
     char cpu[128];
@@ -61,11 +72,12 @@ static void print_machine(FILE *to)
     find_line("/etc/os-release", "PRETTY_NAME", os, sizeof os);
     find_line("/proc/cpuinfo", "model name", cpu, sizeof cpu);
     snprintf(long_os, sizeof long_os, "%s, %.60s %.60s", os[0] ? os : "unknown", kernel.sysname, kernel.release);
-    fprintf(to, ",\n\"machine\":{\"os\":");
-    json_print_string(to, long_os, strlen(long_os));
-    json_print_next(to, "cpu", cpu);
-    fprintf(to, ",\"cores\":%ld,\"memory_bytes\":%" PRIu64 "}", sysconf(_SC_NPROCESSORS_ONLN),
-            (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
+    json_begin_object(json, "machine");
+    json_string(json, "os", long_os);
+    json_string(json, "cpu", cpu);
+    json_int(json, "cores", sysconf(_SC_NPROCESSORS_ONLN));
+    json_uint(json, "memory_bytes", (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE));
+    json_end_object(json);
 }
 
 /* The kind of network, for the manifest: "relay" if any point needs one. */
@@ -88,29 +100,29 @@ static void print_manifest(const struct run_dir *dir, bool is_complete, double s
     const struct experiment *experiment = request->experiment;
     char sets[sizeof((struct manifest *)0)->sets];
     manifest_print_sets(request->options, sets, sizeof sets);
-    fprintf(to, "{\"v\":1");
-    print_string("name", experiment->name, to);
-    print_string("title", experiment->title, to);
-    print_string("question", experiment->question, to);
-    print_string("revision", manifest_revision, to);
-    fprintf(to, ",\n\"seed\":%" PRIu64 ",\n\"command\":[", request->seed);
-    for (const char *const *word = request->command; *word; word++) {
-        fprintf(to, "%s", word > request->command ? "," : "");
-        json_print_string(to, *word, strlen(*word));
-    }
-    fprintf(to, "]");
-    print_string("set", sets, to);
-    print_string("backend", experiment_backend_name(experiment->backend), to);
-    print_string("network", name_network(experiment), to);
-    fprintf(to, ",\n\"quick\":%s,\n\"points\":%u,\n\"repeats\":%u", request->options->is_full ? "false" : "true",
-            experiment->point_count, experiment->repeats);
-    fprintf(to, ",\n\"versions\":{\"areg\":\"%s\",\"compiler\":\"gcc %s\",\"libc\":\"glibc %s\"}", areg_version(),
-            __VERSION__, gnu_get_libc_version());
-    print_machine(to);
-    fputs(",\n\"testbed\":", to);
-    testbed_print_json(experiment->defaults.testbed, to);
-    print_string("begun", dir->begun, to);
-    fprintf(to, ",\n\"seconds\":%.1f,\n\"complete\":%s}\n", seconds, is_complete ? "true" : "false");
+    struct json_writer json = json_begin_document(to);
+    json_string(on_new_line(&json), "name", experiment->name);
+    json_string(on_new_line(&json), "title", experiment->title);
+    json_string(on_new_line(&json), "question", experiment->question);
+    json_string(on_new_line(&json), "revision", manifest_revision);
+    json_uint(on_new_line(&json), "seed", request->seed);
+    json_begin_array(on_new_line(&json), "command");
+    for (const char *const *word = request->command; *word; word++)
+        json_string(&json, NULL, *word);
+    json_end_array(&json);
+    json_string(on_new_line(&json), "set", sets);
+    json_string(on_new_line(&json), "backend", experiment_backend_name(experiment->backend));
+    json_string(on_new_line(&json), "network", name_network(experiment));
+    json_bool(on_new_line(&json), "quick", !request->options->is_full);
+    json_uint(on_new_line(&json), "points", experiment->point_count);
+    json_uint(on_new_line(&json), "repeats", experiment->repeats);
+    print_versions(on_new_line(&json));
+    print_machine(on_new_line(&json));
+    testbed_print_json(on_new_line(&json), "testbed", experiment->defaults.testbed);
+    json_string(on_new_line(&json), "begun", dir->begun);
+    json_fixed(on_new_line(&json), "seconds", seconds, 1);
+    json_bool(on_new_line(&json), "complete", is_complete);
+    json_end_document(&json);
 }
 
 enum areg_error manifest_write(const struct run_dir *dir, bool is_complete, double seconds, char why[WHY_TEXT_BYTES])
@@ -157,7 +169,8 @@ bool manifest_has_same_place(const struct manifest *manifest, const struct exper
     uint64_t hash = 0;
     FILE *to = experiment->defaults.testbed ? open_memstream(&text, &text_bytes) : NULL;
     if (to) {
-        testbed_print_json(experiment->defaults.testbed, to);
+        struct json_writer json = json_writer_on(to);
+        testbed_print_json(&json, NULL, experiment->defaults.testbed);
         hash = file_close(to) ? checksum_value(slice_borrow(text, text_bytes)) : 0;
     }
     free(text);

@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/cli/table.h"
 #include "core/error.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <areg.h>
@@ -35,16 +36,19 @@ static bool is_rough(uint64_t count, uint32_t per_100000)
     return count > 0 && per_100000 < 100000 && count < UINT64_C(100000) * BENCH_TAIL_COUNT_MIN / (100000 - per_100000);
 }
 
-void bench_print_rough(uint64_t count, const char *before, const char *after, const char *separator, FILE *to)
+static const struct {
+    uint32_t quantile;
+    const char *column;
+    const char *json_name;
+} PERCENTILES[] = {
+    {P50, "p50_us", "p50_ns"}, {P90, "p90_us", "p90_ns"}, {P99, "p99_us", "p99_ns"}, {P99_9, "p999_us", "p999_ns"}};
+
+void bench_print_rough(uint64_t count, FILE *to)
 {
-    static const struct {
-        uint32_t quantile;
-        const char *name;
-    } all[] = {{P50, "p50"}, {P90, "p90"}, {P99, "p99"}, {P99_9, "p999"}};
     unsigned printed_count = 0;
-    for (unsigned i = 0; i < sizeof all / sizeof all[0]; i++)
-        if (is_rough(count, all[i].quantile))
-            fprintf(to, "%s%s%s%s", printed_count++ ? separator : "", before, all[i].name, after);
+    for (unsigned i = 0; i < sizeof PERCENTILES / sizeof PERCENTILES[0]; i++)
+        if (is_rough(count, PERCENTILES[i].quantile))
+            fprintf(to, "%s%s", printed_count++ ? " " : "", PERCENTILES[i].column);
 }
 
 static double ratio(double numerator, double denominator)
@@ -302,90 +306,107 @@ void bench_report_text(const struct bench_result *result, FILE *to)
 
 /* ---------------------------------------------------------------- JSON */
 
-void bench_json_outcomes(const struct histogram *latency_ns, const struct outcome_counts *counts, double seconds,
-                         FILE *to)
+void bench_json_outcomes(struct json_writer *json, const struct histogram *latency_ns,
+                         const struct outcome_counts *counts, double seconds)
 {
-    fprintf(to,
-            "\"ops\":%" PRIu64 ",\"ok\":%" PRIu64 ",\"not_found\":%" PRIu64 ",\"lost\":%" PRIu64 ",\"failed\":%" PRIu64
-            ",\"unknown\":%" PRIu64 ",\"per_second\":%.1f,\"p50_ns\":%" PRIu64 ",\"p99_ns\":%" PRIu64
-            ",\"p999_ns\":%" PRIu64 ",\"max_ns\":%" PRIu64,
-            counts->all, counts->ok, counts->not_found, counts->lost, counts->failed, counts->unknown,
-            ratio((double)counts->ok, seconds), histogram_quantile(latency_ns, P50),
-            histogram_quantile(latency_ns, P99), histogram_quantile(latency_ns, P99_9), latency_ns->max);
-    fputs(",\"rough\":[", to);
-    bench_print_rough(latency_ns->count, "\"", "_ns\"", ",", to);
-    fputc(']', to);
+    json_uint(json, "ops", counts->all);
+    json_uint(json, "ok", counts->ok);
+    json_uint(json, "not_found", counts->not_found);
+    json_uint(json, "lost", counts->lost);
+    json_uint(json, "failed", counts->failed);
+    json_uint(json, "unknown", counts->unknown);
+    json_fixed(json, "per_second", ratio((double)counts->ok, seconds), 1);
+    json_uint(json, "p50_ns", histogram_quantile(latency_ns, P50));
+    json_uint(json, "p99_ns", histogram_quantile(latency_ns, P99));
+    json_uint(json, "p999_ns", histogram_quantile(latency_ns, P99_9));
+    json_uint(json, "max_ns", latency_ns->max);
+    json_begin_array(json, "rough");
+    for (unsigned i = 0; i < sizeof PERCENTILES / sizeof PERCENTILES[0]; i++)
+        if (is_rough(latency_ns->count, PERCENTILES[i].quantile))
+            json_string(json, NULL, PERCENTILES[i].json_name);
+    json_end_array(json);
 }
 
-static void print_kind_json(const struct bench_result *result, enum load_kind kind, FILE *to)
+static void print_kind_json(struct json_writer *json, const struct bench_result *result, enum load_kind kind)
 {
     const struct load_tally *tally = &result->total.kinds[kind];
     const struct outcome_counts counts = bench_outcomes(tally);
-    fprintf(to, "\"%s\":{", load_kind_name(kind));
-    bench_json_outcomes(&tally->latency_ns, &counts, result->seconds, to);
+    json_begin_object(json, load_kind_name(kind));
+    bench_json_outcomes(json, &tally->latency_ns, &counts, result->seconds);
     if (kind <= LOAD_WRITE)
-        fprintf(to, ",\"bytes_per_second\":%.0f", ratio((double)tally->ok_bytes, result->seconds));
+        json_fixed(json, "bytes_per_second", ratio((double)tally->ok_bytes, result->seconds), 0);
     if (kind == LOAD_TRANSFER || kind == LOAD_MULTI_READ)
-        fprintf(to, ",\"conflicts\":%" PRIu64, tally->conflict_count);
+        json_uint(json, "conflicts", tally->conflict_count);
     const struct shares shares = bench_shares(result->options, tally);
     if (!isnan(shares.on_time))
-        fprintf(to, ",\"on_time_share\":%.7g", shares.on_time);
-    if (!isnan(shares.hit))
-        fprintf(to, ",\"hit_share\":%.7g,\"silent_share\":%.7g", shares.hit, shares.silent);
-    fprintf(to, ",\"errors\":{");
-    const char *separator = "";
-    for (unsigned error = AREG_OK + 1; error <= AREG_EMAYBE; error++) {
-        if (tally->errors[error] == 0)
-            continue;
-        fprintf(to, "%s\"%s\":%" PRIu64, separator, error_name((enum areg_error)error), tally->errors[error]);
-        separator = ",";
+        json_float(json, "on_time_share", shares.on_time, 7);
+    if (!isnan(shares.hit)) {
+        json_float(json, "hit_share", shares.hit, 7);
+        json_float(json, "silent_share", shares.silent, 7);
     }
-    fprintf(to, "}},");
+    json_begin_object(json, "errors");
+    for (unsigned error = AREG_OK + 1; error <= AREG_EMAYBE; error++)
+        if (tally->errors[error] > 0)
+            json_uint(json, error_name((enum areg_error)error), tally->errors[error]);
+    json_end_object(json);
+    json_end_object(json);
 }
 
-static void print_generator_json(const struct bench_result *result, FILE *to)
+static void print_generator_json(struct json_writer *json, const struct bench_result *result)
 {
     const struct histogram *lateness_ns = &result->total.lateness_ns;
     char why[BENCH_WHY_BYTES];
-    fprintf(to,
-            "\"generator\":{\"busy_mean\":%.4f,\"busy_max\":%.4f,\"library_busy\":%.4f,\"late_p50_ns\":%" PRIu64
-            ",\"late_p99_ns\":%" PRIu64 ",\"late_max_ns\":%" PRIu64 ",\"is_limit\":%s},",
-            result->effort.busy_mean, result->effort.busy_max, library_busy(result),
-            histogram_quantile(lateness_ns, P50), histogram_quantile(lateness_ns, P99), lateness_ns->max,
-            bench_generator_limits(result, why) ? "true" : "false");
+    json_begin_object(json, "generator");
+    json_fixed(json, "busy_mean", result->effort.busy_mean, 4);
+    json_fixed(json, "busy_max", result->effort.busy_max, 4);
+    json_fixed(json, "library_busy", library_busy(result), 4);
+    json_uint(json, "late_p50_ns", histogram_quantile(lateness_ns, P50));
+    json_uint(json, "late_p99_ns", histogram_quantile(lateness_ns, P99));
+    json_uint(json, "late_max_ns", lateness_ns->max);
+    json_bool(json, "is_limit", bench_generator_limits(result, why));
+    json_end_object(json);
+}
+
+static void print_costs_json(struct json_writer *json, const struct bench_result *result)
+{
+    const struct costs costs = costs_of(result);
+    json_fixed(json, "rounds_per_read", costs.read_rounds, 4);
+    json_fixed(json, "values_received_per_read", costs.values_received_per_read, 4);
+    json_fixed(json, "rounds_per_write", costs.write_rounds, 4);
+    json_fixed(json, "values_sent_per_write", costs.values_sent_per_write, 4);
+    json_fixed(json, "packets_per_op", costs.packets_per_op, 3);
+    json_fixed(json, "overhead_bytes_per_op", costs.overhead_bytes_per_op, 1);
+    json_fixed(json, "client_cpu_us_per_op", costs.client_cpu_us_per_op, 2);
+    json_fixed(json, "hosts_cpu_us_per_op", result->has_hosts_cpu ? costs.hosts_cpu_us_per_op : (double)NAN, 2);
 }
 
 void bench_report_json(const struct bench_result *result, FILE *to)
 {
     const struct load_options *options = result->options;
-    fprintf(to,
-            "{\"v\":1,\"mix\":\"%s\",\"keys\":%" PRIu64 ",\"dist\":\"%s\",\"value_bytes\":%zu,\"value_bytes_min\":%zu,"
-            "\"clients\":%u,\"readers\":%u,\"writers\":%u,\"depth\":%u,\"rate_hz\":%" PRIu64 ",\"seconds\":%.3f,"
-            "\"configuration\":%" PRIu32 ",",
-            result->mix, options->keys.key_count, result->distribution, options->value_bytes_max,
-            options->value_bytes_min, load_client_count(options), options->reader_count, options->writer_count,
-            options->depth, options->rate_hz, result->seconds, result->total.configuration);
+    struct json_writer json = json_begin_document(to);
+    json_string(&json, "mix", result->mix);
+    json_uint(&json, "keys", options->keys.key_count);
+    json_string(&json, "dist", result->distribution);
+    json_uint(&json, "value_bytes", options->value_bytes_max);
+    json_uint(&json, "value_bytes_min", options->value_bytes_min);
+    json_uint(&json, "clients", load_client_count(options));
+    json_uint(&json, "readers", options->reader_count);
+    json_uint(&json, "writers", options->writer_count);
+    json_uint(&json, "depth", options->depth);
+    json_uint(&json, "rate_hz", options->rate_hz);
+    json_fixed(&json, "seconds", result->seconds, 3);
+    json_uint(&json, "configuration", result->total.configuration);
     if (options->pool && options->pool[0])
-        fprintf(to, "\"pool\":\"%s\",", options->pool);
+        json_string(&json, "pool", options->pool);
     for (unsigned kind = 0; kind < LOAD_KIND_COUNT; kind++)
-        print_kind_json(result, kind, to);
-    print_generator_json(result, to);
-    const struct costs costs = costs_of(result);
-    fprintf(to,
-            "\"rounds_per_read\":%.4f,\"values_received_per_read\":%.4f,\"rounds_per_write\":%.4f,"
-            "\"values_sent_per_write\":%.4f,\"packets_per_op\":%.3f,\"overhead_bytes_per_op\":%.1f,"
-            "\"client_cpu_us_per_op\":%.2f,\"hosts_cpu_us_per_op\":",
-            costs.read_rounds, costs.values_received_per_read, costs.write_rounds, costs.values_sent_per_write,
-            costs.packets_per_op, costs.overhead_bytes_per_op, costs.client_cpu_us_per_op);
-    if (result->has_hosts_cpu)
-        fprintf(to, "%.2f", costs.hosts_cpu_us_per_op);
-    else
-        fprintf(to, "null");
-    fprintf(to, ",\"counters\":{");
+        print_kind_json(&json, result, kind);
+    print_generator_json(&json, result);
+    print_costs_json(&json, result);
+    json_begin_object(&json, "counters");
     for (unsigned i = 0; i < AREG_COUNT_END; i++)
-        fprintf(to, "%s\"%s\":%" PRIu64, i ? "," : "", areg_counter_name((enum areg_counter)i),
-                result->counters.values[i]);
-    fprintf(to, "}}\n");
+        json_uint(&json, areg_counter_name((enum areg_counter)i), result->counters.values[i]);
+    json_end_object(&json);
+    json_end_document(&json);
 }
 
 /* ---------------------------------------------------------------- CSV and progress */
@@ -435,7 +456,7 @@ static void print_csv_rows(const struct load_options *options, const struct load
         for (unsigned i = 0; i < sizeof cells / sizeof cells[0]; i++)
             fprintf(to, isnan(cells[i]) ? "," : ",%.7g", cells[i]);
         fputc(',', to);
-        bench_print_rough(counts.all, "", "_us", " ", to);
+        bench_print_rough(counts.all, to);
         fputc('\n', to);
     }
     fflush(to);

@@ -2,6 +2,7 @@
 #ifndef LAB_LOAD_BENCH_REPORT_H
 #define LAB_LOAD_BENCH_REPORT_H
 
+#include "core/text/json_writer.h"
 #include "lab/load/load.h"
 
 /** Operations of one kind, counted by outcome. */
@@ -20,8 +21,8 @@ struct outcome_counts bench_outcomes(const struct load_tally *tally);
  * 10,000. python/areg_lab/quantity.py has the same rule.
  */
 enum { BENCH_TAIL_COUNT_MIN = 10 };
-/** Print the names of the rough percentiles of `count` operations, like "p99", each between `before` and `after`. */
-void bench_print_rough(uint64_t count, const char *before, const char *after, const char *separator, FILE *to);
+/** Print the rough percentiles of `count` operations as a cell of CSV: "p99_us p999_us". */
+void bench_print_rough(uint64_t count, FILE *to);
 
 /**
  * Print the table's header, and the row for one kind of operation unless there were none. The rate counts only
@@ -35,8 +36,8 @@ void bench_csv_head(const char *first_names, FILE *to);
 void bench_csv_row(const char *first, const char *kind_name, const struct histogram *latency_ns,
                    const struct outcome_counts *counts, double seconds, FILE *to);
 /** The same figures as members of a JSON object. */
-void bench_json_outcomes(const struct histogram *latency_ns, const struct outcome_counts *counts, double seconds,
-                         FILE *to);
+void bench_json_outcomes(struct json_writer *json, const struct histogram *latency_ns,
+                         const struct outcome_counts *counts, double seconds);
 
 /** Shares from 0 to 1. NAN: the load has no deadline or no cache, or no such operation has ended. */
 struct shares {

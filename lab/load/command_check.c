@@ -2,7 +2,7 @@
  * areg-lab check: check recorded histories.
  */
 #include "core/array.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "lab/load/history_file.h"
 #include "lab/program.h"
@@ -42,10 +42,12 @@ static int refuse(const struct check *check, const char *path, uint32_t line_num
     else
         program_fail(AREG_EIO, "%s: %s", path, why);
     if (check->has_json) {
-        printf("{\"v\":1,\"linearizable\":null,\"error\":");
-        json_print_string(stdout, why, strlen(why));
-        json_print_next(stdout, "file", path);
-        printf(",\"line\":%u}\n", line_number);
+        struct json_writer json = json_begin_document(stdout);
+        json_null(&json, "linearizable");
+        json_string(&json, "error", why);
+        json_string(&json, "file", path);
+        json_uint(&json, "line", line_number);
+        json_end_document(&json);
     }
     return EXIT_CODE_UNREADABLE;
 }
@@ -265,103 +267,111 @@ static void print_text(const struct check *check)
 
 /* ---------------------------------------------------------------- JSON */
 
-static const char *name_verdict(uint64_t violation_count, bool is_complete)
+static void print_json_verdict(struct json_writer *json, const char *name, uint64_t violation_count, bool is_complete)
 {
-    return violation_count ? "false" : is_complete ? "true" : "null";
+    if (violation_count > 0 || is_complete)
+        json_bool(json, name, violation_count == 0);
+    else
+        json_null(json, name);
 }
 
-static void print_json_ops(const struct check *check, const uint32_t *op_indices, unsigned count)
+static void print_json_ops(struct json_writer *json, const struct check *check, const uint32_t *op_indices,
+                           unsigned count)
 {
-    printf(",\"at\":[");
+    json_begin_array(json, "at");
     for (unsigned i = 0; i < count; i++) {
         const struct line_place place = check->places[op_indices[i]];
         const struct slice key = atomicity_key(check->atomicity, op_indices[i]);
-        printf("%s{\"file\":", i ? "," : "");
-        json_print_string(stdout, place.path, strlen(place.path));
-        printf(",\"line\":%u,\"operation\":", place.line_number);
         const struct history_op op = atomicity_recorded_op(check->atomicity, op_indices[i]);
-        history_print_object(stdout, &op, (const char *)key.at, key.bytes);
-        printf("}");
+        json_begin_object(json, NULL);
+        json_string(json, "file", place.path);
+        json_uint(json, "line", place.line_number);
+        history_print_member(json, "operation", &op, (const char *)key.at, key.bytes);
+        json_end_object(json);
     }
-    printf("]");
+    json_end_array(json);
 }
 
 /* For a cycle, "at" has two operations for each dependency. */
-static void print_json_serial(const struct check *check)
+static void print_json_serial(struct json_writer *json, const struct check *check)
 {
     const struct serial_finding *finding = &check->verdict.serial;
-    printf(",\"transactions\":{\"strictly_serializable\":%s,\"ops\":%" PRIu64 ",\"ops_left_out\":%" PRIu32,
-           name_verdict(count_violations(check), is_serial_complete(check)),
-           atomicity_counts(check->atomicity)->txn_ops, finding->found.left_out_count);
+    json_begin_object(json, "transactions");
+    print_json_verdict(json, "strictly_serializable", count_violations(check), is_serial_complete(check));
+    json_uint(json, "ops", atomicity_counts(check->atomicity)->txn_ops);
+    json_uint(json, "ops_left_out", finding->found.left_out_count);
     if (finding->found.violation.kind) {
         uint32_t op_indices[2 * SERIAL_CYCLE_MAX];
-        printf(",\"violation\":\"%s\",\"cycle_length\":%" PRIu32, violation_sentence(finding->found.violation.kind),
-               finding->cycle_length);
-        print_json_ops(check, op_indices, timeline_serial_ops(finding, op_indices));
+        json_string(json, "violation", violation_sentence(finding->found.violation.kind));
+        json_uint(json, "cycle_length", finding->cycle_length);
+        print_json_ops(json, check, op_indices, timeline_serial_ops(finding, op_indices));
     }
-    printf("}");
+    json_end_object(json);
 }
 
-static void print_json_opinion(const struct check *check, enum checker checker)
+static void print_json_opinion(struct json_writer *json, const struct check *check, enum checker checker)
 {
+    static const char *const names[] = {[CHECKER_VERSIONS] = "by_versions", [CHECKER_VALUES] = "by_values"};
     const struct opinion *opinion = &check->verdict.opinions[checker];
     const uint64_t register_count = atomicity_counts(check->atomicity)->registers;
-    printf("{\"linearizable\":%s,\"registers_passed\":%" PRIu64 ",\"registers_violated\":%" PRIu64
-           ",\"ops_left_out\":%" PRIu64,
-           name_verdict(opinion->registers_violated, opinion->registers_passed == register_count),
-           opinion->registers_passed, opinion->registers_violated, opinion->ops_left_out);
+    json_begin_object(json, names[checker]);
+    print_json_verdict(json, "linearizable", opinion->registers_violated, opinion->registers_passed == register_count);
+    json_uint(json, "registers_passed", opinion->registers_passed);
+    json_uint(json, "registers_violated", opinion->registers_violated);
+    json_uint(json, "ops_left_out", opinion->ops_left_out);
     if (opinion->violation.kind) {
-        const char *key = (const char *)opinion->violated_key.at;
-        printf(",\"violation\":\"%s\",\"register\":", violation_sentence(opinion->violation.kind));
-        json_print_string(stdout, key, opinion->violated_key.bytes);
-        print_json_ops(check, opinion->violation.op_indices, opinion->violation.op_count);
+        json_string(json, "violation", violation_sentence(opinion->violation.kind));
+        json_substring(json, "register", opinion->violated_key.at, opinion->violated_key.bytes);
+        print_json_ops(json, check, opinion->violation.op_indices, opinion->violation.op_count);
     }
-    printf("}");
+    json_end_object(json);
 }
 
-static void print_json_clocks(const struct check *check)
+static void print_json_clocks(struct json_writer *json, const struct check *check)
 {
     const struct clocks *clocks = atomicity_clocks(check->atomicity);
     const struct clock_finding *finding = &check->verdict.clocks;
     char sentence[CLOCK_SENTENCE_BYTES];
-    printf(",\"clocks\":[");
+    json_begin_array(json, "clocks");
     for (size_t i = 0; i < clocks->span_count; i++) {
-        printf("%s{\"clock_id\":", i ? "," : "");
+        json_begin_object(json, NULL);
         if (clocks->spans[i].id)
-            printf("\"%016" PRIx64 "\"", clocks->spans[i].id);
+            json_hex(json, "clock_id", clocks->spans[i].id);
         else
-            printf("null");
-        printf(",\"ops\":%" PRIu64 "}", clocks->spans[i].op_count);
+            json_null(json, "clock_id");
+        json_uint(json, "ops", clocks->spans[i].op_count);
+        json_end_object(json);
     }
+    json_end_array(json);
     if (finding->problem) {
-        printf("],\"clock_bound_ns\":null");
-        json_print_next(stdout, "clock_problem", clock_problem_sentence(finding, sentence));
+        json_null(json, "clock_bound_ns");
+        json_string(json, "clock_problem", clock_problem_sentence(finding, sentence));
     } else {
-        printf("],\"clock_bound_ns\":%" PRIu64, finding->bound_ns);
+        json_uint(json, "clock_bound_ns", finding->bound_ns);
     }
 }
 
 static void print_json(const struct check *check)
 {
     const struct atomicity_counts *counts = atomicity_counts(check->atomicity);
-    printf("{\"v\":1,\"linearizable\":%s,\"ops\":%" PRIu64 ",\"registers\":%" PRIu64 ",\"reads\":%" PRIu64
-           ",\"writes\":%" PRIu64 ",\"deletes\":%" PRIu64 ",\"failed\":%" PRIu64 ",\"unknown\":%" PRIu64,
-           name_verdict(count_violations(check),
-                        check->verdict.registers_open == 0 && is_serial_complete(check) && counts->ops > 0),
-           counts->ops, counts->registers, counts->by_kind[HISTORY_READ], counts->by_kind[HISTORY_WRITE],
-           counts->by_kind[HISTORY_DELETE], counts->by_status[HISTORY_FAIL], counts->by_status[HISTORY_INFO]);
-    static const char *const names[] = {[CHECKER_VERSIONS] = "by_versions", [CHECKER_VALUES] = "by_values"};
-    for (unsigned i = 0; i < CHECKER_COUNT; i++) {
-        if (!has_checker(check, i))
-            continue;
-        printf(",\"%s\":", names[i]);
-        print_json_opinion(check, i);
-    }
+    struct json_writer json = json_begin_document(stdout);
+    print_json_verdict(&json, "linearizable", count_violations(check),
+                       check->verdict.registers_open == 0 && is_serial_complete(check) && counts->ops > 0);
+    json_uint(&json, "ops", counts->ops);
+    json_uint(&json, "registers", counts->registers);
+    json_uint(&json, "reads", counts->by_kind[HISTORY_READ]);
+    json_uint(&json, "writes", counts->by_kind[HISTORY_WRITE]);
+    json_uint(&json, "deletes", counts->by_kind[HISTORY_DELETE]);
+    json_uint(&json, "failed", counts->by_status[HISTORY_FAIL]);
+    json_uint(&json, "unknown", counts->by_status[HISTORY_INFO]);
+    for (unsigned i = 0; i < CHECKER_COUNT; i++)
+        if (has_checker(check, i))
+            print_json_opinion(&json, check, i);
     if (counts->txn_ops > 0)
-        print_json_serial(check);
+        print_json_serial(&json, check);
     if (clocks_are_several(atomicity_clocks(check->atomicity)))
-        print_json_clocks(check);
-    printf("}\n");
+        print_json_clocks(&json, check);
+    json_end_document(&json);
 }
 
 /* ---------------------------------------------------------------- the command */

@@ -5,6 +5,7 @@
 #include "core/minmax.h"
 #include "core/os/clock.h"
 #include "core/os/clock_id.h"
+#include "core/text/json_writer.h"
 #include "lab/load/bench_report.h"
 #include "lab/load/history_file.h"
 #include "lab/program.h"
@@ -145,31 +146,39 @@ static int read_history(struct summary *summary, const char *path)
 
 enum summary_form { FORM_TABLE, FORM_CSV, FORM_JSON };
 
+static void print_json(const struct summary *summary, double seconds)
+{
+    struct json_writer json = json_begin_document(stdout);
+    json_fixed(&json, "seconds", seconds, 3);
+    for (unsigned kind = 0; kind < KIND_COUNT; kind++) {
+        json_begin_object(&json, history_kind_name((enum history_kind)kind));
+        bench_json_outcomes(&json, &summary->latency_ns[kind], &summary->counts[kind], seconds);
+        json_end_object(&json);
+    }
+    json_end_document(&json);
+}
+
 static void print_summary(const struct summary *summary, double seconds, enum summary_form form)
 {
+    if (form == FORM_JSON) {
+        print_json(summary, seconds);
+        return;
+    }
     if (form == FORM_TABLE)
         bench_table_head(stdout);
-    else if (form == FORM_CSV)
-        bench_csv_head("seconds", stdout);
     else
-        printf("{\"v\":1,\"seconds\":%.3f", seconds);
+        bench_csv_head("seconds", stdout);
     for (unsigned kind = 0; kind < KIND_COUNT; kind++) {
         const char *name = history_kind_name((enum history_kind)kind);
         const struct outcome_counts *counts = &summary->counts[kind];
         if (form == FORM_TABLE) {
             bench_table_row(name, &summary->latency_ns[kind], counts, seconds, stdout);
-        } else if (form == FORM_CSV) {
+        } else {
             char first[32];
             snprintf(first, sizeof first, "%g", seconds);
             bench_csv_row(first, name, &summary->latency_ns[kind], counts, seconds, stdout);
-        } else {
-            printf(",\"%s\":{", name);
-            bench_json_outcomes(&summary->latency_ns[kind], counts, seconds, stdout);
-            printf("}");
         }
     }
-    if (form == FORM_JSON)
-        printf("}\n");
 }
 
 static enum exit_code run_summary(struct call *call)

@@ -1,6 +1,6 @@
 #include "lab/remote/testbed.h"
 
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "core/time_units.h"
 
@@ -180,33 +180,33 @@ bool testbed_is_running(const struct testbed *testbed)
     return testbed && testbed->host_count == 0;
 }
 
-static void print_machines(const struct machine *machines, unsigned count, FILE *to)
+static void print_machines(struct json_writer *json, const char *name, const struct machine *machines, unsigned count)
 {
+    json_begin_array(json, name);
     for (const struct machine *machine = machines; machine < machines + count; machine++) {
-        fputs(machine > machines ? ",{" : "{", to);
-        json_print_member(to, "ssh", machine->ssh, strlen(machine->ssh));
+        json_begin_object(json, NULL);
+        json_text(json, "ssh", machine->ssh);
         if (machine->address[0])
-            json_print_next(to, "address", machine->address);
-        json_print_next(to, "dir", machine->dir);
-        fputc('}', to);
+            json_string(json, "address", machine->address);
+        json_string(json, "dir", machine->dir);
+        json_end_object(json);
     }
+    json_end_array(json);
 }
 
-void testbed_print_json(const struct testbed *testbed, FILE *to)
+void testbed_print_json(struct json_writer *json, const char *name, const struct testbed *testbed)
 {
     if (!testbed) {
-        fputs("null", to);
+        json_null(json, name);
         return;
     }
-    fputs("{\"hosts\":[", to);
-    print_machines(testbed->hosts, testbed->host_count, to);
-    fputs("],\"clients\":[", to);
-    print_machines(testbed->clients, testbed->client_count, to);
-    fputc(']', to);
+    json_begin_object(json, name);
+    print_machines(json, "hosts", testbed->hosts, testbed->host_count);
+    print_machines(json, "clients", testbed->clients, testbed->client_count);
     if (testbed_is_running(testbed)) {
-        json_print_next(to, "seeds", testbed->seeds);
-        json_print_next(to, "pool", testbed->pool);
-        json_print_next(to, "prefix", testbed->prefix);
+        json_string(json, "seeds", testbed->seeds);
+        json_string(json, "pool", testbed->pool);
+        json_string(json, "prefix", testbed->prefix);
     }
-    fputc('}', to);
+    json_end_object(json);
 }

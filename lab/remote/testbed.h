@@ -4,6 +4,7 @@
 #define LAB_REMOTE_TESTBED_H
 
 #include "core/cli/conf.h"
+#include "core/text/json_writer.h"
 #include "lab/experiment/trial.h"
 
 enum {
@@ -45,6 +46,6 @@ enum areg_error testbed_load_file(const char *path, struct testbed *testbed, cha
 /** Whether trials use a cluster that is running already. `testbed` may be NULL. */
 bool testbed_is_running(const struct testbed *testbed);
 /** One JSON object with the machines, or `null` if `testbed` is NULL. */
-void testbed_print_json(const struct testbed *testbed, FILE *to);
+void testbed_print_json(struct json_writer *json, const char *name, const struct testbed *testbed);
 
 #endif

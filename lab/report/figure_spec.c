@@ -1,6 +1,6 @@
 #include "lab/report/figure_spec.h"
 
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -34,15 +34,15 @@ static enum areg_error find_kind(const config_setting_t *group, const struct plo
     return conf_blame(group, why, "unknown kind of plot \"%s\"; available: lines, cdf, timeline, bars", name);
 }
 
-static enum areg_error print_switch(const config_setting_t *group, const char *name, bool is_on, FILE *to,
-                                    char why[CONF_WHY_BYTES])
+static enum areg_error print_switch(struct json_writer *json, const config_setting_t *group, const char *name,
+                                    bool is_on, char why[CONF_WHY_BYTES])
 {
     const enum areg_error error = conf_get_switch(group, name, &is_on, why);
-    fprintf(to, ",\"%s\":%s", name, is_on ? "true" : "false");
+    json_bool(json, name, is_on);
     return error;
 }
 
-static enum areg_error print_plot(const config_setting_t *group, FILE *to, char why[CONF_WHY_BYTES])
+static enum areg_error print_plot(struct json_writer *json, const config_setting_t *group, char why[CONF_WHY_BYTES])
 {
     static const char *const names[] = {"kind", "title", "x", "y", "series", "bound", "log_x", "op", "log_y", NULL};
     const struct plot_kind *kind = NULL;
@@ -59,17 +59,18 @@ static enum areg_error print_plot(const config_setting_t *group, FILE *to, char 
         {"bound", "", COLUMN_BYTES_MAX},
         {"op", "", 31},
     };
-    fprintf(to, "{\"kind\":\"%s\"", kind->name);
+    json_begin_object(json, NULL);
+    json_string(json, "kind", kind->name);
     for (unsigned i = 0; !error && i < sizeof texts / sizeof texts[0]; i++) {
         char text[TEXT_BYTES_MAX + 1] = "";
         error = conf_get_text(group, texts[i], text, why);
-        json_print_next(to, texts[i].name, text);
+        json_string(json, texts[i].name, text);
     }
     if (!error)
-        error = print_switch(group, "log_x", kind->is_log_x, to, why);
+        error = print_switch(json, group, "log_x", kind->is_log_x, why);
     if (!error)
-        error = print_switch(group, "log_y", false, to, why);
-    fputc('}', to);
+        error = print_switch(json, group, "log_y", false, why);
+    json_end_object(json);
     return error;
 }
 
@@ -80,12 +81,11 @@ static enum areg_error print_plots(const config_setting_t *list, FILE *to, char 
     if (list && (config_setting_type(list) != CONFIG_TYPE_LIST || count > PLOT_COUNT_MAX))
         return conf_blame(list, why, "\"plots\" must be a list ( { kind = \"lines\"; ... }, ... ) of up to %d plots",
                           PLOT_COUNT_MAX);
-    fputc('[', to);
-    for (int i = 0; !error && i < count; i++) {
-        fputs(i ? "," : "", to);
-        error = print_plot(config_setting_get_elem(list, (unsigned)i), to, why);
-    }
-    fputc(']', to);
+    struct json_writer json = json_writer_on(to);
+    json_begin_array(&json, NULL);
+    for (int i = 0; !error && i < count; i++)
+        error = print_plot(&json, config_setting_get_elem(list, (unsigned)i), why);
+    json_end_array(&json);
     return error;
 }
 

@@ -1,6 +1,6 @@
 #include "lab/report/report.h"
 
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "lab/program.h"
 #include "lab/report/figure_spec.h"
 
@@ -78,7 +78,7 @@ int report_run_program(const char *const *words, int input_fd)
 /* ---------------------------------------------------------------- figures */
 
 /* Print as JSON the plots of a run, or the error in its experiment.cfg. */
-static void print_wanted(const char *run_dir, FILE *to)
+static void print_wanted(struct json_writer *json, const char *run_dir)
 {
     char path[PATH_MAX];
     char why[CONF_WHY_BYTES];
@@ -90,9 +90,10 @@ static void print_wanted(const char *run_dir, FILE *to)
         error = figure_specs_read(config_root_setting(&conf), &plots, why);
         config_destroy(&conf);
     }
-    fprintf(to, "{\"plots\":%s,\"problem\":", plots ? plots : "[]");
-    json_print_string(to, why, error ? strlen(why) : 0);
-    fputc('}', to);
+    json_begin_object(json, NULL);
+    json_raw(json, "plots", plots ? plots : "[]");
+    json_string(json, "problem", error ? why : "");
+    json_end_object(json);
     free(plots);
 }
 
@@ -112,11 +113,11 @@ int report_write(const struct report_order *order)
         }
         words[count++] = "--";
         memcpy(words + count, order->run_dirs, order->run_count * sizeof words[0]);
-        for (unsigned i = 0; i < order->run_count; i++) {
-            fputc(i ? ',' : '[', wanted);
-            print_wanted(order->run_dirs[i], wanted);
-        }
-        fputc(']', wanted);
+        struct json_writer json = json_writer_on(wanted);
+        json_begin_array(&json, NULL);
+        for (unsigned i = 0; i < order->run_count; i++)
+            print_wanted(&json, order->run_dirs[i]);
+        json_end_array(&json);
     }
     if (!words || !wanted || fflush(wanted) != 0 || ferror(wanted) || lseek(fileno(wanted), 0, SEEK_SET) != 0)
         program_fail(AREG_EIO, "cannot write a temporary file: %s", strerror(errno));

@@ -1,62 +1,92 @@
 /* areg-lab env: the environment for learning agents, as a dialogue of JSON lines. */
 #include "core/check.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "lab/program.h"
 #include "lab/simulator/tenants.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 /* ---------------------------------------------------------------- output */
 
-static void print_description(const struct tenants *tenants)
+static void print_features(struct json_writer *json, const char *prefix)
 {
     static const char *const features[FEATURE_COUNT] = {"p99",  "rate",     "reads",   "value_bytes",
                                                         "code", "deadline", "changing"};
-    char code[CODE_TEXT_BYTES];
-    for (unsigned i = 0; i < tenants->count; i++)
-        printf("%s\"%s\"", i ? "," : "{\"tenants\":[", tenants->at[i].name);
-    for (unsigned i = 0; i < tenants->code_count; i++)
-        printf("%s\"%s\"", i ? "," : "],\"codes\":[", code_print(tenants->codes[i], code));
-    printf("],\"deadlines\":[\"none\",\"limit\",\"half\"");
-    for (unsigned i = 0; i < 2 * FEATURE_COUNT; i++)
-        printf("%s\"%s%s\"", i ? "," : "],\"features\":[", i < FEATURE_COUNT ? "" : "others_",
-               features[i % FEATURE_COUNT]);
-    printf("],\"steps\":%u}\n", tenants->step_count_max);
+    for (unsigned i = 0; i < FEATURE_COUNT; i++) {
+        char name[32];
+        snprintf(name, sizeof name, "%s%s", prefix, features[i]);
+        json_string(json, NULL, name);
+    }
 }
 
-static void print_tenant(struct tenants *tenants, unsigned index)
+static void print_description(const struct tenants *tenants)
+{
+    char code[CODE_TEXT_BYTES];
+    struct json_writer json = json_writer_on(stdout);
+    json_begin_object(&json, NULL);
+    json_begin_array(&json, "tenants");
+    for (unsigned i = 0; i < tenants->count; i++)
+        json_string(&json, NULL, tenants->at[i].name);
+    json_end_array(&json);
+    json_begin_array(&json, "codes");
+    for (unsigned i = 0; i < tenants->code_count; i++)
+        json_string(&json, NULL, code_print(tenants->codes[i], code));
+    json_end_array(&json);
+    json_begin_array(&json, "deadlines");
+    json_string(&json, NULL, "none");
+    json_string(&json, NULL, "limit");
+    json_string(&json, NULL, "half");
+    json_end_array(&json);
+    json_begin_array(&json, "features");
+    print_features(&json, "");
+    print_features(&json, "others_");
+    json_end_array(&json);
+    json_uint(&json, "steps", tenants->step_count_max);
+    json_end_document(&json);
+}
+
+static void print_tenant(struct json_writer *json, struct tenants *tenants, unsigned index)
 {
     const struct tenant *tenant = &tenants->at[index];
-    printf("\"%s\":{\"observation\":", tenant->name);
+    json_begin_object(json, tenant->name);
+    json_begin_array(json, "observation");
     for (unsigned i = 0; i < FEATURE_COUNT; i++)
-        printf("%c%.7g", i ? ',' : '[', tenant->features[i]);
+        json_float(json, NULL, tenant->features[i], 7);
     for (unsigned i = 0; i < FEATURE_COUNT; i++) {
         double mean = 0;
         for (unsigned other = 0; other < tenants->count; other++)
             mean += other == index ? 0 : tenants->at[other].features[i] / (tenants->count - 1);
-        printf(",%.7g", mean);
+        json_float(json, NULL, mean, 7);
     }
-    printf("],\"reward\":%.6g,\"ops\":%" PRIu64 ",\"on_time\":%" PRIu64 ",\"stored\":%.6g", tenant->reward,
-           tenant->op_count, tenant->on_time_count, tenant->stored);
-    printf(",\"episode_p99\":%.6g", tenant->episode_p99);
+    json_end_array(json);
+    json_float(json, "reward", tenant->reward, 6);
+    json_uint(json, "ops", tenant->op_count);
+    json_uint(json, "on_time", tenant->on_time_count);
+    json_float(json, "stored", tenant->stored, 6);
+    json_float(json, "episode_p99", tenant->episode_p99, 6);
     if (!tenants->skips_advice) {
         const struct tenant_action advice = tenants_advise(tenants, index);
-        printf(",\"advice\":[%u,%u]", advice.code, (unsigned)advice.deadline);
+        json_begin_array(json, "advice");
+        json_uint(json, NULL, advice.code);
+        json_uint(json, NULL, advice.deadline);
+        json_end_array(json);
     }
-    putchar('}');
+    json_end_object(json);
 }
 
 static void print_step(struct tenants *tenants)
 {
-    printf("{\"step\":%u,\"truncated\":%s,\"tenants\":", tenants->step_count, tenants->is_truncated ? "true" : "false");
-    for (unsigned i = 0; i < tenants->count; i++) {
-        putchar(i ? ',' : '{');
-        print_tenant(tenants, i);
-    }
-    printf("}}\n");
+    struct json_writer json = json_writer_on(stdout);
+    json_begin_object(&json, NULL);
+    json_uint(&json, "step", tenants->step_count);
+    json_bool(&json, "truncated", tenants->is_truncated);
+    json_begin_object(&json, "tenants");
+    for (unsigned i = 0; i < tenants->count; i++)
+        print_tenant(&json, tenants, i);
+    json_end_object(&json);
+    json_end_document(&json);
 }
 
 /* ---------------------------------------------------------------- input */
@@ -96,9 +126,10 @@ static enum areg_error converse(struct tenants *tenants, char why[WHY_TEXT_BYTES
         if (!error) {
             print_step(tenants);
         } else if (error == AREG_EINVAL) {
-            printf("{\"error\":");
-            json_print_string(stdout, why, strlen(why));
-            printf("}\n");
+            struct json_writer json = json_writer_on(stdout);
+            json_begin_object(&json, NULL);
+            json_string(&json, "error", why);
+            json_end_document(&json);
         } else {
             return error;
         }

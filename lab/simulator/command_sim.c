@@ -5,7 +5,7 @@
 #include "core/cli/table.h"
 #include "core/os/cgroup.h"
 #include "core/os/clock.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "core/time_units.h"
 #include "lab/program.h"
@@ -388,14 +388,22 @@ static void print_plant(enum plant plant, const char *by, bool has_seeds, uint64
     table_print(plant_columns, &row, stdout);
 }
 
-static int run_plants(const struct sim_flags *flags, const struct sim_options *options)
+static void print_plant_json(struct json_writer *json, enum plant plant, const char *by, bool is_found,
+                             uint64_t seed_count)
+{
+    json_begin_object(json, NULL);
+    json_string(json, "name", plant_info(plant)->name);
+    json_uint(json, "seeds", seed_count);
+    json_bool(json, "found", is_found);
+    json_string(json, "by", by);
+    json_end_object(json);
+}
+
+/* Without `json`, print the rows of a table. */
+static int seek_plants(const struct sim_flags *flags, const struct sim_options *options, struct json_writer *json)
 {
     static struct campaign_result result;
     unsigned missed_count = 0;
-    if (flags->common.json)
-        printf("{\"v\":1,\"plants\":[");
-    else
-        table_print(plant_columns, NULL, stdout);
     for (unsigned i = PLANT_NONE + 1; i < PLANT_COUNT; i++) {
         const char *scenario = plant_info((enum plant)i)->scenario;
         result = (struct campaign_result){0};
@@ -405,16 +413,27 @@ static int run_plants(const struct sim_flags *flags, const struct sim_options *o
         const bool is_found = scenario || result.broken_count > 0;
         const char *by = scenario ? scenario : is_found ? result.broken[0].name : "not found";
         missed_count += !is_found;
-        if (flags->common.json)
-            printf("%s{\"name\":\"%s\",\"seeds\":%" PRIu64 ",\"found\":%s,\"by\":\"%s\"}", i > 1 ? "," : "",
-                   plant_info((enum plant)i)->name, result.seed_count, is_found ? "true" : "false", by);
+        if (json)
+            print_plant_json(json, (enum plant)i, by, is_found, result.seed_count);
         else
             print_plant((enum plant)i, by, !scenario, result.seed_count);
         fflush(stdout);
     }
-    if (flags->common.json)
-        printf("]}\n");
     return missed_count ? EXIT_CODE_ERROR : EXIT_CODE_OK;
+}
+
+static int run_plants(const struct sim_flags *flags, const struct sim_options *options)
+{
+    if (!flags->common.json) {
+        table_print(plant_columns, NULL, stdout);
+        return seek_plants(flags, options, NULL);
+    }
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "plants");
+    const int exit_code = seek_plants(flags, options, &json);
+    json_end_array(&json);
+    json_end_document(&json);
+    return exit_code;
 }
 
 /* ---------------------------------------------------------------- a scenario */
@@ -430,9 +449,10 @@ static int run_scenario(const struct sim_flags *flags)
     if (verdict == SCENARIO_UNREADABLE)
         return program_fail(AREG_EIO, "%s", report.why);
     if (flags->common.json) {
-        printf("{\"v\":1,\"passed\":%s,\"why\":", verdict == SCENARIO_PASSED ? "true" : "false");
-        json_print_string(stdout, report.why, strlen(report.why));
-        printf("}\n");
+        struct json_writer json = json_begin_document(stdout);
+        json_bool(&json, "passed", verdict == SCENARIO_PASSED);
+        json_string(&json, "why", report.why);
+        json_end_document(&json);
     }
     return verdict == SCENARIO_PASSED ? EXIT_CODE_OK : EXIT_CODE_ERROR;
 }

@@ -1,7 +1,7 @@
 #include "lab/simulator/sim_report.h"
 
 #include "core/cluster.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -234,162 +234,214 @@ void campaign_report_text(const struct campaign_result *result, FILE *to)
 
 /* ---------------------------------------------------------------- JSON */
 
-static void print_outcomes_json(const char *name, const struct sim_outcomes *outcomes, FILE *to)
+static void print_outcomes_json(struct json_writer *json, const char *name, const struct sim_outcomes *outcomes)
 {
-    fprintf(to,
-            ",\"%s\":{\"ok\":%" PRIu64 ",\"not_found\":%" PRIu64 ",\"stale\":%" PRIu64 ",\"failed\":%" PRIu64
-            ",\"unknown\":%" PRIu64 "}",
-            name, outcomes->ok, outcomes->not_found, outcomes->stale, outcomes->failed, outcomes->unknown);
+    json_begin_object(json, name);
+    json_uint(json, "ok", outcomes->ok);
+    json_uint(json, "not_found", outcomes->not_found);
+    json_uint(json, "stale", outcomes->stale);
+    json_uint(json, "failed", outcomes->failed);
+    json_uint(json, "unknown", outcomes->unknown);
+    json_end_object(json);
 }
 
-static void print_reconfigurations_json(const struct sim_reconfigurations *counts, FILE *to)
+static void print_reconfigurations_json(struct json_writer *json, const struct sim_reconfigurations *counts)
 {
-    fprintf(to,
-            ",\"reconfigurations\":{\"begun\":%" PRIu64 ",\"ok\":%" PRIu64 ",\"stale\":%" PRIu64 ",\"failed\":%" PRIu64
-            ",\"unknown\":%" PRIu64 ",\"decided\":%" PRIu64 ",\"finalized\":%" PRIu64 ",\"taken_over\":%" PRIu64
-            ",\"registers_moved\":%" PRIu64 ",\"bytes_moved\":%" PRIu64 "}",
-            counts->begun, counts->ok, counts->stale, counts->failed, counts->unknown, counts->decided,
-            counts->finalized, counts->taken_over, counts->registers_moved, counts->bytes_moved);
+    json_begin_object(json, "reconfigurations");
+    json_uint(json, "begun", counts->begun);
+    json_uint(json, "ok", counts->ok);
+    json_uint(json, "stale", counts->stale);
+    json_uint(json, "failed", counts->failed);
+    json_uint(json, "unknown", counts->unknown);
+    json_uint(json, "decided", counts->decided);
+    json_uint(json, "finalized", counts->finalized);
+    json_uint(json, "taken_over", counts->taken_over);
+    json_uint(json, "registers_moved", counts->registers_moved);
+    json_uint(json, "bytes_moved", counts->bytes_moved);
+    json_end_object(json);
 }
 
-static void print_decided_json(const struct sim_decided *counts, FILE *to)
+static void print_decided_json(struct json_writer *json, const struct sim_decided *counts)
 {
-    fprintf(to, ",\"decided\":{\"pools\":%" PRIu64 ",\"switches\":%" PRIu64 ",\"operations\":%" PRIu64, counts->runs,
-            counts->switches, counts->op_count);
-    print_outcomes_json("cas", &counts->conditional, to);
-    print_outcomes_json("calls", &counts->calls, to);
-    fprintf(to, ",\"leases\":%" PRIu64, counts->leases);
-    print_outcomes_json("ttl", &counts->timed, to);
-    fprintf(to, ",\"ttl_runs\":%" PRIu64 ",\"compacted_runs\":%" PRIu64 ",\"long_queue_runs\":%" PRIu64,
-            counts->timed_runs, counts->compacted_runs, counts->long_queue_runs);
-    print_outcomes_json("txns", &counts->txns, to);
-    fprintf(to,
-            ",\"txn_runs\":%" PRIu64 ",\"txn_tries\":%" PRIu64 ",\"txn_repeats\":%" PRIu64 ",\"txn_cleanups\":%" PRIu64,
-            counts->txn_runs, counts->txn_tries, counts->txn_repeats, counts->txn_cleanups);
-    print_outcomes_json("appends", &counts->appends, to);
-    fprintf(to, ",\"records_appended\":%" PRIu64 ",\"records_read\":%" PRIu64 ",\"trims\":%" PRIu64 "}",
-            counts->records_appended, counts->records_read, counts->trims);
+    json_begin_object(json, "decided");
+    json_uint(json, "pools", counts->runs);
+    json_uint(json, "switches", counts->switches);
+    json_uint(json, "operations", counts->op_count);
+    print_outcomes_json(json, "cas", &counts->conditional);
+    print_outcomes_json(json, "calls", &counts->calls);
+    json_uint(json, "leases", counts->leases);
+    print_outcomes_json(json, "ttl", &counts->timed);
+    json_uint(json, "ttl_runs", counts->timed_runs);
+    json_uint(json, "compacted_runs", counts->compacted_runs);
+    json_uint(json, "long_queue_runs", counts->long_queue_runs);
+    print_outcomes_json(json, "txns", &counts->txns);
+    json_uint(json, "txn_runs", counts->txn_runs);
+    json_uint(json, "txn_tries", counts->txn_tries);
+    json_uint(json, "txn_repeats", counts->txn_repeats);
+    json_uint(json, "txn_cleanups", counts->txn_cleanups);
+    print_outcomes_json(json, "appends", &counts->appends);
+    json_uint(json, "records_appended", counts->records_appended);
+    json_uint(json, "records_read", counts->records_read);
+    json_uint(json, "trims", counts->trims);
+    json_end_object(json);
 }
 
-static void print_watches_json(const struct sim_watch_counts *counts, FILE *to)
+static void print_watches_json(struct json_writer *json, const struct sim_watch_counts *counts)
 {
-    fprintf(to,
-            ",\"watchers\":{\"runs\":%" PRIu64 ",\"changes\":%" PRIu64 ",\"outages\":%" PRIu64 ",\"compared\":%" PRIu64
-            "}",
-            counts->runs, counts->changes, counts->outages, counts->compared);
+    json_begin_object(json, "watchers");
+    json_uint(json, "runs", counts->runs);
+    json_uint(json, "changes", counts->changes);
+    json_uint(json, "outages", counts->outages);
+    json_uint(json, "compared", counts->compared);
+    json_end_object(json);
 }
 
-static void print_sessions_json(const struct sim_session_counts *counts, FILE *to)
+static void print_sessions_json(struct json_writer *json, const struct sim_session_counts *counts)
 {
-    fprintf(to,
-            ",\"sessions\":{\"runs\":%" PRIu64 ",\"checked\":%" PRIu64 ",\"hits\":%" PRIu64 ",\"tokens\":%" PRIu64 "}",
-            counts->runs, counts->checked, counts->hits, counts->tokens);
+    json_begin_object(json, "sessions");
+    json_uint(json, "runs", counts->runs);
+    json_uint(json, "checked", counts->checked);
+    json_uint(json, "hits", counts->hits);
+    json_uint(json, "tokens", counts->tokens);
+    json_end_object(json);
 }
 
-static void print_objects_json(const struct sim_object_counts *counts, FILE *to)
+static void print_objects_json(struct json_writer *json, const struct sim_object_counts *counts)
 {
-    fprintf(to,
-            ",\"objects\":{\"runs\":%" PRIu64 ",\"commits\":%" PRIu64 ",\"read_bytes\":%" PRIu64 ",\"listed\":%" PRIu64
-            ",\"collected\":%" PRIu64 "}",
-            counts->runs, counts->commits, counts->read_bytes, counts->listed, counts->deleted_keys);
+    json_begin_object(json, "objects");
+    json_uint(json, "runs", counts->runs);
+    json_uint(json, "commits", counts->commits);
+    json_uint(json, "read_bytes", counts->read_bytes);
+    json_uint(json, "listed", counts->listed);
+    json_uint(json, "collected", counts->deleted_keys);
+    json_end_object(json);
 }
 
-static void print_roles_json(const struct sim_role_counts *counts, FILE *to)
+static void print_roles_json(struct json_writer *json, const struct sim_role_counts *counts)
 {
-    fprintf(to,
-            ",\"roles\":{\"runs\":%" PRIu64 ",\"forged\":%" PRIu64 ",\"denied\":%" PRIu64 ",\"misled\":%" PRIu64
-            ",\"refused\":%" PRIu64 ",\"settled\":%" PRIu64 "}",
-            counts->runs, counts->forged, counts->denied, counts->misled, counts->refused,
-            counts->settled[SETTLED_SAME] + counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT]);
+    json_begin_object(json, "roles");
+    json_uint(json, "runs", counts->runs);
+    json_uint(json, "forged", counts->forged);
+    json_uint(json, "denied", counts->denied);
+    json_uint(json, "misled", counts->misled);
+    json_uint(json, "refused", counts->refused);
+    json_uint(json, "settled",
+              counts->settled[SETTLED_SAME] + counts->settled[SETTLED_OTHER] + counts->settled[SETTLED_ABSENT]);
+    json_end_object(json);
 }
 
-static void print_maps_json(const struct sim_map_counts *counts, FILE *to)
+static void print_maps_json(struct json_writer *json, const struct sim_map_counts *counts)
 {
-    fprintf(to,
-            ",\"maps\":{\"runs\":%" PRIu64 ",\"maps\":%" PRIu64 ",\"hosts_removed\":%" PRIu64
-            ",\"hosts_moved\":%" PRIu64 ",\"pools_created\":%" PRIu64 ",\"pools_deleted\":%" PRIu64 "}",
-            counts->runs, counts->maps, counts->hosts_removed, counts->hosts_moved, counts->pools_created,
-            counts->pools_deleted);
+    json_begin_object(json, "maps");
+    json_uint(json, "runs", counts->runs);
+    json_uint(json, "maps", counts->maps);
+    json_uint(json, "hosts_removed", counts->hosts_removed);
+    json_uint(json, "hosts_moved", counts->hosts_moved);
+    json_uint(json, "pools_created", counts->pools_created);
+    json_uint(json, "pools_deleted", counts->pools_deleted);
+    json_end_object(json);
 }
 
-static void print_disasters_json(const struct sim_disasters *counts, FILE *to)
+static void print_disasters_json(struct json_writer *json, const struct sim_disasters *counts)
 {
-    fprintf(to,
-            ",\"disasters\":{\"runs\":%" PRIu64 ",\"lost_hosts\":%" PRIu64 ",\"restore\":%" PRIu64
-            ",\"damage\":%" PRIu64 ",\"guarantees_kept\":%" PRIu64 ",\"started_over\":%" PRIu64,
-            counts->runs, counts->with_lost_hosts, counts->with_restore, counts->with_damage, counts->without_lapse,
-            counts->started_over);
-    fprintf(to,
-            ",\"rescues\":%" PRIu64 ",\"forced\":%" PRIu64 ",\"on_lost\":%" PRIu64 ",\"values_kept\":%" PRIu64
-            ",\"registers_replaced\":%" PRIu64 ",\"hosts_fenced\":%" PRIu64 "}",
-            counts->rescues, counts->forced, counts->with_on_lost, counts->values_kept, counts->registers_replaced,
-            counts->hosts_fenced);
+    json_begin_object(json, "disasters");
+    json_uint(json, "runs", counts->runs);
+    json_uint(json, "lost_hosts", counts->with_lost_hosts);
+    json_uint(json, "restore", counts->with_restore);
+    json_uint(json, "damage", counts->with_damage);
+    json_uint(json, "guarantees_kept", counts->without_lapse);
+    json_uint(json, "started_over", counts->started_over);
+    json_uint(json, "rescues", counts->rescues);
+    json_uint(json, "forced", counts->forced);
+    json_uint(json, "on_lost", counts->with_on_lost);
+    json_uint(json, "values_kept", counts->values_kept);
+    json_uint(json, "registers_replaced", counts->registers_replaced);
+    json_uint(json, "hosts_fenced", counts->hosts_fenced);
+    json_end_object(json);
 }
 
-static void print_counts_json(const struct sim_report *report, FILE *to)
+static void print_counts_json(struct json_writer *json, const struct sim_report *report)
 {
-    print_outcomes_json("reads", &report->reads, to);
-    print_outcomes_json("writes", &report->writes, to);
-    fprintf(to, ",\"faults\":{");
+    print_outcomes_json(json, "reads", &report->reads);
+    print_outcomes_json(json, "writes", &report->writes);
+    json_begin_object(json, "faults");
     for (unsigned i = 0; i < FAULT_COUNT; i++)
-        fprintf(to, "%s\"%s\":%" PRIu64, i ? "," : "", fault_name((enum fault)i), report->fault_counts[i]);
-    fprintf(to, "}");
-    print_reconfigurations_json(&report->reconfigurations, to);
-    print_decided_json(&report->decided, to);
-    print_watches_json(&report->watches, to);
-    print_sessions_json(&report->sessions, to);
-    print_objects_json(&report->objects, to);
-    print_roles_json(&report->roles, to);
-    print_disasters_json(&report->disasters, to);
-    print_maps_json(&report->maps, to);
-    fprintf(to, ",\"copies\":{\"fenced\":%" PRIu64 ",\"unnoticed\":%" PRIu64 "}", report->copies.fenced,
-            report->copies.unnoticed);
+        json_uint(json, fault_name((enum fault)i), report->fault_counts[i]);
+    json_end_object(json);
+    print_reconfigurations_json(json, &report->reconfigurations);
+    print_decided_json(json, &report->decided);
+    print_watches_json(json, &report->watches);
+    print_sessions_json(json, &report->sessions);
+    print_objects_json(json, &report->objects);
+    print_roles_json(json, &report->roles);
+    print_disasters_json(json, &report->disasters);
+    print_maps_json(json, &report->maps);
+    json_begin_object(json, "copies");
+    json_uint(json, "fenced", report->copies.fenced);
+    json_uint(json, "unnoticed", report->copies.unnoticed);
+    json_end_object(json);
+}
+
+static void print_drawn_json(struct json_writer *json, const struct sim_options *drawn)
+{
+    char code[CODE_TEXT_BYTES];
+    json_uint(json, "seed", drawn->seed);
+    json_string(json, "code", code_print(drawn->code, code));
+    json_uint(json, "hosts", drawn->host_count);
+    json_uint(json, "delta", drawn->delta);
+    json_uint(json, "clients", drawn->client_count);
+    json_uint(json, "depth", drawn->depth);
+    json_uint(json, "keys", drawn->key_count);
+    json_uint(json, "value_bytes_max", drawn->value_bytes_max);
+    json_uint(json, "reconfigurers", drawn->reconfigurer_count);
+    json_uint(json, "spares", drawn->spare_count);
 }
 
 void sim_report_json(const struct sim_report *report, double seconds, FILE *to)
 {
-    const struct sim_options *drawn = &report->drawn;
-    char code[CODE_TEXT_BYTES];
-    code_print(drawn->code, code);
-    fprintf(to,
-            "{\"v\":1,\"seed\":%" PRIu64 ",\"code\":\"%s\",\"hosts\":%u,\"delta\":%u,\"clients\":%u,\"depth\":%u,"
-            "\"keys\":%u,\"value_bytes_max\":%u,\"reconfigurers\":%u,\"spares\":%u,\"events\":%" PRIu64
-            ",\"seconds\":%.3f,\"virtual_ns\":%" PRIu64 ",\"packets\":%" PRIu64 ",\"commits\":%" PRIu64,
-            drawn->seed, code, drawn->host_count, drawn->delta, drawn->client_count, drawn->depth, drawn->key_count,
-            drawn->value_bytes_max, drawn->reconfigurer_count, drawn->spare_count, report->event_count, seconds,
-            report->virtual_ns, report->packet_count, report->commit_count);
-    print_counts_json(report, to);
-    fprintf(to,
-            ",\"read_rounds\":%" PRIu64 ",\"write_rounds\":%" PRIu64 ",\"write_backs\":%" PRIu64
-            ",\"trims_forced\":%" PRIu64 ",\"read_bytes\":%" PRIu64 ",\"write_bytes\":%" PRIu64
-            ",\"bytes_sent\":%" PRIu64 ",\"bytes_answered\":%" PRIu64 ",\"trace\":\"%016" PRIx64 "\",\"broken\":",
-            report->read_rounds, report->write_rounds, report->write_back_count, report->trims_forced,
-            report->read_bytes, report->write_bytes, report->payload_bytes_sent, report->payload_bytes_answered,
-            report->trace_digest);
+    struct json_writer json = json_begin_document(to);
+    print_drawn_json(&json, &report->drawn);
+    json_uint(&json, "events", report->event_count);
+    json_fixed(&json, "seconds", seconds, 3);
+    json_uint(&json, "virtual_ns", report->virtual_ns);
+    json_uint(&json, "packets", report->packet_count);
+    json_uint(&json, "commits", report->commit_count);
+    print_counts_json(&json, report);
+    json_uint(&json, "read_rounds", report->read_rounds);
+    json_uint(&json, "write_rounds", report->write_rounds);
+    json_uint(&json, "write_backs", report->write_back_count);
+    json_uint(&json, "trims_forced", report->trims_forced);
+    json_uint(&json, "read_bytes", report->read_bytes);
+    json_uint(&json, "write_bytes", report->write_bytes);
+    json_uint(&json, "bytes_sent", report->payload_bytes_sent);
+    json_uint(&json, "bytes_answered", report->payload_bytes_answered);
+    json_hex(&json, "trace", report->trace_digest);
+    json_string(&json, "broken", report->broken[0] ? report->broken : NULL);
     if (report->broken[0]) {
-        json_print_string(to, report->broken, strlen(report->broken));
-        json_print_next(to, "why", report->why);
-        fprintf(to, ",\"broken_ns\":%" PRIu64, report->broken_ns);
-    } else {
-        fprintf(to, "null");
+        json_string(&json, "why", report->why);
+        json_uint(&json, "broken_ns", report->broken_ns);
     }
-    fprintf(to, "}\n");
+    json_end_document(&json);
 }
 
 void campaign_report_json(const struct campaign_result *result, FILE *to)
 {
-    fprintf(to,
-            "{\"v\":1,\"seeds\":%" PRIu64 ",\"events\":%" PRIu64 ",\"operations\":%" PRIu64
-            ",\"seconds\":%.3f,\"virtual_ns\":%" PRIu64,
-            result->seed_count, result->sum.event_count, result->sum.op_count, (double)result->wall_ns / 1e9,
-            result->sum.virtual_ns);
-    print_counts_json(&result->sum, to);
-    fprintf(to, ",\"broken_count\":%" PRIu64 ",\"broken\":[", result->broken_count);
+    struct json_writer json = json_begin_document(to);
+    json_uint(&json, "seeds", result->seed_count);
+    json_uint(&json, "events", result->sum.event_count);
+    json_uint(&json, "operations", result->sum.op_count);
+    json_fixed(&json, "seconds", (double)result->wall_ns / 1e9, 3);
+    json_uint(&json, "virtual_ns", result->sum.virtual_ns);
+    print_counts_json(&json, &result->sum);
+    json_uint(&json, "broken_count", result->broken_count);
+    json_begin_array(&json, "broken");
     for (unsigned i = 0; i < result->broken_kept; i++) {
-        fprintf(to, "%s{\"seed\":%" PRIu64, i ? "," : "", result->broken[i].seed);
-        json_print_next(to, "name", result->broken[i].name);
-        json_print_next(to, "why", result->broken[i].why);
-        fprintf(to, "}");
+        json_begin_object(&json, NULL);
+        json_uint(&json, "seed", result->broken[i].seed);
+        json_string(&json, "name", result->broken[i].name);
+        json_string(&json, "why", result->broken[i].why);
+        json_end_object(&json);
     }
-    fprintf(to, "]}\n");
+    json_end_array(&json);
+    json_end_document(&json);
 }

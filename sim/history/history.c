@@ -2,8 +2,8 @@
 
 #include "core/check.h"
 #include "core/floor.h"
-#include "core/text/json.h"
 #include "core/text/json_reader.h"
+#include "core/text/json_writer.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -275,70 +275,74 @@ enum areg_error history_parse_readings(const char *line, const struct history_op
     return AREG_EINVAL;
 }
 
-static void print_readings(FILE *to, const struct history_readings *readings)
-{
-    for (unsigned i = 0; i < readings->count; i++) {
-        const struct history_reading *reading = &readings->at[i];
-        fprintf(to,
-                "%s{\"clock_id\":\"%016" PRIx64 "\",\"now_ns\":%" PRIu64 ",\"asked_ns\":%" PRIu64
-                ",\"answered_ns\":%" PRIu64 "}",
-                i ? "," : ",\"clock_readings\":[", reading->clock_id, reading->now_ns, reading->asked_ns,
-                reading->answered_ns);
-    }
-    if (readings->count > 0)
-        fputc(']', to);
-}
-
 /* ---------------------------------------------------------------- printing */
 
-static void print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes,
-                         const struct history_readings *readings)
+static void print_readings(struct json_writer *json, const struct history_readings *readings)
 {
-    CHECK(problem_of(op) == NULL && (op->clock_id || readings->count == 0));
-    fprintf(to, "{\"client\":%" PRIu64, op->client);
-    if (op->txn)
-        fprintf(to, ",\"txn\":%" PRIu64, op->txn);
-    fprintf(to, ",\"op\":\"%s\",\"key\":", kind_names[op->kind]);
-    json_print_string(to, key, key_bytes);
-    if (op->has_value)
-        fprintf(to, ",\"value_hash\":\"%016" PRIx64 "\"", op->value_hash);
-    else
-        fprintf(to, ",\"value_hash\":null");
-    if (op->has_version)
-        fprintf(to, ",\"version\":\"%" PRIu64 ".%" PRIx64 "\"", op->version.z, op->version.w);
-    else
-        fprintf(to, ",\"version\":null");
-    char text[HISTORY_VERSION_BYTES];
-    if (op->has_base)
-        fprintf(to, ",\"cas_base\":\"%s\"", history_print_version(op->base, text));
-    if (op->is_refused)
-        fprintf(to, ",\"cas_found\":\"%s\"", history_print_version(op->version, text));
-    if (op->clock_id)
-        fprintf(to, ",\"clock_id\":\"%016" PRIx64 "\"", op->clock_id);
-    print_readings(to, readings);
-    fprintf(to, ",\"start_ns\":%" PRIu64, op->start_ns);
-    if (op->end_ns != UINT64_MAX)
-        fprintf(to, ",\"end_ns\":%" PRIu64, op->end_ns);
-    else
-        fprintf(to, ",\"end_ns\":null");
-    fprintf(to, ",\"status\":\"%s\"}", status_names[op->status]);
+    json_begin_array(json, "clock_readings");
+    for (unsigned i = 0; i < readings->count; i++) {
+        const struct history_reading *reading = &readings->at[i];
+        json_begin_object(json, NULL);
+        json_hex(json, "clock_id", reading->clock_id);
+        json_uint(json, "now_ns", reading->now_ns);
+        json_uint(json, "asked_ns", reading->asked_ns);
+        json_uint(json, "answered_ns", reading->answered_ns);
+        json_end_object(json);
+    }
+    json_end_array(json);
 }
 
-void history_print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes)
+/* `readings` may be NULL. */
+static void print_members(struct json_writer *json, const struct history_op *op, const char *key, size_t key_bytes,
+                          const struct history_readings *readings)
 {
-    static const struct history_readings none;
-    print_object(to, op, key, key_bytes, &none);
+    char version[HISTORY_VERSION_BYTES];
+    const bool has_readings = readings && readings->count > 0;
+    CHECK(problem_of(op) == NULL && (op->clock_id || !has_readings));
+    json_uint(json, "client", op->client);
+    if (op->txn)
+        json_uint(json, "txn", op->txn);
+    json_string(json, "op", kind_names[op->kind]);
+    json_substring(json, "key", key, key_bytes);
+    if (op->has_value)
+        json_hex(json, "value_hash", op->value_hash);
+    else
+        json_null(json, "value_hash");
+    json_string(json, "version", op->has_version ? history_print_version(op->version, version) : NULL);
+    if (op->has_base)
+        json_string(json, "cas_base", history_print_version(op->base, version));
+    if (op->is_refused)
+        json_string(json, "cas_found", history_print_version(op->version, version));
+    if (op->clock_id)
+        json_hex(json, "clock_id", op->clock_id);
+    if (has_readings)
+        print_readings(json, readings);
+    json_uint(json, "start_ns", op->start_ns);
+    if (op->end_ns != UINT64_MAX)
+        json_uint(json, "end_ns", op->end_ns);
+    else
+        json_null(json, "end_ns");
+    json_string(json, "status", status_names[op->status]);
+}
+
+void history_print_member(struct json_writer *json, const char *name, const struct history_op *op, const char *key,
+                          size_t key_bytes)
+{
+    json_begin_object(json, name);
+    print_members(json, op, key, key_bytes, NULL);
+    json_end_object(json);
 }
 
 void history_print_with_readings(FILE *to, const struct history_op *op, const char *key, size_t key_bytes,
                                  const struct history_readings *readings)
 {
-    print_object(to, op, key, key_bytes, readings);
-    fputc('\n', to);
+    struct json_writer json = json_writer_on(to);
+    json_begin_object(&json, NULL);
+    print_members(&json, op, key, key_bytes, readings);
+    json_end_document(&json);
 }
 
 void history_print(FILE *to, const struct history_op *op, const char *key, size_t key_bytes)
 {
-    history_print_object(to, op, key, key_bytes);
-    fputc('\n', to);
+    history_print_with_readings(to, op, key, key_bytes, NULL);
 }

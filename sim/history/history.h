@@ -13,6 +13,7 @@
 #include "core/error.h"
 #include "core/limits.h"
 #include "core/tag.h"
+#include "core/text/json_writer.h"
 
 #include <stdio.h>
 
@@ -92,8 +93,9 @@ void history_print(FILE *to, const struct history_op *op, const char *key, size_
 /** Readings need an operation with a `clock_id`. */
 void history_print_with_readings(FILE *to, const struct history_op *op, const char *key, size_t key_bytes,
                                  const struct history_readings *readings);
-/** Write the object without a newline, for use in a larger document. */
-void history_print_object(FILE *to, const struct history_op *op, const char *key, size_t key_bytes);
+/** Write the line's object into a larger document. */
+void history_print_member(struct json_writer *json, const char *name, const struct history_op *op, const char *key,
+                          size_t key_bytes);
 
 /** Whether the version is zero, or the floor of a transactional pool. Histories of other stores may have any `w`. */
 bool history_is_floor(struct tag version);

@@ -1,7 +1,7 @@
 #include "sim/history/timeline.h"
 
 #include "core/check.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -171,6 +171,13 @@ static void print_details(FILE *to, const struct timeline *timeline, uint64_t or
     }
 }
 
+/* In quotes, as in a history's line. */
+static void print_key(FILE *to, struct slice key)
+{
+    struct json_writer json = json_writer_on(to);
+    json_substring(&json, NULL, key.at, key.bytes);
+}
+
 void timeline_print(FILE *to, const struct atomicity *atomicity, const struct verdict *verdict, enum checker checker,
                     const char *const *places)
 {
@@ -187,7 +194,7 @@ void timeline_print(FILE *to, const struct atomicity *atomicity, const struct ve
         add_instant(&timeline, row.op->end_ns);
     }
     fprintf(to, "not linearizable %s: register ", checker_name(checker));
-    json_print_string(to, (const char *)opinion->violated_key.at, opinion->violated_key.bytes);
+    print_key(to, opinion->violated_key);
     if (opinion->registers_violated > 1)
         fprintf(to, " (the first of %" PRIu64 ")", opinion->registers_violated);
     fprintf(to, ": %s\n", violation_sentence(opinion->violation.kind));
@@ -242,7 +249,7 @@ static void print_access(FILE *to, const struct serial_rows *rows, unsigned row,
     char version[HISTORY_VERSION_BYTES];
     fprintf(to, " %s ", op->is_refused ? "found" : verbs[op->kind]);
     if (key)
-        json_print_string(to, (const char *)key->at, key->bytes);
+        print_key(to, *key);
     else
         fprintf(to, "it");
     if (op->has_version || op->is_refused)

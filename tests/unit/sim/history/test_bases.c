@@ -1,4 +1,5 @@
 /* Histories with compare-and-set: their format, and the checker by versions against a search over all orders. */
+#include "core/text/json_writer.h"
 #include "search.h"
 #include "sim/history/atomicity.h"
 #include "sim/history/version_order.h"
@@ -141,9 +142,8 @@ static void a_refusal_is_printed_as_it_was_read(void **state)
     char printed[256];
     struct history_op op;
     assert_int_equal(parse(line, &op), AREG_OK);
-    FILE *file = fmemopen(printed, sizeof printed, "w");
-    history_print_object(file, &op, "k", 1);
-    fclose(file);
+    struct json_writer json = json_writer_in(printed, sizeof printed);
+    history_print_member(&json, NULL, &op, "k", 1);
     assert_string_equal(printed, line);
 }
 
