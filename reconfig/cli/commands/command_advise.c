@@ -4,7 +4,7 @@
  */
 #include "core/cli/table.h"
 #include "core/text/append.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/checks.h"
@@ -292,68 +292,90 @@ static void print_advices(const struct consultation *it)
 
 /* ---------------------------------------------------------------- JSON */
 
-static void print_code_json(const char *name, const struct advices *advices, int index)
+static void print_code_json(struct json_writer *json, const char *name, const struct advices *advices, int index)
 {
     char code[CODE_TEXT_BYTES];
-    if (index >= 0)
-        printf("\"%s\":\"%s\"", name, code_print(advices->at[index].code, code));
-    else
-        printf("\"%s\":null", name);
+    json_string(json, name, index >= 0 ? code_print(advices->at[index].code, code) : NULL);
 }
 
-static void print_advice_json(const struct consultation *it, const struct advice *advice)
+/* Overloaded hosts have no latency. */
+static void print_latency_json(struct json_writer *json, const char *name, const struct forecast *forecast, double ns)
+{
+    if (forecast->utilisation < 1)
+        json_fixed(json, name, ns / 1000, 0);
+    else
+        json_null(json, name);
+}
+
+static void print_advice_json(struct json_writer *json, const struct consultation *it, const struct advice *advice)
 {
     char code[CODE_TEXT_BYTES];
     const struct forecast *forecast = &advice->forecast;
-    printf("{\"code\":\"%s\",\"tolerance\":%u,\"stored\":%.6g", code_print(advice->code, code), advice->tolerance,
-           advice->stored);
+    json_begin_object(json, NULL);
+    json_string(json, "code", code_print(advice->code, code));
+    json_uint(json, "tolerance", advice->tolerance);
+    json_float(json, "stored", advice->stored, 6);
     if (it->workload.value_bytes > 0)
-        printf(",\"disk\":%.4g", advice->disk);
+        json_float(json, "disk", advice->disk, 4);
     else
-        fputs(",\"disk\":null", stdout);
-    printf(",\"read_bytes\":%.0f,\"write_bytes\":%.0f,\"op_bytes\":%.0f", advice->read_bytes, advice->write_bytes,
-           advice->mean_bytes);
-    if (forecast->utilisation < 1)
-        printf(",\"read_p50_us\":%.0f,\"read_p99_us\":%.0f,\"write_p50_us\":%.0f,\"write_p99_us\":%.0f",
-               forecast->read_p50_ns / 1000, forecast->read_p99_ns / 1000, forecast->write_p50_ns / 1000,
-               forecast->write_p99_ns / 1000);
-    else
-        fputs(",\"read_p50_us\":null,\"read_p99_us\":null,\"write_p50_us\":null,\"write_p99_us\":null", stdout);
-    printf(",\"utilisation\":%.4f,\"busiest\":\"%s\"", forecast->utilisation, forecast->busiest);
+        json_null(json, "disk");
+    json_fixed(json, "read_bytes", advice->read_bytes, 0);
+    json_fixed(json, "write_bytes", advice->write_bytes, 0);
+    json_fixed(json, "op_bytes", advice->mean_bytes, 0);
+    print_latency_json(json, "read_p50_us", forecast, forecast->read_p50_ns);
+    print_latency_json(json, "read_p99_us", forecast, forecast->read_p99_ns);
+    print_latency_json(json, "write_p50_us", forecast, forecast->write_p50_ns);
+    print_latency_json(json, "write_p99_us", forecast, forecast->write_p99_ns);
+    json_fixed(json, "utilisation", forecast->utilisation, 4);
+    json_string(json, "busiest", forecast->busiest);
     if (advice->moved >= 0 && it->moved_bytes > 0)
-        printf(",\"moved_bytes\":%.0f", advice->moved * it->moved_bytes);
+        json_fixed(json, "moved_bytes", advice->moved * it->moved_bytes, 0);
     else
-        fputs(",\"moved_bytes\":null", stdout);
-    printf(",\"is_fast_enough\":%s}", advice->is_fast_enough ? "true" : "false");
+        json_null(json, "moved_bytes");
+    json_bool(json, "is_fast_enough", advice->is_fast_enough);
+    json_end_object(json);
+}
+
+static void print_workload_json(struct json_writer *json, const struct workload *workload)
+{
+    json_begin_object(json, "workload");
+    json_float(json, "reads_per_s", workload->reads_per_s, 6);
+    json_float(json, "writes_per_s", workload->writes_per_s, 6);
+    json_uint(json, "value_bytes", workload->value_bytes);
+    json_uint(json, "registers", workload->register_count);
+    json_uint(json, "clients", workload->client_count);
+    json_bool(json, "decided", workload->is_decided);
+    json_end_object(json);
+}
+
+static void print_machines_json(struct json_writer *json, const struct machines *machines)
+{
+    json_begin_object(json, "machines");
+    json_fixed(json, "rtt_min_us", (double)machines->delay_min_ns / 500, 1);
+    json_fixed(json, "rtt_max_us", (double)machines->delay_max_ns / 500, 1);
+    json_fixed(json, "commit_min_us", (double)machines->commit_min_ns / 1000, 1);
+    json_fixed(json, "commit_max_us", (double)machines->commit_max_ns / 1000, 1);
+    json_uint(json, "bandwidth_bytes_per_s", machines->bandwidth_bytes_per_s);
+    json_end_object(json);
 }
 
 static void print_json(const struct consultation *it)
 {
-    const struct workload *workload = &it->workload;
-    const struct machines *machines = &it->machines;
     char code[CODE_TEXT_BYTES];
-    printf("{\"v\":1,\"workload\":{\"reads_per_s\":%.6g,\"writes_per_s\":%.6g,\"value_bytes\":%" PRIu64
-           ",\"registers\":%" PRIu64 ",\"clients\":%u,\"decided\":%s}",
-           workload->reads_per_s, workload->writes_per_s, workload->value_bytes, workload->register_count,
-           workload->client_count, workload->is_decided ? "true" : "false");
-    printf(",\"machines\":{\"rtt_min_us\":%.1f,\"rtt_max_us\":%.1f,\"commit_min_us\":%.1f,\"commit_max_us\":%.1f"
-           ",\"bandwidth_bytes_per_s\":%" PRIu64 "}",
-           (double)machines->delay_min_ns / 500, (double)machines->delay_max_ns / 500,
-           (double)machines->commit_min_ns / 1000, (double)machines->commit_max_ns / 1000,
-           machines->bandwidth_bytes_per_s);
-    printf(",\"hosts\":%u,\"tolerate\":%u,\"slo_p99_us\":%.1f", it->wish.host_count_max, it->wish.tolerance,
-           (double)it->wish.p99_ns / 1000);
-    printf(",\"present\":%s%s%s", it->has_cluster ? "\"" : "",
-           it->has_cluster ? code_print(it->current.code, code) : "null", it->has_cluster ? "\"," : ",");
-    print_code_json("best", &it->advices, it->advices.best);
-    putchar(',');
-    print_code_json("nearest", &it->advices, it->advices.best < 0 ? it->advices.nearest : -1);
-    fputs(",\"codes\":[", stdout);
-    for (unsigned i = 0; i < it->advices.count; i++) {
-        fputs(i > 0 ? "," : "", stdout);
-        print_advice_json(it, &it->advices.at[i]);
-    }
-    puts("]}");
+    struct json_writer json = json_begin_document(stdout);
+    print_workload_json(&json, &it->workload);
+    print_machines_json(&json, &it->machines);
+    json_uint(&json, "hosts", it->wish.host_count_max);
+    json_uint(&json, "tolerate", it->wish.tolerance);
+    json_fixed(&json, "slo_p99_us", (double)it->wish.p99_ns / 1000, 1);
+    json_string(&json, "present", it->has_cluster ? code_print(it->current.code, code) : NULL);
+    print_code_json(&json, "best", &it->advices, it->advices.best);
+    print_code_json(&json, "nearest", &it->advices, it->advices.best < 0 ? it->advices.nearest : -1);
+    json_begin_array(&json, "codes");
+    for (unsigned i = 0; i < it->advices.count; i++)
+        print_advice_json(&json, it, &it->advices.at[i]);
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 /* ---------------------------------------------------------------- the command */

@@ -5,7 +5,7 @@
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
@@ -16,7 +16,6 @@
 #include "reconfig/plan/autopilot.h"
 
 #include <fcntl.h>
-#include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -63,13 +62,18 @@ static void tell(const struct flight *it, const char *action, struct code code, 
     if (code.n > 0)
         code_print(code, text);
     if (it->admin->call->flags.json) {
-        printf("{\"v\":1,\"time\":\"%s\",\"pool\":\"%s\",\"action\":\"%s\",\"code\":\"%s\",", time, it->pool_name,
-               action, text);
-        if (it->has_rates)
-            printf("\"reads_per_s\":%.6g,\"writes_per_s\":%.6g,\"value_bytes\":%" PRIu64 ",", load->reads_per_s,
-                   load->writes_per_s, load->value_bytes);
-        json_print_member(stdout, "reason", reason, strlen(reason));
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "time", time);
+        json_string(&json, "pool", it->pool_name);
+        json_string(&json, "action", action);
+        json_string(&json, "code", text);
+        if (it->has_rates) {
+            json_float(&json, "reads_per_s", load->reads_per_s, 6);
+            json_float(&json, "writes_per_s", load->writes_per_s, 6);
+            json_uint(&json, "value_bytes", load->value_bytes);
+        }
+        json_text(&json, "reason", reason);
+        json_end_document(&json);
     } else {
         printf("%s  ", time);
         if (it->has_rates)

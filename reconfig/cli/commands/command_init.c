@@ -2,7 +2,7 @@
 #include "core/address.h"
 #include "core/cli/cluster_file.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/setup_files.h"
@@ -158,37 +158,56 @@ static void warn_of_risks(const struct call *call, const struct setup *setup)
 
 /* ---------------------------------------------------------------- JSON */
 
+static void print_host_json(struct json_writer *json, const struct setup *setup, unsigned index)
+{
+    const struct cluster_host *host = &setup->cluster.hosts[index];
+    json_begin_object(json, NULL);
+    json_string(json, "id", host->id.text);
+    json_string(json, "address", host->address);
+    if (host->rack[0])
+        json_string(json, "rack", host->rack);
+    if (setup->hosts[index].metrics[0])
+        json_string(json, "metrics", setup->hosts[index].metrics);
+    json_end_object(json);
+}
+
+static void print_pool_json(struct json_writer *json, const struct pool *pool)
+{
+    char code[CODE_TEXT_BYTES];
+    json_begin_object(json, NULL);
+    json_string(json, "name", pool->name);
+    json_text(json, "prefix", pool->prefix);
+    json_string(json, "code", code_print(pool->code, code));
+    json_bool(json, "decided", pool->kind >= POOL_DECIDED);
+    json_bool(json, "transactional", pool->kind >= POOL_TRANSACTIONAL);
+    json_uint(json, "shards", pool->shard_count);
+    json_uint(json, "tolerance", code_tolerance(pool->code));
+    json_end_object(json);
+}
+
 static void print_document(const struct setup *setup, const char *dir, const char *settings)
 {
     const struct cluster *cluster = &setup->cluster;
-    printf("{\"v\":1,\"cluster\":\"%s\",", cluster->name);
-    json_print_member(stdout, "dir", dir, strlen(dir));
-    putchar(',');
-    json_print_member(stdout, "settings", settings, strlen(settings));
-    fputs(",\"hosts\":[", stdout);
-    for (unsigned i = 0; i < cluster->host_count; i++) {
-        printf("%s{\"id\":\"%s\",\"address\":\"%s\"", i ? "," : "", cluster->hosts[i].id.text,
-               cluster->hosts[i].address);
-        if (cluster->hosts[i].rack[0])
-            json_print_next(stdout, "rack", cluster->hosts[i].rack);
-        if (setup->hosts[i].metrics[0])
-            json_print_next(stdout, "metrics", setup->hosts[i].metrics);
-        putchar('}');
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "cluster", cluster->name);
+    json_text(&json, "dir", dir);
+    json_text(&json, "settings", settings);
+    json_begin_array(&json, "hosts");
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        print_host_json(&json, setup, i);
+    json_end_array(&json);
+    json_begin_array(&json, "pools");
+    for (unsigned i = 0; i < cluster->pool_count; i++)
+        print_pool_json(&json, &cluster->pools[i]);
+    json_end_array(&json);
+    json_begin_array(&json, "after_start");
+    for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++) {
+        char command[sizeof SPREAD_FORMAT + POOL_NAME_BYTES_MAX];
+        snprintf(command, sizeof command, SPREAD_FORMAT, cluster->pools[i].name);
+        json_string(&json, NULL, command);
     }
-    fputs("],\"pools\":[", stdout);
-    for (unsigned i = 0; i < cluster->pool_count; i++) {
-        const struct pool *pool = &cluster->pools[i];
-        char code[CODE_TEXT_BYTES];
-        printf("%s{\"name\":\"%s\",", i ? "," : "", pool->name);
-        json_print_member(stdout, "prefix", pool->prefix, strlen(pool->prefix));
-        printf(",\"code\":\"%s\",\"decided\":%s,\"transactional\":%s,\"shards\":%u,\"tolerance\":%u}",
-               code_print(pool->code, code), pool->kind >= POOL_DECIDED ? "true" : "false",
-               pool->kind >= POOL_TRANSACTIONAL ? "true" : "false", pool->shard_count, code_tolerance(pool->code));
-    }
-    fputs("],\"after_start\":[", stdout);
-    for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)
-        printf("%s\"" SPREAD_FORMAT "\"", i ? "," : "", cluster->pools[i].name);
-    puts("]}");
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 /* ---------------------------------------------------------------- the command */

@@ -1,7 +1,7 @@
 /* areg-reconfig keygen: makes key files. It needs no cluster, and never prints a secret. */
 #include "client/lib/value_keys.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "net/crypto/key_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/print.h"
@@ -17,9 +17,11 @@ static void print_key(const struct call *call, const struct key_pair *pair, cons
         puts(key);
         return;
     }
-    printf("{\"v\":1,\"name\":\"%s\",\"key\":\"%s\",", pair->name, key);
-    json_print_member(stdout, "file", path, strlen(path));
-    puts("}");
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "name", pair->name);
+    json_string(&json, "key", key);
+    json_text(&json, "file", path);
+    json_end_document(&json);
 }
 
 static enum exit_code show_key(const struct call *call, const char *path)
@@ -75,9 +77,9 @@ static enum exit_code add_value_key(const struct call *call, const char *path)
     if (error)
         return call_fail_error(call, error, "%s", make_printable(why));
     if (call->flags.json) {
-        fputs("{\"v\":1,", stdout);
-        json_print_member(stdout, "file", path, strlen(path));
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        json_text(&json, "file", path);
+        json_end_document(&json);
     }
     call_say(call, "added a key for values. Give the file to all clients as security.values, and keep a copy: "
                    "without it, the values cannot be read");

@@ -3,6 +3,7 @@
 #include "client/health/balance.h"
 #include "core/minmax.h"
 #include "core/text/append.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/print.h"
 
@@ -406,51 +407,50 @@ void top_print(FILE *to, const struct top_frame *frame, struct top_window *windo
 
 /* ---------------------------------------------------------------- JSON */
 
-static void print_pool_json(FILE *to, const struct top_frame *frame, unsigned index)
+static void print_pool_json(struct json_writer *json, const struct top_frame *frame, unsigned index)
 {
     const struct pool_summary *summary = &frame->summary.pools[index];
     const struct top_change *change = &frame->pools[index].change;
-    fprintf(to, "{\"name\":\"%s\",\"health\":\"%s\",\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
-            summary->pool.name, health_json_name(summary->health), summary->read_spare_count,
-            summary->write_spare_count, change_state_name(change->state));
-    if (change->has_progress)
-        fprintf(to, ",\"progress\":%.3f}", change->share);
-    else
-        fputs(",\"progress\":null}", to);
+    json_begin_object(json, NULL);
+    json_string(json, "name", summary->pool.name);
+    json_string(json, "health", health_json_name(summary->health));
+    json_int(json, "read_tolerance", summary->read_spare_count);
+    json_int(json, "write_tolerance", summary->write_spare_count);
+    json_string(json, "change", change_state_name(change->state));
+    json_fixed(json, "progress", change->has_progress ? change->share : (double)NAN, 3);
+    json_end_object(json);
 }
 
-static void print_host_json(FILE *to, const struct member_summary *member, const struct top_host *host)
+static void print_host_json(struct json_writer *json, const struct member_summary *member, const struct top_host *host)
 {
-    fprintf(to, "{\"id\":\"%s\",\"up\":%s,\"problems\":[", member->id.text, member->is_up ? "true" : "false");
-    unsigned count = 0;
+    json_begin_object(json, NULL);
+    json_string(json, "id", member->id.text);
+    json_bool(json, "up", member->is_up);
+    json_begin_array(json, "problems");
     for (enum member_problem problem = 0; problem < PROBLEM_COUNT; problem++)
         if (member->has_problem[problem])
-            fprintf(to, "%s\"%s\"", count++ ? "," : "", member_problem_name(problem));
-    fputc(']', to);
-    for (const struct figure *figure = figures; figure < figures + FIGURE_COUNT; figure++) {
-        const double value = value_of(figure, host);
-        if (isnan(value))
-            fprintf(to, ",\"%s\":null", figure->json_name);
-        else
-            fprintf(to, ",\"%s\":%.*f", figure->json_name, figure->unit == UNIT_COUNT, value);
-    }
-    fputc('}', to);
+            json_string(json, NULL, member_problem_name(problem));
+    json_end_array(json);
+    for (const struct figure *figure = figures; figure < figures + FIGURE_COUNT; figure++)
+        json_fixed(json, figure->json_name, value_of(figure, host), figure->unit == UNIT_COUNT ? 1 : 0);
+    json_end_object(json);
 }
 
 void top_print_json(FILE *to, const struct top_frame *frame)
 {
     char time[TIME_TEXT_BYTES];
-    fprintf(to, "{\"v\":1,\"time\":\"%s\",\"cluster\":\"%s\",\"health\":\"%s\",\"pools\":[",
-            print_time(frame->time_ns, time), frame->cluster->name, health_json_name(frame->summary.health));
-    for (unsigned i = 0, count = 0; i < frame->summary.pool_count; i++)
-        if (frame->pools[i].is_selected) {
-            fputs(count++ ? "," : "", to);
-            print_pool_json(to, frame, i);
-        }
-    fputs("],\"hosts\":[", to);
-    for (unsigned i = 0; i < frame->summary.member_count; i++) {
-        fputs(i ? "," : "", to);
-        print_host_json(to, &frame->summary.members[i], &frame->hosts[i]);
-    }
-    fputs("]}\n", to);
+    struct json_writer json = json_begin_document(to);
+    json_string(&json, "time", print_time(frame->time_ns, time));
+    json_string(&json, "cluster", frame->cluster->name);
+    json_string(&json, "health", health_json_name(frame->summary.health));
+    json_begin_array(&json, "pools");
+    for (unsigned i = 0; i < frame->summary.pool_count; i++)
+        if (frame->pools[i].is_selected)
+            print_pool_json(&json, frame, i);
+    json_end_array(&json);
+    json_begin_array(&json, "hosts");
+    for (unsigned i = 0; i < frame->summary.member_count; i++)
+        print_host_json(&json, &frame->summary.members[i], &frame->hosts[i]);
+    json_end_array(&json);
+    json_end_document(&json);
 }
