@@ -18,7 +18,7 @@ set(AREG_FOLDERS
     client/port client/backup client/health client/lib
     client/cli client/cli/commands client/s3
     server/store server/dap server/replica server/tasks server/daemon
-    reconfig/plan reconfig/cli reconfig/cli/commands
+    reconfig/plan reconfig/run reconfig/cli reconfig/cli/commands
     sim/history sim sim/scenario
     lab)
 set(folders ${AREG_FOLDERS} tests)

@@ -121,3 +121,17 @@ bool findings_is_cut(const struct cluster_view *view, const struct host_asked *f
 {
     return host_misses(view->hosts, from, to) && needs(view, from, to);
 }
+
+bool view_has_limited_key(const struct cluster_view *view)
+{
+    const enum role role = hosts_role(view->hosts, view->host_count);
+    return role != ROLE_OPEN && role < ROLE_ADMIN;
+}
+
+bool find_stuck_intent(const struct cluster_view *view, char text[STUCK_TEXT_BYTES])
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (status_copy_text(&host->status.stuck_intent, text, STUCK_TEXT_BYTES))
+            return true;
+    return false;
+}

@@ -30,4 +30,11 @@ struct lack findings_lack(const struct cluster_view *view, const struct host_ask
 /** Whether `from` does not reach `to`, though they serve a selected shard together. */
 bool findings_is_cut(const struct cluster_view *view, const struct host_asked *from, const struct host_asked *to);
 
+/** Whether the hosts have given our key a role below admin. */
+bool view_has_limited_key(const struct cluster_view *view);
+
+enum { STUCK_TEXT_BYTES = 512 };
+/** What the first host that knows of a key that stays locked says about it. */
+bool find_stuck_intent(const struct cluster_view *view, char text[STUCK_TEXT_BYTES]);
+
 #endif

@@ -1,2 +1,2 @@
 # It uses the inside of libareg, so it is linked with that, not with libareg.so.
-areg_folder(SUBFOLDERS keys print LIBRARIES areg_reconfig_plan areg_client_cli areg_client_health areg_client_lib)
+areg_folder(SUBFOLDERS keys print LIBRARIES areg_reconfig_run areg_client_cli areg_client_lib)

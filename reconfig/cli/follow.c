@@ -8,8 +8,8 @@
 #include "reconfig/cli/overflow.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/watch.h"
+#include "reconfig/run/rescue_advice.h"
 
 #include <string.h>
 

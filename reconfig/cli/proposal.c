@@ -10,8 +10,8 @@
 #include "reconfig/cli/keys/allow_edit.h"
 #include "reconfig/cli/moves.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/tombstones.h"
+#include "reconfig/run/rescue_advice.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -3,10 +3,10 @@
 #include "client/health/findings.h"
 #include "client/map/job.h"
 #include "core/text/suggest.h"
-#include "reconfig/cli/next_step.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/proposal.h"
+#include "reconfig/run/shard_facts.h"
 
 #include <stdarg.h>
 

@@ -1,7 +1,7 @@
 #include "reconfig/cli/verdict.h"
 
 #include "client/health/findings.h"
-#include "reconfig/cli/rescue_advice.h"
+#include "reconfig/run/rescue_advice.h"
 
 /* Whether the shard's pending configuration is the one that this run proposed or was completing. */
 static bool is_ours(const struct run *run)

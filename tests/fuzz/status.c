@@ -5,8 +5,8 @@
 #include "client/health/census.h"
 #include "client/health/findings.h"
 #include "core/text/json.h"
-#include "reconfig/cli/next_step.h"
 #include "reconfig/cli/print/health_text.h"
+#include "reconfig/cli/print/next_step_text.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/client/health/reported.h"
 

@@ -9,10 +9,10 @@
 #include "reconfig/cli/map_progress.h"
 #include "reconfig/cli/overflow.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/rescue_advice.h"
 #include "reconfig/cli/verdict.h"
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
+#include "reconfig/run/rescue_advice.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

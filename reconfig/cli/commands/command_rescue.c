@@ -7,7 +7,6 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/holds.h"
 #include "reconfig/cli/moves.h"
-#include "reconfig/cli/next_step.h"
 #include "reconfig/cli/outlook.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
@@ -18,6 +17,7 @@
 #include "reconfig/cli/watch.h"
 #include "reconfig/cli/workers.h"
 #include "reconfig/plan/rescue_plan.h"
+#include "reconfig/run/shard_facts.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -13,9 +13,9 @@
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/exposure.h"
-#include "reconfig/cli/next_step.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/hinted.h"
+#include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/cli/print/pool_text.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/tombstones.h"
@@ -132,10 +132,18 @@ struct host_row {
     bool is_notable;
 };
 
-static const char *state_text_of(enum member_state state, const struct host_asked *host, const struct next_step *next,
+/* Whether the step is "apply replace ID ID" in all pools, and nothing more. */
+static bool rebuilds(const struct admin *admin, const struct next_step *next, const struct host_id *id)
+{
+    const struct remedy *remedy = &next->first.remedy;
+    return !admin->pool_name && remedy->step == REMEDY_REPLACE_HOSTS && remedy->host_count == 1 &&
+           host_id_equal(&remedy->hosts[0].id, id);
+}
+
+static const char *state_text_of(enum member_state state, const struct host_asked *host, bool is_rebuilt_next,
                                  char text[STATE_TEXT_BYTES])
 {
-    if (state != MEMBER_SILENT || !next_step_rebuilds(next, &host->id))
+    if (state != MEMBER_SILENT || !is_rebuilt_next)
         return findings_state_text(state, host, text);
     const bool is_gone = host->status.has_lost_data;
     if (!is_gone && host->status.is_unready)
@@ -145,9 +153,10 @@ static const char *state_text_of(enum member_state state, const struct host_aske
     return text;
 }
 
-static void fill_row(const struct cluster_view *view, const struct next_step *next, const struct host_asked *host,
+static void fill_row(const struct admin *admin, const struct next_step *next, const struct host_asked *host,
                      struct host_row *row)
 {
+    const struct cluster_view *view = next->view;
     const struct host_findings findings = findings_of_host(view, host);
     const bool is_red = (findings.state != MEMBER_UP || findings.is_full) && stream_is_lively(stdout);
     const struct map_host *mapped = find_in_map(view, host);
@@ -167,9 +176,9 @@ static void fill_row(const struct cluster_view *view, const struct next_step *ne
     if (host->status.free_bytes.is_known)
         units_print_bytes(host->status.free_bytes.value, row->free);
     snprintf(row->state, sizeof row->state, "%s%s%s%s%s%s%s", is_red ? "\033[31m" : "",
-             state_text_of(findings.state, host, next, state_text), findings.is_full ? ", full" : "",
-             is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "", is_leaving ? ", leaving" : "",
-             host->status.skips_sync ? ", sync none" : "");
+             state_text_of(findings.state, host, rebuilds(admin, next, &host->id), state_text),
+             findings.is_full ? ", full" : "", is_catching_up ? ", catching up" : "", is_red ? "\033[0m" : "",
+             is_leaving ? ", leaving" : "", host->status.skips_sync ? ", sync none" : "");
 }
 
 /* The members of the selected shards, and the other hosts of the map unless a pool is selected. */
@@ -198,14 +207,14 @@ static void print_hosts(FILE *to, const struct admin *admin, const struct cluste
     unsigned hidden_count = 0;
     struct host_row row;
     for (unsigned i = 0; i < view->host_count; i++) {
-        fill_row(view, next, &view->hosts[i], &row);
+        fill_row(admin, next, &view->hosts[i], &row);
         table_fit(columns, &row);
     }
     table_print(columns, NULL, to);
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
         if (!is_shown(admin, view, host))
             continue;
-        fill_row(view, next, host, &row);
+        fill_row(admin, next, host, &row);
         if (shows_all || row.is_notable)
             table_print(columns, &row, to);
         else
@@ -388,8 +397,9 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
     putchar(',');
     struct next_step step;
     next_step_take(view, admin->pool_name, &step);
-    step.call = admin->call;
-    next_step_print_json(stdout, &step);
+    struct json_writer json = json_writer_on(stdout);
+    fputs("\"next\":", stdout);
+    next_step_write_json(&json, NULL, admin->call, &step);
     char digest[CONFIG_ID_TEXT_BYTES];
     printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->inquiry->cluster->digest, digest));
 }

@@ -56,7 +56,7 @@ static const struct shard *run_end(const struct cluster_view *view, const struct
 
 static void print_pending(FILE *to, const struct next_step *next, const struct shard *shard, enum change_state change)
 {
-    const bool is_resume_next = !next->moves_hosts && next->remedy.step == REMEDY_RESUME;
+    const bool is_resume_next = next->first.remedy.step == REMEDY_RESUME;
     fputs("  pending: ", to);
     print_config(to, &shard->pending);
     if (!is_resume_next && (change == CHANGE_IDLE || change == CHANGE_PAUSED))

@@ -2,7 +2,9 @@
 #ifndef RECONFIG_CLI_PRINT_POOL_TEXT_H
 #define RECONFIG_CLI_PRINT_POOL_TEXT_H
 
-#include "reconfig/cli/next_step.h"
+#include "reconfig/run/next_step.h"
+
+#include <stdio.h>
 
 /**
  * A line for each selected pool, and a few of its shards that are not healthy; with `is_verbose`, all shards. Until the

@@ -1,5 +1,5 @@
 /* The step that status names: one for all shards, with a command that can work in all of them. */
-#include "reconfig/cli/next_step.h"
+#include "reconfig/cli/print/next_step_text.h"
 
 #include "tests/unit/client/health/reported.h"
 
@@ -25,6 +25,13 @@ static const char *printed_by(void (*print)(FILE *, const struct next_step *), c
     return text;
 }
 
+static void print_json(FILE *to, const struct next_step *next)
+{
+    struct json_writer json = json_writer_on(to);
+    fputs("\"next\":", to);
+    next_step_write_json(&json, NULL, NULL, next);
+}
+
 static const char *text(void)
 {
     return printed_by(next_step_print, NULL);
@@ -40,7 +47,7 @@ static void a_healthy_cluster_needs_no_step(void **state)
     (void)state;
     reported_init(&cluster, "rs:5,3");
     assert_string_equal(text(), "");
-    assert_string_equal(printed_by(next_step_print_json, NULL), "\"next\":null");
+    assert_string_equal(printed_by(print_json, NULL), "\"next\":null");
 }
 
 static void nobody_is_told_to_delete_a_value_while_a_member_is_away(void **state)
@@ -77,7 +84,7 @@ static void a_rescue_names_the_hosts_that_any_shard_has_lost(void **state)
     lose_disk(1, 1);
     assert_string_equal(text(), "next: run: areg-reconfig apply replace s0 s0 replace s1 s1\n");
     cluster.hosts[2].is_up = false;
-    assert_string_equal(printed_by(next_step_print_json, "p"),
+    assert_string_equal(printed_by(print_json, "p"),
                         "\"next\":{\"step\":\"start_hosts\",\"hosts\":[\"s2\"],\"if_gone\":{\"step\":\"rescue\","
                         "\"hosts\":[\"s0\",\"s1\",\"s2\"],\"old_directories_first\":[\"s0\",\"s1\"],"
                         "\"empty_first\":[],\"command\":\"areg-reconfig rescue s0=s0 "

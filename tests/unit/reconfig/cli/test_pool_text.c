@@ -5,6 +5,7 @@
 #include "client/health/findings.h"
 #include "client/health/summary.h"
 #include "core/rescue.h"
+#include "reconfig/cli/print/next_step_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

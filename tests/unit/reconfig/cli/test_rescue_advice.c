@@ -1,7 +1,7 @@
 /* The rescue that status advises agrees with the one that was interrupted. */
-#include "reconfig/cli/rescue_advice.h"
+#include "reconfig/run/rescue_advice.h"
 
-#include "reconfig/cli/next_step.h"
+#include "reconfig/cli/print/next_step_text.h"
 #include "tests/unit/reconfig/cli/rescued.h"
 
 #include <setjmp.h>
@@ -11,15 +11,20 @@
 
 static char text[2048];
 
-static const char *printed(void (*print)(FILE *, const struct next_step *), const struct call *call)
+/* The text, or the JSON for a call. */
+static const char *printed(const struct call *json_call)
 {
     struct next_step next;
     next_step_take(&rescued.view, rescued.inquiry.pool ? rescued.inquiry.pool->name : NULL, &next);
-    next.call = call;
     text[0] = 0;
     FILE *to = fmemopen(text, sizeof text, "w");
     assert_non_null(to);
-    print(to, &next);
+    if (json_call) {
+        struct json_writer json = json_writer_on(to);
+        next_step_write_json(&json, NULL, json_call, &next);
+    } else {
+        next_step_print(to, &next);
+    }
     assert_int_equal(fclose(to), 0);
     return text;
 }
@@ -28,7 +33,7 @@ static const char *printed(void (*print)(FILE *, const struct next_step *), cons
 static const char *advised(void)
 {
     static const char program[] = "areg-reconfig ";
-    const char *command = strstr(printed(next_step_print, NULL), program);
+    const char *command = strstr(printed(NULL), program);
     assert_non_null(command);
     text[command - text + (ptrdiff_t)strcspn(command, "\n")] = 0;
     return command + strlen(program);
@@ -149,9 +154,9 @@ static void nobody_is_told_to_collect_a_pool_that_is_on_hold(void **state)
     (void)state;
     rescued_open();
     report("1", "\"store\":{\"free_bytes\":0}");
-    assert_non_null(strstr(printed(next_step_print, NULL), "areg collect --now --pool media\n"));
+    assert_non_null(strstr(printed(NULL), "areg collect --now --pool media\n"));
     report("2", "\"expiry\":{\"garbage\":{\"4096\":{\"is_held\":true}}}");
-    assert_null(strstr(printed(next_step_print, NULL), "areg collect"));
+    assert_null(strstr(printed(NULL), "areg collect"));
 }
 
 static void a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin(void **state)
@@ -161,7 +166,7 @@ static void a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin(v
     rescued_open();
     empty("4");
     rescued.hosts[0].proof.role = ROLE_READ;
-    assert_non_null(strstr(printed(next_step_print_json, &(struct call){.hint = &hint}),
+    assert_non_null(strstr(printed(&(struct call){.hint = &hint}),
                            "\"command\":\"areg-reconfig apply --config 'my \\\"a\\\".conf' replace s4 s4\","
                            "\"needs_admin\":true}"));
 }

@@ -1,10 +1,9 @@
-#include "reconfig/cli/rescue_advice.h"
+#include "reconfig/run/rescue_advice.h"
 
 #include "client/health/balance.h"
 #include "client/health/findings.h"
 #include "core/map_pools.h"
 #include "core/rescue.h"
-#include "core/text/escape.h"
 
 #include <string.h>
 
@@ -92,7 +91,7 @@ static bool has_left_a_shard(const struct shards *shards, const struct host_id *
 }
 
 /* With a map, the command is an edit of it: each host that the map still wants needs a successor, or a removal. */
-static enum successor successor_of(const struct shards *shards, const struct remedy_host *host)
+static enum successor successor_of(const struct shards *shards, const struct advised_host *host)
 {
     const struct map *map = shards_founded_map(shards);
     const bool has_left = has_left_a_shard(shards, &host->id);
@@ -107,11 +106,11 @@ static enum successor successor_of(const struct shards *shards, const struct rem
     return map->hosts[listed].is_leaving ? SUCCESSOR_NONE : SUCCESSOR_OTHER;
 }
 
-static bool is_named(const struct rescue_advice *advice, const struct host_id *id)
+static bool is_named(const struct advised_command *command, const struct host_id *id)
 {
-    for (unsigned i = 0; i < advice->remedy.host_count; i++)
-        if (host_id_equal(&advice->remedy.hosts[i].id, id) ||
-            (advice->heirs[i] && host_id_equal(&advice->heirs[i]->id, id)))
+    for (unsigned i = 0; i < command->host_count; i++)
+        if (host_id_equal(&command->hosts[i].id, id) ||
+            (command->hosts[i].heir && host_id_equal(&command->hosts[i].heir->id, id)))
             return true;
     return false;
 }
@@ -131,7 +130,7 @@ enum search {
     SEARCH_SPARE,    /* the same slot, also if the map has that host already */
 };
 
-static const struct member *find_heir(const struct cluster_view *view, const struct rescue_advice *advice,
+static const struct member *find_heir(const struct cluster_view *view, const struct advised_command *command,
                                       const struct host_id *lost, enum search search)
 {
     const struct shards *shards = &view->shards;
@@ -142,7 +141,7 @@ static const struct member *find_heir(const struct cluster_view *view, const str
             continue;
         for (unsigned i = 0; i < begun.after->member_count; i++) {
             const struct host_id *id = &begun.after->members[i].id;
-            if (is_member(&begun.before, id) || is_named(advice, id) || !is_there(view, id) ||
+            if (is_member(&begun.before, id) || is_named(command, id) || !is_there(view, id) ||
                 (search != SEARCH_ANY_SLOT && config_member_index(&begun.before, lost) != (int)i))
                 continue;
             if (!map || map_host_index(map, id) < 0 ||
@@ -153,55 +152,54 @@ static const struct member *find_heir(const struct cluster_view *view, const str
     return NULL;
 }
 
-static void find_heirs(const struct cluster_view *view, enum search search, struct rescue_advice *advice)
+static void find_heirs(const struct cluster_view *view, enum search search, struct advised_command *command)
 {
-    for (unsigned i = 0; i < advice->remedy.host_count; i++) {
-        struct remedy_host *host = &advice->remedy.hosts[i];
+    for (unsigned i = 0; i < command->host_count; i++) {
+        struct advised_host *host = &command->hosts[i];
         if (host->successor != SUCCESSOR_OTHER)
             continue;
-        advice->heirs[i] = find_heir(view, advice, &host->id, search);
-        host->successor = advice->heirs[i] ? SUCCESSOR_NONE : SUCCESSOR_OTHER;
+        host->heir = find_heir(view, command, &host->id, search);
+        host->successor = host->heir ? SUCCESSOR_NONE : SUCCESSOR_OTHER;
     }
 }
 
 /* ---------------------------------------------------------------- the code */
 
 /* The hosts of the map that still need a successor. */
-static struct host_set find_unreplaced(const struct map *map, const struct remedy *remedy)
+static struct host_set find_unreplaced(const struct map *map, const struct advised_command *command)
 {
     struct host_set hosts = {0};
-    for (const struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++)
+    for (const struct advised_host *host = command->hosts; host < command->hosts + command->host_count; host++)
         if (host->successor == SUCCESSOR_OTHER)
             host_set_add(&hosts, (unsigned)map_host_index(map, &host->id));
     return hosts;
 }
 
-static bool would_be_short(const struct map *map, const struct shard *shard, const struct remedy *remedy)
+static bool would_be_short(const struct map *map, const struct shard *shard, const struct advised_command *command)
 {
     const struct map_pool *pool = map_pool_of_shard(map, shard->shard);
-    const struct host_set lost = find_unreplaced(map, remedy);
+    const struct host_set lost = find_unreplaced(map, command);
     unsigned count = 0;
     for (unsigned i = 0; i < map->host_count; i++)
         count += map_pool_may_use(map, pool, i) && !host_set_has(&lost, i);
     return count < pool->pool.code.n;
 }
 
-static void keep_members_of(const struct shards *shards, const struct pool *pool, struct rescue_advice *advice)
+static void keep_members_of(const struct shards *shards, const struct pool *pool, struct advised_command *command)
 {
     unsigned count = 0;
-    for (unsigned i = 0; i < advice->remedy.host_count; i++) {
+    for (unsigned i = 0; i < command->host_count; i++) {
         bool is_kept = false;
         for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-            is_kept |= shard->pool == pool && shard_count_memberships(shard, &advice->remedy.hosts[i].id) > 0;
-        advice->heirs[count] = advice->heirs[i];
-        advice->remedy.hosts[count] = advice->remedy.hosts[i];
+            is_kept |= shard->pool == pool && shard_count_memberships(shard, &command->hosts[i].id) > 0;
+        command->hosts[count] = command->hosts[i];
         count += is_kept;
     }
-    advice->remedy.host_count = count;
+    command->host_count = count;
 }
 
 /* With a map, --code without --pool is for the pools with too few hosts. Without one, it is for all pools. */
-static void find_code(const struct shards *shards, struct rescue_advice *advice)
+static void find_code(const struct shards *shards, struct advised_command *command)
 {
     const struct map *map = shards_founded_map(shards);
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
@@ -210,14 +208,14 @@ static void find_code(const struct shards *shards, struct rescue_advice *advice)
             code_equal(begun.before.code, begun.after->code) ||
             (map && code_equal(shard->pool->code, begun.after->code)))
             continue;
-        advice->has_code = true;
-        advice->code = begun.after->code;
-        advice->remedy.needs_force |= code_tolerance(advice->code) == 0;
+        command->has_code = true;
+        command->code = begun.after->code;
+        command->is_forced |= code_tolerance(command->code) == 0;
         if (map) {
-            advice->pool = would_be_short(map, shard, &advice->remedy) ? NULL : shard->pool->name;
+            command->pool = would_be_short(map, shard, command) ? NULL : shard->pool->name;
         } else if (shards->at[0].pool != shards->at[shards->count - 1].pool) {
-            advice->pool = shard->pool->name;
-            keep_members_of(shards, shard->pool, advice);
+            command->pool = shard->pool->name;
+            keep_members_of(shards, shard->pool, command);
         }
         return;
     }
@@ -225,50 +223,31 @@ static void find_code(const struct shards *shards, struct rescue_advice *advice)
 
 /* ---------------------------------------------------------------- the command */
 
-void rescue_advice_make(const struct cluster_view *view, const struct remedy *rescue, const char *pool,
-                        struct rescue_advice *advice)
+struct advised_command rescue_advice_make(const struct cluster_view *view, const struct remedy *rescue,
+                                          const char *pool)
 {
     const struct shards *shards = &view->shards;
     const struct map *map = shards_founded_map(shards);
-    struct remedy *remedy = &advice->remedy;
-    *advice = (struct rescue_advice){.remedy = *rescue, .pool = pool};
-    for (struct remedy_host *host = remedy->hosts; host < remedy->hosts + remedy->host_count; host++)
+    struct advised_command command = advised_command_for(VERB_RESCUE, rescue);
+    command.pool = pool;
+    command.is_forced = rescue->needs_force;
+    for (struct advised_host *host = command.hosts; host < command.hosts + command.host_count; host++)
         host->successor = successor_of(shards, host);
-    find_heirs(view, SEARCH_SAME_SLOT, advice);
-    find_heirs(view, SEARCH_ANY_SLOT, advice);
-    if (remedy->host_count > 0)
-        find_code(shards, advice);
-    const struct host_set lost = map ? find_unreplaced(map, remedy) : (struct host_set){0};
-    const bool are_removed = map && (advice->has_code || map_can_spare(map, &lost, view));
+    find_heirs(view, SEARCH_SAME_SLOT, &command);
+    find_heirs(view, SEARCH_ANY_SLOT, &command);
+    if (command.host_count > 0)
+        find_code(shards, &command);
+    const struct host_set lost = map ? find_unreplaced(map, &command) : (struct host_set){0};
+    const bool are_removed = map && (command.has_code || map_can_spare(map, &lost, view));
     if (map && !are_removed)
-        find_heirs(view, SEARCH_SPARE, advice);
+        find_heirs(view, SEARCH_SPARE, &command);
     /* Without a map, a new host is needed only for the shards that still have the lost one. */
-    for (unsigned i = 0; i < remedy->host_count; i++) {
-        struct remedy_host *host = &remedy->hosts[i];
+    for (unsigned i = 0; i < command.host_count; i++) {
+        struct advised_host *host = &command.hosts[i];
         const bool is_done = !map && has_left_a_shard(shards, &host->id) &&
-                             (advice->has_code || rescue->hosts[i].successor == SUCCESSOR_NONE);
+                             (command.has_code || rescue->hosts[i].successor == SUCCESSOR_NONE);
         if (host->successor == SUCCESSOR_OTHER && (are_removed || is_done))
             host->successor = SUCCESSOR_NONE;
     }
-}
-
-void rescue_advice_print(FILE *to, const struct rescue_advice *advice)
-{
-    char code[CODE_TEXT_BYTES];
-    fputs("areg-reconfig rescue", to);
-    for (unsigned i = 0; i < advice->remedy.host_count; i++) {
-        const struct remedy_host *host = &advice->remedy.hosts[i];
-        const struct member *heir = advice->heirs[i];
-        fprintf(to, " %s", host->id.text);
-        if (heir)
-            fprintf(to, "=%s@%s", heir->id.text, escape_shell_word(heir->address).text);
-        else if (host->successor != SUCCESSOR_NONE)
-            fprintf(to, "=%s", host->successor == SUCCESSOR_OTHER ? "NEW@ADDRESS" : host->id.text);
-    }
-    if (advice->has_code)
-        fprintf(to, " --code %s", code_print(advice->code, code));
-    if (advice->pool)
-        fprintf(to, " --pool %s", advice->pool);
-    if (advice->remedy.needs_force)
-        fputs(" --force", to);
+    return command;
 }

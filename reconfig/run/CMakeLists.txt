@@ -1,0 +1,1 @@
+areg_folder(PLANTED LIBRARIES areg_reconfig_plan areg_client_health)
