@@ -5,6 +5,7 @@
 #define CLIENT_CALL_INSIDE_H
 
 #include "client/call/machine.h"
+#include "core/check.h"
 #include "core/time_units.h"
 
 static inline uint64_t ns_after(uint64_t begin_ns, uint32_t time_ms)
@@ -56,6 +57,7 @@ void machine_await_change(struct machine *machine, struct slice key, struct tag 
                           machine_then_fn *then);
 void watcher_begin(struct machine *machine);
 void watcher_fini(struct machine *machine);
+void watcher_check_state(const struct machine *machine);
 
 /* ---------------------------------------------------------------- waiting.c */
 
@@ -87,6 +89,7 @@ void update_begin(struct machine *machine);
 /** Go on with an update whose read has this outcome. */
 void update_edit(struct machine *machine, const struct machine_outcome *outcome);
 void create_begin(struct machine *machine);
+void update_check_state(const struct machine *machine);
 enum areg_error edit_counter(struct edit *edit) MUST_USE;
 /** Choose to write `value_bytes` bytes, which the caller then puts into `writer`. */
 enum areg_error edit_write(struct edit *edit, size_t value_bytes, struct bytes_writer *writer) MUST_USE;
@@ -108,6 +111,7 @@ void lease_after_update(struct machine *machine, enum areg_error error, const ch
 bool lease_outlasts_cancel(const struct machine *machine);
 /** Release the lock or the job that the call has obtained. */
 void lease_give_back(struct machine *machine);
+void lease_check_state(const struct machine *machine);
 
 /* ---------------------------------------------------------------- expiry.c */
 
@@ -125,8 +129,10 @@ enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *qu
 void queue_fini(struct machine *machine);
 void logs_begin(struct machine *machine);
 void logs_fini(struct machine *machine);
+void logs_check_state(const struct machine *machine);
 void key_merge_begin(struct machine *machine);
 void key_merge_fini(struct machine *machine);
+void key_merge_check_state(const struct machine *machine);
 
 /** A listing in an object pool, over the shards of `list_options`. All is copied. */
 struct object_listing {
@@ -155,6 +161,7 @@ enum areg_error backlog_explain(struct edit *edit) MUST_USE;
 /** Full hosts have refused a write. Returns whether another try may need less room. */
 bool backlog_tightens(struct machine *machine);
 void backlog_fini(struct machine *machine);
+void backlog_check_state(const struct machine *machine);
 
 /* ---------------------------------------------------------------- scan.c */
 
@@ -167,6 +174,7 @@ bool scan_add(struct machine *machine, const struct listed_key *listed);
 void scan_deliver(struct machine *machine, machine_then_fn *then);
 /** Of a listing, or of a scan. */
 void listing_fini(struct machine *machine);
+void listing_check_state(const struct machine *machine);
 
 /* ---------------------------------------------------------------- transact.c */
 
@@ -176,5 +184,6 @@ bool transact_has_op(const struct machine *machine);
 /** A commit that has locks goes on, to free its keys. */
 void transact_cancel(struct machine *machine);
 void transact_fini(struct machine *machine);
+void transact_check_state(const struct machine *machine);
 
 #endif

@@ -137,20 +137,32 @@ static const char *refuse_unknown(const struct areg_call_request *request)
 /* ---------------------------------------------------------------- families */
 
 static const struct call_family registers = {.pool = POOL_PLAIN};
-static const struct call_family watches = {.pool = POOL_PLAIN, .fini = watcher_fini};
-static const struct call_family listings = {.pool = POOL_PLAIN, .has_slots = true, .fini = listing_fini};
-static const struct call_family updates = {.pool = POOL_DECIDED};
-static const struct call_family counters = {.pool = POOL_DECIDED, .edit = edit_counter};
-static const struct call_family fences = {.pool = POOL_DECIDED, .edit = edit_fenced};
-static const struct call_family locks = {.pool = POOL_DECIDED, .edit = edit_lock};
-static const struct call_family leases = {.pool = POOL_TRANSACTIONAL, .edit = edit_expiring};
-static const struct call_family queues = {.pool = POOL_DECIDED, .edit = edit_queue, .fini = queue_fini};
-static const struct call_family logs = {.pool = POOL_DECIDED, .fini = logs_fini};
+static const struct call_family watches = {
+    .pool = POOL_PLAIN, .fini = watcher_fini, .check_state = watcher_check_state};
+static const struct call_family listings = {
+    .pool = POOL_PLAIN, .has_slots = true, .fini = listing_fini, .check_state = listing_check_state};
+static const struct call_family updates = {.pool = POOL_DECIDED, .check_state = update_check_state};
+static const struct call_family counters = {
+    .pool = POOL_DECIDED, .edit = edit_counter, .check_state = update_check_state};
+static const struct call_family fences = {.pool = POOL_DECIDED, .edit = edit_fenced, .check_state = update_check_state};
+static const struct call_family locks = {.pool = POOL_DECIDED, .edit = edit_lock, .check_state = update_check_state};
+static const struct call_family leases = {
+    .pool = POOL_TRANSACTIONAL, .edit = edit_expiring, .check_state = update_check_state};
+static const struct call_family queues = {
+    .pool = POOL_DECIDED, .edit = edit_queue, .fini = queue_fini, .check_state = update_check_state};
+static const struct call_family logs = {.pool = POOL_DECIDED, .fini = logs_fini, .check_state = logs_check_state};
 /* The operations of client/txn/ ask for a transactional pool themselves. */
-static const struct call_family transactions = {
-    .pool = POOL_DECIDED, .has_slots = true, .cancel = transact_cancel, .fini = transact_fini};
-static const struct call_family objects = {
-    .pool = POOL_OBJECTS, .has_slots = true, .init = object_init, .prepare = object_prepare, .fini = object_fini};
+static const struct call_family transactions = {.pool = POOL_DECIDED,
+                                                .has_slots = true,
+                                                .cancel = transact_cancel,
+                                                .fini = transact_fini,
+                                                .check_state = transact_check_state};
+static const struct call_family objects = {.pool = POOL_OBJECTS,
+                                           .has_slots = true,
+                                           .init = object_init,
+                                           .prepare = object_prepare,
+                                           .fini = object_fini,
+                                           .check_state = object_check_state};
 
 /* ---------------------------------------------------------------- kinds */
 

@@ -24,6 +24,8 @@ struct call_family {
     /** The call was canceled. */
     void (*cancel)(struct machine *machine);
     void (*fini)(struct machine *machine);
+    /** Assert the invariants of the family's state. */
+    void (*check_state)(const struct machine *machine);
 };
 
 /** What an edit does with the lease of a lock, a job or a key. */

@@ -228,6 +228,90 @@ void machine_abort(struct machine *machine, struct machine_time time)
     settle(machine);
 }
 
+/* ---------------------------------------------------------------- the shape */
+
+static bool shape_next(void *own, struct submission *submission)
+{
+    const struct machine *machine = own;
+    if (machine->step.kind != MACHINE_SUBMIT)
+        return false;
+    submission->op = machine->step.op;
+    submission->slot = machine->step.slot;
+    return true;
+}
+
+static void shape_submitted(void *machine, unsigned slot)
+{
+    (void)slot;
+    machine_submitted(machine);
+}
+
+static void shape_refused(void *machine, struct machine_time time, const struct submission *submission)
+{
+    machine_resume(machine, time, submission->error, submission->detail);
+}
+
+static void shape_take(void *machine, struct machine_time time, unsigned slot, struct client_done *done)
+{
+    machine_take_done(machine, time, slot, done);
+}
+
+static uint64_t shape_wake_ns(const void *own)
+{
+    const struct machine_step *step = &((const struct machine *)own)->step;
+    if (step->kind == MACHINE_SUBMIT)
+        return 0;
+    return step->kind == MACHINE_AWAIT || step->kind == MACHINE_PAUSE ? UINT64_MAX : step->until_ns;
+}
+
+static bool shape_wake(void *own, struct machine_time time, struct client *engine)
+{
+    struct machine *machine = own;
+    const enum machine_step_kind kind = machine->step.kind;
+    if (kind == MACHINE_CONSULT)
+        machine_consult(machine, time, engine);
+    else if (kind == MACHINE_GET_CLUSTER && client_cluster(engine))
+        machine_take_cluster(machine, time, client_cluster(engine));
+    else if ((kind == MACHINE_SLEEP || kind == MACHINE_GET_CLUSTER) && time.now_ns >= machine->step.until_ns)
+        machine_resume(machine, time, kind == MACHINE_SLEEP ? AREG_OK : AREG_EUNAVAIL, "");
+    else
+        return false;
+    return true;
+}
+
+static bool shape_has_ended(const void *machine)
+{
+    return ((const struct machine *)machine)->step.kind == MACHINE_DONE;
+}
+
+static void shape_check(const void *own)
+{
+    const struct machine *machine = own;
+    const struct machine_step *step = &machine->step;
+    CHECK((step->kind == MACHINE_DONE) == (machine->then == NULL));
+    CHECK((step->kind == MACHINE_DONE) == (machine->result.state == AREG_CALL_ENDED));
+    CHECK(step->kind != MACHINE_PAUSE || machine->result.state == AREG_CALL_PAUSED);
+    /* Otherwise the call would wait, or block the other writers of its key, for ever. */
+    CHECK(step->kind != MACHINE_AWAIT || runner_running_count(&machine->runner) > 0);
+    CHECK(step->kind != MACHINE_DONE || !step->needs_turn);
+    /* After a cancellation, only the steps that give back a lease, a lock or an upload begin. */
+    if (machine->is_canceled && step->kind != MACHINE_AWAIT && step->kind != MACHINE_DONE)
+        CHECK(!machine->is_aborted && outlasts_cancel(machine));
+    if (step->kind == MACHINE_SUBMIT)
+        CHECK(step->slot < MACHINE_SLOT_COUNT && step->op.deadline_ns == step->until_ns);
+    if (machine->kind->family->check_state)
+        machine->kind->family->check_state(machine);
+}
+
+static const struct machine_shape shape = {.next = shape_next,
+                                           .submitted = shape_submitted,
+                                           .refused = shape_refused,
+                                           .take = shape_take,
+                                           .wake_ns = shape_wake_ns,
+                                           .wake = shape_wake,
+                                           .has_ended = shape_has_ended,
+                                           .check = shape_check};
+
 /* ---------------------------------------------------------------- calls that are one operation */
 
 static void after_access(struct machine *machine, const struct machine_outcome *outcome)
@@ -293,6 +377,9 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
                                 .time = time,
                                 .random = {options->random_seed},
                                 .token = request->token};
+    runner_init(&machine->runner, &shape, machine);
+    if (!call_is_listing(request->kind) && !options->object.only_sweeps)
+        machine->runner.pool = (struct shard_range){options->listing.shard_first, options->listing.shard_count};
     const struct call_kind *kind = machine->kind;
     const char *fault = kind->check ? kind->check(request) : NULL;
     machine->queue.makes_long = request->kind == AREG_CALL_QUEUE_PUSH_LONG;

@@ -1,8 +1,16 @@
 /*
- * One call of areg.h (struct areg_call_request) as a pure state machine over the operations of a client engine.
+ * One call of areg.h (struct areg_call_request) as a machine (client/runner/shape.h).
  *
- * The driver carries out `step`, and reports the outcome with the function that the step names, until the step is
- * MACHINE_DONE. A machine keeps its own deadlines, but the driver must end each step at its `until_ns`.
+ * A call is always at one *step*, and names the function that takes the outcome of this step and sets the next one. For
+ * example, an increment submits a get, awaits it, submits a conditional put, and awaits that. After a conflict it
+ * sleeps, and begins again. A call keeps its own deadlines.
+ *
+ *                +--> SUBMIT --> AWAIT -------+      the runner submits, and passes the outcomes
+ *     begin -----+--> SLEEP ------------------+      the runner wakes it
+ *        ^       +--> GET_CLUSTER, CONSULT ---+      the runner shows it the engine
+ *        |       +--> PAUSE ------------------+      the application calls machine_continue()
+ *        |       +--> DONE                    |
+ *        +------------------------------------+
  *
  * A machine may have a watch of the engine. client_next_watch() then returns the machine, for machine_take_news().
  */
@@ -11,7 +19,7 @@
 
 #include "client/call/coordination/stored.h"
 #include "client/call/kinds.h"
-#include "client/engine/client.h"
+#include "client/runner/runner.h"
 #include "core/random.h"
 
 #include <areg.h>
@@ -19,11 +27,6 @@
 
 /* Operations of one listing at once: each brings one more packet of up to KEY_PAGE_BYTES_MAX from each host. */
 enum { MACHINE_SLOT_COUNT = 32 };
-
-struct machine_time {
-    uint64_t now_ns;  /* the engine's clock */
-    uint64_t wall_ms; /* for leases */
-};
 
 enum machine_step_kind {
     MACHINE_SUBMIT,      /* submit `op` and call machine_submitted(); or machine_resume() with an error */
@@ -47,7 +50,7 @@ struct machine_step {
     bool has_locks;  /* of a transaction: other operations may be waiting for this call, so it must not wait for them */
 };
 
-/** Options of a listing that areg.h does not offer. */
+/** Options of a listing that areg.h does not offer. Any other call takes the shards as those of its pool. */
 struct list_options {
     uint32_t shard_first;   /* of the shards to list */
     uint32_t shard_count;   /* 0: list the pools that the engine uses */
@@ -68,7 +71,7 @@ struct object_settings {
     uint32_t open_ms; /* of a stream; an upload in parts has seven times as long */
     uint32_t replaced_ms;
     uint32_t claim_ms;
-    /* For a host's AREG_CALL_OBJECT_COLLECT. `listing` has the shards. In a sweep, the driver routes the keys. */
+    /* For a host's AREG_CALL_OBJECT_COLLECT. `listing` has the shards. In a sweep, the driver sets `runner.pool`. */
     bool only_sweeps;       /* without a name: edit no name, and only delete the garbage that these shards have */
     struct tag due_tag;     /* with a name: of the host's entry whose timer is due, */
     struct tag due_version; /* and its version */
@@ -144,6 +147,7 @@ struct awaited_change {
 struct machine {
     struct areg_call result;
     struct machine_step step;
+    struct runner runner;
     struct lease_end lease; /* may be read on any thread */
     struct slice value;     /* counted; it holds `result.data` */
     /*
@@ -196,6 +200,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
 /** Allowed at any step. */
 void machine_fini(struct machine *machine);
 
+/* The next five are the steps of the runner. */
 void machine_submitted(struct machine *machine);
 /** `done` is borrowed; the machine takes what it needs from it. Allowed at any step before MACHINE_DONE. */
 void machine_take_done(struct machine *machine, struct machine_time time, unsigned slot, struct client_done *done);
@@ -203,12 +208,13 @@ void machine_take_done(struct machine *machine, struct machine_time time, unsign
 void machine_take_cluster(struct machine *machine, struct machine_time time, const struct cluster *cluster);
 /** An event of the engine, like client_submit(). */
 void machine_consult(struct machine *machine, struct machine_time time, struct client *engine);
+/** End a sleep, or a step that was not carried out. AREG_ESTALE: a conditional write had to wait for its turn. */
+void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail);
+
 /** Allowed at any step. Returns whether the step has changed. */
 bool machine_take_news(struct machine *machine, struct machine_time time);
 /** Allowed without a watch. Only machine_fini() and machine_cancel() may follow. */
 void machine_close_watch(struct machine *machine, struct client *engine);
-/** End a sleep, or a step that was not carried out. AREG_ESTALE: a conditional write had to wait for its turn. */
-void machine_resume(struct machine *machine, struct machine_time time, enum areg_error error, const char *detail);
 /** `change` and `value` (counted) answer an AREG_CALL_UPDATE, and `change` an AREG_CALL_TRANSACT. */
 void machine_continue(struct machine *machine, struct machine_time time, enum areg_change change, struct slice value);
 /** As areg_call_write() and its like, for a paused call; errors have a detail. machine_continue() must follow. */
@@ -225,9 +231,9 @@ void machine_extend(struct machine *machine, uint64_t progress_ns);
 
 /** Whether the call has ended with a lock or a job, which machine_cancel() would give back. */
 bool machine_has_lease(const struct machine *machine);
-/** As areg_call_cancel(); it may begin steps after MACHINE_DONE. Returns whether to cancel the submitted operations. */
+/** As areg_call_cancel(); it may begin steps after MACHINE_DONE. Returns whether runner_cancel() is due. */
 bool machine_cancel(struct machine *machine, struct machine_time time) MUST_USE;
-/** End the call without any further operation. The driver must cancel the submitted ones. */
+/** End the call without any further operation. runner_cancel() must follow. */
 void machine_abort(struct machine *machine, struct machine_time time);
 
 /** AREG_FOREVER for a lease without end. */

@@ -79,21 +79,17 @@ static enum areg_error attach(struct areg_client *client, struct handle_call *ca
     return AREG_OK;
 }
 
-static unsigned slot_count_of(const struct handle_call *call)
-{
-    return call->slots == &call->slot ? 1 : MACHINE_SLOT_COUNT;
-}
-
 static void detach(struct handle_call *call)
 {
     struct areg_client *client = call->client;
-    for (struct call_slot *slot = call->slots; slot < call->slots + slot_count_of(call); slot++) {
-        if (slot->ticket_id && !hub_is_inherited(client)) {
-            ticket_abandon(client, slot->ticket_id);
-            admission_count(slot->lane, -1);
+    struct runner *runner = &call->machine.runner;
+    for (unsigned slot = 0; runner->running_slots >> slot && !hub_is_inherited(client); slot++) {
+        if (runner_is_running(runner, slot)) {
+            ticket_abandon(client, runner->ids[slot]);
+            admission_count(call->slots[slot].lane, -1);
         }
-        slot->ticket_id = 0;
     }
+    runner_forget(runner);
     if (call->machine.watch && !hub_is_inherited(client)) {
         hub_lock(client);
         machine_close_watch(&call->machine, client->engine);
@@ -120,80 +116,80 @@ static void report(struct handle_call *call)
 
 /* ---------------------------------------------------------------- steps */
 
+static void advance(struct handle_call *call, struct machine_time time);
+
 static void take_outcome(struct areg_client *client, struct client_done *done, void *arg)
 {
     (void)client;
     struct call_slot *slot = arg;
     struct handle_call *call = slot->call;
     const struct machine_time time = calls_time();
-    slot->ticket_id = 0;
     admission_count(slot->lane, -1);
     if (!done->error || done->error == AREG_ENOTFOUND || done->error == AREG_ESTALE)
         slot->lane->progress_ns = time.now_ns;
     admission_leave(call);
     const bool has_paused = call->machine.step.kind == MACHINE_PAUSE; /* a watch that reads ahead */
-    machine_take_done(&call->machine, time, (unsigned)(slot - call->slots), done);
+    runner_take_slot(&call->machine.runner, time, (unsigned)(slot - call->slots), done);
     if (!has_paused)
-        calls_advance(call);
+        advance(call, time);
 }
 
 /* False: the call is queued. */
-static bool submit(struct handle_call *call)
+static bool submit(struct runner *runner, struct client *engine, struct submission *submission)
 {
-    struct machine *machine = &call->machine;
+    (void)engine;
+    struct handle_call *call = runner->driver.arg;
+    const struct machine *machine = &call->machine;
     if (!admission_take_turn(call))
         return false;
-    const bool is_outdated = call->has_waited_for_turn && machine->step.op.is_conditional;
+    const bool is_outdated = call->has_waited_for_turn && submission->op.is_conditional;
     call->has_waited_for_turn = false;
     if (is_outdated) {
-        machine_resume(machine, calls_time(), AREG_ESTALE, "");
+        submission->error = AREG_ESTALE;
         return true;
     }
     struct lane *lane = admission_enter(call);
     if (!lane)
         return false;
-    struct call_slot *slot = &call->slots[machine->step.slot];
+    struct call_slot *slot = &call->slots[submission->slot];
     *slot = (struct call_slot){.call = call, .lane = lane};
     const struct ticket how = {.outcome = take_outcome,
                                .arg = slot,
                                .is_stat = machine->request.kind == AREG_CALL_STAT,
-                               .is_as_stored = call_is_txn(machine->request.kind) || machine->object};
-    const char *detail;
-    struct client_op op = machine->step.op;
-    op.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
-    const enum areg_error error = ticket_try_register(call->client, op, how, &slot->ticket_id, &detail);
-    if (error) {
-        machine_resume(machine, calls_time(), error, detail);
-    } else {
+                               .is_as_stored = machine->transact || machine->object};
+    submission->op.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
+    submission->error = ticket_try_register(call->client, submission->op, how, &submission->id, &submission->detail);
+    if (!submission->error)
         admission_count(lane, 1);
-        machine_submitted(machine);
-    }
     return true;
 }
 
-/* False: the call must wait, or has paused or ended. */
-static bool carry_out(struct handle_call *call)
+static void cancel_ticket(struct runner *runner, uint64_t id)
+{
+    const struct handle_call *call = runner->driver.arg;
+    ticket_cancel(call->client, id);
+}
+
+/* False: the call must wait, or has paused or ended. Only its timer ends a sleep, so that other calls get a turn. */
+static bool take_step(struct handle_call *call, struct machine_time *time)
 {
     struct calls *calls = call->client->calls;
+    struct runner *runner = &call->machine.runner;
     const struct machine_step *step = &call->machine.step;
     set_locking(call, step->has_locks);
     if (!step->needs_turn)
         admission_leave_turn(call);
-    if (step->kind == MACHINE_SUBMIT)
-        return submit(call);
-    if (step->kind == MACHINE_CONSULT) {
-        hub_lock(call->client);
-        machine_consult(&call->machine, calls_time(), call->client->engine);
-        hub_unlock(call->client);
-        return true;
-    }
-    if (step->kind != MACHINE_GET_CLUSTER)
-        return false;
-    if (calls->cluster)
-        machine_take_cluster(&call->machine, calls_time(), calls->cluster);
-    else
+    if (step->kind == MACHINE_GET_CLUSTER && !calls->cluster) {
         ring_insert(&calls->mapless, &call->queued);
-    return calls->cluster != NULL;
+        return false;
+    }
+    if (step->kind != MACHINE_CONSULT && step->kind != MACHINE_GET_CLUSTER)
+        return runner_submit(runner, NULL, *time);
+    hub_lock(call->client);
+    *time = calls_time();
+    const bool has_gone_on = runner_wake(runner, call->client->engine, *time);
+    hub_unlock(call->client);
+    return has_gone_on;
 }
 
 /* Its operations go on while it is paused, so it stays attached until it is freed. */
@@ -225,9 +221,9 @@ static void add_pool_to_command(struct handle_call *call)
         text_append(detail, sizeof call->machine.detail, " --pool %s", call->client->pool);
 }
 
-void calls_advance(struct handle_call *call)
+static void advance(struct handle_call *call, struct machine_time time)
 {
-    while (carry_out(call))
+    while (take_step(call, &time))
         continue;
     set_running(call, call->machine.result.state == AREG_CALL_RUNNING);
     if (call->machine.result.error)
@@ -240,6 +236,11 @@ void calls_advance(struct handle_call *call)
         set_timer(call);
     else
         detach(call);
+}
+
+void calls_advance(struct handle_call *call)
+{
+    advance(call, calls_time());
 }
 
 /* ---------------------------------------------------------------- a turn of the handle */
@@ -273,10 +274,11 @@ static void take_timer(struct handle_call *call, struct machine_time time)
     } else if (machine->step.kind == MACHINE_GET_CLUSTER) {
         end_wait_for_cluster(call);
     } else {
-        const bool is_sleep = machine->step.kind == MACHINE_SLEEP || machine->step.kind == MACHINE_CONSULT;
         admission_leave(call);
-        machine_resume(machine, time, is_sleep ? AREG_OK : AREG_EUNAVAIL,
-                       is_sleep ? "" : "earlier calls of this client lasted until the timeout");
+        if (machine->step.kind == MACHINE_SUBMIT)
+            machine_resume(machine, time, AREG_EUNAVAIL, "earlier calls of this client lasted until the timeout");
+        else if (machine->step.kind == MACHINE_SLEEP)
+            runner_wake(&machine->runner, NULL, time);
         calls_advance(call);
     }
 }
@@ -457,6 +459,7 @@ static enum areg_error init_call(struct areg_client *client, struct handle_call 
     const enum areg_error error = machine_init(&call->machine, &request, &options, calls_time());
     if (error)
         return handle_detail(client, error, call->machine.detail);
+    call->machine.runner.driver = (struct runner_driver){.arg = call, .submit = submit, .cancel = cancel_ticket};
     if (copies && request.kind != AREG_CALL_PUT && !copy_data(&call->machine))
         return handle_detail(client, AREG_ENOMEM, areg_strerror(AREG_ENOMEM));
     return attach(client, call);
@@ -498,7 +501,7 @@ enum areg_error calls_begin(struct areg_client *client, const struct areg_call_r
         unref(made);
         return error;
     }
-    calls_advance(made);
+    advance(made, made->machine.time);
     /* A PUT that is submitted at once has been copied or encrypted by then. */
     if (request->kind == AREG_CALL_PUT && !(request->flags & AREG_CALL_BORROW) &&
         made->machine.step.kind == MACHINE_SUBMIT && !copy_data(&made->machine)) {
@@ -536,7 +539,7 @@ enum areg_error calls_resume(struct areg_client *client, struct areg_call *call,
     if (error)
         return error;
     machine_continue(&own->machine, calls_time(), change, value);
-    calls_advance(own);
+    advance(own, own->machine.time);
     ask_for_turn(client);
     return AREG_OK;
 }
@@ -560,13 +563,6 @@ enum areg_error areg_call_resume(struct areg_client *client, struct areg_call *c
     return error;
 }
 
-static void cancel_operations(const struct handle_call *call)
-{
-    for (unsigned i = 0; i < slot_count_of(call); i++)
-        if (call->slots[i].ticket_id)
-            ticket_cancel(call->client, call->slots[i].ticket_id);
-}
-
 /* Returns whether the call goes on by itself. */
 static bool cancel(struct handle_call *call)
 {
@@ -574,7 +570,7 @@ static bool cancel(struct handle_call *call)
     const bool is_cut = machine_cancel(&call->machine, calls_time());
     const bool goes_on = !is_cut && call->machine.step.kind != MACHINE_DONE;
     if (is_cut)
-        cancel_operations(call);
+        runner_cancel(&call->machine.runner, NULL, 0);
     calls_advance(call);
     return goes_on;
 }
@@ -600,7 +596,7 @@ void calls_abort(struct areg_call *call)
         return;
     admission_leave(own);
     machine_abort(&own->machine, calls_time());
-    cancel_operations(own);
+    runner_cancel(&own->machine.runner, NULL, 0);
     calls_advance(own);
 }
 

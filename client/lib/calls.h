@@ -1,6 +1,6 @@
 /*
- * The calls of a handle (struct areg_call). Each is a state machine of client/call/, whose steps this folder carries
- * out on the handle's thread, without the hub's lock.
+ * The calls of a handle (struct areg_call). Each is a machine of client/call/, whose runner this folder drives
+ * on the handle's thread, without the hub's lock.
  *
  *   calls.c      their life: steps, timers, and the functions of areg.h
  *   admission.c  whose operation goes next
@@ -63,10 +63,10 @@ struct lane {
     struct ring blocked;         /* its place among the lanes that have waiting calls */
 };
 
+/** A running operation. Its id in the call's runner is that of its ticket. */
 struct call_slot {
     struct handle_call *call;
     struct lane *lane;
-    uint64_t ticket_id; /* 0: no operation runs */
 };
 
 /*

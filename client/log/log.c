@@ -297,8 +297,40 @@ const struct log_step *log_op_step(const struct log_op *op)
     return &op->step;
 }
 
+struct client_op log_op_next(const struct log_op *op)
+{
+    static const enum client_op_kind kinds[] = {
+        [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
+    const struct log_step *step = &op->step;
+    CHECK(step->kind == LOG_STEP_GET || step->kind == LOG_STEP_PUT || step->kind == LOG_STEP_DEL);
+    return (struct client_op){.kind = kinds[step->kind],
+                              .key = step->key,
+                              .value = step->value,
+                              .is_conditional = step->kind == LOG_STEP_PUT,
+                              .expected_tag = step->base};
+}
+
 void log_op_resume(struct log_op *op, const struct log_outcome *outcome)
 {
     CHECK(op->step.kind != LOG_STEP_DONE);
     op->then(op, outcome);
+}
+
+void log_op_check(const struct log_op *op)
+{
+    const struct log_step *step = &op->step;
+    const enum log_op_kind kind = op->request.kind;
+    CHECK((step->kind == LOG_STEP_DONE) == (op->then == NULL));
+    if (step->kind == LOG_STEP_DONE && op->may_have_effect)
+        CHECK(step->error == AREG_OK || step->error == AREG_EMAYBE);
+    if (step->kind != LOG_STEP_PUT && step->kind != LOG_STEP_DEL)
+        return;
+    const bool is_head = slice_equal(step->key, op->request.name);
+    CHECK(kind == LOG_APPEND || kind == LOG_TRIM);
+    /* The head changes on the tag that was read. Any other register is written once. */
+    if (step->kind == LOG_STEP_PUT)
+        CHECK(tag_equal(step->base, is_head ? op->head_tag : TAG_ZERO));
+    /* A register is deleted only if the head has trimmed it, or can never refer to it. */
+    if (step->kind == LOG_STEP_DEL)
+        CHECK(!is_head && (kind == LOG_TRIM ? op->trim.sweep_goal > 0 : !op->may_have_effect));
 }

@@ -1,15 +1,21 @@
 /*
  * One operation on a log, as a pure state machine over decided registers (docs/internals/log.md).
  *
- * The driver carries out log_op_step(), and passes the outcome to log_op_resume(), until the step is LOG_STEP_DONE.
- * Operations on registers must set client_op.needs_decided. The machine has no clock, and retries without limit: from
- * its deadline on, the driver answers every step with AREG_EUNAVAIL (or AREG_ECANCELED) instead of carrying it out.
+ * The head of a log is one register, and only a conditional write of the head changes the log. For example, an append
+ * gets the head, and puts it back with one more record. If another append was faster, it pauses and begins again.
+ *
+ *     create --> GET the head --+--> GET, PUT, DEL of other registers --> PUT the head --> DONE
+ *                    ^          +--> RECORD, for each one that is read --> DONE    |
+ *                    +------------------------- PAUSE <---------- conflict --------+
+ *
+ * It always runs inside a call, which carries out log_op_step(), and passes the outcome to log_op_resume(). Operations
+ * must set client_op.needs_decided. The machine has no clock, and retries without limit: from its deadline on, the call
+ * answers every step with AREG_EUNAVAIL (or AREG_ECANCELED) instead of carrying it out.
  */
 #ifndef CLIENT_LOG_LOG_H
 #define CLIENT_LOG_LOG_H
 
-#include "core/buffer.h"
-#include "core/tag.h"
+#include "client/engine/client.h"
 
 #include <areg.h>
 
@@ -80,6 +86,10 @@ struct log_op *log_op_create(const struct log_request *request);
 void log_op_destroy(struct log_op *op);
 /** What to do now; lent, with all that it points to, until the next log_op_resume(). */
 const struct log_step *log_op_step(const struct log_op *op);
+/** The engine's operation for the step, which must be a GET, PUT or DEL; lent like the step. */
+struct client_op log_op_next(const struct log_op *op);
 void log_op_resume(struct log_op *op, const struct log_outcome *outcome);
+/** Assert its invariants. */
+void log_op_check(const struct log_op *op);
 
 #endif

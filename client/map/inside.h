@@ -26,32 +26,29 @@ enum stage {
 /** Begins a stage, or ends the job. The first error of the last stage is in the job's result. */
 typedef void then_fn(struct map_job *job);
 
-/* Operations of one job at a time: enough to share commits, and few enough to leave room for a host's other tasks. */
-enum { JOB_OPERATION_COUNT_MAX = 64 };
 /* Hosts that are off during a forced rescue may have later maps. Their numbers must not be used again (P1). */
 enum { FORCED_SERIAL_LEAP = 1 << 20, FORCED_POOL_LEAP = 1 << 10 };
 
 /** All its maps are referenced. */
 struct map_job {
+    struct runner runner;
     struct map_job_options options; /* without `edited` */
     struct map *draft;              /* the copy of `edited` */
     struct client *client;          /* of the running step */
     struct map_result result;
     bool is_over;
     unsigned retry_count;
-    uint64_t wake_ns;
-    uint64_t delay_ns; /* before the stage begins */
+    uint64_t delay_ns; /* before the next stage begins */
+    uint64_t begin_ns; /* of the stage */
 
     /* The stage. */
     enum stage stage;
     then_fn *then;
     uint32_t item_count; /* hosts or shards; otherwise 1 */
     uint32_t begun_count;
-    unsigned running_count;
-    struct running {
-        uint64_t id;
-        uint32_t item;
-    } running[JOB_OPERATION_COUNT_MAX];
+    uint32_t items[RUNNER_SLOT_COUNT]; /* of the running operations */
+    struct member host;                /* of the offered operation */
+    struct config wanted;              /* likewise */
 
     /* Its arguments and results. */
     char key[24];

@@ -1,5 +1,6 @@
 #include "client/map/inside.h"
 
+#include "core/check.h"
 #include "core/minmax.h"
 #include "core/plant.h"
 
@@ -15,6 +16,8 @@
 /* Each retry follows another admin's success, so only a crowd of admins or a fault can use these up. */
 enum { RETRY_COUNT_MAX = 64 };
 
+static const struct machine_shape shape;
+
 void map_set(struct map **place, struct map *map)
 {
     map_ref(map);
@@ -29,6 +32,8 @@ struct map_job *map_job_create(const struct map_job_options *options)
     struct map_job *job = calloc(1, sizeof *job);
     if (!job)
         return NULL;
+    runner_init(&job->runner, &shape, job);
+    job->runner.driver = (struct runner_driver){.context = options->context, .retry_ns = RETRY_NS};
     job->options = *options;
     job->options.edited = NULL;
     map_ref(options->base);
@@ -48,8 +53,8 @@ void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns
 {
     if (!job)
         return;
-    for (unsigned i = 0; client && i < job->running_count; i++)
-        (void)!client_cancel(client, now_ns, job->running[i].id); /* It may just have ended. */
+    if (client)
+        runner_cancel(&job->runner, client, now_ns);
     for (uint32_t i = 0; i < job->shards.count; i++)
         slice_unref(job->shards.entries[i].slot);
     shard_table_fini(&job->shards);
@@ -60,9 +65,24 @@ void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns
     free(job);
 }
 
+struct runner *map_job_runner(struct map_job *job)
+{
+    return &job->runner;
+}
+
+void map_job_step(struct map_job *job, struct client *client, uint64_t now_ns)
+{
+    runner_run(&job->runner, client, (struct machine_time){.now_ns = now_ns});
+}
+
+bool map_job_take(struct map_job *job, const struct client_done *done)
+{
+    return runner_take(&job->runner, (struct machine_time){0}, done);
+}
+
 uint64_t map_job_wake_ns(const struct map_job *job)
 {
-    return job->is_over ? UINT64_MAX : job->wake_ns;
+    return runner_wake_ns(&job->runner);
 }
 
 const struct map_result *map_job_result(const struct map_job *job)
@@ -134,59 +154,70 @@ void job_add_shards(struct map_job *job, uint32_t first, uint32_t count)
 
 /* ---------------------------------------------------------------- operations */
 
-static enum areg_error submit_for_shard(struct map_job *job, struct client_op op, uint64_t now_ns, uint64_t *id)
+/* After an error, a stage begins no further operation. */
+static bool has_items_left(const struct map_job *job)
 {
-    const struct shard_entry *entry = &job->shards.entries[job->begun_count];
-    struct config config;
-    op.shard = entry->shard;
-    op.target = *(const struct slice *)entry->slot;
-    op.map_serial = job->subject ? job->subject->serial : 0;
-    if (job->stage == STAGE_JOIN) {
-        if (!map_wanted_config(job->subject, op.shard, &config))
-            return AREG_EINVAL;
-        /* No earlier configuration can have reached this index, so every host and client prefers the new one. */
-        config.index = job->options.goal == MAP_RECREATE ? (uint32_t)op.map_serial : 0;
-        op.kind = CLIENT_JOIN;
-        op.wanted = &config;
-    } else if (job->stage == STAGE_FINALIZE) {
-        op.kind = CLIENT_FINALIZE;
-    } else if (job->stage == STAGE_VOTE) {
-        op.kind = CLIENT_RECONFIGURE;
-        op.goal = RECONFIGURE_FOUND;
-        op.shard = 0;
-    } else {
-        op.kind = CLIENT_RECONFIGURE;
-        op.goal = PLANTED(PLANT_FOUND_UNSWEPT) ? RECONFIGURE_LOOK : RECONFIGURE_FINISH;
-    }
-    return client_submit(job->client, now_ns, &op, id);
+    return job->begun_count < job->item_count && job->result.error == AREG_OK;
 }
 
-static enum areg_error submit(struct map_job *job, uint64_t now_ns, uint64_t *id)
+static void fail_stage(struct map_job *job, enum areg_error error)
+{
+    job->result.error = error;
+    snprintf(job->result.detail, sizeof job->result.detail, "%s", error == AREG_EUNAVAIL ? "no seed has answered" : "");
+}
+
+static bool offer_for_shard(struct map_job *job, struct client_op *op)
+{
+    const struct shard_entry *entry = &job->shards.entries[job->begun_count];
+    op->shard = entry->shard;
+    op->target = *(const struct slice *)entry->slot;
+    op->map_serial = job->subject ? job->subject->serial : 0;
+    if (job->stage == STAGE_JOIN) {
+        if (!map_wanted_config(job->subject, op->shard, &job->wanted)) {
+            fail_stage(job, AREG_EINVAL);
+            return false;
+        }
+        /* No earlier configuration can have reached this index, so every host and client prefers the new one. */
+        job->wanted.index = job->options.goal == MAP_RECREATE ? (uint32_t)op->map_serial : 0;
+        op->kind = CLIENT_JOIN;
+        op->wanted = &job->wanted;
+    } else if (job->stage == STAGE_FINALIZE) {
+        op->kind = CLIENT_FINALIZE;
+    } else if (job->stage == STAGE_VOTE) {
+        op->kind = CLIENT_RECONFIGURE;
+        op->goal = RECONFIGURE_FOUND;
+        op->shard = 0;
+    } else {
+        op->kind = CLIENT_RECONFIGURE;
+        op->goal = PLANTED(PLANT_FOUND_UNSWEPT) ? RECONFIGURE_LOOK : RECONFIGURE_FINISH;
+    }
+    return true;
+}
+
+static bool offer(struct map_job *job, uint64_t now_ns, struct client_op *op)
 {
     const uint64_t patience_max_ns = job->stage == STAGE_VISIT ? VISIT_NS : UINT64_MAX - now_ns;
-    struct client_op op = {.context = job->options.context,
-                           .deadline_ns = now_ns + u64_min(job->options.patience_ns, patience_max_ns)};
-    struct member host = {0};
+    *op = (struct client_op){.deadline_ns = now_ns + u64_min(job->options.patience_ns, patience_max_ns)};
     if (job->stage > STAGE_VISIT)
-        return submit_for_shard(job, op, now_ns, id);
+        return offer_for_shard(job, op);
     if (job->stage == STAGE_VISIT) {
-        host.id = job->subject->hosts[job->begun_count].id;
-        memcpy(host.address, job->subject->hosts[job->begun_count].address, sizeof host.address);
-        op.kind = CLIENT_VISIT;
-        op.host = &host;
-        op.map = job->subject;
+        job->host.id = job->subject->hosts[job->begun_count].id;
+        memcpy(job->host.address, job->subject->hosts[job->begun_count].address, sizeof job->host.address);
+        op->kind = CLIENT_VISIT;
+        op->host = &job->host;
+        op->map = job->subject;
     } else {
-        op.kind = job->stage == STAGE_GET ? CLIENT_GET : CLIENT_PUT;
-        op.key = slice_borrow(job->key, strlen(job->key));
-        op.is_in_shard = true;
-        op.shard = MAP_SHARD;
+        op->kind = job->stage == STAGE_GET ? CLIENT_GET : CLIENT_PUT;
+        op->key = slice_borrow(job->key, strlen(job->key));
+        op->is_in_shard = true;
+        op->shard = MAP_SHARD;
     }
     if (job->stage == STAGE_PUT) {
-        op.value = job->subject->encoded;
-        op.is_conditional = !job->is_blind;
-        op.expected_tag = job->got_tag;
+        op->value = job->subject->encoded;
+        op->is_conditional = !job->is_blind;
+        op->expected_tag = job->got_tag;
     }
-    return client_submit(job->client, now_ns, &op, id);
+    return true;
 }
 
 static enum areg_error take_register(struct map_job *job, const struct client_done *done)
@@ -236,61 +267,103 @@ static enum areg_error take(struct map_job *job, uint32_t item, const struct cli
     return done->error;
 }
 
-bool map_job_take(struct map_job *job, const struct client_done *done)
+/* ---------------------------------------------------------------- the shape */
+
+/* A stage uses all slots: enough to share commits, and few enough to leave room for a host's other tasks. */
+static bool has_next(const struct map_job *job)
 {
-    struct running *running = job->running;
-    while (running < job->running + job->running_count && running->id != done->id)
-        running++;
-    if (running == job->running + job->running_count)
+    return !job->is_over && has_items_left(job) && runner_running_count(&job->runner) < RUNNER_SLOT_COUNT;
+}
+
+static bool has_stage_ended(const struct map_job *job)
+{
+    return !job->is_over && !has_items_left(job) && runner_running_count(&job->runner) == 0;
+}
+
+static bool shape_next(void *own, struct submission *submission)
+{
+    struct map_job *job = own;
+    if (!has_next(job) || submission->now_ns < job->begin_ns)
         return false;
-    const enum areg_error error = take(job, running->item, done);
-    *running = job->running[--job->running_count];
-    job->wake_ns = 0;
+    for (submission->slot = 0; runner_is_running(&job->runner, submission->slot);)
+        submission->slot++;
+    return offer(job, submission->now_ns, &submission->op);
+}
+
+static void shape_submitted(void *own, unsigned slot)
+{
+    struct map_job *job = own;
+    job->items[slot] = job->begun_count++;
+}
+
+static void shape_refused(void *job, struct machine_time time, const struct submission *submission)
+{
+    (void)time;
+    fail_stage(job, submission->error);
+}
+
+static void shape_take(void *own, struct machine_time time, unsigned slot, struct client_done *done)
+{
+    (void)time;
+    struct map_job *job = own;
+    const enum areg_error error = take(job, job->items[slot], done);
     job->later_serial = u64_max(job->later_serial, done->later_serial);
     if (error == AREG_OK || job->result.error != AREG_OK)
-        return true;
+        return;
     job->result.error = error;
     if (done->error != AREG_OK)
         snprintf(job->result.detail, sizeof job->result.detail, "%s", done->detail);
+}
+
+static uint64_t shape_wake_ns(const void *own)
+{
+    const struct map_job *job = own;
+    return has_next(job) || has_stage_ended(job) ? job->begin_ns : UINT64_MAX;
+}
+
+static bool shape_wake(void *own, struct machine_time time, struct client *engine)
+{
+    struct map_job *job = own;
+    if (!has_stage_ended(job) || time.now_ns < job->begin_ns)
+        return false;
+    job->client = engine;
+    if (job->stage == STAGE_VISIT && job->got)
+        client_adopt_map(engine, time.now_ns, job->got);
+    job->then(job);
+    if (job->held)
+        client_adopt_map(engine, time.now_ns, job->held);
+    job->begin_ns = job->delay_ns ? time.now_ns + job->delay_ns : 0;
+    job->delay_ns = 0;
     return true;
 }
 
-/* After an error, a stage begins no further operation. */
-static void submit_due(struct map_job *job, uint64_t now_ns)
+static bool shape_has_ended(const void *job)
 {
-    while (job->begun_count < job->item_count && job->running_count < JOB_OPERATION_COUNT_MAX &&
-           job->result.error == AREG_OK) {
-        struct running *running = &job->running[job->running_count];
-        const enum areg_error error = submit(job, now_ns, &running->id);
-        if (error == AREG_EBUSY) {
-            job->wake_ns = now_ns + RETRY_NS;
-            return;
-        }
-        if (error != AREG_OK) {
-            job->result.error = error;
-            snprintf(job->result.detail, sizeof job->result.detail, "%s",
-                     error == AREG_EUNAVAIL ? "no seed has answered" : "");
-            return;
-        }
-        running->item = job->begun_count++;
-        job->running_count++;
+    return map_job_result(job) != NULL;
+}
+
+static void shape_check(const void *own)
+{
+    const struct map_job *job = own;
+    const unsigned running_count = runner_running_count(&job->runner);
+    CHECK(running_count <= job->begun_count && job->begun_count <= job->item_count);
+    if (job->is_over) {
+        CHECK(running_count == 0 && (!job->is_uncertain || job->result.error == AREG_EMAYBE));
+    } else if (job->stage == STAGE_PUT && strcmp(job->key, MAP_KEY) == 0) {
+        /* A map replaces exactly the one that was read, and has a larger number (P1). */
+        CHECK(!job->is_blind && tag_equal(job->got_tag, job->held_tag));
+        CHECK(job->subject == job->next && (!job->held || job->next->serial > job->held->serial));
+    } else if (job->stage == STAGE_PUT) {
+        /* Only a map that has taken effect is kept among the earlier ones. */
+        CHECK(job->subject == job->held);
     }
 }
 
-void map_job_step(struct map_job *job, struct client *client, uint64_t now_ns)
-{
-    job->client = client;
-    while (!job->is_over && now_ns >= job->wake_ns) {
-        job->wake_ns = UINT64_MAX;
-        submit_due(job, now_ns);
-        if (job->running_count > 0 || (job->begun_count < job->item_count && job->result.error == AREG_OK))
-            return;
-        if (job->stage == STAGE_VISIT && job->got)
-            client_adopt_map(client, now_ns, job->got);
-        job->then(job);
-        if (job->held)
-            client_adopt_map(client, now_ns, job->held);
-        job->wake_ns = now_ns + job->delay_ns;
-        job->delay_ns = 0;
-    }
-}
+static const struct machine_shape shape = {.next = shape_next,
+                                           .submitted = shape_submitted,
+                                           .refused = shape_refused,
+                                           .take = shape_take,
+                                           .wake_ns = shape_wake_ns,
+                                           .wake = shape_wake,
+                                           .has_ended = shape_has_ended,
+                                           .check = shape_check};

@@ -1,10 +1,14 @@
 /*
- * The protocol of the map (docs/internals/map.md), as jobs: pure state machines that run operations of a client engine.
- * Tasks, commands and the simulator drive them in the same way:
+ * The protocol of the map (docs/internals/map.md), as jobs: machines that tasks, commands and the simulator run through
+ * map_job_runner(), until map_job_result() is not NULL.
  *
- *     after every event, and at map_job_wake_ns():  map_job_step()
- *     for each outcome with the job's context:      map_job_take()
- *     until map_job_result() is not NULL
+ * The map is one register, which many admins may edit at once, and any of them may die. So an edit is a conditional
+ * write, and its writer must be able to learn its outcome later. For example, MAP_WRITE replaces map 7 like this:
+ *
+ *     GET map 7 --> PUT it among the earlier maps --> PUT map 8, on the tag of 7 --> VISIT the hosts, with map 8
+ *                                                       |      ^
+ *                                  conflict, or unknown v      | the register is unchanged
+ *                                                       GET the register --> which map has taken the number 8?
  *
  * A job may be dropped at any step, as if its process had died. It hands every map that it reads or writes to the
  * engine, so client_map() is at least as late as its result.
@@ -12,7 +16,7 @@
 #ifndef CLIENT_MAP_JOB_H
 #define CLIENT_MAP_JOB_H
 
-#include "client/engine/client.h"
+#include "client/runner/runner.h"
 #include "core/map.h"
 
 struct map_job;
@@ -82,11 +86,11 @@ struct map_job *map_job_create(const struct map_job_options *options);
 /** NULL is allowed. With a `client`, operations that still run are canceled. Ignore their outcomes. */
 void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns);
 
-/** Submit the operations that are due. */
+/** Its driver has the job's `context`. The job also uses the engine of runner_run() itself. */
+struct runner *map_job_runner(struct map_job *job);
+/** runner_run(), runner_take() and runner_wake_ns() of the job's runner. */
 void map_job_step(struct map_job *job, struct client *client, uint64_t now_ns);
-/** Take an outcome, which stays the caller's; a step is due then. False: the operation is not one of this job. */
 bool map_job_take(struct map_job *job, const struct client_done *done);
-/** UINT64_MAX: only after an outcome. */
 uint64_t map_job_wake_ns(const struct map_job *job);
 /** NULL while the job runs, and until the step after its last outcome. Lent for the life of the job. */
 const struct map_result *map_job_result(const struct map_job *job);

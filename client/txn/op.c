@@ -11,10 +11,13 @@
 /* The time that hosts show as left when a TTL is over. */
 enum { TTL_MS_OVER = 1 };
 
+static const struct machine_shape shape;
+
 struct txn_op *txn_op_create(struct txn *txn, unsigned item_count)
 {
     struct txn_op *op = calloc(1, sizeof *op + item_count * sizeof op->items[0]);
     if (op) {
+        runner_init(&op->runner, &shape, op);
         op->txn = txn;
         op->next_index = op->item_count = item_count;
     }
@@ -146,20 +149,37 @@ static struct client_op operation_of(const struct txn_op *op, const struct txn_i
     return write;
 }
 
-bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot)
+static bool has_next(const struct txn_op *op)
 {
-    if (!op->then || op->next_index == op->item_count || op->running_count == TXN_SLOT_COUNT)
+    return op->then && op->next_index < op->item_count && op->running_count < TXN_SLOT_COUNT;
+}
+
+static bool offer(const struct txn_op *op, struct client_op *next, unsigned *slot)
+{
+    if (!has_next(op))
         return false;
-    struct txn_item *item = &op->items[op->next_index++];
+    const struct txn_item *item = &op->items[op->next_index];
     for (*slot = 0; op->slots[*slot];)
         ++*slot;
-    op->slots[*slot] = item;
-    op->running_count++;
     *next = operation_of(op, item);
     next->key = item->name;
     next->needs_transactional = next->is_stored = true;
     next->may_trail = op->txn && op->is_settled && item == op->primary && item->action == TXN_APPLY;
+    return true;
+}
+
+static void hand_out(struct txn_op *op, unsigned slot)
+{
+    op->slots[slot] = &op->items[op->next_index++];
+    op->running_count++;
     advance(op);
+}
+
+bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot)
+{
+    if (!offer(op, next, slot))
+        return false;
+    hand_out(op, *slot);
     return true;
 }
 
@@ -289,4 +309,97 @@ void txn_op_apply(struct txn_op *op)
         if (item->lock == TXN_LOCKED && (item != op->primary || PLANTED(PLANT_TXN_RECORD_DROPPED_EARLY)))
             item->planned = TXN_APPLY;
     op->then = apply_primary;
+}
+
+/* ---------------------------------------------------------------- invariants */
+
+/* Rules 4 to 6. */
+static void check_commit(const struct txn_op *op, const struct txn_item *item)
+{
+    const bool is_committed = op->is_settled && op->result.error == AREG_OK;
+    if (op->is_deciding && item != op->primary)
+        CHECK(item->action == TXN_NOTHING && (!item->key->is_written || item->lock == TXN_LOCKED));
+    if (item->action == TXN_LOCK)
+        CHECK(item->key->is_written && !op->is_settled);
+    if (item->action == TXN_MARK || item->action == TXN_WRITE)
+        CHECK(op->is_deciding);
+    if (item->action == TXN_APPLY)
+        CHECK(op->is_deciding || is_committed);
+    if (item->action == TXN_RESTORE)
+        CHECK(op->is_settled && !is_committed);
+}
+
+/* Rule 7: a host never decides a commit. */
+static void check_clean_up(const struct txn_op *op, const struct txn_item *item)
+{
+    CHECK(item->action != TXN_LOCK && item->action != TXN_WRITE);
+    if (item->action == TXN_MARK)
+        CHECK(item != op->primary);
+    if (item->action == TXN_APPLY)
+        CHECK(op->primary->intent.state == INTENT_COMMITTED);
+}
+
+void txn_op_check(const struct txn_op *op)
+{
+    unsigned running_count = 0;
+    for (unsigned slot = 0; slot < TXN_SLOT_COUNT; slot++)
+        running_count += op->slots[slot] != NULL;
+    CHECK(running_count == op->running_count);
+    /* It has an operation to hand out or to wait for, exactly until it ends. */
+    CHECK((running_count > 0 || has_next(op)) == (op->then != NULL));
+    for (const struct txn_item *item = op->items; item < op->items + op->item_count; item++)
+        (op->txn ? check_commit : check_clean_up)(op, item);
+}
+
+/* ---------------------------------------------------------------- the shape */
+
+static bool shape_next(void *op, struct submission *submission)
+{
+    return offer(op, &submission->op, &submission->slot);
+}
+
+static void shape_submitted(void *op, unsigned slot)
+{
+    hand_out(op, slot);
+}
+
+static void shape_refused(void *op, struct machine_time time, const struct submission *submission)
+{
+    (void)time;
+    hand_out(op, submission->slot);
+    txn_op_take(op, submission->slot, &(struct client_done){.error = submission->error});
+}
+
+static void shape_take(void *op, struct machine_time time, unsigned slot, struct client_done *done)
+{
+    (void)time;
+    txn_op_take(op, slot, done);
+}
+
+static uint64_t shape_wake_ns(const void *op)
+{
+    return has_next(op) ? 0 : UINT64_MAX;
+}
+
+static bool shape_has_ended(const void *op)
+{
+    return txn_op_result(op) != NULL;
+}
+
+static void shape_check(const void *op)
+{
+    txn_op_check(op);
+}
+
+static const struct machine_shape shape = {.next = shape_next,
+                                           .submitted = shape_submitted,
+                                           .refused = shape_refused,
+                                           .take = shape_take,
+                                           .wake_ns = shape_wake_ns,
+                                           .has_ended = shape_has_ended,
+                                           .check = shape_check};
+
+struct runner *txn_op_runner(struct txn_op *op)
+{
+    return &op->runner;
 }

@@ -58,6 +58,7 @@ struct txn_item {
 typedef void txn_then_fn(struct txn_op *op);
 
 struct txn_op {
+    struct runner runner;
     struct txn *txn;          /* NULL in a clean-up */
     struct txn_result result; /* the first failure, until the outcome is settled */
     txn_then_fn *then;        /* NULL: the operation has ended */

@@ -4,13 +4,21 @@
  * A `struct txn` holds what one try has read and wants to write. Its values are stored bytes: the driver encrypts and
  * decrypts them. A `struct txn_op` reads keys into it, commits it, or cleans up an intent for a host.
  *
- * The driver submits what txn_op_next() hands out, and passes each outcome to txn_op_take(), until there is a
- * txn_op_result(). The machine has no clock, and repeats nothing: the driver sets the deadline of each operation.
+ * Registers are atomic only one by one. So a commit of the keys a and b first locks both with *intents*, which hold the
+ * old and the new value. One write of a, the *primary*, then decides the commit. If the client dies, the hosts read the
+ * primary, and finish or undo the rest.
+ *
+ *     fetch --> lock --> check --> decide --> apply the others --> apply the primary
+ *                 |        |         |
+ *                 +--------+---------+--> roll back, unless the outcome of the deciding write is unknown
+ *
+ * A host runs a txn_op through its runner. A call runs it inside itself, with txn_op_next() and txn_op_take(). The
+ * machine has no clock, and repeats nothing: its driver sets the deadline of each operation.
  */
 #ifndef CLIENT_TXN_TXN_H
 #define CLIENT_TXN_TXN_H
 
-#include "client/engine/client.h"
+#include "client/runner/runner.h"
 
 enum {
     TXN_KEY_COUNT_MAX = 128,
@@ -114,11 +122,15 @@ struct txn_op *txn_op_read(struct txn *txn, const struct slice *keys, size_t key
 struct txn_op *txn_op_commit(struct txn *txn, uint64_t random_seed);
 /**
  * Rule 7, for the due timer of a host's entry with this version. The first operation is a get of `key`. The driver must
- * direct each operation to the shard of its key, in the pool of `key`.
+ * give the runner the pool of `key`.
  */
 struct txn_op *txn_op_clean(struct slice key, struct tag version);
 /** Allowed at any time, and for NULL. Hosts clean up what is left. */
 void txn_op_destroy(struct txn_op *op);
+
+struct runner *txn_op_runner(struct txn_op *op);
+/** Assert its invariants. */
+void txn_op_check(const struct txn_op *op);
 
 /**
  * Hand out one more operation, without deadline and context. Its slices are lent until its outcome is taken. False:

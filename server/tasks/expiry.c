@@ -11,7 +11,6 @@
  * its own that do wait. A shard whose last operation has timed out is *silent*, and gets one *probe* at a time.
  */
 #include "client/txn/txn.h"
-#include "core/check.h"
 #include "core/key.h"
 #include "core/plant.h"
 #include "core/shard_table.h"
@@ -46,7 +45,6 @@ struct cleanup {
     bool has_read;     /* the timer's key */
     bool has_noted;    /* why it fails */
     /* The running operation. */
-    unsigned slot;
     uint32_t shard;
     struct slice key; /* lent by `op` */
     char pool_name[POOL_NAME_BYTES_MAX + 1];
@@ -489,35 +487,50 @@ static const struct pool *pool_of(struct client *client, uint32_t shard, uint64_
     return found ? &found->pool : NULL;
 }
 
-static void submit_for_cleanup(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
+static bool submit_for_cleanup(struct runner *runner, struct client *client, struct submission *submission)
+{
+    struct expiry *expiry = runner->driver.context;
+    struct deletion *deletion = runner->driver.arg;
+    struct cleanup *cleanup = &deletion->cleanup;
+    struct client_op *op = &submission->op;
+    const bool is_placed = op->is_in_shard || slice_equal(op->key, deletion->key);
+    if (!op->is_in_shard) { /* Without the pool, only the shard of the timer's key is known. */
+        op->is_in_shard = true;
+        op->shard = deletion->shard;
+    }
+    cleanup->key = op->key;
+    cleanup->shard = op->shard;
+    if (!cleanup->has_read)
+        op->tag_floor = deletion->tag;
+    cleanup->has_read = true;
+    /* With large values or slow links, each try of the same length would time out. */
+    const uint64_t late_ms = u64_min(ago_ms(expiry, deletion->timer.due_ms), TIMEOUT_MS_MAX);
+    op->deadline_ns = submission->now_ns + u64_max(TIMEOUT_MS_MIN, late_ms) * MS;
+    const bool must_wait = cleanup->shard != deletion->shard && shard_table_find(&expiry->silences, cleanup->shard) &&
+                           has_probe(expiry, cleanup->shard, deletion);
+    if (is_placed && !must_wait)
+        submission_send(submission, client);
+    else
+        submission->error = AREG_EUNAVAIL;
+    deletion->id = submission->id;
+    deletion->state = submission->error ? DELETION_WAITING : DELETION_RUNNING;
+    return true;
+}
+
+static void run_cleanup(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
 {
     struct cleanup *cleanup = &deletion->cleanup;
     const struct pool *pool = pool_of(client, deletion->shard, now_ns);
-    struct client_op op;
-    CHECK(txn_op_next(cleanup->op, &op, &cleanup->slot));
     snprintf(cleanup->pool_name, sizeof cleanup->pool_name, "%s", pool ? pool->name : "");
-    cleanup->key = op.key;
-    cleanup->shard = deletion->shard;
-    if (pool && !slice_equal(op.key, deletion->key))
-        cleanup->shard = pool->shard_first + (uint32_t)(key_hash(op.key) % pool->shard_count);
-    if (!cleanup->has_read)
-        op.tag_floor = deletion->tag;
-    cleanup->has_read = true;
-    op.is_in_shard = true;
-    op.shard = cleanup->shard;
-    /* With large values or slow links, each try of the same length would time out. */
-    const uint64_t late_ms = u64_min(ago_ms(expiry, deletion->timer.due_ms), TIMEOUT_MS_MAX);
-    op.deadline_ns = now_ns + u64_max(TIMEOUT_MS_MIN, late_ms) * MS;
-    op.context = &expiry->task;
-    const bool is_placed = pool || slice_equal(op.key, deletion->key);
-    const bool must_wait = cleanup->shard != deletion->shard && shard_table_find(&expiry->silences, cleanup->shard) &&
-                           has_probe(expiry, cleanup->shard, deletion);
-    const enum areg_error error =
-        is_placed && !must_wait ? client_submit(client, now_ns, &op, &deletion->id) : AREG_EUNAVAIL;
-    if (error)
-        txn_op_take(cleanup->op, cleanup->slot, &(struct client_done){.error = error});
-    else
-        deletion->state = DELETION_RUNNING;
+    struct runner *runner = txn_op_runner(cleanup->op);
+    runner->pool = pool ? (struct shard_range){pool->shard_first, pool->shard_count} : (struct shard_range){0};
+    runner->driver = (struct runner_driver){.context = &expiry->task,
+                                            .arg = deletion,
+                                            .submit = submit_for_cleanup,
+                                            .running_count_max = 1,
+                                            .retry_ns = TASK_RETRY_NS};
+    runner_run(runner, client, (struct machine_time){.now_ns = now_ns});
+    task_wake_at(&expiry->task, runner_wake_ns(runner));
 }
 
 /* `failed` is the key with the error, which may be another key of the transaction. */
@@ -558,20 +571,18 @@ static void end_cleanup(struct expiry *expiry, struct deletion *deletion, const 
 static void clean_up(struct expiry *expiry, struct deletion *deletion, struct client *client, uint64_t now_ns)
 {
     struct cleanup *cleanup = &deletion->cleanup;
-    while (deletion->state == DELETION_WAITING) {
-        if (!cleanup->op)
-            cleanup->op = txn_op_clean(deletion->key, deletion->version);
-        if (!cleanup->op) {
-            end_deletion(expiry, deletion, AREG_ENOMEM);
-        } else if (txn_op_result(cleanup->op)) {
-            end_cleanup(expiry, deletion, txn_op_result(cleanup->op));
-        } else if (client_room(client) > 0) {
-            submit_for_cleanup(expiry, deletion, client, now_ns);
-        } else {
-            task_wake_at(&expiry->task, now_ns + TASK_RETRY_NS);
-            return;
-        }
+    if (deletion->state != DELETION_WAITING)
+        return;
+    if (!cleanup->op)
+        cleanup->op = txn_op_clean(deletion->key, deletion->version);
+    if (!cleanup->op) {
+        end_deletion(expiry, deletion, AREG_ENOMEM);
+        return;
     }
+    if (!txn_op_result(cleanup->op))
+        run_cleanup(expiry, deletion, client, now_ns);
+    if (txn_op_result(cleanup->op))
+        end_cleanup(expiry, deletion, txn_op_result(cleanup->op));
 }
 
 /* ---------------------------------------------------------------- collecting */
@@ -629,7 +640,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         return;
     }
     note_stuck(expiry, deletion, deletion->cleanup.key, done->error);
-    txn_op_take(deletion->cleanup.op, deletion->cleanup.slot, done);
+    runner_take(txn_op_runner(deletion->cleanup.op), (struct machine_time){.now_ns = now_ns}, done);
     deletion->state = DELETION_WAITING;
 }
 

@@ -211,9 +211,10 @@ static void begin_job(struct rebalancer *self, struct map *map, uint64_t now_ns)
 
 static void step_job(struct rebalancer *self, struct client *client, uint64_t now_ns)
 {
-    map_job_step(self->job, client, now_ns);
+    struct runner *runner = map_job_runner(self->job);
+    runner_run(runner, client, (struct machine_time){.now_ns = now_ns});
     const struct map_result *result = map_job_result(self->job);
-    task_wake_at(&self->task, result ? now_ns : map_job_wake_ns(self->job));
+    task_wake_at(&self->task, result ? now_ns : runner_wake_ns(runner));
     if (!result)
         return;
     if (self->goal == MAP_FOUND && result->is_written)
@@ -297,7 +298,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         self->stat_id = 0;
         self->must_read |= done->error == AREG_OK && tag_compare(done->tag, self->tag) != 0;
         self->tag = done->error == AREG_OK ? done->tag : self->tag;
-    } else if (!self->job || !map_job_take(self->job, done)) {
+    } else if (!self->job || !runner_take(map_job_runner(self->job), (struct machine_time){.now_ns = now_ns}, done)) {
         shard_moves_take(&self->moves, now_ns, done);
     }
 }

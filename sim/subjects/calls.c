@@ -135,14 +135,9 @@ static void check_outcome(struct sim *sim, const struct sim_call *call)
                error_name(error), call->machine.result.detail);
 }
 
-static void cancel_operations(struct sim *sim, const struct sim_call *call)
+static void cancel_operations(struct sim *sim, struct sim_call *call)
 {
-    const uint64_t now_ns = process_now(sim, call->client_index);
-    for (const uint64_t *id = call->engine_ids; id < call->engine_ids + MACHINE_SLOT_COUNT; id++) {
-        const enum areg_error error =
-            *id ? client_cancel(sim->clients[call->client_index].engine, now_ns, *id) : AREG_OK;
-        CHECK(error == AREG_OK || error == AREG_EINVAL); /* The outcome may be waiting in the engine. */
-    }
+    runner_cancel(&call->machine.runner, sim->clients[call->client_index].engine, process_now(sim, call->client_index));
 }
 
 static void end_call(struct sim *sim, struct sim_call *call)
@@ -156,7 +151,6 @@ static void end_call(struct sim *sim, struct sim_call *call)
     if (!sim->objects)
         workload_count(&sim->report->decided.calls, result->error);
     cancel_operations(sim, call); /* A listing may fail while it has others. */
-    memset(call->engine_ids, 0, sizeof call->engine_ids);
     machine_close_watch(&call->machine, sim->clients[call->client_index].engine);
     machine_fini(&call->machine);
     call->subject = NULL;
@@ -186,17 +180,19 @@ static void cancel(struct sim *sim, struct sim_call *call)
         cancel_operations(sim, call);
 }
 
-static void submit(struct sim *sim, struct sim_call *call, struct client_op op, unsigned slot)
+/* Returns the operation's id. */
+static uint64_t submit(struct sim *sim, struct sim_call *call, struct client_op op, unsigned slot)
 {
-    op.context = sim->calls;
+    uint64_t id;
     op.value = op.value.owner || op.value.bytes == 0 ? slice_ref(op.value) : slice_copy(op.value);
     if (op.kind == CLIENT_LIST)
         op.key_count_max = (uint32_t)draw_scale(sim, 1, PAGE_KEY_COUNT_MAX);
-    CHECK(client_submit(sim->clients[call->client_index].engine, process_now(sim, call->client_index), &op,
-                        &call->engine_ids[slot]) == AREG_OK);
+    CHECK(client_submit(sim->clients[call->client_index].engine, process_now(sim, call->client_index), &op, &id) ==
+          AREG_OK);
     call->key_indexes[slot] = op.kind == CLIENT_LIST ? UINT32_MAX : host_key_index(sim, op.key);
-    transactions_submitted(sim, call, &op, call->engine_ids[slot]);
+    transactions_submitted(sim, call, &op, id);
     slice_unref(&op.value);
+    return id;
 }
 
 void calls_strike(struct sim *sim, struct sim_call *call, unsigned permyriad)
@@ -210,23 +206,25 @@ void calls_strike(struct sim *sim, struct sim_call *call, unsigned permyriad)
         call->cancel_ns = process_now(sim, call->client_index) + draw_scale(sim, US, 2 * round_ns);
 }
 
-static void take_op(struct sim *sim, struct sim_call *call)
+static bool submit_with_faults(struct runner *runner, struct client *engine, struct submission *submission)
 {
-    const struct machine_step *step = &call->machine.step;
+    (void)engine;
+    struct sim *sim = runner->driver.arg;
+    struct sim_call *call = runner->machine;
+    const struct client_op *op = &submission->op;
     const uint64_t delay_ns = sim->objects ? objects_strike(sim, call) : transactions_strike(sim, call);
-    if (delay_ns > 0) {
-        call->late.op = step->op;
-        if (sim->objects) {
-            CHECK(step->op.key.bytes <= sizeof call->late.key);
-            call->late.op.key =
-                slice_borrow(memcpy(call->late.key, step->op.key.at, step->op.key.bytes), step->op.key.bytes);
-        }
-        call->late.slot = step->slot;
-        call->late.until_ns = process_now(sim, call->client_index) + delay_ns;
-    } else {
-        submit(sim, call, step->op, step->slot);
+    if (delay_ns == 0) {
+        submission->id = submit(sim, call, *op, submission->slot);
+        return true;
     }
-    machine_submitted(&call->machine);
+    call->late.op = *op;
+    if (sim->objects) {
+        CHECK(op->key.bytes <= sizeof call->late.key);
+        call->late.op.key = slice_borrow(memcpy(call->late.key, op->key.at, op->key.bytes), op->key.bytes);
+    }
+    call->late.slot = submission->slot;
+    call->late.until_ns = submission->now_ns + delay_ns;
+    return true;
 }
 
 static void take_pause(struct sim *sim, struct sim_call *call)
@@ -249,7 +247,7 @@ static bool take_step(struct sim *sim, struct sim_call *call)
     struct machine *machine = &call->machine;
     const enum machine_step_kind kind = machine->step.kind;
     const struct machine_time time = calls_now(sim, call->client_index);
-    const struct cluster *cluster = client_cluster(sim->clients[call->client_index].engine);
+    struct client *engine = sim->clients[call->client_index].engine;
     if (time.now_ns >= call->cancel_ns || (machine_has_lease(machine) && random_below(&sim->random, 10) == 0)) {
         cancel(sim, call);
     } else if (kind == MACHINE_DONE) {
@@ -259,21 +257,16 @@ static bool take_step(struct sim *sim, struct sim_call *call)
         workload_think(sim, call->client_index);
         return false;
     } else if (kind == MACHINE_SUBMIT) {
-        take_op(sim, call);
+        return runner_submit(&machine->runner, engine, time);
     } else if (call->late.until_ns && time.now_ns >= call->late.until_ns) {
         call->late.until_ns = 0;
-        submit(sim, call, call->late.op, call->late.slot);
-    } else if (kind == MACHINE_CONSULT) {
-        machine_consult(machine, time, sim->clients[call->client_index].engine);
+        machine->runner.ids[call->late.slot] = submit(sim, call, call->late.op, call->late.slot);
     } else if (kind == MACHINE_PAUSE && time.now_ns >= call->idle_until_ns) {
         take_pause(sim, call);
-    } else if (kind == MACHINE_GET_CLUSTER && cluster) {
-        machine_take_cluster(machine, time, cluster);
-    } else if (kind != MACHINE_AWAIT && time.now_ns >= machine->step.until_ns) {
-        machine_resume(machine, time, kind == MACHINE_SLEEP ? AREG_OK : AREG_EUNAVAIL, "");
     } else {
-        return false;
+        return runner_wake(&machine->runner, engine, time);
     }
+    runner_check(&machine->runner);
     return true;
 }
 
@@ -288,25 +281,20 @@ uint64_t calls_wake_ns(const struct sim *sim, uint32_t client_index)
     const struct sim_call *call = call_of(sim, client_index);
     if (!call)
         return UINT64_MAX;
-    const struct machine_step *step = &call->machine.step;
     const uint64_t wake_ns = u64_min(call->cancel_ns, call->late.until_ns ? call->late.until_ns : UINT64_MAX);
-    if (step->kind == MACHINE_PAUSE && call->idle_until_ns)
-        return u64_min(wake_ns, call->idle_until_ns);
-    return u64_min(wake_ns, step->kind == MACHINE_AWAIT ? UINT64_MAX : step->until_ns);
+    const bool is_idle = call->machine.step.kind == MACHINE_PAUSE && call->idle_until_ns;
+    return u64_min(wake_ns, is_idle ? call->idle_until_ns : runner_wake_ns(&call->machine.runner));
 }
 
 void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done)
 {
     struct sim_call *call = call_of(sim, client_index);
     struct slice value = {0};
-    unsigned slot = 0;
     if (sim->txns && op_is_write(done->kind))
         decisions_step_done(sim, client_index, done);
-    while (call && slot < MACHINE_SLOT_COUNT && call->engine_ids[slot] != done->id)
-        slot++;
-    if (!call || slot == MACHINE_SLOT_COUNT || call->machine.step.kind == MACHINE_DONE)
+    const int slot = call ? runner_slot_of(&call->machine.runner, done->id) : -1;
+    if (slot < 0 || call->machine.step.kind == MACHINE_DONE)
         return;
-    call->engine_ids[slot] = 0;
     if (done->error == AREG_ECORRUPT && call->key_indexes[slot] != UINT32_MAX)
         call->has_met_loss |= losses_may_be_lost(sim, call->key_indexes[slot]) ||
                               losses_have_rot_beside_fence(sim, call->key_indexes[slot], call->begin_ns);
@@ -321,7 +309,7 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     if (value.bytes > 0 && call->subject->watch)
         call->subject->watch(sim, call, done->kind, value);
     slice_unref(&value);
-    machine_take_done(&call->machine, calls_now(sim, client_index), slot, done);
+    runner_take_slot(&call->machine.runner, calls_now(sim, client_index), (unsigned)slot, done);
 }
 
 /* ---------------------------------------------------------------- the workload */
@@ -344,6 +332,8 @@ static void start(struct sim *sim, struct sim_call *call, struct areg_call_reque
     if (!call->is_final)
         draw_limits(sim, call, request);
     CHECK(machine_init(&call->machine, request, options, call->begin) == AREG_OK);
+    call->machine.runner.driver =
+        (struct runner_driver){.context = sim->calls, .arg = sim, .submit = submit_with_faults};
     sim->clients[call->client_index].outstanding_count++;
     sim->open_op_count++;
     trace(sim, TRACE_CALL_BEGIN, call->client_index, call->machine.request.kind, request->token + request->position, 0);

@@ -11,15 +11,14 @@
 struct sim;
 
 struct sim_call {
-    struct machine machine;
+    struct machine machine;             /* first, so that its runner leads here */
     const struct call_subject *subject; /* NULL: no call is running */
     void *state;                        /* of the subject */
     uint32_t client_index;
     uint64_t begin_ns;                        /* by the true clock */
     struct machine_time begin;                /* by its client's clock, like `cancel_ns` */
     uint64_t cancel_ns;                       /* UINT64_MAX: never, or already */
-    uint64_t engine_ids[MACHINE_SLOT_COUNT];  /* of its operations; 0: the slot is free */
-    uint32_t key_indexes[MACHINE_SLOT_COUNT]; /* of these; UINT32_MAX: the key is not tracked */
+    uint32_t key_indexes[MACHINE_SLOT_COUNT]; /* of its operations; UINT32_MAX: the key is not tracked */
     struct {
         struct client_op op;
         uint8_t key[64]; /* of a piece, which is lent only until the next step */

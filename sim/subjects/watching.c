@@ -50,6 +50,17 @@ static bool keeps_order(const struct sim *sim)
     return sim->losses.lapse == LAPSE_NONE;
 }
 
+static bool submit(struct runner *runner, struct client *engine, struct submission *submission)
+{
+    struct sim *sim = runner->driver.arg;
+    struct watcher_read *read = &((struct sim_watcher *)runner->machine)->reads[submission->slot];
+    read->key_index = submission->op.kind == CLIENT_FIND_POOL ? UINT32_MAX : host_key_index(sim, submission->op.key);
+    read->floor = read->key_index == UINT32_MAX ? TAG_ZERO : sim->keys[read->key_index].completed;
+    submission_send(submission, engine);
+    CHECK(submission->error == AREG_OK);
+    return true;
+}
+
 /* A watch of one key goes on after the last value that its client has seen, also in an earlier life. */
 static void start(struct sim *sim, uint32_t client_index, struct sim_watcher *watcher)
 {
@@ -75,6 +86,8 @@ static void start(struct sim *sim, uint32_t client_index, struct sim_watcher *wa
     }
     const struct machine_options options = {.timeout_ms = TIMEOUT_MS};
     CHECK(machine_init(&watcher->machine, &request, &options, calls_now(sim, client_index)) == AREG_OK);
+    watcher->machine.runner.driver =
+        (struct runner_driver){.context = &sim->clients[client_index].watcher, .arg = sim, .submit = submit};
 }
 
 void watching_stop(struct sim *sim, uint32_t client_index)
@@ -83,9 +96,7 @@ void watching_stop(struct sim *sim, uint32_t client_index)
     struct sim_watcher *watcher = client->watcher;
     if (!watcher || !watcher->is_running)
         return;
-    for (const struct watcher_read *read = watcher->reads; read < watcher->reads + MACHINE_SLOT_COUNT; read++)
-        if (read->engine_id && client_cancel(client->engine, process_now(sim, client_index), read->engine_id))
-            continue; /* Its outcome waits in the engine. */
+    runner_cancel(&watcher->machine.runner, client->engine, process_now(sim, client_index));
     machine_close_watch(&watcher->machine, client->engine);
     machine_fini(&watcher->machine);
     watcher->is_running = false;
@@ -174,28 +185,13 @@ static void check_event(struct sim *sim, uint32_t client_index, const struct are
 
 /* ---------------------------------------------------------------- steps */
 
-static void submit(struct sim *sim, uint32_t client_index, struct sim_watcher *watcher)
-{
-    struct client_op op = watcher->machine.step.op;
-    struct watcher_read *read = &watcher->reads[watcher->machine.step.slot];
-    op.context = &sim->clients[client_index].watcher;
-    read->key_index = op.kind == CLIENT_FIND_POOL ? UINT32_MAX : host_key_index(sim, op.key);
-    read->floor = read->key_index == UINT32_MAX ? TAG_ZERO : sim->keys[read->key_index].completed;
-    CHECK(client_submit(sim->clients[client_index].engine, process_now(sim, client_index), &op, &read->engine_id) ==
-          AREG_OK);
-    machine_submitted(&watcher->machine);
-}
-
 void watching_done(struct sim *sim, uint32_t client_index, struct client_done *done)
 {
     struct sim_watcher *watcher = sim->clients[client_index].watcher;
-    unsigned slot = 0;
-    while (watcher && slot < MACHINE_SLOT_COUNT && watcher->reads[slot].engine_id != done->id)
-        slot++;
-    if (!watcher || !watcher->is_running || slot == MACHINE_SLOT_COUNT)
+    const int slot = watcher && watcher->is_running ? runner_slot_of(&watcher->machine.runner, done->id) : -1;
+    if (slot < 0)
         return;
     struct watcher_read *read = &watcher->reads[slot];
-    read->engine_id = 0;
     if (read->key_index != UINT32_MAX)
         watcher->keys[read->key_index].is_lost =
             done->error == AREG_ECORRUPT && (losses_may_be_lost(sim, read->key_index) || !keeps_order(sim));
@@ -214,7 +210,7 @@ void watching_done(struct sim *sim, uint32_t client_index, struct client_done *d
         watcher->keys[op.key_index].read = op.tag;
         watcher->keys[op.key_index].digest = op.value_digest;
     }
-    machine_take_done(&watcher->machine, calls_now(sim, client_index), slot, done);
+    runner_take_slot(&watcher->machine.runner, calls_now(sim, client_index), (unsigned)slot, done);
 }
 
 static void take_batch(struct sim *sim, uint32_t client_index, struct sim_watcher *watcher)
@@ -246,18 +242,13 @@ void watching_step(struct sim *sim, uint32_t client_index)
     while (watcher && watcher->is_running) {
         struct machine *machine = &watcher->machine;
         const struct machine_time time = calls_now(sim, client_index);
-        if (machine->step.kind == MACHINE_SUBMIT)
-            submit(sim, client_index, watcher);
-        else if (machine->step.kind == MACHINE_CONSULT)
-            machine_consult(machine, time, sim->clients[client_index].engine);
-        else if (machine->step.kind == MACHINE_DONE)
+        runner_run(&machine->runner, sim->clients[client_index].engine, time);
+        if (machine->step.kind == MACHINE_DONE)
             take_end(sim, client_index, machine);
-        else if (time.now_ns < watching_wake_ns(sim, client_index))
-            return;
-        else if (machine->step.kind == MACHINE_PAUSE)
+        else if (machine->step.kind == MACHINE_PAUSE && time.now_ns >= watcher->paused_until_ns)
             take_batch(sim, client_index, watcher);
         else
-            machine_resume(machine, time, AREG_OK, "");
+            return;
     }
 }
 
@@ -266,7 +257,8 @@ uint64_t watching_wake_ns(const struct sim *sim, uint32_t client_index)
     const struct sim_watcher *watcher = sim->clients[client_index].watcher;
     if (!watcher || !watcher->is_running)
         return watcher ? process_now(sim, client_index) + SECOND : UINT64_MAX;
-    return watcher->machine.step.kind == MACHINE_PAUSE ? watcher->paused_until_ns : watcher->machine.step.until_ns;
+    return watcher->machine.step.kind == MACHINE_PAUSE ? watcher->paused_until_ns
+                                                       : runner_wake_ns(&watcher->machine.runner);
 }
 
 /* ---------------------------------------------------------------- after the faults */

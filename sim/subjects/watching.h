@@ -18,14 +18,13 @@ struct watching_plan {
 };
 
 struct sim_watcher {
-    struct machine machine;
+    struct machine machine; /* first, so that its runner leads here */
     struct watching_plan plan;
     bool is_running;
     uint64_t paused_until_ns;   /* by its client's clock; it leaves its batch alone until then */
     enum areg_event_kind state; /* its last CURRENT or UNAVAILABLE; 0: none */
     unsigned outage_count;      /* its UNAVAILABLE events without a key */
     struct watcher_read {
-        uint64_t engine_id; /* 0: the slot is free */
         uint32_t key_index;
         struct tag floor;
     } reads[MACHINE_SLOT_COUNT];

@@ -181,13 +181,7 @@ static void after_step(struct machine *machine, const struct machine_outcome *ou
 /* False: there is no memory. */
 static bool access_register(struct machine *machine, const struct log_step *step)
 {
-    static const enum client_op_kind kinds[] = {
-        [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
-    struct client_op op = {.kind = kinds[step->kind],
-                           .key = step->key,
-                           .value = step->value,
-                           .is_conditional = step->kind == LOG_STEP_PUT,
-                           .expected_tag = step->base};
+    struct client_op op = log_op_next(machine->queue.backlog->op);
     if (step->kind == LOG_STEP_PUT && slice_equal(step->key, machine->key)) {
         op.value = machine->update.next = wrap_head(machine, step->value);
         if (!op.value.owner)
@@ -545,4 +539,11 @@ void backlog_fini(struct machine *machine)
     slice_unref(&backlog->value);
     slice_unref(&backlog->batch);
     free(backlog);
+}
+
+void backlog_check_state(const struct machine *machine)
+{
+    const struct backlog *backlog = machine->queue.backlog;
+    if (backlog && backlog->op)
+        log_op_check(backlog->op);
 }

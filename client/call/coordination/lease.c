@@ -200,3 +200,17 @@ void lease_after_update(struct machine *machine, enum areg_error error, const ch
     else
         machine_end(machine, AREG_OK, detail);
 }
+
+/* ---------------------------------------------------------------- invariants */
+
+void lease_check_state(const struct machine *machine)
+{
+    const bool shows_lease = machine->lease.end_ns != 0;
+    CHECK(!shows_lease || machine->kind->lease == LEASE_OBTAIN || machine->kind->lease == LEASE_RENEW);
+    if (machine->holder.phase == LEASE_GIVING_BACK)
+        CHECK(obtains(machine) && machine->is_canceled && !shows_lease);
+    /* The application gets a token exactly when it may act on it, and only then a time that is left. */
+    CHECK((machine->result.token != 0) == machine_has_lease(machine));
+    if (obtains(machine) && machine->step.kind == MACHINE_DONE)
+        CHECK(shows_lease == machine_has_lease(machine));
+}

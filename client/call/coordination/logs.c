@@ -184,20 +184,6 @@ static void after_batch(struct machine *machine, const struct machine_outcome *o
         after_step(machine, &(struct machine_outcome){0});
 }
 
-static void access_register(struct machine *machine, const struct log_step *step)
-{
-    static const enum client_op_kind kinds[] = {
-        [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
-    const struct client_op op = {
-        .kind = kinds[step->kind],
-        .key = step->key,
-        .value = step->value,
-        .is_conditional = step->kind == LOG_STEP_PUT,
-        .expected_tag = step->base,
-    };
-    machine_submit(machine, op, after_step);
-}
-
 /* Returns whether the step is over already. */
 static bool begin_step(struct machine *machine, const struct log_step *step)
 {
@@ -209,7 +195,7 @@ static bool begin_step(struct machine *machine, const struct log_step *step)
             return false;
         outcome = (struct machine_outcome){.error = AREG_EUNAVAIL, .detail = machine->detail};
     } else if (step->kind != LOG_STEP_RECORD) {
-        access_register(machine, step);
+        machine_submit(machine, log_op_next(machine->log->op), after_step);
     } else if (!add_record(machine, step)) {
         outcome = (struct machine_outcome){.error = AREG_ENOMEM, .detail = ""};
     } else if (is_batch_full(machine)) {
@@ -284,4 +270,11 @@ void logs_fini(struct machine *machine)
     free(machine->log->records);
     free(machine->log->held);
     free(machine->log);
+}
+
+void logs_check_state(const struct machine *machine)
+{
+    CHECK(runner_running_count(&machine->runner) == (machine->step.kind == MACHINE_AWAIT));
+    if (machine->log && machine->log->op)
+        log_op_check(machine->log->op);
 }

@@ -625,3 +625,17 @@ void transact_fini(struct machine *machine)
     free(transact->written);
     free(transact);
 }
+
+void transact_check_state(const struct machine *machine)
+{
+    const struct transact *transact = machine->transact;
+    const struct machine_step *step = &machine->step;
+    if (!transact_has_op(machine)) {
+        /* No operation of the last try is left when the next one begins. */
+        CHECK(!step->has_locks && runner_running_count(&machine->runner) == (step->kind == MACHINE_AWAIT));
+        return;
+    }
+    /* A commit neither pauses nor sleeps while it may have locks. */
+    CHECK(step->kind == (transact->has_next ? MACHINE_SUBMIT : MACHINE_AWAIT));
+    txn_op_check(transact->op);
+}

@@ -253,3 +253,17 @@ void create_begin(struct machine *machine)
     machine->step.needs_turn = true;
     machine_submit(machine, (struct client_op){.kind = CLIENT_STAT, .key = machine->key}, after_stat);
 }
+
+/* ---------------------------------------------------------------- invariants */
+
+void update_check_state(const struct machine *machine)
+{
+    const struct client_op *op = &machine->step.op;
+    const bool is_write = machine->step.kind == MACHINE_SUBMIT && (op->kind == CLIENT_PUT || op->kind == CLIENT_DEL);
+    /* A write without a condition could undo that of another client. */
+    CHECK(!is_write || !slice_equal(op->key, machine->key) || op->is_conditional);
+    /* The outcome of a write is known before the next try begins. */
+    CHECK(runner_running_count(&machine->runner) == (machine->step.kind == MACHINE_AWAIT));
+    lease_check_state(machine);
+    backlog_check_state(machine);
+}

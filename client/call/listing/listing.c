@@ -521,3 +521,20 @@ void key_merge_resume(struct machine *machine)
     machine_restart_timeout(machine);
     fetch_pages(machine);
 }
+
+/* ---------------------------------------------------------------- invariants */
+
+void key_merge_check_state(const struct machine *machine)
+{
+    const struct key_merge *merge = machine->merge;
+    if (!merge)
+        return;
+    unsigned asked_count = 0;
+    for (unsigned slot = 0; slot < MACHINE_SLOT_COUNT; slot++) {
+        asked_count += merge->asked[slot] != NULL;
+        CHECK(!merge->asked[slot] || (merge->asked[slot]->is_asked && runner_is_running(&machine->runner, slot)));
+    }
+    CHECK(asked_count == merge->asked_count);
+    /* No key is shown while a shard may still have a smaller one. */
+    CHECK(machine->step.kind != MACHINE_PAUSE || asked_count == 0);
+}

@@ -188,3 +188,22 @@ void listing_fini(struct machine *machine)
         drop_batch(machine->scan);
     free(machine->scan);
 }
+
+void listing_check_state(const struct machine *machine)
+{
+    const struct scan *scan = machine->scan;
+    if (machine->step.kind == MACHINE_DONE)
+        return;
+    key_merge_check_state(machine);
+    if (!scan)
+        return;
+    unsigned asked_count = 0;
+    for (unsigned slot = 0; slot < MACHINE_SLOT_COUNT; slot++) {
+        asked_count += scan->asked[slot] != NULL;
+        CHECK(!scan->asked[slot] || runner_is_running(&machine->runner, slot));
+    }
+    CHECK(asked_count == scan->asked_count);
+    /* A batch is shown with all its values, and the limit ends the scan. */
+    CHECK(machine->step.kind != MACHINE_PAUSE || asked_count == 0);
+    CHECK(scan->left_count > 0);
+}

@@ -83,12 +83,7 @@ struct slice object_key_at(struct machine *machine, enum object_level level)
 
 void object_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
-    const struct list_options *pool = &machine->options.listing;
     op.is_of_object = true;
-    if (machine->object->has_own_pool && op.kind != CLIENT_LIST && !op.is_in_shard) {
-        op.is_in_shard = true;
-        op.shard = pool->shard_first + (uint32_t)(key_hash(op.key) % pool->shard_count);
-    }
     machine->step.slot = 0;
     machine_submit(machine, op, then);
 }
@@ -274,7 +269,6 @@ static void after_pool(struct machine *machine, const struct machine_outcome *ou
 
 void object_prepare(struct machine *machine)
 {
-    machine->object->has_own_pool = machine->options.listing.shard_count > 0 && !machine->object->settings.only_sweeps;
     if (machine->options.listing.shard_count > 0)
         machine->kind->begin(machine);
     else
@@ -298,4 +292,13 @@ void object_fini(struct machine *machine)
     slice_unref(&object->manifest.table);
     slice_unref(&object->manifest.body);
     free(object);
+}
+
+void object_check_state(const struct machine *machine)
+{
+    if (machine->step.kind == MACHINE_DONE)
+        return;
+    key_merge_check_state(machine);
+    if (machine->object->check_own)
+        machine->object->check_own(machine);
 }

@@ -33,7 +33,6 @@ typedef void object_then_fn(struct machine *machine, enum areg_error error);
 
 struct object_call {
     struct object_settings settings;
-    bool has_own_pool;  /* the driver has named its shards, so the engine's pool does not matter */
     bool is_under_hold; /* an admin collects one name although its pool has a hold */
     struct areg_object_info info;
     struct slice name; /* borrowed */
@@ -63,6 +62,7 @@ struct object_call {
     size_t part_room;
     void *own; /* the state of the kind of call */
     void (*fini)(struct machine *machine);
+    void (*check_own)(const struct machine *machine); /* asserts its invariants; may be NULL */
 };
 
 /* ---------------------------------------------------------------- object.c */
@@ -71,6 +71,7 @@ enum areg_error object_init(struct machine *machine, const struct areg_call_requ
 /** Find the shards of the pool, and then begin the call. */
 void object_prepare(struct machine *machine);
 void object_fini(struct machine *machine);
+void object_check_state(const struct machine *machine);
 /** Take the metadata, the label and the condition. Errors have a detail, and change nothing. */
 enum areg_error object_take_options(struct machine *machine, const struct areg_object_options *options) MUST_USE;
 /** Allocate `own`, zeroed. NULL: the call has ended. */

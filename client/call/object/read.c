@@ -342,11 +342,23 @@ static void after_name(struct machine *machine, enum areg_error error)
         advance(machine);
 }
 
+static void check_reader(const struct machine *machine)
+{
+    const struct reader *reader = machine->object->own;
+    unsigned running_count = 0;
+    for (unsigned i = 0; i < OBJECT_WINDOW_MAX; i++) {
+        running_count += reader->gets[i].state == GET_RUNNING;
+        CHECK(reader->gets[i].state != GET_RUNNING || runner_is_running(&machine->runner, i));
+    }
+    CHECK(running_count == reader->running_count);
+}
+
 void object_read_begin(struct machine *machine)
 {
     struct reader *reader = object_own(machine, sizeof *reader, fini);
     if (!reader)
         return;
+    machine->object->check_own = check_reader;
     reader->window = (unsigned)u64_min(OBJECT_WINDOW_FIRST, machine->object->window_max);
     name_read(machine, after_name);
 }

@@ -504,12 +504,26 @@ static void after_upload(struct machine *machine, enum areg_error error)
         advance(machine);
 }
 
+static void check_writer(const struct machine *machine)
+{
+    const struct writer *writer = machine->object->own;
+    unsigned running_count = 0;
+    for (unsigned i = 0; i < OBJECT_WINDOW_MAX; i++) {
+        running_count += writer->puts[i].state == PUT_RUNNING;
+        CHECK(writer->puts[i].state != PUT_RUNNING || runner_is_running(&machine->runner, i));
+    }
+    CHECK(running_count == writer->running_count);
+    /* A commit or an abort waits for all pieces. */
+    CHECK(machine->step.kind != MACHINE_SUBMIT || machine->submitted == after_submit || running_count == 0);
+}
+
 void object_write_begin(struct machine *machine)
 {
     struct object_call *object = machine->object;
     struct writer *writer = object_own(machine, sizeof *writer, fini);
     if (!writer)
         return;
+    machine->object->check_own = check_writer;
     writer->window = (unsigned)u64_min(OBJECT_WINDOW_FIRST, object->window_max);
     if (PLANTED(PLANT_OBJECT_PIECE_FIRST) && !object->is_in_parts)
         object->id = object_new_id(machine);

@@ -290,6 +290,19 @@ void watcher_fini(struct machine *machine)
     free(machine->watcher);
 }
 
+void watcher_check_state(const struct machine *machine)
+{
+    const struct watcher *watcher = machine->watcher;
+    if (!watcher || machine->step.kind == MACHINE_DONE)
+        return;
+    CHECK(watcher->window >= 1 && watcher->window <= watcher->slot_count);
+    for (unsigned i = 0; i < watcher->slot_count; i++) {
+        CHECK((watcher->slots[i].state == SLOT_READING) == runner_is_running(&machine->runner, i));
+        /* A value stays in memory only while the application looks at it. */
+        CHECK(watcher->slots[i].state != SLOT_SHOWN || machine->step.kind == MACHINE_PAUSE);
+    }
+}
+
 /* ---------------------------------------------------------------- the wait for a key's next tag */
 
 /* The timeout of the next look begins when the wait ends. */

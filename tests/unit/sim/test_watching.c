@@ -335,7 +335,7 @@ static void reads_that_are_stuck_do_not_hold_up_other_keys(void **state)
     watch(&world, (struct watching_plan){.key_index = UINT32_MAX});
     calm_idle(&world.calm, 1100 * MS);
     for (unsigned i = 0; i < 10; i++)
-        assert_int_not_equal(world.calm.sim->clients[WATCHER].watcher->reads[i].engine_id, 0);
+        assert_true(runner_is_running(&world.calm.sim->clients[WATCHER].watcher->machine.runner, i));
     world.reads = 0;
     watching_await(world.calm.sim, WRITER);
     calm_fini(&world.calm);

@@ -52,17 +52,18 @@ static void next_admin(void)
 /* False: `is_halted` has become true. */
 static bool run_until(struct map_job *running, bool (*is_halted)(void))
 {
+    struct runner *runner = map_job_runner(running);
     for (unsigned turn = 0; turn < 10000; turn++) {
-        map_job_step(running, world.client, world.now_ns);
+        runner_run(runner, world.client, (struct machine_time){.now_ns = world.now_ns});
         if (map_job_result(running))
             return true;
         world_settle();
         for (; client_next_done(world.client, &world.done); world_drop())
-            assert_true(map_job_take(running, &world.done));
+            assert_true(runner_take(runner, (struct machine_time){.now_ns = world.now_ns}, &world.done));
         if (is_halted && is_halted())
             return false;
         uint64_t wake_ns = client_wake_ns(world.client);
-        wake_ns = map_job_wake_ns(running) < wake_ns ? map_job_wake_ns(running) : wake_ns;
+        wake_ns = runner_wake_ns(runner) < wake_ns ? runner_wake_ns(runner) : wake_ns;
         world.now_ns = wake_ns > world.now_ns ? wake_ns : world.now_ns;
         world_tick();
     }
