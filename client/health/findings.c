@@ -3,6 +3,8 @@
 #include "core/minmax.h"
 #include "core/rescue.h"
 
+#include <stdio.h>
+
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map)
 {
     if (!shard->has_current)
@@ -71,6 +73,18 @@ struct host_findings findings_of_host(const struct cluster_view *view, const str
             add_findings(&findings, shard, &shard->pending, host);
     }
     return findings;
+}
+
+const char *findings_state_text(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES])
+{
+    if (state == MEMBER_SILENT && host->status.has_lost_data)
+        return "not serving: its data is gone";
+    if (state == MEMBER_SILENT && host->status.is_unready)
+        return "not serving: starting with a new directory; stop no host until the other members have accepted it";
+    if (state != MEMBER_DENIED)
+        return member_state_row(state)->text;
+    snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
+    return text;
 }
 
 static bool serves(const struct config *config, const struct host_asked *host)

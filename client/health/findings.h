@@ -23,6 +23,9 @@ struct host_findings {
     bool is_full;
 };
 struct host_findings findings_of_host(const struct cluster_view *view, const struct host_asked *host);
+enum { STATE_TEXT_BYTES = 192 };
+/** "up", "down", "not serving: ...". The result may be `text`. */
+const char *findings_state_text(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES]);
 /** Whether the host's report on a shard counts: the shard is selected, and the host serves it. Takes SHARD_OTHERS. */
 bool findings_counts(const struct cluster_view *view, const struct host_asked *host, uint32_t shard);
 /** What the host lacks in the shards for which its report counts. */

@@ -264,7 +264,7 @@ static bool may_stop_server(const struct evidence *evidence, const struct config
             continue;
         const struct host_asked *host = hosts_find(evidence->hosts, evidence->host_count, &evidence->stopped[i]);
         const enum member_state state = member_state(config, (unsigned)position, host);
-        if (state != MEMBER_FENCED && state != MEMBER_FOREIGN && state != MEMBER_SILENT && state != MEMBER_STALLED)
+        if (member_state_row(state)->may_serve)
             return true;
     }
     return false;

@@ -5,6 +5,7 @@
 #include "client/health/facts.h"
 #include "client/health/host_status.h"
 #include "client/health/inquiry.h"
+#include "client/health/member_state.h"
 #include "client/port/direct.h"
 #include "core/figures.h"
 
@@ -89,17 +90,6 @@ bool host_keeps_data(const struct host_asked *host, const struct config *current
 /** Whether the host reports another cluster file than the one with this digest. */
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster);
 
-enum member_state {
-    MEMBER_UP,
-    MEMBER_STALLED, /* it would serve, but a commit hangs */
-    MEMBER_DOWN,
-    MEMBER_STRANGER, /* another id answers at its address */
-    MEMBER_SILENT,   /* running, but not serving: it has lost its disk, or has only just started */
-    MEMBER_DENIED,   /* running, but the connection was refused */
-    MEMBER_WAITING,  /* running, but it has only just started, and waits for other members */
-    MEMBER_FENCED,   /* running, but its data directory went back in time, or is damaged */
-    MEMBER_FOREIGN,  /* running, but started from another cluster file */
-};
 /** The state of a member, according to the replies in `host`; NULL means that it was not queried. */
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host);
 

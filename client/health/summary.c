@@ -4,48 +4,19 @@
 #include "client/health/census.h"
 #include "client/health/findings.h"
 
-const char *member_problem_name(enum member_problem problem)
-{
-    static const char *const NAMES[PROBLEM_COUNT] = {
-        [PROBLEM_DOWN] = "down",
-        [PROBLEM_STALLED] = "stalled",
-        [PROBLEM_DENIED] = "denied",
-        [PROBLEM_STRANGER] = "stranger",
-        [PROBLEM_STARTING] = "starting",
-        [PROBLEM_DATA_GONE] = "data_gone",
-        [PROBLEM_FENCED] = "fenced",
-        [PROBLEM_OTHER_CLUSTER] = "other_cluster",
-        [PROBLEM_NEW_ADDRESS] = "new_address",
-        [PROBLEM_CANNOT_REACH] = "cannot_reach",
-        [PROBLEM_FULL] = "full",
-        [PROBLEM_CATCHING_UP] = "catching_up",
-        [PROBLEM_LACKS_FRAGMENTS] = "lacks_fragments",
-        [PROBLEM_CORRUPT_RECORDS] = "corrupt_records",
-    };
-    return NAMES[problem];
-}
-
 static struct member_summary summarize_member(const struct cluster_view *view, const struct host_asked *host)
 {
     const struct host_findings findings = findings_of_host(view, host);
     const enum member_state state = findings.state;
+    const enum member_problem problem = member_state_row(state)->problem;
     const struct lack lack = findings_lack(view, host);
-    const bool is_gone = state == MEMBER_SILENT && host->status.has_lost_data;
     bool is_cut = false;
     for (unsigned i = 0; i < view->host_count; i++)
         is_cut |= findings_is_cut(view, host, &view->hosts[i]);
-    return (struct member_summary){
+    struct member_summary member = {
         .id = host->id,
         .is_up = state == MEMBER_UP,
         .has_problem = {
-            [PROBLEM_DOWN] = state == MEMBER_DOWN,
-            [PROBLEM_STALLED] = state == MEMBER_STALLED,
-            [PROBLEM_DENIED] = state == MEMBER_DENIED,
-            [PROBLEM_STRANGER] = state == MEMBER_STRANGER,
-            [PROBLEM_STARTING] = state == MEMBER_WAITING || (state == MEMBER_SILENT && !is_gone),
-            [PROBLEM_DATA_GONE] = is_gone,
-            [PROBLEM_FENCED] = state == MEMBER_FENCED,
-            [PROBLEM_OTHER_CLUSTER] = state == MEMBER_FOREIGN,
             [PROBLEM_NEW_ADDRESS] = host->new_address != NULL,
             [PROBLEM_CANNOT_REACH] = is_cut,
             [PROBLEM_FULL] = state == MEMBER_UP && findings.is_full,
@@ -53,6 +24,11 @@ static struct member_summary summarize_member(const struct cluster_view *view, c
             [PROBLEM_LACKS_FRAGMENTS] = !lack.is_catching_up && lack.damaged_count + lack.missing_count > 0,
             [PROBLEM_CORRUPT_RECORDS] = lack.bad_record_count > 0,
         }};
+    if (state == MEMBER_SILENT && host->status.has_lost_data)
+        member.has_problem[PROBLEM_DATA_GONE] = true;
+    else if (problem != PROBLEM_COUNT)
+        member.has_problem[problem] = true;
+    return member;
 }
 
 static void add_shard(struct pool_summary *pool, struct shard_health shard)

@@ -5,26 +5,6 @@
 #include "client/health/health.h"
 #include "client/health/view.h"
 
-enum member_problem {
-    PROBLEM_DOWN,
-    PROBLEM_STALLED,
-    PROBLEM_DENIED,
-    PROBLEM_STRANGER,
-    PROBLEM_STARTING,
-    PROBLEM_DATA_GONE,
-    PROBLEM_FENCED,
-    PROBLEM_OTHER_CLUSTER,
-    PROBLEM_NEW_ADDRESS,
-    PROBLEM_CANNOT_REACH,
-    PROBLEM_FULL,
-    PROBLEM_CATCHING_UP,
-    PROBLEM_LACKS_FRAGMENTS,
-    PROBLEM_CORRUPT_RECORDS,
-    PROBLEM_COUNT,
-};
-/** "cannot_reach". */
-const char *member_problem_name(enum member_problem problem);
-
 struct member_summary {
     struct host_id id;
     bool is_up; /* it serves all its configurations */

@@ -5,18 +5,8 @@
 #ifndef RECONFIG_PLAN_REMEDY_H
 #define RECONFIG_PLAN_REMEDY_H
 
+#include "client/health/member_state.h"
 #include "core/config.h"
-
-/** What a host is to one configuration. */
-enum standing {
-    STANDING_SERVES,
-    STANDING_STARTING, /* it has its data, and waits for other members */
-    STANDING_DOWN,
-    STANDING_GONE,    /* down, and the admin cannot start it */
-    STANDING_EMPTY,   /* it runs, but has lost its data */
-    STANDING_FENCED,  /* it runs on an old copy of its directory */
-    STANDING_DAMAGED, /* it runs, but has fenced itself because its index is damaged */
-};
 
 struct config_facts {
     const struct config *config; /* NULL: there is no such configuration */

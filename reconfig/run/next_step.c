@@ -4,6 +4,7 @@
 #include "client/health/findings.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
+#include "core/plant.h"
 #include "reconfig/run/rescue_advice.h"
 #include "reconfig/run/shard_facts.h"
 
@@ -135,7 +136,8 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
         const struct shard *shard = judged_shard(view, i, &guess);
         if (!shard)
             continue;
-        const struct shard_facts facts = shard_facts_of(view, shard, if_down);
+        struct shard_facts facts = shard_facts_of(view, shard, if_down);
+        facts.is_restored &= !PLANTED(PLANT_ADVICE_IGNORES_RESTORE);
         const struct remedy remedy =
             leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts, if_down));
         if (rank_of(view, &remedy, is_pending) > rank_of(view, &chosen, is_pending))

@@ -3,6 +3,7 @@
 #include "client/health/balance.h"
 #include "client/health/findings.h"
 #include "core/map_pools.h"
+#include "core/plant.h"
 #include "core/rescue.h"
 
 #include <string.h>
@@ -230,7 +231,7 @@ struct advised_command rescue_advice_make(const struct cluster_view *view, const
     const struct map *map = shards_founded_map(shards);
     struct advised_command command = advised_command_for(VERB_RESCUE, rescue);
     command.pool = pool;
-    command.is_forced = rescue->needs_force;
+    command.is_forced = rescue->needs_force && !PLANTED(PLANT_ADVICE_WITHOUT_FORCE);
     for (struct advised_host *host = command.hosts; host < command.hosts + command.host_count; host++)
         host->successor = successor_of(shards, host);
     find_heirs(view, SEARCH_SAME_SLOT, &command);

@@ -4,24 +4,10 @@
 
 static enum standing standing_of(enum member_state state, const struct host_asked *host, enum standing if_down)
 {
-    switch (state) {
-    case MEMBER_UP:
-        return STANDING_SERVES;
-    case MEMBER_WAITING:
-        return STANDING_STARTING;
-    case MEMBER_SILENT:
-        return STANDING_EMPTY;
-    case MEMBER_FENCED:
-        return host->status.is_old_copy ? STANDING_FENCED : STANDING_DAMAGED;
-    case MEMBER_DENIED:
-    case MEMBER_FOREIGN:
-    case MEMBER_STALLED:
-        return STANDING_DOWN; /* It runs, so it is not gone: a key, a cluster file or its disk is at fault. */
-    case MEMBER_DOWN:
-    case MEMBER_STRANGER:
-        break;
-    }
-    return if_down;
+    const enum standing standing = member_state_row(state)->standing;
+    if (standing == STANDING_FENCED && !host->status.is_old_copy)
+        return STANDING_DAMAGED;
+    return standing == STANDING_GONE ? if_down : standing;
 }
 
 /* The members of a new cluster serve only after they have recorded each other's incarnations. */

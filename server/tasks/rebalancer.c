@@ -117,7 +117,7 @@ static void take_greeting(struct rebalancer *self, uint64_t now_ns, const struct
 {
     const struct member *member = &self->config.members[self->watched];
     self->greeting_id = 0;
-    if (shard_moves_standing(&member->id, member->incarnation, done) == STANDING_UP)
+    if (shard_moves_state(&member->id, member->incarnation, done) == MEMBER_UP)
         self->heard_ns = now_ns;
     else
         self->watched = (self->watched + 1) % (unsigned)self->rank;

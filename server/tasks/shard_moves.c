@@ -186,25 +186,25 @@ uint64_t shard_moves_greet(const struct shard_moves *moves, struct client *clien
     return client_submit(client, now_ns, &op, &id) == AREG_OK ? id : 0;
 }
 
-enum host_standing shard_moves_standing(const struct host_id *id, uint64_t incarnation, const struct client_done *done)
+enum member_state shard_moves_state(const struct host_id *id, uint64_t incarnation, const struct client_done *done)
 {
     if (!host_id_equal(&done->hello.host, id) || done->fence == FENCE_WAITING)
-        return STANDING_SILENT;
+        return MEMBER_DOWN;
     if (done->fence != FENCE_NONE)
-        return STANDING_FENCED;
+        return MEMBER_FENCED;
     if (incarnation != 0 && incarnation != done->hello.incarnation)
-        return STANDING_EMPTY;
-    return done->hello.knows_maps ? STANDING_UP : STANDING_OLDER;
+        return MEMBER_SILENT;
+    return done->hello.knows_maps ? MEMBER_UP : MEMBER_MAPLESS;
 }
 
-/* Greet every host once for each map, or `again` and again. Returns whether every host has a standing. */
+/* Greet every host once for each map, or `again` and again. Returns whether every host has a state. */
 static bool greet_hosts(struct shard_moves *moves, struct client *client, uint64_t now_ns, bool again)
 {
     bool are_known = true;
     for (unsigned i = 0; i < moves->map->host_count; i++) {
         struct greeted_host *host = &moves->hosts[i];
-        are_known &= host->standing != STANDING_UNASKED;
-        if (host->id != 0 || (!again && host->standing != STANDING_UNASKED))
+        are_known &= host->state != MEMBER_UNASKED;
+        if (host->id != 0 || (!again && host->state != MEMBER_UNASKED))
             continue;
         if (host->due_ns <= now_ns) {
             struct member member = {.id = moves->map->hosts[i].id};
@@ -222,9 +222,9 @@ static void take_greeting(struct shard_moves *moves, unsigned position, uint64_t
     struct greeted_host *host = &moves->hosts[position];
     const struct map_host *listed = &moves->map->hosts[position];
     host->id = 0;
-    host->standing = shard_moves_standing(&listed->id, listed->incarnation, done);
+    host->state = shard_moves_state(&listed->id, listed->incarnation, done);
     host->has_map |= done->fence <= FENCE_WAITING && done->hello.copy_serial >= moves->map->serial;
-    host->due_ns = now_ns + (host->standing == STANDING_UP && host->has_map ? GREET_UP_NS : GREET_DOWN_NS);
+    host->due_ns = now_ns + (host->state == MEMBER_UP && host->has_map ? GREET_UP_NS : GREET_DOWN_NS);
 }
 
 enum { ADVICE_BYTES = HOST_ID_BYTES_MAX + 48 };
@@ -246,16 +246,16 @@ static void wait_for_host(struct shard_moves *moves, unsigned position)
 {
     const char *id = moves->map->hosts[position].id.text;
     const char *address = moves->map->hosts[position].address;
-    const enum host_standing standing = moves->hosts[position].standing;
+    const enum member_state state = moves->hosts[position].state;
     char advice[ADVICE_BYTES];
-    if (standing == STANDING_SILENT)
+    if (state == MEMBER_DOWN)
         HOLD_UP(moves, "%s does not serve at %s: start it, or run: %s", id, address,
                 advise_on_loss(moves->map, position, advice));
-    else if (standing == STANDING_OLDER)
+    else if (state == MEMBER_MAPLESS)
         HOLD_UP(moves, "%s runs a release before 0.2.0: upgrade it", id);
-    else if (standing == STANDING_EMPTY)
+    else if (state == MEMBER_SILENT)
         HOLD_UP(moves, "%s has lost its data; to rebuild it, run: areg-reconfig host add %s@%s", id, id, address);
-    else if (standing == STANDING_FENCED)
+    else if (state == MEMBER_FENCED)
         HOLD_UP(moves, "%s is fenced: start it with an empty directory, and run: areg-reconfig host add %s@%s", id, id,
                 address);
 }
@@ -268,7 +268,7 @@ static bool may_free_name(struct shard_moves *moves)
         char advice[ADVICE_BYTES];
         if (moves->hosts[i].has_map)
             continue;
-        if (moves->hosts[i].standing != STANDING_UNASKED)
+        if (moves->hosts[i].state != MEMBER_UNASKED)
             HOLD_UP(
                 moves,
                 "the name of a deleted pool stays taken until %s has stored the deletion: start that host, or run: %s",
@@ -335,13 +335,13 @@ static void put_off(struct shard_moves *moves, struct shard_work *work, uint64_t
     wake_at(moves, work->again_ns);
 }
 
-/* Those of the present members `among` whose hosts have this standing. */
+/* Those of the present members `among` whose hosts have this state. */
 static struct voters members_that_are(const struct shard_moves *moves, const struct shard_work *work,
-                                      struct voters among, enum host_standing standing)
+                                      struct voters among, enum member_state state)
 {
     struct voters members = {0};
     for (unsigned i = 0; i < work->code.n; i++)
-        if (voters_has(among, i) && moves->hosts[work->positions[i]].standing == standing)
+        if (voters_has(among, i) && moves->hosts[work->positions[i]].state == state)
             voters_add(&members, i);
     return members;
 }
@@ -350,9 +350,9 @@ static struct voters members_that_are(const struct shard_moves *moves, const str
 static bool has_sources(const struct shard_moves *moves, const struct shard_work *work)
 {
     struct voters sources = voters_minus(voters_all(work->code.n), voters_union(work->in_map, work->renewed));
-    sources = voters_union(sources, members_that_are(moves, work, work->renewed, STANDING_EMPTY));
-    sources = voters_union(sources, members_that_are(moves, work, work->in_map, STANDING_OLDER));
-    sources = voters_union(sources, members_that_are(moves, work, work->in_map, STANDING_UP));
+    sources = voters_union(sources, members_that_are(moves, work, work->renewed, MEMBER_SILENT));
+    sources = voters_union(sources, members_that_are(moves, work, work->in_map, MEMBER_MAPLESS));
+    sources = voters_union(sources, members_that_are(moves, work, work->in_map, MEMBER_UP));
     return code_is_quorum(work->code, QUORUM_WRITE, sources);
 }
 
@@ -361,7 +361,7 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
 {
     /* Without sources, the change would stay pending, and make the rescue longer. Look again to see that rescue. */
     if (!has_sources(moves, work)) {
-        if (members_that_are(moves, work, work->in_map, STANDING_UNASKED).bits == 0) {
+        if (members_that_are(moves, work, work->in_map, MEMBER_UNASKED).bits == 0) {
             work->state = SHARD_UNKNOWN;
             put_off(moves, work, now_ns, "too few of its members serve");
         }
@@ -371,9 +371,9 @@ static bool try_change(struct shard_moves *moves, struct client *client, uint64_
     work->failure[0] = 0;
     for (unsigned i = 0; i < work->pool->code.n; i++) {
         const struct greeted_host *host = &moves->hosts[work->wanted[i]];
-        if (host->standing != STANDING_UP) {
+        if (host->state != MEMBER_UP) {
             wait_for_host(moves, work->wanted[i]);
-            return host->standing != STANDING_UNASKED;
+            return host->state != MEMBER_UNASKED;
         }
         const uint64_t bytes_max =
             host->received_count < RECEIVED_COUNT_MAX ? RECEIVED_BYTES_MAX : RECEIVED_BYTES_SMALL;
@@ -423,7 +423,7 @@ static unsigned take_stock(struct shard_moves *moves)
         states |= 1u << (is_retried ? SHARD_UNWANTED : work->state);
         if (work->state == SHARD_UNWANTED)
             work->goes_first = work->shard == MAP_SHARD ||
-                               voters_count(members_that_are(moves, work, work->in_map, STANDING_UP)) < work->code.n;
+                               voters_count(members_that_are(moves, work, work->in_map, MEMBER_UP)) < work->code.n;
         else
             work->goes_first = work->state != SHARD_UNSWEPT && !is_retried;
         moves->status.left_count += work->state != SHARD_DONE;

@@ -12,13 +12,12 @@
 #define SERVER_TASKS_SHARD_MOVES_H
 
 #include "client/engine/client.h"
+#include "client/health/member_state.h"
 #include "core/shard_table.h"
 #include "server/tasks/task_status.h"
 
 /* So many changes run at a time, and as many looks and sweeps. That leaves room in the engine for the other tasks. */
 enum { MOVES_RUN_COUNT_MAX = 64 };
-
-enum host_standing { STANDING_UNASKED, STANDING_UP, STANDING_SILENT, STANDING_OLDER, STANDING_EMPTY, STANDING_FENCED };
 
 /** Zero it. */
 struct shard_moves {
@@ -38,7 +37,7 @@ struct shard_moves {
     uint64_t begun_ns; /* of this map */
     struct shard_table shards;
     struct greeted_host {
-        enum host_standing standing;
+        enum member_state state;
         bool has_map;
         uint64_t id; /* of the running greeting; 0: none */
         uint64_t due_ns;
@@ -69,6 +68,6 @@ void shard_moves_take(struct shard_moves *moves, uint64_t now_ns, const struct c
 uint64_t shard_moves_greet(const struct shard_moves *moves, struct client *client, uint64_t now_ns,
                            const struct member *host);
 /** What the outcome of a greeting says about the host with this id and incarnation (0: any). */
-enum host_standing shard_moves_standing(const struct host_id *id, uint64_t incarnation, const struct client_done *done);
+enum member_state shard_moves_state(const struct host_id *id, uint64_t incarnation, const struct client_done *done);
 
 #endif

@@ -268,7 +268,7 @@ static void step_sweep(struct sweeper *self, uint32_t position, struct client *c
 static void take_greeting(struct sweep *sweep, const struct client_done *done)
 {
     sweep->greeting_id = 0;
-    if (shard_moves_standing(&sweep->greeted.id, sweep->greeted.incarnation, done) == STANDING_UP)
+    if (shard_moves_state(&sweep->greeted.id, sweep->greeted.incarnation, done) == MEMBER_UP)
         leave_shard(sweep);
     else
         sweep->silent_count++;

@@ -122,28 +122,6 @@ void findings_print_refusal(FILE *to, const struct shard *shard, const struct sh
 
 /* ---------------------------------------------------------------- hosts */
 
-const char *findings_state_text(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES])
-{
-    static const char *const texts[] = {
-        [MEMBER_UP] = "up",
-        [MEMBER_STALLED] = "not serving: stalled in a commit; check its disk",
-        [MEMBER_DOWN] = "down",
-        [MEMBER_STRANGER] = "another host answers at its address",
-        [MEMBER_SILENT] = "not serving: its data is gone, or it is still starting",
-        [MEMBER_WAITING] = "not serving: starting, and waiting for other members",
-        [MEMBER_FENCED] = "not serving: fenced",
-        [MEMBER_FOREIGN] = "not serving: started from another cluster file (genesis)",
-    };
-    if (state == MEMBER_SILENT && host->status.has_lost_data)
-        return "not serving: its data is gone";
-    if (state == MEMBER_SILENT && host->status.is_unready)
-        return "not serving: starting with a new directory; stop no host until the other members have accepted it";
-    if (state != MEMBER_DENIED)
-        return texts[state];
-    snprintf(text, STATE_TEXT_BYTES, "denied: %s", denial_sentence(host->denial));
-    return text;
-}
-
 static void warn_of_cuts(FILE *to, const struct cluster_view *view, const struct host_asked *host)
 {
     unsigned count = 0;

@@ -14,9 +14,6 @@ const char *findings_change_sentence(enum change_state change);
 void findings_print_refusal(FILE *to, const struct shard *shard, const struct shard_health *health,
                             enum shortage shortage);
 
-enum { STATE_TEXT_BYTES = 192 };
-/** "up", "down", "not serving: ...". The result may be `text`. */
-const char *findings_state_text(enum member_state state, const struct host_asked *host, char text[STATE_TEXT_BYTES]);
 /** A line for each problem of a host that the table of hosts cannot explain. */
 void findings_print_warnings(FILE *to, const struct cluster *cluster, const struct cluster_view *view);
 
