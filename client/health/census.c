@@ -4,6 +4,7 @@
 #include "core/minmax.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -306,47 +307,55 @@ void census_print_scrubs(FILE *to, const struct cluster_view *view)
 
 /* ---------------------------------------------------------------- JSON */
 
-static void print_hosts_json(FILE *to, const struct cluster_view *view, host_test_fn *passes, const char *name)
+static void print_hosts_json(struct json_writer *json, const char *name, const struct cluster_view *view,
+                             host_test_fn *passes)
 {
-    fprintf(to, ",\"%s\":[", name);
-    for (unsigned i = 0, count = 0; i < view->host_count; i++)
+    json_begin_array(json, name);
+    for (unsigned i = 0; i < view->host_count; i++)
         if (passes(view, &view->hosts[i]))
-            fprintf(to, "%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
-    fputc(']', to);
+            json_string(json, NULL, view->hosts[i].id.text);
+    json_end_array(json);
 }
 
-static void print_string_json(FILE *to, const char *name, const struct json_field *field)
+static void print_string_json(struct json_writer *json, const char *name, const struct json_field *field)
 {
     char text[KEY_JSON_BYTES_MAX];
     size_t bytes;
     const bool is_valid = unescape(field, text, &bytes) && json_is_utf8(text, bytes);
-    fprintf(to, ",\"%s\":", name);
-    json_print_string(to, text, is_valid ? bytes : 0);
+    json_substring(json, name, text, is_valid ? bytes : 0);
 }
 
-void census_print_json(FILE *to, const struct cluster_view *view, const struct census *census)
+static void print_key_json(struct json_writer *json, const struct cluster_view *view, const struct lacking_key *key)
+{
+    json_begin_object(json, NULL);
+    json_uint(json, "shard", key->shard);
+    json_string(json, "pool", pool_of(view, key->shard));
+    print_string_json(json, key->is_base64 ? "key_base64" : "key", &key->key);
+    if (key->object.text)
+        print_string_json(json, key->is_object_base64 ? "object_base64" : "object", &key->object);
+    print_string_json(json, "state", &key->state);
+    json_end_object(json);
+}
+
+void census_print_json(struct json_writer *json, const struct cluster_view *view, const struct census *census)
 {
     uint64_t age_s = 0;
-    fprintf(to, "\"data\":{\"lacking\":%" PRIu64 ",\"lacking_is_exact\":%s,\"lost\":%" PRIu64 ",\"lost_is_exact\":%s",
-            census->lacking.count, census->lacking.is_exact ? "true" : "false", census->lost.count,
-            census->lost.is_exact ? "true" : "false");
-    fputs(",\"registers\":[", to);
-    for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++) {
-        fprintf(to, "%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\"", key > census->keys ? "," : "", key->shard,
-                pool_of(view, key->shard));
-        print_string_json(to, key->is_base64 ? "key_base64" : "key", &key->key);
-        if (key->object.text)
-            print_string_json(to, key->is_object_base64 ? "object_base64" : "object", &key->object);
-        print_string_json(to, "state", &key->state);
-        fputc('}', to);
-    }
-    fputc(']', to);
-    print_hosts_json(to, view, is_catching_up, "catching_up");
-    print_hosts_json(to, view, is_unchecked, "not_checked");
-    print_hosts_json(to, view, is_scrubbing, "scrubbing");
-    print_hosts_json(to, view, is_never_scrubbed, "never_scrubbed");
+    json_begin_object(json, "data");
+    json_uint(json, "lacking", census->lacking.count);
+    json_bool(json, "lacking_is_exact", census->lacking.is_exact);
+    json_uint(json, "lost", census->lost.count);
+    json_bool(json, "lost_is_exact", census->lost.is_exact);
+    json_begin_array(json, "registers");
+    for (const struct lacking_key *key = census->keys; key < census->keys + census->key_count; key++)
+        print_key_json(json, view, key);
+    json_end_array(json);
+    print_hosts_json(json, "catching_up", view, is_catching_up);
+    print_hosts_json(json, "not_checked", view, is_unchecked);
+    print_hosts_json(json, "scrubbing", view, is_scrubbing);
+    print_hosts_json(json, "never_scrubbed", view, is_never_scrubbed);
     if (census_scrub_age(view, &age_s))
-        fprintf(to, ",\"scrub_age_s\":%" PRIu64 "}", age_s);
+        json_uint(json, "scrub_age_s", age_s);
     else
-        fputs(",\"scrub_age_s\":null}", to);
+        json_null(json, "scrub_age_s");
+    json_end_object(json);
 }

@@ -4,6 +4,7 @@
 
 #include "client/health/lack.h"
 #include "client/health/view.h"
+#include "core/text/json_writer.h"
 
 #include <stdio.h>
 
@@ -32,6 +33,6 @@ void census_print(FILE *to, const struct cluster_view *view, const struct census
 /** The line "scrub: ..."; nothing if no member checks its data. */
 void census_print_scrubs(FILE *to, const struct cluster_view *view);
 /** `"data":{...}`. */
-void census_print_json(FILE *to, const struct cluster_view *view, const struct census *census);
+void census_print_json(struct json_writer *json, const struct cluster_view *view, const struct census *census);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "core/minmax.h"
 #include "core/text/append.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -42,10 +43,14 @@ const char *lack_print(struct lack lack, char text[LACK_TEXT_BYTES])
     return text;
 }
 
-void lack_print_json(FILE *to, struct lack lack)
+void lack_print_json(struct json_writer *json, const char *name, struct lack lack)
 {
-    fprintf(to, "{\"damaged\":%" PRIu64 ",\"missing\":%" PRIu64 ",\"bad_records\":%" PRIu64 ",\"lost\":%" PRIu64 "}",
-            lack.damaged_count, lack.missing_count, lack.bad_record_count, lack.lost_count);
+    json_begin_object(json, name);
+    json_uint(json, "damaged", lack.damaged_count);
+    json_uint(json, "missing", lack.missing_count);
+    json_uint(json, "bad_records", lack.bad_record_count);
+    json_uint(json, "lost", lack.lost_count);
+    json_end_object(json);
 }
 
 /* ---------------------------------------------------------------- shards */

@@ -5,9 +5,8 @@
 #include "core/key.h"
 #include "core/key_page.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
 static enum areg_error add_page(struct lost_keys *lost, const struct shard *shard, struct slice page)
@@ -94,14 +93,12 @@ struct slice lost_object(const struct pool *pool, struct slice key)
     return pool && pool->kind == POOL_OBJECTS && object_key_parse(key, &place) ? place.name : (struct slice){0};
 }
 
-void lost_key_print_json(FILE *to, const struct pool *pool, struct slice key)
+void lost_key_print_json(struct json_writer *json, const struct pool *pool, struct slice key)
 {
     const struct slice name = lost_object(pool, key);
-    json_print_member(to, "key", key.at, key.bytes);
-    if (name.bytes == 0)
-        return;
-    fputc(',', to);
-    json_print_member(to, "object", name.at, name.bytes);
+    json_bytes(json, "key", key.at, key.bytes);
+    if (name.bytes > 0)
+        json_bytes(json, "object", name.at, name.bytes);
 }
 
 void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, const struct map *map)
@@ -116,14 +113,16 @@ void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, c
     }
 }
 
-void lost_keys_print_json(FILE *to, const struct lost_keys *lost)
+void lost_keys_print_json(struct json_writer *json, const char *name, const struct lost_keys *lost)
 {
-    fputc('[', to);
+    json_begin_array(json, name);
     for (size_t i = 0; i < lost->count; i++) {
-        fprintf(to, "%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\",", i > 0 ? "," : "", lost->at[i].shard,
-                lost->at[i].pool->name);
-        lost_key_print_json(to, lost->at[i].pool, lost->at[i].key);
-        fputs(",\"state\":\"lost\"}", to);
+        json_begin_object(json, NULL);
+        json_uint(json, "shard", lost->at[i].shard);
+        json_string(json, "pool", lost->at[i].pool->name);
+        lost_key_print_json(json, lost->at[i].pool, lost->at[i].key);
+        json_string(json, "state", "lost");
+        json_end_object(json);
     }
-    fputc(']', to);
+    json_end_array(json);
 }

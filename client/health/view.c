@@ -3,6 +3,7 @@
 #include "client/engine/moved.h"
 #include "client/health/health.h"
 #include "client/health/lost.h"
+#include "core/text/json_writer.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -269,8 +270,9 @@ enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view
             error = lost_keys_add(&lost, inquiry, shard, view->hosts, view->host_count);
     size_t bytes;
     FILE *text = error ? NULL : open_memstream(&view->stuck_keys, &bytes);
+    struct json_writer json = json_writer_on(text);
     if (text)
-        lost_keys_print_json(text, &lost);
+        lost_keys_print_json(&json, NULL, &lost);
     view->stuck_count = lost.count;
     view->has_more_stuck = lost.has_more;
     lost_keys_fini(&lost);

@@ -1,6 +1,6 @@
 #include "core/text/json.h"
 
-#include <string.h>
+#include <stdint.h>
 
 /* The length of the well-formed sequence at `at`; 0 if there is none. */
 static size_t sequence_bytes(const uint8_t *at, size_t left_bytes)
@@ -32,56 +32,4 @@ bool json_is_utf8(const void *data, size_t bytes)
         bytes -= sequence;
     }
     return true;
-}
-
-void json_print_string(FILE *to, const void *data, size_t bytes)
-{
-    const uint8_t *at = data;
-    fputc('"', to);
-    for (size_t i = 0; i < bytes; i++) {
-        if (at[i] == '"' || at[i] == '\\')
-            fprintf(to, "\\%c", at[i]);
-        else if (at[i] == '\n')
-            fputs("\\n", to);
-        else if (at[i] == '\t')
-            fputs("\\t", to);
-        else if (at[i] < 0x20 || at[i] == 0x7F)
-            fprintf(to, "\\u%04x", at[i]);
-        else
-            fputc(at[i], to);
-    }
-    fputc('"', to);
-}
-
-static void print_base64(FILE *to, const uint8_t *at, size_t bytes)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    fputc('"', to);
-    for (size_t i = 0; i < bytes; i += 3) {
-        const size_t group_bytes = bytes - i < 3 ? bytes - i : 3;
-        uint32_t group = (uint32_t)at[i] << 16;
-        group |= group_bytes > 1 ? (uint32_t)at[i + 1] << 8 : 0;
-        group |= group_bytes > 2 ? at[i + 2] : 0;
-        fputc(digits[group >> 18], to);
-        fputc(digits[group >> 12 & 63], to);
-        fputc(group_bytes > 1 ? digits[group >> 6 & 63] : '=', to);
-        fputc(group_bytes > 2 ? digits[group & 63] : '=', to);
-    }
-    fputc('"', to);
-}
-
-void json_print_member(FILE *to, const char *name, const void *data, size_t bytes)
-{
-    const bool is_text = json_is_utf8(data, bytes);
-    fprintf(to, "\"%s%s\":", name, is_text ? "" : "_base64");
-    if (is_text)
-        json_print_string(to, data, bytes);
-    else
-        print_base64(to, data, bytes);
-}
-
-void json_print_next(FILE *to, const char *name, const char *text)
-{
-    fprintf(to, ",\"%s\":", name);
-    json_print_string(to, text, strlen(text));
 }

@@ -2,14 +2,14 @@
 
 #include "client/lib/backup/export.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 struct printer {
     const struct call *call;
-    bool has_printed;
+    struct json_writer *json; /* NULL without --json */
 };
 
 static void print_finding(const struct areg_problem *problem, void *arg)
@@ -19,12 +19,12 @@ static void print_finding(const struct areg_problem *problem, void *arg)
     const void *name = problem->key ? problem->key : "";
     char *completed = call_complete(printer->call, problem->detail);
     const char *message = completed ? completed : problem->detail;
-    if (printer->call->flags.json) {
-        printf("%s{\"is_broken\":%s,", printer->has_printed ? "," : "", is_broken ? "true" : "false");
-        json_print_member(stdout, "name", name, problem->key_bytes);
-        putchar(',');
-        json_print_member(stdout, "message", message, strlen(message));
-        putchar('}');
+    if (printer->json) {
+        json_begin_object(printer->json, NULL);
+        json_bool(printer->json, "is_broken", is_broken);
+        json_bytes(printer->json, "name", name, problem->key_bytes);
+        json_text(printer->json, "message", message);
+        json_end_object(printer->json);
     } else {
         fputs(is_broken ? "broken: " : "warning: ", stdout);
         escape_print_bytes(stdout, name, problem->key_bytes);
@@ -32,22 +32,24 @@ static void print_finding(const struct areg_problem *problem, void *arg)
         escape_print_message(stdout, message);
         putchar('\n');
     }
-    printer->has_printed = true;
     free(completed);
 }
 
-enum exit_code broken_print(const struct admin *admin, uint32_t timeout_ms, uint64_t *broken_count)
+enum exit_code broken_print(const struct admin *admin, struct json_writer *json, uint32_t timeout_ms,
+                            uint64_t *broken_count)
 {
-    struct printer printer = {.call = admin->call};
+    struct printer printer = {.call = admin->call, .json = json};
     const struct areg_export_options options = {.struct_bytes = sizeof options,
                                                 .timeout_ms = timeout_ms,
                                                 .pool = admin->pool_name,
                                                 .problem = print_finding,
                                                 .arg = &printer};
     struct areg_backup_report report = {.struct_bytes = sizeof report};
-    fputs(admin->call->flags.json ? ",\"findings\":[" : "", stdout);
+    if (json)
+        json_begin_array(json, "findings");
     const enum areg_error error = export_check(admin->client, &options, &report);
-    fputs(admin->call->flags.json ? "]" : "", stdout);
+    if (json)
+        json_end_array(json);
     *broken_count = report.unreadable_count;
     if (!error)
         return EXIT_CODE_OK;

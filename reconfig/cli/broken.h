@@ -2,12 +2,14 @@
 #ifndef RECONFIG_CLI_BROKEN_H
 #define RECONFIG_CLI_BROKEN_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/program.h"
 
 /**
- * Check the selected pools, and print a line for each finding; with --json, the member `,"findings":[...]`.
+ * Check the selected pools, and print a line for each finding; with `json`, the member "findings" instead.
  * `*broken_count` gets those that are certain. An exit code means that the check is incomplete.
  */
-enum exit_code broken_print(const struct admin *admin, uint32_t timeout_ms, uint64_t *broken_count) MUST_USE;
+enum exit_code broken_print(const struct admin *admin, struct json_writer *json, uint32_t timeout_ms,
+                            uint64_t *broken_count) MUST_USE;
 
 #endif

@@ -5,6 +5,7 @@
 #include "core/address.h"
 #include "core/check.h"
 #include "core/map_pools.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/forecast.h"
@@ -237,15 +238,11 @@ static void reset(struct edit *edit)
 
 /* ---------------------------------------------------------------- showing and writing */
 
-static void begin_json(const struct edit *edit)
+static void print_plan_json(struct json_writer *json, const struct edit *edit)
 {
-    fputs("{\"v\":1,", stdout);
-    if (edit->is_apply) {
-        proposal_print_json(&edit->proposal, stdout);
-        putchar(',');
-    }
-    outlook_print_json(&edit->outlook, edit->admin->call, stdout);
-    putchar(',');
+    if (edit->is_apply)
+        proposal_print_json(json, &edit->proposal);
+    outlook_print_json(json, &edit->outlook, edit->admin->call);
 }
 
 static enum exit_code show_plan(struct edit *edit)
@@ -257,8 +254,10 @@ static enum exit_code show_plan(struct edit *edit)
     if (is_denied)
         problems_add(problems, EXIT_CODE_DENIED, "the change needs an admin's key");
     if (edit->admin->call->flags.json) {
-        begin_json(edit);
-        problems_print_json(edit->admin->call, problems);
+        struct json_writer json = json_begin_document(stdout);
+        print_plan_json(&json, edit);
+        problems_print_json(&json, "problems", edit->admin->call, problems);
+        json_end_document(&json);
     } else {
         outlook_print(&edit->outlook, edit->admin->call, stdout);
         problems_print(edit->admin, problems, edit->is_apply ? edit->proposal.id : NULL, is_kept);
@@ -320,10 +319,14 @@ static enum exit_code await_hosts(struct edit *edit, struct map *map)
     follow.runs.completes_all = map == edit->base && !edit->pool_name; /* The command is repeated. */
     if (!code && !edit->flags->is_detached)
         follow_wait(&follow);
-    if (!code && call->flags.json)
-        begin_json(edit);
-    if (!code)
-        code = follow_report(&follow);
+    if (!code && call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        print_plan_json(&json, edit);
+        code = follow_report(&follow, &json);
+        json_end_document(&json);
+    } else if (!code) {
+        code = follow_report(&follow, NULL);
+    }
     if (!code && !follow_is_done(&follow))
         call_say(call, "hosts complete the change; to watch it, run: areg-reconfig progress");
     else if (!code && follow.latest->serial > map->serial)

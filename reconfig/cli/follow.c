@@ -4,6 +4,7 @@
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/overflow.h"
 #include "reconfig/cli/print/map_print.h"
@@ -301,10 +302,11 @@ static void print_pools(const struct follow *follow)
 }
 
 /* Only a host that has left the map can be in no later configuration. */
-static void print_discarded(const struct follow *follow, bool has_overflow)
+static void print_discarded(const struct follow *follow, struct json_writer *json, bool has_overflow)
 {
-    const bool is_json = follow->admin->call->flags.json;
     unsigned count = 0;
+    if (json)
+        json_begin_array(json, "discard");
     for (const struct map_host *host = follow->map->hosts; host < follow->map->hosts + follow->map->host_count;
          host++) {
         if (!follow->awaits_hosts || !host->is_leaving || find_leaving(follow, host))
@@ -316,30 +318,32 @@ static void print_discarded(const struct follow *follow, bool has_overflow)
                       host->id.text, host->id.text, host->address);
             continue;
         }
-        if (is_json)
-            printf("%s\"%s\"", count > 0 ? "," : "", host->id.text);
+        if (json)
+            json_string(json, NULL, host->id.text);
         else
             printf("%s %s", count > 0 ? "" : "can be decommissioned:", host->id.text);
         count++;
     }
-    if (is_json || count > 0)
-        puts(is_json ? "]}" : "");
+    if (json)
+        json_end_array(json);
+    else if (count > 0)
+        putchar('\n');
     fflush(stdout);
     if (count > 0)
         watch_advise_keys(follow->admin);
 }
 
-enum exit_code follow_report(const struct follow *follow)
+enum exit_code follow_report(const struct follow *follow, struct json_writer *json)
 {
     const struct call *call = follow->admin->call;
-    if (call->flags.json)
-        printf("\"outcome\":\"%s\",", follow_is_done(follow) ? "finalized" : "pending");
+    if (json)
+        json_string(json, "outcome", follow_is_done(follow) ? "finalized" : "pending");
     else
         print_pools(follow);
     const enum exit_code overflow =
         follow_is_done(follow) ? overflow_check(follow->shards, &follow->runs) : EXIT_CODE_OK;
-    watch_print_results(&follow->runs);
-    print_discarded(follow, overflow != EXIT_CODE_OK);
+    watch_print_results(&follow->runs, json);
+    print_discarded(follow, json, overflow != EXIT_CODE_OK);
     for (unsigned i = 0; i < follow->obstacles.count; i++)
         call_warn(call, "no progress: %s", follow->obstacles.texts[i]);
     if (follow->runs.was_interrupted && follow->admin->explains_signal)

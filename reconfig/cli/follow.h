@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_FOLLOW_H
 #define RECONFIG_CLI_FOLLOW_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/proposal.h"
 #include "reconfig/cli/runs.h"
 
@@ -31,10 +32,10 @@ void follow_wait(struct follow *follow);
 /** Fill in `obstacles`, as the rebalancer and the workers report them. */
 void follow_find_obstacles(struct follow *follow);
 /**
- * Print one line for each pool, and the hosts that can be decommissioned; with --json, the last members of a document.
+ * Print one line for each pool, and the hosts that can be decommissioned; with `json`, members of it instead.
  * Work that is left is an error only after follow_wait(). Hosts that have found no room are one in any case.
  */
-enum exit_code follow_report(const struct follow *follow);
+enum exit_code follow_report(const struct follow *follow, struct json_writer *json);
 
 /** The runs of one pool. */
 struct pool_progress {

@@ -1,11 +1,11 @@
 #include "reconfig/cli/map_history.h"
 
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
 
 #include <inttypes.h>
-#include <string.h>
+#include <stdlib.h>
 
 /* Each read gives the map that is kept in the place of a serial number. After a gap, that may be a much older one. */
 void map_history_read(const struct admin *admin, struct map_history *history)
@@ -36,12 +36,12 @@ void map_history_fini(struct map_history *history)
 }
 
 /* `before` is NULL for the oldest map. */
-static void print_changes(const struct map *before, const struct map *map)
+static void print_changes(FILE *to, const struct map *before, const struct map *map)
 {
     if (!before)
-        printf("%u hosts, %u pool%s", map->host_count, map->pool_count - 1, map->pool_count == 2 ? "" : "s");
-    else if (map_print_changes(stdout, before, map, "; ") == 0)
-        fputs(before->time_ns == map->time_ns ? "restores the map" : "places shards anew", stdout);
+        fprintf(to, "%u hosts, %u pool%s", map->host_count, map->pool_count - 1, map->pool_count == 2 ? "" : "s");
+    else if (map_print_changes(to, before, map, "; ") == 0)
+        fputs(before->time_ns == map->time_ns ? "restores the map" : "places shards anew", to);
 }
 
 /* A map that only continues an edit, or sets its pace, has that edit's time, author and reason. */
@@ -50,7 +50,7 @@ static void print_text_row(const struct map *before, const struct map *map)
     char time[TIME_TEXT_BYTES];
     const bool is_signed = !before || before->time_ns != map->time_ns;
     printf("map %-4" PRIu64 " %-20s  ", map->serial, is_signed ? print_time(map->time_ns, time) : "");
-    print_changes(before, map);
+    print_changes(stdout, before, map);
     if (is_signed) {
         fputs("; by ", stdout);
         print_text(stdout, map->author);
@@ -60,29 +60,40 @@ static void print_text_row(const struct map *before, const struct map *map)
     putchar('\n');
 }
 
-/* The changes consist of ids, addresses, names and numbers, which need no escapes. */
-static void print_json_row(const struct map *before, const struct map *map)
+static void print_json_row(struct json_writer *json, const struct map *before, const struct map *map)
 {
     char time[TIME_TEXT_BYTES];
-    printf("%s{\"serial\":%" PRIu64 ",\"time\":\"%s\",", before ? "," : "", map->serial,
-           print_time(map->time_ns, time));
-    json_print_member(stdout, "author", map->author, strlen(map->author));
-    putchar(',');
-    json_print_member(stdout, "reason", map->reason, strlen(map->reason));
-    fputs(",\"changes\":\"", stdout);
-    print_changes(before, map);
-    fputs("\"}", stdout);
+    char *changes = NULL;
+    size_t changes_bytes;
+    FILE *to = open_memstream(&changes, &changes_bytes);
+    if (to)
+        print_changes(to, before, map);
+    const bool has_changes = to && fclose(to) == 0 && changes;
+    json_begin_object(json, NULL);
+    json_uint(json, "serial", map->serial);
+    json_string(json, "time", print_time(map->time_ns, time));
+    json_text(json, "author", map->author);
+    json_text(json, "reason", map->reason);
+    json_string(json, "changes", has_changes ? changes : areg_strerror(AREG_ENOMEM));
+    json_end_object(json);
+    free(changes);
 }
 
-enum exit_code map_history_print(const struct admin *admin)
+enum exit_code map_history_print(const struct admin *admin, struct json_writer *json)
 {
-    const bool is_json = admin->call->flags.json;
     struct map_history history;
     map_history_read(admin, &history);
-    fputs(is_json ? "\"maps\":[" : "", stdout);
-    for (unsigned i = history.count; i-- > 0;)
-        (is_json ? print_json_row : print_text_row)(i + 1 < history.count ? history.at[i + 1] : NULL, history.at[i]);
-    fputs(is_json ? "]}\n" : "", stdout);
+    if (json)
+        json_begin_array(json, "maps");
+    for (unsigned i = history.count; i-- > 0;) {
+        const struct map *before = i + 1 < history.count ? history.at[i + 1] : NULL;
+        if (json)
+            print_json_row(json, before, history.at[i]);
+        else
+            print_text_row(before, history.at[i]);
+    }
+    if (json)
+        json_end_array(json);
     map_history_fini(&history);
     if (history.last.error)
         call_warn(admin->call, "cannot read the maps: %s; for the next step, run: areg-reconfig status",

@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_MAP_HISTORY_H
 #define RECONFIG_CLI_MAP_HISTORY_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/map_access.h"
 
 struct map_history {
@@ -12,7 +13,7 @@ struct map_history {
 
 void map_history_read(const struct admin *admin, struct map_history *history);
 void map_history_fini(struct map_history *history);
-/** Print the kept maps, oldest first, with what each has changed; with --json, as the last member of a document. */
-enum exit_code map_history_print(const struct admin *admin) MUST_USE;
+/** Print the kept maps, oldest first, with what each has changed; with `json`, as the member "maps". */
+enum exit_code map_history_print(const struct admin *admin, struct json_writer *json) MUST_USE;
 
 #endif

@@ -2,13 +2,12 @@
 
 #include "client/lib/map_jobs.h"
 #include "core/minmax.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/follow.h"
 #include "reconfig/cli/founding.h"
 #include "reconfig/cli/map_access.h"
 #include "reconfig/cli/print/map_print.h"
-
-#include <inttypes.h>
 
 static struct follow follow_all(struct admin *admin, struct shards *shards)
 {
@@ -49,27 +48,34 @@ static void print_text(const struct follow *follow)
         call_print(follow->admin->call, stdout, "held up: %s\n", follow->obstacles.texts[i]);
 }
 
-static void print_json(const struct follow *follow)
+static void print_json(struct json_writer *json, const struct follow *follow)
 {
     const struct map *map = follow->map;
-    printf("\"done\":%s,\"paused\":%s,\"bytes_per_s\":%" PRIu64 ",\"pools\":[",
-           follow_is_done(follow) ? "true" : "false", map->is_paused ? "true" : "false", map->bytes_per_s);
-    for (unsigned i = 0, count = 0; i < map->pool_count; i++) {
+    json_bool(json, "done", follow_is_done(follow));
+    json_bool(json, "paused", map->is_paused);
+    json_uint(json, "bytes_per_s", map->bytes_per_s);
+    json_begin_array(json, "pools");
+    for (unsigned i = 0; i < map->pool_count; i++) {
         const struct pool_progress sum = follow_sum_up(follow, &map->pools[i]);
-        if (sum.count > 0)
-            printf("%s{\"name\":\"%s\",\"shards_left\":%u,\"shards_moving\":%u}", count++ > 0 ? "," : "",
-                   map->pools[i].pool.name, sum.count, sum.moving_count);
+        if (sum.count == 0)
+            continue;
+        json_begin_object(json, NULL);
+        json_string(json, "name", map->pools[i].pool.name);
+        json_uint(json, "shards_left", sum.count);
+        json_uint(json, "shards_moving", sum.moving_count);
+        json_end_object(json);
     }
-    fputs("],\"leaving\":[", stdout);
-    for (unsigned i = 0, count = 0; i < map->host_count; i++)
+    json_end_array(json);
+    json_begin_array(json, "leaving");
+    for (unsigned i = 0; i < map->host_count; i++)
         if (map->hosts[i].is_leaving)
-            printf("%s\"%s\"", count++ > 0 ? "," : "", map->hosts[i].id.text);
-    fputs("],", stdout);
-    problems_print_json(follow->admin->call, &follow->obstacles);
+            json_string(json, NULL, map->hosts[i].id.text);
+    json_end_array(json);
+    problems_print_json(json, "problems", follow->admin->call, &follow->obstacles);
 }
 
 /* A host's copy will do if the register cannot be read. */
-enum exit_code map_progress_print(struct admin *admin, struct shards *shards)
+enum exit_code map_progress_print(struct admin *admin, struct shards *shards, struct json_writer *json)
 {
     map_unref(map_access(admin, (struct map_job_options){.goal = MAP_READ}).map);
     inquiry_update_map(admin->inquiry);
@@ -77,7 +83,10 @@ enum exit_code map_progress_print(struct admin *admin, struct shards *shards)
     const enum exit_code code = follow_init(&follow);
     if (!code) {
         follow_find_obstacles(&follow);
-        (admin->call->flags.json ? print_json : print_text)(&follow);
+        if (json)
+            print_json(json, &follow);
+        else
+            print_text(&follow);
     }
     follow_fini(&follow);
     return code;
@@ -168,8 +177,14 @@ enum exit_code map_resume(struct admin *admin, struct shards *shards, struct pac
         follow.runs.completes_all = true;
         follow.register_count = estimate_registers(&follow);
         follow_wait(&follow);
-        fputs(admin->call->flags.json ? "{\"v\":1," : is_idle ? "nothing is pending\n" : "", stdout);
-        code = follow_report(&follow);
+        if (admin->call->flags.json) {
+            struct json_writer json = json_begin_document(stdout);
+            code = follow_report(&follow, &json);
+            json_end_document(&json);
+        } else {
+            fputs(is_idle ? "nothing is pending\n" : "", stdout);
+            code = follow_report(&follow, NULL);
+        }
         warn_of_unready_pools(admin, follow.latest);
     }
     follow_fini(&follow);

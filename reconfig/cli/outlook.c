@@ -3,12 +3,12 @@
 #include "client/health/balance.h"
 #include "client/health/health.h"
 #include "core/map_pools.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/sizes.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 enum {
@@ -320,31 +320,35 @@ void outlook_print(const struct outlook *outlook, const struct call *call, FILE 
         call_print(call, to, "note: %s\n", outlook->notes.texts[i]);
 }
 
-static void print_cost_json(const struct move_cost *cost, FILE *to)
+static void print_cost_json(struct json_writer *json, const struct move_cost *cost)
 {
-    fprintf(to, "\"changed_shards\":%u,\"moved_slots\":%u,\"moved_bytes\":%.0f,\"sent_bytes\":%.0f", cost->shard_count,
-            cost->slot_count, cost->moved_bytes, cost->sent_bytes);
+    json_uint(json, "changed_shards", cost->shard_count);
+    json_uint(json, "moved_slots", cost->slot_count);
+    json_fixed(json, "moved_bytes", cost->moved_bytes, 0);
+    json_fixed(json, "sent_bytes", cost->sent_bytes, 0);
 }
 
-void outlook_print_json(const struct outlook *outlook, const struct call *call, FILE *to)
+void outlook_print_json(struct json_writer *json, const struct outlook *outlook, const struct call *call)
 {
     const struct map *after = outlook->after;
     const struct host_load *fullest = &outlook->hosts[outlook->fullest];
-    print_cost_json(&outlook->all, to);
-    fprintf(to,
-            ",\"seconds\":%" PRIu64 ",\"fullest\":{\"id\":\"%s\",\"slots\":%u,\"bytes\":%.0f,"
-            "\"capacity_bytes\":%.0f},\"pools\":[",
-            seconds_of(outlook), after->hosts[outlook->fullest].id.text, fullest->slot_count, fullest->bytes,
-            fullest->capacity_bytes);
-    for (unsigned i = 0, count = 0; i < after->pool_count; i++) {
+    print_cost_json(json, &outlook->all);
+    json_uint(json, "seconds", seconds_of(outlook));
+    json_begin_object(json, "fullest");
+    json_string(json, "id", after->hosts[outlook->fullest].id.text);
+    json_uint(json, "slots", fullest->slot_count);
+    json_fixed(json, "bytes", fullest->bytes, 0);
+    json_fixed(json, "capacity_bytes", fullest->capacity_bytes, 0);
+    json_end_object(json);
+    json_begin_array(json, "pools");
+    for (unsigned i = 0; i < after->pool_count; i++) {
         if (!is_changed(outlook, &after->pools[i]))
             continue;
-        fputs(count++ > 0 ? ",{" : "{", to);
-        map_print_pool_json(to, after, &after->pools[i]);
-        fputc(',', to);
-        print_cost_json(&outlook->pools[i], to);
-        fputc('}', to);
+        json_begin_object(json, NULL);
+        map_print_pool_json(json, after, &after->pools[i]);
+        print_cost_json(json, &outlook->pools[i]);
+        json_end_object(json);
     }
-    fputs("],\"notes\":", to);
-    problems_print_texts_json(call, &outlook->notes, to);
+    json_end_array(json);
+    problems_print_json(json, "notes", call, &outlook->notes);
 }

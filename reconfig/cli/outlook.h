@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_OUTLOOK_H
 #define RECONFIG_CLI_OUTLOOK_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/proposal.h"
 
 struct move_cost {
@@ -42,6 +43,6 @@ enum areg_error outlook_make(struct outlook *outlook, struct inquiry *inquiry, c
 
 void outlook_print(const struct outlook *outlook, const struct call *call, FILE *to);
 /** Print members of a JSON object, without enclosing braces. */
-void outlook_print_json(const struct outlook *outlook, const struct call *call, FILE *to);
+void outlook_print_json(struct json_writer *json, const struct outlook *outlook, const struct call *call);
 
 #endif

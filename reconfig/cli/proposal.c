@@ -5,7 +5,7 @@
 #include "core/compaction.h"
 #include "core/minmax.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/keys/allow_edit.h"
 #include "reconfig/cli/moves.h"
@@ -13,7 +13,6 @@
 #include "reconfig/cli/tombstones.h"
 #include "reconfig/run/rescue_advice.h"
 
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -270,24 +269,16 @@ void problems_print(const struct admin *admin, const struct problems *problems, 
         printf("plan %s\n", plan_id);
 }
 
-void problems_print_texts_json(const struct call *call, const struct problems *problems, FILE *to)
+void problems_print_json(struct json_writer *json, const char *name, const struct call *call,
+                         const struct problems *problems)
 {
-    fputc('[', to);
+    json_begin_array(json, name);
     for (unsigned i = 0; i < problems->count; i++) {
-        fputs(i > 0 ? "," : "", to);
         char *completed = call_complete(call, problems->texts[i]);
-        const char *text = completed ? completed : areg_strerror(AREG_ENOMEM);
-        json_print_string(to, text, strlen(text));
+        json_string(json, NULL, completed ? completed : areg_strerror(AREG_ENOMEM));
         free(completed);
     }
-    fputc(']', to);
-}
-
-void problems_print_json(const struct call *call, const struct problems *problems)
-{
-    fputs("\"problems\":", stdout);
-    problems_print_texts_json(call, problems, stdout);
-    puts("}");
+    json_end_array(json);
 }
 
 /* Check that the other hosts would admit a member, and we can connect to it. `list` is NULL if we may not read it. */
@@ -767,31 +758,42 @@ void proposal_print(const struct shards *shards, const struct proposal *proposal
     }
 }
 
-void proposal_print_json(const struct proposal *proposal, FILE *to)
+/* A figure before and after the change. */
+static void print_pair_json(struct json_writer *json, const char *name, const double pair[2], int decimal_count)
 {
-    fprintf(to, "\"plan\":\"%s\",\"shards\":[", proposal->id);
-    for (unsigned i = 0; i < proposal->plan_count; i++) {
-        const struct plan *plan = &proposal->plans[i];
-        fprintf(to, "%s{\"shard\":%" PRIu32 ",\"from\":", i > 0 ? "," : "", plan->base.shard);
-        print_config_json(to, &plan->base);
-        fputs(",\"to\":", to);
-        print_config_json(to, &plan->wanted);
-        fputs(",\"comes\":", to);
-        print_members_json(to, &plan->wanted, plan->coming);
-        fputs(",\"keeps\":", to);
-        print_members_json(to, &plan->wanted, plan->keeping);
-        fputs(",\"receives\":", to);
-        print_members_json(to, &plan->wanted, plan->receiving);
-        fputs(",\"leaves\":", to);
-        print_members_json(to, &plan->base, plan->leaving);
-        if (plan->value_bytes > 0)
-            fprintf(to, ",\"disk_factor\":[%.4f,%.4f]", plan_disk_factor(plan, &plan->base),
-                    plan_disk_factor(plan, &plan->wanted));
-        else
-            fputs(",\"disk_factor\":null", to);
-        fprintf(to, ",\"network_factor\":%.4f,\"stored_factor\":[%.4f,%.4f],\"tolerance\":[%u,%u]}",
-                plan_network_factor(plan), plan_stored_factor(plan->base.code), plan_stored_factor(plan->wanted.code),
-                code_tolerance(plan->base.code), code_tolerance(plan->wanted.code));
-    }
-    fputc(']', to);
+    json_begin_array(json, name);
+    json_fixed(json, NULL, pair[0], decimal_count);
+    json_fixed(json, NULL, pair[1], decimal_count);
+    json_end_array(json);
+}
+
+static void print_plan_json(struct json_writer *json, const struct plan *plan)
+{
+    const struct config *from = &plan->base;
+    const struct config *to = &plan->wanted;
+    json_begin_object(json, NULL);
+    json_uint(json, "shard", from->shard);
+    print_config_json(json, "from", from);
+    print_config_json(json, "to", to);
+    print_members_json(json, "comes", to, plan->coming);
+    print_members_json(json, "keeps", to, plan->keeping);
+    print_members_json(json, "receives", to, plan->receiving);
+    print_members_json(json, "leaves", from, plan->leaving);
+    if (plan->value_bytes > 0)
+        print_pair_json(json, "disk_factor", (double[]){plan_disk_factor(plan, from), plan_disk_factor(plan, to)}, 4);
+    else
+        json_null(json, "disk_factor");
+    json_fixed(json, "network_factor", plan_network_factor(plan), 4);
+    print_pair_json(json, "stored_factor", (double[]){plan_stored_factor(from->code), plan_stored_factor(to->code)}, 4);
+    print_pair_json(json, "tolerance", (double[]){code_tolerance(from->code), code_tolerance(to->code)}, 0);
+    json_end_object(json);
+}
+
+void proposal_print_json(struct json_writer *json, const struct proposal *proposal)
+{
+    json_string(json, "plan", proposal->id);
+    json_begin_array(json, "shards");
+    for (unsigned i = 0; i < proposal->plan_count; i++)
+        print_plan_json(json, &proposal->plans[i]);
+    json_end_array(json);
 }

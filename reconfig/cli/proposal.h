@@ -5,6 +5,7 @@
 #ifndef RECONFIG_CLI_PROPOSAL_H
 #define RECONFIG_CLI_PROPOSAL_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/past.h"
 #include "reconfig/cli/program.h"
 #include "reconfig/plan/change.h"
@@ -67,10 +68,9 @@ enum exit_code problems_fail(const struct admin *admin, const struct problems *p
 
 /** The end of `plan`: a line for each problem, and one for the plan's id, unless that is NULL. */
 void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool is_kept);
-/** The same with --json: the last member of the document. */
-void problems_print_json(const struct call *call, const struct problems *problems);
-/** `["...","..."]`. The commands in the texts get the seeds and settings of `call`. */
-void problems_print_texts_json(const struct call *call, const struct problems *problems, FILE *to);
+/** An array of the texts. The commands in them get the seeds and settings of `call`. */
+void problems_print_json(struct json_writer *json, const char *name, const struct call *call,
+                         const struct problems *problems);
 
 /** Check a host that is to enter the map, or to be rebuilt. `list` is the hosts' allow-list, or NULL. */
 void problems_check_newcomer(struct problems *problems, const struct host_asked *host, const struct allow_list *list,
@@ -90,8 +90,8 @@ void proposal_hand_over_history(const struct admin *admin, const struct shards *
                                 const struct proposal *proposal);
 
 void proposal_print(const struct shards *shards, const struct proposal *proposal, FILE *to);
-/** Print `"plan":"p-...","shards":[...]`, without enclosing braces. */
-void proposal_print_json(const struct proposal *proposal, FILE *to);
+/** The members "plan" and "shards". */
+void proposal_print_json(struct json_writer *json, const struct proposal *proposal);
 
 /** Positions in `plan->base` of the hosts that belong to no shard after the change. */
 struct voters proposal_discarded(const struct shards *shards, const struct proposal *proposal, const struct plan *plan);

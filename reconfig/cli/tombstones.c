@@ -4,6 +4,7 @@
 #include "core/compaction.h"
 #include "core/minmax.h"
 #include "core/switch_command.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 
@@ -148,11 +149,12 @@ void tombstones_print(FILE *to, const struct cluster_view *view, const struct ma
     }
 }
 
-void tombstones_print_json(FILE *to, const struct cluster_view *view, const struct shard *first)
+void tombstones_print_json(struct json_writer *json, const char *name, const struct cluster_view *view,
+                           const struct shard *first)
 {
     const struct pile pile = pile_of(view, first);
     if (pile.is_known)
-        fprintf(to, "%" PRIu64, pile.count);
+        json_uint(json, name, pile.count);
     else
-        fputs("null", to);
+        json_null(json, name);
 }

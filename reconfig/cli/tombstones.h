@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_TOMBSTONES_H
 #define RECONFIG_CLI_TOMBSTONES_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/proposal.h"
 
 #include <stdio.h>
@@ -20,6 +21,7 @@ bool tombstones_can_drop(const struct proposal *proposal, const struct host_aske
 /** A line for each pool with many tombstones; with `is_verbose`, with any. */
 void tombstones_print(FILE *to, const struct cluster_view *view, const struct map *map, bool is_verbose);
 /** The count of the pool that begins with this shard, or null if no member reports it. */
-void tombstones_print_json(FILE *to, const struct cluster_view *view, const struct shard *first);
+void tombstones_print_json(struct json_writer *json, const char *name, const struct cluster_view *view,
+                           const struct shard *first);
 
 #endif

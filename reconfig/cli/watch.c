@@ -5,7 +5,7 @@
 #include "core/key.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/kept.h"
 #include "reconfig/cli/overflow.h"
@@ -229,10 +229,9 @@ static enum exit_code worst_code(enum exit_code a, enum exit_code b)
 }
 
 /* Print the former members that no longer belong to any shard. Returns their number. */
-static unsigned print_discarded(const struct shards *shards, const struct runs *runs, bool is_json)
+static unsigned print_discarded(const struct shards *shards, const struct runs *runs, struct json_writer *json)
 {
     unsigned count = 0;
-    const char *before = is_json ? "" : "can be decommissioned: ";
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
         if (shard->error && runs->map_serial == 0 && !shard->is_selected)
             return 0; /* It may have members that we do not know of. */
@@ -245,33 +244,62 @@ static unsigned print_discarded(const struct shards *shards, const struct runs *
                 is_repeated = config_member_index(&runs->at[earlier].before, id) >= 0;
             if (is_repeated)
                 continue;
-            printf(is_json ? "%s\"%s\"" : "%s%s", before, id->text);
-            before = is_json ? "," : " ";
+            if (json)
+                json_string(json, NULL, id->text);
+            else
+                printf("%s %s", count > 0 ? "" : "can be decommissioned:", id->text);
             count++;
         }
     }
-    if (!is_json && count > 0)
+    if (!json && count > 0)
         putchar('\n');
     return count;
 }
 
-static void print_results_json(const struct runs *runs)
+static void print_run_json(struct json_writer *json, const struct run *run)
 {
-    fputs("\"results\":[", stdout);
-    for (unsigned i = 0; i < runs->count; i++) {
-        const struct run *run = &runs->at[i];
-        printf("%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"outcome\":\"%s\",\"error\":%s%s%s,", i > 0 ? "," : "",
-               run->shard->shard, run->shard->pool->name, verdict_of(run).outcome, run->error ? "\"" : "",
-               run->error ? areg_error_name(run->error) : "null", run->error ? "\"" : "");
-        json_print_member(stdout, "detail", run->detail, strlen(run->detail));
-        if (run->rescue)
-            printf(",\"forced\":%s", run->is_forced ? "true" : "false");
-        printf(",\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64 ",\"config\":", run->progress.register_count,
-               run->progress.bytes);
-        print_config_json(stdout, run->shard->has_current ? &run->shard->current : NULL);
-        putchar('}');
+    json_begin_object(json, NULL);
+    json_uint(json, "shard", run->shard->shard);
+    json_string(json, "pool", run->shard->pool->name);
+    json_string(json, "outcome", verdict_of(run).outcome);
+    json_string(json, "error", run->error ? areg_error_name(run->error) : NULL);
+    json_text(json, "detail", run->detail);
+    if (run->rescue)
+        json_bool(json, "forced", run->is_forced);
+    json_uint(json, "registers", run->progress.register_count);
+    json_uint(json, "bytes", run->progress.bytes);
+    print_config_json(json, "config", run->shard->has_current ? &run->shard->current : NULL);
+    json_end_object(json);
+}
+
+static void print_results_json(struct json_writer *json, const struct runs *runs, const struct lost_keys *lost)
+{
+    json_begin_array(json, "results");
+    for (unsigned i = 0; i < runs->count; i++)
+        print_run_json(json, &runs->at[i]);
+    json_end_array(json);
+    if (runs->recreated_count > 0) {
+        json_begin_array(json, "recreated");
+        for (unsigned i = 0; i < runs->recreated_count; i++)
+            json_uint(json, NULL, runs->recreated[i]);
+        json_end_array(json);
     }
-    fputs("],", stdout);
+    if (runs->deleted) {
+        lost_keys_print_json(json, "deleted", runs->deleted);
+        json_bool(json, "more_deleted", runs->deleted->has_more);
+    }
+    lost_keys_print_json(json, "lost", lost);
+    json_bool(json, "more_lost", lost->has_more);
+}
+
+void watch_print_no_results_json(void)
+{
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "results");
+    json_end_array(&json);
+    json_begin_array(&json, "discard");
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 void watch_advise_keys(const struct admin *admin)
@@ -332,7 +360,7 @@ static void say_lost(const struct admin *admin, const struct run *stuck, const s
               lost->at[0].pool->name, remedy_for_lost(stuck));
 }
 
-void watch_print_results(const struct runs *runs)
+void watch_print_results(const struct runs *runs, struct json_writer *json)
 {
     const struct run *stuck = NULL;
     struct lost_keys lost = {0};
@@ -340,19 +368,8 @@ void watch_print_results(const struct runs *runs)
         stuck = run_is_stuck(run) ? run : stuck;
     if (stuck)
         watch_ask_for_lost(runs, &lost);
-    if (runs->admin->call->flags.json) {
-        print_results_json(runs);
-        for (unsigned i = 0; i < runs->recreated_count; i++)
-            printf("%s%" PRIu32 "%s", i == 0 ? "\"recreated\":[" : "", runs->recreated[i],
-                   i + 1 == runs->recreated_count ? "]," : ",");
-        if (runs->deleted) {
-            fputs("\"deleted\":", stdout);
-            lost_keys_print_json(stdout, runs->deleted);
-            printf(",\"more_deleted\":%s,", runs->deleted->has_more ? "true" : "false");
-        }
-        fputs("\"lost\":", stdout);
-        lost_keys_print_json(stdout, &lost);
-        printf(",\"more_lost\":%s,\"discard\":[", lost.has_more ? "true" : "false");
+    if (json) {
+        print_results_json(json, runs, &lost);
     } else {
         lost_keys_print(stdout, &lost, "lost", runs->admin->inquiry->map);
         fflush(stdout);
@@ -365,7 +382,6 @@ void watch_print_results(const struct runs *runs)
 enum exit_code watch_report(const struct shards *shards, const struct runs *runs, const struct proposal *proposal)
 {
     const struct admin *admin = runs->admin;
-    const bool is_json = admin->call->flags.json;
     enum exit_code code = EXIT_CODE_OK;
     for (const struct run *run = runs->at; run < runs->at + runs->count; run++) {
         const enum exit_code run_code = verdict_of(run).code;
@@ -375,16 +391,20 @@ enum exit_code watch_report(const struct shards *shards, const struct runs *runs
             watch_say_failure(admin, run);
     }
     const enum exit_code overflow = code ? EXIT_CODE_OK : overflow_check(shards, runs);
-    if (is_json)
-        fputs("{\"v\":1,", stdout);
-    if (is_json && proposal) {
-        proposal_print_json(proposal, stdout);
-        putchar(',');
+    unsigned discarded_count;
+    if (admin->call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        if (proposal)
+            proposal_print_json(&json, proposal);
+        watch_print_results(runs, &json);
+        json_begin_array(&json, "discard");
+        discarded_count = overflow ? 0 : print_discarded(shards, runs, &json);
+        json_end_array(&json);
+        json_end_document(&json);
+    } else {
+        watch_print_results(runs, NULL);
+        discarded_count = overflow ? 0 : print_discarded(shards, runs, NULL);
     }
-    watch_print_results(runs);
-    const unsigned discarded_count = overflow ? 0 : print_discarded(shards, runs, is_json);
-    if (is_json)
-        puts("]}");
     fflush(stdout);
     if (discarded_count > 0)
         watch_advise_keys(admin);

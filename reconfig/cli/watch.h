@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_WATCH_H
 #define RECONFIG_CLI_WATCH_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/cli/program.h"
 #include "reconfig/cli/proposal.h"
 #include "reconfig/cli/runs.h"
@@ -41,8 +42,10 @@ bool watch_show(struct watch *watch, const struct runs *runs);
 void watch_close(struct watch *watch);
 /** Add the lost registers that hold up any of the runs. */
 void watch_ask_for_lost(const struct runs *runs, struct lost_keys *lost);
-/** Print the lost registers; with --json, the members from "results" to the opening bracket of "discard". */
-void watch_print_results(const struct runs *runs);
+/** Print the lost registers; with `json`, the members from "results" to "more_lost". */
+void watch_print_results(const struct runs *runs, struct json_writer *json);
+/** The document of a change that has nothing to do. */
+void watch_print_no_results_json(void);
 /** After hosts have left a cluster with keys, tell the admin to remove theirs. */
 void watch_advise_keys(const struct admin *admin);
 

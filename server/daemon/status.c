@@ -2,6 +2,7 @@
 
 #include "client/health/lost.h"
 #include "core/check.h"
+#include "core/text/json_writer.h"
 #include "core/time_units.h"
 #include "server/replica/keep.h"
 #include "server/replica/recognition.h"
@@ -103,21 +104,23 @@ static const char *print_examples(struct status_texts *texts, const struct map_p
 {
     static const char *const STATES[] = {
         [LACK_MISSING] = "missing", [LACK_DAMAGED] = "damaged", [LACK_BAD_RECORD] = "bad_record", [LACK_LOST] = "lost"};
-    char list[3 * AREG_KEY_BYTES_MAX];
-    long list_bytes = 0;
+    enum { LIST_BYTES_MAX = 3 * AREG_KEY_BYTES_MAX };
     struct slice key;
-    FILE *to = examples->count > 0 ? fmemopen(list, sizeof list, "w") : NULL;
-    for (size_t cursor = 0; to && examples_next(examples, &cursor, &key);) {
-        fprintf(to, "%s{\"shard\":%" PRIu32 ",", list_bytes ? "," : "", shard);
-        lost_key_print_json(to, pool ? &pool->pool : NULL, key);
-        fprintf(to, ",\"state\":\"%s\"}", STATES[examples->lack]);
-        if (fflush(to) != 0 || ftell(to) >= (long)sizeof list - 1)
+    struct json_writer json = status_begin_json(texts);
+    json_begin_array(&json, NULL);
+    for (size_t cursor = 0; examples->count > 0 && examples_next(examples, &cursor, &key);) {
+        struct json_writer longer = json;
+        json_begin_object(&longer, NULL);
+        json_uint(&longer, "shard", shard);
+        lost_key_print_json(&longer, pool ? &pool->pool : NULL, key);
+        json_string(&longer, "state", STATES[examples->lack]);
+        json_end_object(&longer);
+        if (longer.is_cut || longer.used_bytes >= LIST_BYTES_MAX)
             break;
-        list_bytes = ftell(to);
+        json = longer;
     }
-    if (to)
-        fclose(to);
-    return status_add_text(texts, "[%.*s]", (int)list_bytes, list_bytes ? list : "");
+    json_end_array(&json);
+    return status_end_json(texts, &json);
 }
 
 /** The host's unfinished transfers. NULL: there are too many, or they cannot be read. */

@@ -5,6 +5,7 @@
 #include "client/health/census.h"
 #include "client/health/findings.h"
 #include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "tests/fuzz/fuzz.h"
@@ -38,9 +39,9 @@ static void check_json(const struct cluster_view *view, const struct census *cen
     struct json_field field;
     FILE *to = open_memstream(&text, &bytes);
     CHECK(to != NULL);
-    fputc('{', to);
-    census_print_json(to, view, census);
-    fputc('}', to);
+    struct json_writer json = json_begin_document(to);
+    census_print_json(&json, view, census);
+    json_end_document(&json);
     fclose(to);
     CHECK(json_is_utf8(text, bytes));
     CHECK(json_find(text, "data.scrub_age_s", &field));

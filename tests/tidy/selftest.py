@@ -99,6 +99,7 @@ PLANTED = [
     ("calls", {"include/areg.h": CLEAN["include/areg.h"].replace("= 1 }", "= 1, AREG_CALL_PUT }")}, "has no row"),
     ("calls", source("sim/a.c", "int a = kind >= AREG_CALL_GET;\n"), "the order of the kinds"),
     ("calls", source("sim/a.c", "int a = AREG_CALL_GET + 1;\n"), "the order of the kinds"),
+    ("json", source("lab/a.c", 'int a = printf("%s"\n               ",\\"ops\\":%d}", "", 1);\n'), "JSON by hand"),
     ("size", source("core/a.c", "int a;\n" * 800), "801 lines"),
     ("size", source("core/a.c", function(91)), "91 lines"),
     ("text", {"README.md": "No end"}, "does not end"),

@@ -58,7 +58,7 @@ IMPURE_FILES = [
     r"server/store/memtable\.c",  # maps huge pages
     r"sim/reports\.c",  # includes the table of metrics, whose struct has figures of the daemon
     r"core/check\.c",  # says which claim failed before it aborts
-    r"core/text/(escape|json)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given
+    r"core/text/(escape|json_writer)\.c|sim/history/(history|timeline)\.c",  # print to the stream that they are given
     r"sim/trace\.c|sim/scenario/scenario\.c",  # the same
     r"sim/scenario/script\.c",  # reads the scenario's file
 ]
@@ -237,6 +237,21 @@ def rule_calls(tree):
         code = tree.code(path) if "AREG_CALL_" in tree.text[path] else ""
         for match in by_order.finditer(code):
             yield path, line_of(code, match), f"the order of the kinds means nothing: ask their rows in {CALL_TABLE}"
+
+
+# A call that prints or formats, up to the end of its statement.
+PRINTING_CALL = re.compile(r"""\b(?:\w*printf|f?puts|text_append)\((?:"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\])'|[^"';])*;""")
+# In a string of C: the name of a member, without the space that a message has after a colon.
+JSON_NAME = re.compile(r'\\"[\w%.*@/]+\\":(?! |\\n)')
+
+
+def rule_json(tree):
+    """The product prints JSON only with its writer."""
+    for path in filter(tree.folder_of, tree.files(C_NAMES)):
+        text = tree.text[path]
+        for match in PRINTING_CALL.finditer(text):
+            if JSON_NAME.search(match.group(0)):
+                yield path, line_of(text, match), "JSON by hand: use core/text/json_writer.h"
 
 
 def rule_globals(tree):

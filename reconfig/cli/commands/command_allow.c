@@ -3,6 +3,7 @@
 #include "core/cli/table.h"
 #include "core/grant_limits.h"
 #include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/allow_edit.h"
@@ -143,37 +144,46 @@ static enum exit_code parse_del(const struct call *call, const struct allow_flag
 
 /* ---------------------------------------------------------------- printing */
 
-static void print_record_json(const struct allow_record *record)
+static void print_prefix_json(struct json_writer *json, const char *prefix)
 {
-    char key[PUBLIC_KEY_TEXT_BYTES];
-    printf("{\"name\":\"%s\",\"key\":\"%s\",\"role\":\"%s\",\"prefixes\":[", record->name,
-           public_key_print(&record->key, key), role_name(record->grant.role));
-    const struct grant_limits limits = grant_limits(&record->grant);
-    for (unsigned i = 0; i < limits.prefix_count; i++) {
-        const char *prefix = limits.prefixes[i];
-        fputs(i > 0 ? "," : "", stdout);
-        if (json_is_utf8(prefix, strlen(prefix))) {
-            json_print_string(stdout, prefix, strlen(prefix));
-            continue;
-        }
-        putchar('{');
-        json_print_member(stdout, "prefix", prefix, strlen(prefix));
-        putchar('}');
+    if (json_is_utf8(prefix, strlen(prefix))) {
+        json_string(json, NULL, prefix);
+        return;
     }
-    for (unsigned i = 0; i < limits.pool_count; i++)
-        printf("%s\"%s\"", i > 0 ? "," : "],\"pools\":[", limits.pools[i]);
-    fputs("]}", stdout);
+    json_begin_object(json, NULL);
+    json_text(json, "prefix", prefix);
+    json_end_object(json);
 }
 
-static void print_records_json(const char *name, const struct allow_record **sorted, bool are_removed)
+static void print_record_json(struct json_writer *json, const struct allow_record *record)
 {
-    printf(",\"%s\":[", name);
-    for (unsigned i = 0, count = 0; sorted[i]; i++)
-        if (sorted[i]->is_removed == are_removed) {
-            fputs(count++ ? "," : "", stdout);
-            print_record_json(sorted[i]);
-        }
-    putchar(']');
+    char key[PUBLIC_KEY_TEXT_BYTES];
+    const struct grant_limits limits = grant_limits(&record->grant);
+    json_begin_object(json, NULL);
+    json_string(json, "name", record->name);
+    json_string(json, "key", public_key_print(&record->key, key));
+    json_string(json, "role", role_name(record->grant.role));
+    json_begin_array(json, "prefixes");
+    for (unsigned i = 0; i < limits.prefix_count; i++)
+        print_prefix_json(json, limits.prefixes[i]);
+    json_end_array(json);
+    if (limits.pool_count > 0) {
+        json_begin_array(json, "pools");
+        for (unsigned i = 0; i < limits.pool_count; i++)
+            json_string(json, NULL, limits.pools[i]);
+        json_end_array(json);
+    }
+    json_end_object(json);
+}
+
+static void print_records_json(struct json_writer *json, const char *name, const struct allow_record **sorted,
+                               bool are_removed)
+{
+    json_begin_array(json, name);
+    for (unsigned i = 0; sorted[i]; i++)
+        if (sorted[i]->is_removed == are_removed)
+            print_record_json(json, sorted[i]);
+    json_end_array(json);
 }
 
 struct peer_row {
@@ -236,10 +246,11 @@ static enum exit_code print_list(const struct call *call, const struct allow_fla
     if (!sorted)
         return admin_fail(call->own, AREG_ENOMEM);
     if (call->flags.json) {
-        printf("{\"v\":1,\"closed\":%s", list->closing.is_closed ? "true" : "false");
-        print_records_json("peers", sorted, false);
-        print_records_json("removed", sorted, true);
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        json_bool(&json, "closed", list->closing.is_closed);
+        print_records_json(&json, "peers", sorted, false);
+        print_records_json(&json, "removed", sorted, true);
+        json_end_document(&json);
     } else {
         print_table(call, sorted);
         if (!list->closing.is_closed)
@@ -286,14 +297,14 @@ static void print_changes(const struct allow_place *place, const struct allow_li
     const struct call *call = place->admin->call;
     const struct allow_record *first = &changes->records[0];
     if (call->flags.json) {
-        printf("{\"v\":1,\"outcome\":\"%s\",\"peers\":[", outcome_of(allow_find(place->view.list, &first->key), first));
-        for (unsigned i = 0; i < changes->record_count; i++) {
-            fputs(i > 0 ? "," : "", stdout);
-            print_record_json(&changes->records[i]);
-        }
-        putchar(']');
-        allow_place_print_json(place);
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        json_string(&json, "outcome", outcome_of(allow_find(place->view.list, &first->key), first));
+        json_begin_array(&json, "peers");
+        for (unsigned i = 0; i < changes->record_count; i++)
+            print_record_json(&json, &changes->records[i]);
+        json_end_array(&json);
+        allow_place_print_json(&json, place);
+        json_end_document(&json);
     }
     for (unsigned i = 0; i < changes->record_count && !call->flags.json; i++)
         print_change(allow_find(place->view.list, &changes->records[i].key), &changes->records[i]);

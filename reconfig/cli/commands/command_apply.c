@@ -135,7 +135,10 @@ static enum exit_code propose(const struct apply *apply, struct shards *shards, 
 
 static enum exit_code tell_nothing_left(const struct call *call)
 {
-    puts(call->flags.json ? "{\"v\":1,\"results\":[],\"discard\":[]}" : "all configurations have these addresses");
+    if (call->flags.json)
+        watch_print_no_results_json();
+    else
+        puts("all configurations have these addresses");
     return EXIT_CODE_OK;
 }
 

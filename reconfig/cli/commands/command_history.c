@@ -1,5 +1,6 @@
 /* areg-reconfig history: lists the past and present configurations of each shard. */
 #include "core/minmax.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/map_access.h"
@@ -7,7 +8,6 @@
 #include "reconfig/cli/past.h"
 #include "reconfig/cli/print/print.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -129,22 +129,28 @@ static void print_history(const struct admin *admin, const struct past *past, st
     }
 }
 
-static void print_history_json(const struct admin *admin, const struct past *past, struct listing *listing)
+static enum exit_code print_history_json(const struct admin *admin, const struct past *past, struct listing *listing)
 {
-    const char *separator = "";
-    fputs("{\"v\":1,\"configs\":[", stdout);
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "configs");
     for (unsigned i = 0; i < past->shards->count; i++) {
         if (!past->shards->at[i].is_selected || past->shards->at[i].shard == MAP_SHARD)
             continue;
         list_shard(admin, past, i, listing);
-        for (unsigned j = 0; j < listing->count; j++, separator = ",") {
-            printf("%s{\"shard\":%u,\"pool\":\"%s\",\"state\":\"%s\",\"config\":", separator, listing->shard->shard,
-                   listing->shard->pool->name, state_at(listing, j));
-            print_config_json(stdout, &listing->at[j]);
-            printf(",\"missing_before\":%" PRIu32 "}", count_missing_before(listing, j));
+        for (unsigned j = 0; j < listing->count; j++) {
+            json_begin_object(&json, NULL);
+            json_uint(&json, "shard", listing->shard->shard);
+            json_string(&json, "pool", listing->shard->pool->name);
+            json_string(&json, "state", state_at(listing, j));
+            print_config_json(&json, "config", &listing->at[j]);
+            json_uint(&json, "missing_before", count_missing_before(listing, j));
+            json_end_object(&json);
         }
     }
-    fputs(admin_has_map(admin) ? "]," : "]}\n", stdout);
+    json_end_array(&json);
+    const enum exit_code code = admin_has_map(admin) ? map_history_print(admin, &json) : EXIT_CODE_OK;
+    json_end_document(&json);
+    return code;
 }
 
 static enum exit_code show(const struct admin *admin, const struct past *past)
@@ -157,12 +163,14 @@ static enum exit_code show(const struct admin *admin, const struct past *past)
         return admin_fail(admin, AREG_ENOMEM);
     struct listing first = {.at = configs};
     struct listing other = {.at = configs + room};
-    if (admin->call->flags.json)
-        print_history_json(admin, past, &first);
-    else
+    enum exit_code code;
+    if (admin->call->flags.json) {
+        code = print_history_json(admin, past, &first);
+    } else {
         print_history(admin, past, &first, &other);
+        code = admin_has_map(admin) ? map_history_print(admin, NULL) : EXIT_CODE_OK;
+    }
     free(configs);
-    const enum exit_code code = admin_has_map(admin) ? map_history_print(admin) : EXIT_CODE_OK;
     const unsigned unknown_count = past->shards->unknown_count;
     if (unknown_count == 0)
         return code;
@@ -188,7 +196,7 @@ static enum exit_code run_history(struct call *call)
     if (!code && !is_brief)
         code = past_gather(&past, admin, &shards);
     if (!code)
-        code = is_brief ? map_history_print(admin) : show(admin, &past);
+        code = is_brief ? map_history_print(admin, NULL) : show(admin, &past);
     past_fini(&past);
     shards_fini(&shards);
     return code;

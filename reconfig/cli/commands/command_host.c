@@ -3,6 +3,7 @@
 #include "client/health/findings.h"
 #include "core/cli/table.h"
 #include "core/map_pools.h"
+#include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
@@ -141,21 +142,31 @@ static void print_hosts(const struct map *map, const struct cluster_view *view)
 
 static void print_hosts_json(const struct map *map, const struct cluster_view *view)
 {
-    printf("{\"v\":1,\"serial\":%" PRIu64 ",\"hosts\":[", map->serial);
+    struct json_writer json = json_begin_document(stdout);
+    json_uint(&json, "serial", map->serial);
+    json_begin_array(&json, "hosts");
     for (unsigned i = 0; i < map->host_count; i++) {
         const struct map_host *host = &map->hosts[i];
         const struct host_asked *asked = hosts_find(view->hosts, view->host_count, &host->id);
-        printf("%s{\"id\":\"%s\",\"address\":\"%s\",\"rack\":\"%s\",\"weight\":%" PRIu32
-               ",\"slots\":%u,\"up\":%s,\"leaving\":%s,",
-               i > 0 ? "," : "", host->id.text, host->address, host->rack, host->weight, count_slots(map, i),
-               asked && host_is_there(asked) ? "true" : "false", host->is_leaving ? "true" : "false");
-        if (asked && host_capacity_bytes(asked) > 0)
-            printf("\"used_bytes\":%" PRIu64 ",\"capacity_bytes\":%" PRIu64 "}", asked->status.used_bytes.value,
-                   host_capacity_bytes(asked));
-        else
-            fputs("\"used_bytes\":null,\"capacity_bytes\":null}", stdout);
+        json_begin_object(&json, NULL);
+        json_string(&json, "id", host->id.text);
+        json_string(&json, "address", host->address);
+        json_string(&json, "rack", host->rack);
+        json_uint(&json, "weight", host->weight);
+        json_uint(&json, "slots", count_slots(map, i));
+        json_bool(&json, "up", asked && host_is_there(asked));
+        json_bool(&json, "leaving", host->is_leaving);
+        if (asked && host_capacity_bytes(asked) > 0) {
+            json_uint(&json, "used_bytes", asked->status.used_bytes.value);
+            json_uint(&json, "capacity_bytes", host_capacity_bytes(asked));
+        } else {
+            json_null(&json, "used_bytes");
+            json_null(&json, "capacity_bytes");
+        }
+        json_end_object(&json);
     }
-    puts("]}");
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 static enum exit_code list_hosts(struct admin *admin)

@@ -1,4 +1,5 @@
 /* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
+#include "core/text/json_writer.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/forecast.h"
@@ -52,10 +53,10 @@ static enum exit_code show(struct admin *admin, const struct shards *shards, str
     if (!is_admin)
         problems_add(&problems, EXIT_CODE_DENIED, "apply needs an admin's key");
     if (admin->call->flags.json) {
-        fputs("{\"v\":1,", stdout);
-        proposal_print_json(proposal, stdout);
-        putchar(',');
-        problems_print_json(admin->call, &problems);
+        struct json_writer json = json_begin_document(stdout);
+        proposal_print_json(&json, proposal);
+        problems_print_json(&json, "problems", admin->call, &problems);
+        json_end_document(&json);
     } else {
         proposal_print(shards, proposal, stdout);
         problems_print(admin, &problems, proposal->id, is_kept);

@@ -3,6 +3,7 @@
 #include "core/cli/table.h"
 #include "core/map_pools.h"
 #include "core/text/append.h"
+#include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
@@ -13,8 +14,8 @@
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/cli/sizes.h"
+#include "reconfig/cli/watch.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 enum { SHARD_COUNT_DEFAULT = 64 };
@@ -172,20 +173,27 @@ static void print_pools(const struct map *map, const struct pool_size *sizes)
 
 static void print_pools_json(const struct map *map, const struct pool_size *sizes)
 {
-    printf("{\"v\":1,\"serial\":%" PRIu64 ",\"pools\":[", map->serial);
+    struct json_writer json = json_begin_document(stdout);
+    json_uint(&json, "serial", map->serial);
+    json_begin_array(&json, "pools");
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         if (pool->pool.shard_first == MAP_SHARD)
             continue;
-        fputs(pool > map->pools ? ",{" : "{", stdout);
-        map_print_pool_json(stdout, map, pool);
-        printf(",\"state\":\"%s\",", state_name(pool->state));
         const struct pool_size *size = &sizes[pool - map->pools];
-        if (size->is_known)
-            printf("\"registers\":%.0f,\"value_bytes\":%.0f}", size->register_count, size->value_bytes);
-        else
-            fputs("\"registers\":null,\"value_bytes\":null}", stdout);
+        json_begin_object(&json, NULL);
+        map_print_pool_json(&json, map, pool);
+        json_string(&json, "state", state_name(pool->state));
+        if (size->is_known) {
+            json_fixed(&json, "registers", size->register_count, 0);
+            json_fixed(&json, "value_bytes", size->value_bytes, 0);
+        } else {
+            json_null(&json, "registers");
+            json_null(&json, "value_bytes");
+        }
+        json_end_object(&json);
     }
-    puts("]}");
+    json_end_array(&json);
+    json_end_document(&json);
 }
 
 static enum exit_code list_pools(struct admin *admin)
@@ -240,7 +248,7 @@ static enum exit_code switch_without_map(const struct edit *edit, struct edit_fl
         return run_as_change(edit, flags, &SWITCH_WORD);
     call_say(admin->call, "the cluster already has this change");
     if (admin->call->flags.json)
-        puts("{\"v\":1,\"results\":[],\"discard\":[]}");
+        watch_print_no_results_json();
     return EXIT_CODE_OK;
 }
 

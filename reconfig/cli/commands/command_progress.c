@@ -1,5 +1,6 @@
 /* areg-reconfig progress, pause, throttle and resume: the commands for pending changes. */
 #include "client/health/findings.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
@@ -109,29 +110,57 @@ static void print_progress(const struct shard *shard, const struct workers *work
     }
 }
 
-static void print_progress_json(const struct shard *shard, const struct workers *workers, bool is_first)
+static void print_worker_json(struct json_writer *json, const struct host_asked *host)
 {
-    printf("%s{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"config\":", is_first ? "" : ",", shard->shard,
-           shard->pool->name);
-    print_config_json(stdout, &shard->current);
-    fputs(",\"pending\":", stdout);
-    print_config_json(stdout, &shard->pending);
-    printf(",\"slices\":%d,\"slices_moved\":%u,\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64
-           ",\"paused\":%s,\"workers\":[",
-           TRANSFER_PART_COUNT, count_bits(workers->sum.parts_moved), workers->sum.register_count, workers->sum.bytes,
-           workers->sum.is_paused ? "true" : "false");
-    for (unsigned i = 0; i < workers->count; i++) {
-        const struct host_asked *host = &workers->hosts[i];
-        printf("%s{\"id\":\"%s\",\"up\":%s", i > 0 ? "," : "", host->id.text, host->is_up ? "true" : "false");
-        if (worker_has_told(host))
-            printf(",\"slices_given\":%u,\"slices_moved\":%u,\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64
-                   ",\"paused\":%s,\"bytes_per_s\":%" PRIu64 ",\"stuck\":%" PRIu32,
-                   count_bits(host->transfer.parts_given), count_bits(host->transfer.parts_moved),
-                   host->transfer.register_count, host->transfer.bytes, host->transfer.is_paused ? "true" : "false",
-                   host->transfer.bytes_per_s, host->transfer.stuck_count);
-        putchar('}');
+    json_begin_object(json, NULL);
+    json_string(json, "id", host->id.text);
+    json_bool(json, "up", host->is_up);
+    if (worker_has_told(host)) {
+        json_uint(json, "slices_given", count_bits(host->transfer.parts_given));
+        json_uint(json, "slices_moved", count_bits(host->transfer.parts_moved));
+        json_uint(json, "registers", host->transfer.register_count);
+        json_uint(json, "bytes", host->transfer.bytes);
+        json_bool(json, "paused", host->transfer.is_paused);
+        json_uint(json, "bytes_per_s", host->transfer.bytes_per_s);
+        json_uint(json, "stuck", host->transfer.stuck_count);
     }
-    fputs("]}", stdout);
+    json_end_object(json);
+}
+
+static void print_progress_json(struct json_writer *json, const struct shard *shard, const struct workers *workers)
+{
+    json_begin_object(json, NULL);
+    json_uint(json, "shard", shard->shard);
+    json_string(json, "pool", shard->pool->name);
+    print_config_json(json, "config", &shard->current);
+    print_config_json(json, "pending", &shard->pending);
+    json_uint(json, "slices", TRANSFER_PART_COUNT);
+    json_uint(json, "slices_moved", count_bits(workers->sum.parts_moved));
+    json_uint(json, "registers", workers->sum.register_count);
+    json_uint(json, "bytes", workers->sum.bytes);
+    json_bool(json, "paused", workers->sum.is_paused);
+    json_begin_array(json, "workers");
+    for (unsigned i = 0; i < workers->count; i++)
+        print_worker_json(json, &workers->hosts[i]);
+    json_end_array(json);
+    json_end_object(json);
+}
+
+/* Returns whether the map's progress could be found, if there is a map. */
+static bool show_progress_json(struct admin *admin, struct shards *shards)
+{
+    const bool has_map = admin_has_map(admin);
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "pending");
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        struct workers workers;
+        if (is_pending(shard) && workers_ask(admin, shard, &workers) == AREG_OK)
+            print_progress_json(&json, shard, &workers);
+    }
+    json_end_array(&json);
+    const bool is_whole = !has_map || map_progress_print(admin, shards, &json) == EXIT_CODE_OK;
+    json_end_document(&json);
+    return is_whole;
 }
 
 static enum exit_code show_progress(struct admin *admin, struct shards *shards, const struct pace *pace)
@@ -139,25 +168,20 @@ static enum exit_code show_progress(struct admin *admin, struct shards *shards, 
     (void)pace;
     const bool has_map = admin_has_map(admin);
     const enum exit_code code = check_unknown(admin, shards);
-    unsigned printed_count = 0;
-    const bool shows_shards = !has_map || admin->call->flags.json || admin->call->flags.verbose;
     if (admin->call->flags.json)
-        fputs("{\"v\":1,\"pending\":[", stdout);
+        return show_progress_json(admin, shards) ? code : EXIT_CODE_ERROR;
+    unsigned printed_count = 0;
+    const bool shows_shards = !has_map || admin->call->flags.verbose;
     for (const struct shard *shard = shards->at; shows_shards && shard < shards->at + shards->count; shard++) {
         struct workers workers;
         if (!is_pending(shard) || workers_ask(admin, shard, &workers) != AREG_OK)
             continue;
-        if (admin->call->flags.json)
-            print_progress_json(shard, &workers, printed_count == 0);
-        else
-            print_progress(shard, &workers);
+        print_progress(shard, &workers);
         printed_count++;
     }
-    if (admin->call->flags.json)
-        fputs(has_map ? "]," : "]}\n", stdout);
     if (has_map)
-        return map_progress_print(admin, shards) ? EXIT_CODE_ERROR : code;
-    if (!admin->call->flags.json && printed_count == 0 && code == EXIT_CODE_OK)
+        return map_progress_print(admin, shards, NULL) ? EXIT_CODE_ERROR : code;
+    if (printed_count == 0 && code == EXIT_CODE_OK)
         puts("nothing is pending");
     return code;
 }
@@ -226,6 +250,14 @@ static bool has_pending_rescue(const struct shards *shards)
     return false;
 }
 
+static void print_pace_json(unsigned pending_count, enum exit_code code)
+{
+    struct json_writer json = json_begin_document(stdout);
+    json_uint(&json, "shards", pending_count);
+    json_bool(&json, "ok", code == EXIT_CODE_OK);
+    json_end_document(&json);
+}
+
 static enum exit_code change_pace(struct admin *admin, struct shards *shards, const struct pace *pace)
 {
     const bool has_map = admin_has_map(admin);
@@ -244,7 +276,7 @@ static enum exit_code change_pace(struct admin *admin, struct shards *shards, co
     const enum exit_code pace_code = (has_map ? set_pace_of_rescue : set_pace)(admin, shards, pace);
     code = code ? code : pace_code;
     if (admin->call->flags.json)
-        printf("{\"v\":1,\"shards\":%u,\"ok\":%s}\n", pending_count, code ? "false" : "true");
+        print_pace_json(pending_count, code);
     else if (code == EXIT_CODE_OK && pending_count == 0 && !has_map)
         puts("nothing is pending");
     else if (code == EXIT_CODE_OK)
@@ -396,7 +428,7 @@ static enum exit_code resume(struct admin *admin, struct shards *shards, const s
         return finish_code ? finish_code : code;
     }
     if (admin->call->flags.json)
-        puts("{\"v\":1,\"results\":[],\"discard\":[]}");
+        watch_print_no_results_json();
     else if (code == EXIT_CODE_OK && settled_count == 0)
         puts("nothing is pending");
     fflush(stdout);

@@ -2,6 +2,7 @@
 #include "client/health/findings.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
@@ -635,13 +636,15 @@ static enum exit_code show_plan(struct rescuer *rescuer)
         forced_count += triage->treatments[i].is_chosen && triage->treatments[i].uses_force;
     }
     if (admin->call->flags.json) {
-        fputs("{\"v\":1,", stdout);
+        struct json_writer json = json_begin_document(stdout);
         if (outlook.after)
-            outlook_print_json(&outlook, admin->call, stdout);
+            outlook_print_json(&json, &outlook, admin->call);
         else if (rescuer->proposal.plan_count > 0)
-            proposal_print_json(&rescuer->proposal, stdout);
-        printf("%s\"rescued_shards\":%u,\"forced_shards\":%u,\"lost_shards\":%u}\n",
-               outlook.after || rescuer->proposal.plan_count > 0 ? "," : "", count, forced_count, lost_count);
+            proposal_print_json(&json, &rescuer->proposal);
+        json_uint(&json, "rescued_shards", count);
+        json_uint(&json, "forced_shards", forced_count);
+        json_uint(&json, "lost_shards", lost_count);
+        json_end_document(&json);
     } else {
         if (outlook.after)
             outlook_print(&outlook, admin->call, stdout);

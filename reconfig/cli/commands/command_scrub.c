@@ -5,6 +5,7 @@
 #include "core/cli/table.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/broken.h"
 #include "reconfig/cli/checks.h"
@@ -208,27 +209,30 @@ static void print_table(const struct scrubbing *scrubbing, const struct cluster_
     }
 }
 
-/* Print all of the document except its end. */
-static void begin_json(const struct scrubbing *scrubbing, const struct cluster_view *view)
+static void print_runs_json(struct json_writer *json, const struct scrubbing *scrubbing,
+                            const struct cluster_view *view)
 {
     static const char *const outcomes[] = {
         [SCRUB_ASKING] = "not_begun", [SCRUB_RUNNING] = "running",         [SCRUB_FINISHED] = "finished",
         [SCRUB_STALLED] = "stalled",  [SCRUB_NOT_SERVING] = "not_serving", [SCRUB_UNSUPPORTED] = "unsupported",
         [SCRUB_DENIED] = "denied",
     };
-    fputs("{\"v\":1,\"hosts\":[", stdout);
+    json_begin_array(json, "hosts");
     for (const struct scrub_run *run = scrubbing->runs; run < scrubbing->runs + scrubbing->run_count; run++) {
-        printf("%s{\"id\":\"%s\",\"outcome\":\"%s\",\"registers\":%" PRIu64 ",\"bytes\":%" PRIu64
-               ",\"damaged\":%" PRIu64 ",\"rebuilt\":%" PRIu64 ",\"lacks\":",
-               run > scrubbing->runs ? "," : "", run->host->id.text, outcomes[run->state], run->register_count,
-               run->bytes, run->damaged_count, run->rebuilt_count);
+        json_begin_object(json, NULL);
+        json_string(json, "id", run->host->id.text);
+        json_string(json, "outcome", outcomes[run->state]);
+        json_uint(json, "registers", run->register_count);
+        json_uint(json, "bytes", run->bytes);
+        json_uint(json, "damaged", run->damaged_count);
+        json_uint(json, "rebuilt", run->rebuilt_count);
         if (run->state == SCRUB_FINISHED)
-            lack_print_json(stdout, find_remainder(view, run));
+            lack_print_json(json, "lacks", find_remainder(view, run));
         else
-            fputs("null", stdout);
-        putchar('}');
+            json_null(json, "lacks");
+        json_end_object(json);
     }
-    putchar(']');
+    json_end_array(json);
 }
 
 static enum exit_code explain_runs(const struct scrubbing *scrubbing, const struct cluster_view *view)
@@ -248,8 +252,9 @@ static enum exit_code report_start(const struct scrubbing *scrubbing, const stru
     const struct call *call = scrubbing->admin->call;
     unsigned count = 0;
     if (call->flags.json) {
-        begin_json(scrubbing, view);
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        print_runs_json(&json, scrubbing, view);
+        json_end_document(&json);
     }
     for (unsigned i = 0; i < scrubbing->run_count && !call->flags.json; i++)
         if (scrubbing->runs[i].state == SCRUB_RUNNING)
@@ -265,14 +270,14 @@ static enum exit_code report_start(const struct scrubbing *scrubbing, const stru
 
 /* A scrub of all hosts also covers what spans several registers. */
 static enum exit_code check_across_registers(const struct scrubbing *scrubbing, const struct cluster_view *view,
-                                             uint64_t *broken_count)
+                                             struct json_writer *json, uint64_t *broken_count)
 {
     const struct admin *admin = scrubbing->admin;
     if (!scrubbing->request.reads_fragments || admin->call->word_count > 0)
         return EXIT_CODE_OK;
     /* A missing quorum was awaited long enough. */
     const uint64_t timeout_ns = view->shards.unknown_count > 0 ? LOOK_NS_MAX : scrubbing->timeout_ns;
-    return broken_print(admin, (uint32_t)(timeout_ns / 1000000), broken_count);
+    return broken_print(admin, json, (uint32_t)(timeout_ns / 1000000), broken_count);
 }
 
 /* Lacking fragments take precedence over hosts that have not finished. */
@@ -295,18 +300,19 @@ static enum exit_code report_end(const struct scrubbing *scrubbing, struct clust
     uint64_t broken_count = 0;
     enum exit_code check_code;
     if (admin->call->flags.json) {
-        begin_json(scrubbing, view);
-        check_code = check_across_registers(scrubbing, view, &broken_count);
-        printf(",\"health\":\"%s\",", health_json_name(broken_count > 0 ? HEALTH_STOPPED : health));
-        census_print_json(stdout, view, &census);
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        print_runs_json(&json, scrubbing, view);
+        check_code = check_across_registers(scrubbing, view, &json, &broken_count);
+        json_string(&json, "health", health_json_name(broken_count > 0 ? HEALTH_STOPPED : health));
+        census_print_json(&json, view, &census);
+        json_end_document(&json);
     } else {
         print_table(scrubbing, view);
         putchar('\n');
         findings_print_warnings(stdout, admin->inquiry->cluster, view);
         census_print(stdout, view, &census, admin->call->flags.verbose);
         fflush(stdout);
-        check_code = check_across_registers(scrubbing, view, &broken_count);
+        check_code = check_across_registers(scrubbing, view, NULL, &broken_count);
         struct next_step next;
         next_step_take(view, admin->pool_name, &next);
         next_step_show(admin->call, &next);

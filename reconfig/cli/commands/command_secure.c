@@ -1,7 +1,7 @@
 /* areg-reconfig secure and seeds: show who connects without a key, close or reopen the cluster, and print its seeds. */
 #include "core/cli/table.h"
 #include "core/os/clock.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
@@ -101,29 +101,34 @@ static void print_callers(struct callers callers)
     fflush(stdout);
 }
 
-static void print_callers_json(struct callers callers)
+static void print_callers_json(struct json_writer *json, struct callers callers)
 {
-    fputs(",\"open_callers\":[", stdout);
+    json_begin_array(json, "open_callers");
     for (unsigned i = 0; i < callers.count; i++) {
         const struct open_caller *caller = &callers.at[i];
-        fputs(i > 0 ? ",{" : "{", stdout);
-        json_print_member(stdout, "address", caller->address, strlen(caller->address));
-        printf(",\"connections\":%u,\"idle_s\":%" PRIu64 "}", caller->connection_count, caller->idle_ms / 1000);
+        json_begin_object(json, NULL);
+        json_text(json, "address", caller->address);
+        json_uint(json, "connections", caller->connection_count);
+        json_uint(json, "idle_s", caller->idle_ms / 1000);
+        json_end_object(json);
     }
-    putchar(']');
+    json_end_array(json);
 }
 
 static void print_json(const struct cluster_view *view, struct callers callers)
 {
-    fputs("{\"v\":1,", stdout);
-    exposure_print_json(exposure_of(view->hosts, view->host_count));
-    fputs(",\"hosts\":[", stdout);
-    for (unsigned i = 0; i < view->host_count; i++)
-        printf("%s{\"id\":\"%s\",\"state\":\"%s\"}", i > 0 ? "," : "", view->hosts[i].id.text,
-               host_security_name(host_security(&view->hosts[i])));
-    putchar(']');
-    print_callers_json(callers);
-    puts("}");
+    struct json_writer json = json_begin_document(stdout);
+    exposure_print_json(&json, exposure_of(view->hosts, view->host_count));
+    json_begin_array(&json, "hosts");
+    for (unsigned i = 0; i < view->host_count; i++) {
+        json_begin_object(&json, NULL);
+        json_string(&json, "id", view->hosts[i].id.text);
+        json_string(&json, "state", host_security_name(host_security(&view->hosts[i])));
+        json_end_object(&json);
+    }
+    json_end_array(&json);
+    print_callers_json(&json, callers);
+    json_end_document(&json);
 }
 
 static enum exit_code show(const struct admin *admin, const struct cluster_view *view)
@@ -271,10 +276,11 @@ static enum exit_code store_closing(struct allow_place *place, bool is_closed)
 static void print_outcome(const struct allow_place *place, bool is_closed, struct callers callers)
 {
     if (place->admin->call->flags.json) {
-        printf("{\"v\":1,\"closed\":%s", is_closed ? "true" : "false");
-        print_callers_json(callers);
-        allow_place_print_json(place);
-        puts("}");
+        struct json_writer json = json_begin_document(stdout);
+        json_bool(&json, "closed", is_closed);
+        print_callers_json(&json, callers);
+        allow_place_print_json(&json, place);
+        json_end_document(&json);
     } else if (place->path) {
         printf("the file now has closed = %s\n", is_closed ? "true" : "false");
     } else {
@@ -351,24 +357,57 @@ const struct command command_secure = {
 
 /* ---------------------------------------------------------------- seeds */
 
-static void print_seeds(const struct admin *admin, const struct cluster_view *view, bool is_setting)
+enum { SEED_BYTES = ADDRESS_BYTES_MAX + 1 + PUBLIC_KEY_TEXT_BYTES };
+
+static bool find_seed_key(const struct host_asked *host, struct public_key *key)
 {
-    const bool is_json = admin->call->flags.json;
-    const char *quote = is_setting || is_json ? "\"" : "";
-    unsigned key_count = 0;
-    fputs(is_json ? "{\"v\":1,\"seeds\":[" : is_setting ? "seeds = [ " : "", stdout);
+    return host_security(host) >= SECURITY_OPEN && host_key(host, key);
+}
+
+static const char *format_seed(const struct host_asked *host, char seed[SEED_BYTES])
+{
+    struct public_key key;
+    char text[PUBLIC_KEY_TEXT_BYTES];
+    if (!find_seed_key(host, &key))
+        return host->address;
+    snprintf(seed, SEED_BYTES, "%s/%s", host->address, public_key_print(&key, text));
+    return seed;
+}
+
+static void print_seeds_json(const struct cluster_view *view)
+{
+    char seed[SEED_BYTES];
+    struct json_writer json = json_begin_document(stdout);
+    json_begin_array(&json, "seeds");
+    for (unsigned i = 0; i < view->host_count; i++)
+        json_string(&json, NULL, format_seed(&view->hosts[i], seed));
+    json_end_array(&json);
+    json_end_document(&json);
+}
+
+static void print_seeds_text(const struct cluster_view *view, bool is_setting)
+{
+    char seed[SEED_BYTES];
+    const char *quote = is_setting ? "\"" : "";
+    fputs(is_setting ? "seeds = [ " : "", stdout);
     for (unsigned i = 0; i < view->host_count; i++) {
-        const struct host_asked *host = &view->hosts[i];
-        struct public_key key;
-        char text[PUBLIC_KEY_TEXT_BYTES];
-        const bool has_key = host_security(host) >= SECURITY_OPEN && host_key(host, &key);
-        key_count += has_key;
         if (i > 0)
             fputs(is_setting ? ",\n          " : ",", stdout);
-        printf("%s%s%s%s%s", quote, host->address, has_key ? "/" : "", has_key ? public_key_print(&key, text) : "",
-               quote);
+        printf("%s%s%s", quote, format_seed(&view->hosts[i], seed), quote);
     }
-    puts(is_json ? "]}" : is_setting ? " ];" : "");
+    puts(is_setting ? " ];" : "");
+}
+
+static void print_seeds(const struct admin *admin, const struct cluster_view *view, bool is_setting)
+{
+    struct public_key key;
+    unsigned key_count = 0;
+    if (admin->call->flags.json)
+        print_seeds_json(view);
+    else
+        print_seeds_text(view, is_setting);
+    for (unsigned i = 0; i < view->host_count; i++)
+        key_count += find_seed_key(&view->hosts[i], &key);
     if (key_count > 0 && !admin->inquiry->port->is_secure)
         call_warn(admin->call, "these keys came over open connections, so they may be forged; compare them with the "
                                "output of areg-reconfig keygen --show on the hosts");

@@ -9,6 +9,7 @@
 #include "core/os/clock.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
@@ -105,18 +106,20 @@ static void print_security(FILE *to, const struct cluster_view *view, const stru
                 view->list->records[i].name, view->list->records[i].name, view->list->records[i].name);
 }
 
-static void print_security_json(const struct cluster_view *view, const struct drift *drift)
+static void print_security_json(struct json_writer *json, const struct cluster_view *view, const struct drift *drift)
 {
-    fputs("\"security\":{", stdout);
-    exposure_print_json(exposure_of(view->hosts, view->host_count));
-    fputs(",\"lists_differ\":[", stdout);
+    json_begin_object(json, "security");
+    exposure_print_json(json, exposure_of(view->hosts, view->host_count));
+    json_begin_array(json, "lists_differ");
     for (unsigned i = 0; i < drift->count; i++)
-        printf("%s\"%s\"", i > 0 ? "," : "", drift->ids[i].text);
-    fputs("],\"listed_non_members\":[", stdout);
-    for (unsigned i = 0, count = 0; view->list && i < view->list->record_count; i++)
+        json_string(json, NULL, drift->ids[i].text);
+    json_end_array(json);
+    json_begin_array(json, "listed_non_members");
+    for (unsigned i = 0; view->list && i < view->list->record_count; i++)
         if (is_spare_host(view, i))
-            printf("%s\"%s\"", count++ ? "," : "", view->list->records[i].name);
-    fputs("]}", stdout);
+            json_string(json, NULL, view->list->records[i].name);
+    json_end_array(json);
+    json_end_object(json);
 }
 
 /* ---------------------------------------------------------------- text */
@@ -298,28 +301,30 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
 
 /* ---------------------------------------------------------------- JSON */
 
-static void print_facts_json(const struct cluster_view *view, const struct host_asked *host,
+static void print_facts_json(struct json_writer *json, const struct cluster_view *view, const struct host_asked *host,
                              const struct host_findings *findings)
 {
     if (host->status.free_bytes.is_known)
-        printf("\"free_bytes\":%" PRIu64, host->status.free_bytes.value);
+        json_uint(json, "free_bytes", host->status.free_bytes.value);
     else
-        fputs("\"free_bytes\":null", stdout);
-    printf(",\"full\":%s,\"other_cluster\":%s,\"damaged\":%" PRIu64 ",\"cannot_reach\":[",
-           findings->is_full ? "true" : "false", findings->state == MEMBER_FOREIGN ? "true" : "false",
-           host->status.damaged_count.value);
-    for (unsigned i = 0, count = 0; i < view->host_count; i++)
+        json_null(json, "free_bytes");
+    json_bool(json, "full", findings->is_full);
+    json_bool(json, "other_cluster", findings->state == MEMBER_FOREIGN);
+    json_uint(json, "damaged", host->status.damaged_count.value);
+    json_begin_array(json, "cannot_reach");
+    for (unsigned i = 0; i < view->host_count; i++)
         if (findings_is_cut(view, host, &view->hosts[i]))
-            printf("%s\"%s\"", count++ ? "," : "", view->hosts[i].id.text);
-    printf("],\"fenced\":%s,\"waiting\":%s,\"lacks\":", findings->state == MEMBER_FENCED ? "true" : "false",
-           findings->state == MEMBER_WAITING ? "true" : "false");
+            json_string(json, NULL, view->hosts[i].id.text);
+    json_end_array(json);
+    json_bool(json, "fenced", findings->state == MEMBER_FENCED);
+    json_bool(json, "waiting", findings->state == MEMBER_WAITING);
     if (host->status.can_scrub)
-        lack_print_json(stdout, findings_lack(view, host));
+        lack_print_json(json, "lacks", findings_lack(view, host));
     else
-        fputs("null", stdout);
+        json_null(json, "lacks");
 }
 
-static void print_host_json(const struct cluster_view *view, const struct host_asked *host)
+static void print_host_json(struct json_writer *json, const struct cluster_view *view, const struct host_asked *host)
 {
     static const char *const names[] = {
         [MEMBER_UP] = "up",          [MEMBER_DOWN] = "down",     [MEMBER_STRANGER] = "stranger",
@@ -327,81 +332,88 @@ static void print_host_json(const struct cluster_view *view, const struct host_a
         [MEMBER_WAITING] = "silent", [MEMBER_FENCED] = "silent", [MEMBER_STALLED] = "silent",
     };
     const struct host_findings findings = findings_of_host(view, host);
-    printf("{\"id\":\"%s\",\"address\":\"%s\",\"state\":\"%s\",\"round_trip_us\":%" PRIu32 ",", host->id.text,
-           host->address, names[findings.state], host->round_trip_us);
-    print_facts_json(view, host, &findings);
     const struct map_host *mapped = find_in_map(view, host);
     const struct host_slots slots = host_slots_of(view, host);
-    printf(",\"nearly_full\":%s,\"rack\":\"%s\",\"slots\":%u,\"wanted_slots\":%u",
-           host_is_nearly_full(host) ? "true" : "false", mapped ? mapped->rack : "", slots.count, slots.wanted_count);
+    json_begin_object(json, NULL);
+    json_string(json, "id", host->id.text);
+    json_string(json, "address", host->address);
+    json_string(json, "state", names[findings.state]);
+    json_uint(json, "round_trip_us", host->round_trip_us);
+    print_facts_json(json, view, host, &findings);
+    json_bool(json, "nearly_full", host_is_nearly_full(host));
+    json_string(json, "rack", mapped ? mapped->rack : "");
+    json_uint(json, "slots", slots.count);
+    json_uint(json, "wanted_slots", slots.wanted_count);
     /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
     const size_t bytes = host->text ? strlen(host->text) : 0;
     const bool is_object =
         bytes >= 2 && host->text[0] == '{' && host->text[bytes - 1] == '}' && json_is_utf8(host->text, bytes);
-    printf(",\"status\":%s}", is_object ? host->text : "null");
+    json_raw(json, "status", is_object ? host->text : NULL);
+    json_end_object(json);
 }
 
-static void print_shard_json(const struct cluster_view *view, const struct shard *shard)
+static void print_shard_json(struct json_writer *json, const char *name, const struct cluster_view *view,
+                             const struct shard *shard)
 {
     const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
-    printf("{\"shard\":%" PRIu32 ",\"pool\":\"%s\",\"health\":\"%s\",\"up\":%u,\"tolerance_now\":%d,\"config\":",
-           shard->shard, shard->pool->name, health_json_name(health.health), voters_count(health.current.up),
-           health.spare_count);
-    print_config_json(stdout, shard->has_current ? &shard->current : NULL);
-    fputs(",\"pending\":", stdout);
-    print_config_json(stdout, shard->has_pending ? &shard->pending : NULL);
-    printf(",\"can_read\":%s,\"can_write\":%s,\"read_tolerance\":%d,\"write_tolerance\":%d,\"change\":\"%s\"",
-           health.read_spare_count >= 0 ? "true" : "false", health.write_spare_count >= 0 ? "true" : "false",
-           health.read_spare_count, health.write_spare_count, change_state_name(health.change));
-    printf(",\"has_lost_values\":%s,\"lacking\":", health.has_lost_values ? "true" : "false");
-    print_members_json(stdout, &shard->current, health.current.lacking);
-    putchar('}');
+    json_begin_object(json, name);
+    json_uint(json, "shard", shard->shard);
+    json_string(json, "pool", shard->pool->name);
+    json_string(json, "health", health_json_name(health.health));
+    json_uint(json, "up", voters_count(health.current.up));
+    json_int(json, "tolerance_now", health.spare_count);
+    print_config_json(json, "config", shard->has_current ? &shard->current : NULL);
+    print_config_json(json, "pending", shard->has_pending ? &shard->pending : NULL);
+    json_bool(json, "can_read", health.read_spare_count >= 0);
+    json_bool(json, "can_write", health.write_spare_count >= 0);
+    json_int(json, "read_tolerance", health.read_spare_count);
+    json_int(json, "write_tolerance", health.write_spare_count);
+    json_string(json, "change", change_state_name(health.change));
+    json_bool(json, "has_lost_values", health.has_lost_values);
+    print_members_json(json, "lacking", &shard->current, health.current.lacking);
+    json_end_object(json);
 }
 
-static void print_map_json(const struct cluster_view *view)
+static void print_map_json(struct json_writer *json, const struct cluster_view *view)
 {
     const struct shard *shard = shards_find(&view->shards, MAP_SHARD);
     if (!shard) {
-        fputs("\"map\":null,", stdout);
+        json_null(json, "map");
         return;
     }
-    printf("\"map\":{\"serial\":%" PRIu64 ",\"shard\":", view->shards.map->serial);
-    print_shard_json(view, shard);
-    fputs("},", stdout);
+    json_begin_object(json, "map");
+    json_uint(json, "serial", view->shards.map->serial);
+    print_shard_json(json, "shard", view, shard);
+    json_end_object(json);
 }
 
 static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
 {
-    printf("{\"v\":1,\"cluster\":\"%s\",\"health\":\"%s\",\"hosts\":[", admin->inquiry->cluster->name,
-           health_json_name(findings_worst_health(view)));
-    for (unsigned i = 0, count = 0; i < view->host_count; i++)
-        if (is_shown(admin, view, &view->hosts[i])) {
-            fputs(count++ ? "," : "", stdout);
-            print_host_json(view, &view->hosts[i]);
-        }
-    fputs("],\"shards\":[", stdout);
-    for (unsigned i = 0, count = 0; i < view->shards.count; i++)
-        if (view->shards.at[i].is_selected && view->shards.at[i].shard != MAP_SHARD) {
-            fputs(count++ ? "," : "", stdout);
-            print_shard_json(view, &view->shards.at[i]);
-        }
-    fputs("],", stdout);
-    print_map_json(view);
-    pools_print_json(stdout, view);
-    putchar(',');
+    struct json_writer json = json_begin_document(stdout);
+    json_string(&json, "cluster", admin->inquiry->cluster->name);
+    json_string(&json, "health", health_json_name(findings_worst_health(view)));
+    json_begin_array(&json, "hosts");
+    for (unsigned i = 0; i < view->host_count; i++)
+        if (is_shown(admin, view, &view->hosts[i]))
+            print_host_json(&json, view, &view->hosts[i]);
+    json_end_array(&json);
+    json_begin_array(&json, "shards");
+    for (unsigned i = 0; i < view->shards.count; i++)
+        if (view->shards.at[i].is_selected && view->shards.at[i].shard != MAP_SHARD)
+            print_shard_json(&json, NULL, view, &view->shards.at[i]);
+    json_end_array(&json);
+    print_map_json(&json, view);
+    pools_print_json(&json, view);
     struct census census;
     census_take(view, &census);
-    census_print_json(stdout, view, &census);
-    putchar(',');
-    print_security_json(view, drift);
-    putchar(',');
+    census_print_json(&json, view, &census);
+    print_security_json(&json, view, drift);
     struct next_step step;
     next_step_take(view, admin->pool_name, &step);
-    struct json_writer json = json_writer_on(stdout);
-    fputs("\"next\":", stdout);
-    next_step_write_json(&json, NULL, admin->call, &step);
+    next_step_write_json(&json, "next", admin->call, &step);
     char digest[CONFIG_ID_TEXT_BYTES];
-    printf(",\"genesis\":\"%s\"}\n", config_id_print(admin->inquiry->cluster->digest, digest));
+    json_string(&json, "genesis", config_id_print(admin->inquiry->cluster->digest, digest));
+    json_end_document(&json);
 }
 
 static enum exit_code show_status(const struct admin *admin, struct cluster_view *view)
@@ -506,6 +518,14 @@ static void warn_of_doubts(const struct admin *admin, const struct cluster_view 
                   admin_remark(view));
 }
 
+static void print_consent_json(enum health health)
+{
+    struct json_writer json = json_begin_document(stdout);
+    json_bool(&json, "ok", true);
+    json_string(&json, "health", health_json_name(health));
+    json_end_document(&json);
+}
+
 static enum exit_code check_stop(const struct admin *admin, struct cluster_view *view, const struct host_id *ids)
 {
     const unsigned id_count = admin->call->word_count;
@@ -522,7 +542,7 @@ static enum exit_code check_stop(const struct admin *admin, struct cluster_view 
     }
     warn_of_doubts(admin, view, ids);
     if (admin->call->flags.json)
-        printf("{\"v\":1,\"ok\":true,\"health\":\"%s\"}\n", health_json_name(worst));
+        print_consent_json(worst);
     else if (worst == HEALTH_STOPPED)
         call_print(admin->call, stdout,
                    "yes: something is %s already (see areg-reconfig status), and no shard loses what it needs\n",

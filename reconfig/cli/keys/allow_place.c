@@ -3,7 +3,7 @@
 #include "core/cli/allow_file.h"
 #include "core/cli/file.h"
 #include "core/text/append.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/checks.h"
 #include "reconfig/cli/print/print.h"
@@ -205,20 +205,20 @@ enum exit_code allow_place_store(struct allow_place *place, const struct allow_l
     return code;
 }
 
-void allow_place_print_json(const struct allow_place *place)
+void allow_place_print_json(struct json_writer *json, const struct allow_place *place)
 {
     if (place->path) {
-        putchar(',');
-        json_print_member(stdout, "file", place->path, strlen(place->path));
+        json_text(json, "file", place->path);
         return;
     }
-    fputs(",\"stored\":[", stdout);
-    for (unsigned i = 0, count = 0; i < place->view.host_count; i++)
+    json_begin_array(json, "stored");
+    for (unsigned i = 0; i < place->view.host_count; i++)
         if (place->has_stored[i])
-            printf("%s\"%s\"", count++ ? "," : "", place->view.hosts[i].id.text);
-    fputs("],\"lacking\":[", stdout);
-    for (unsigned i = 0, count = 0; i < place->view.host_count; i++)
+            json_string(json, NULL, place->view.hosts[i].id.text);
+    json_end_array(json);
+    json_begin_array(json, "lacking");
+    for (unsigned i = 0; i < place->view.host_count; i++)
         if (is_lacking(place, i))
-            printf("%s\"%s\"", count++ ? "," : "", place->view.hosts[i].id.text);
-    putchar(']');
+            json_string(json, NULL, place->view.hosts[i].id.text);
+    json_end_array(json);
 }

@@ -8,6 +8,7 @@
 #define RECONFIG_CLI_KEYS_ALLOW_PLACE_H
 
 #include "client/health/view.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/program.h"
 
 struct allow_place {
@@ -32,7 +33,7 @@ enum exit_code allow_place_merge(const struct allow_place *place, const struct a
                                  struct allow_list **merged) MUST_USE;
 /** Store the changes, and name the members that lack them. Prints the error unless the change is done. */
 enum exit_code allow_place_store(struct allow_place *place, const struct allow_list *changes);
-/** After a change: `,"stored":["s1"],"lacking":["s2"]`, or `,"file":"..."`. */
-void allow_place_print_json(const struct allow_place *place);
+/** After a change: the members "stored" and "lacking", or "file". */
+void allow_place_print_json(struct json_writer *json, const struct allow_place *place);
 
 #endif

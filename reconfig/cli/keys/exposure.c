@@ -2,6 +2,7 @@
 
 #include "core/minmax.h"
 #include "core/text/json_reader.h"
+#include "core/text/json_writer.h"
 #include "reconfig/cli/print/print.h"
 
 #include <stdlib.h>
@@ -55,10 +56,13 @@ const char *exposure_sentence(enum exposure exposure)
     return exposures[exposure].sentence;
 }
 
-void exposure_print_json(enum exposure exposure)
+void exposure_print_json(struct json_writer *json, enum exposure exposure)
 {
-    const char *is_open = exposure == EXPOSURE_CLOSED ? "false" : "true";
-    printf("\"state\":\"%s\",\"open\":%s", exposures[exposure].name, exposure == EXPOSURE_UNKNOWN ? "null" : is_open);
+    json_string(json, "state", exposures[exposure].name);
+    if (exposure == EXPOSURE_UNKNOWN)
+        json_null(json, "open");
+    else
+        json_bool(json, "open", exposure != EXPOSURE_CLOSED);
 }
 
 /* ---------------------------------------------------------------- lists that differ */

@@ -3,6 +3,7 @@
 #define RECONFIG_CLI_KEYS_EXPOSURE_H
 
 #include "client/health/hosts.h"
+#include "core/text/json_writer.h"
 #include "net/server/gate.h"
 
 enum host_security host_security(const struct host_asked *host);
@@ -22,7 +23,7 @@ enum exposure exposure_of(const struct host_asked *hosts, unsigned host_count);
 /** One line for the admin, which begins with "open to everybody", "closed" or "unknown". */
 const char *exposure_sentence(enum exposure exposure);
 /** `"state":"no_keys","open":true`; `open` is null if the state is unknown. */
-void exposure_print_json(enum exposure exposure);
+void exposure_print_json(struct json_writer *json, enum exposure exposure);
 
 /** Whether the host's allow-list is unconfirmed, or is not the one that most hosts have. */
 void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool is_adrift[DEALER_COUNT_MAX]);

@@ -1,7 +1,7 @@
 #include "reconfig/cli/print/map_print.h"
 
 #include "core/map_pools.h"
-#include "core/text/json.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 
 #include <inttypes.h>
@@ -20,23 +20,24 @@ void map_print_pool(FILE *to, const struct map *map, const struct map_pool *pool
                                                     : "");
 }
 
-void map_print_pool_json(FILE *to, const struct map *map, const struct map_pool *pool)
+void map_print_pool_json(struct json_writer *json, const struct map *map, const struct map_pool *pool)
 {
     char code[CODE_TEXT_BYTES];
-    fprintf(to, "\"name\":\"%s\",\"code\":\"%s\",\"tolerance\":%u,\"delta\":%u,\"decided\":%s,", pool->pool.name,
-            code_print(pool->pool.code, code), code_tolerance(pool->pool.code), pool->pool.delta,
-            pool->pool.kind >= POOL_DECIDED ? "true" : "false");
-    fprintf(to, "\"transactional\":%s,\"objects\":%s,", pool->pool.kind >= POOL_TRANSACTIONAL ? "true" : "false",
-            pool->pool.kind == POOL_OBJECTS ? "true" : "false");
-    if (shard_is_genesis(pool->pool.shard_first))
-        json_print_member(to, "prefix", pool->pool.prefix, strlen(pool->pool.prefix));
-    else
-        fputs("\"prefix\":null", to);
-    fprintf(to, ",\"shards\":%u,\"on_all\":%s,\"hosts\":[", pool->pool.shard_count, pool->is_on_all ? "true" : "false");
-    for (unsigned i = 0, count = 0; i < map->host_count; i++)
+    json_string(json, "name", pool->pool.name);
+    json_string(json, "code", code_print(pool->pool.code, code));
+    json_uint(json, "tolerance", code_tolerance(pool->pool.code));
+    json_uint(json, "delta", pool->pool.delta);
+    json_bool(json, "decided", pool->pool.kind >= POOL_DECIDED);
+    json_bool(json, "transactional", pool->pool.kind >= POOL_TRANSACTIONAL);
+    json_bool(json, "objects", pool->pool.kind == POOL_OBJECTS);
+    json_text(json, "prefix", shard_is_genesis(pool->pool.shard_first) ? pool->pool.prefix : NULL);
+    json_uint(json, "shards", pool->pool.shard_count);
+    json_bool(json, "on_all", pool->is_on_all);
+    json_begin_array(json, "hosts");
+    for (unsigned i = 0; i < map->host_count; i++)
         if (map_pool_may_use(map, pool, i))
-            fprintf(to, "%s\"%s\"", count++ > 0 ? "," : "", map->hosts[i].id.text);
-    fputc(']', to);
+            json_string(json, NULL, map->hosts[i].id.text);
+    json_end_array(json);
 }
 
 /* ---------------------------------------------------------------- differences */

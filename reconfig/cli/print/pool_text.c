@@ -4,6 +4,7 @@
 #include "client/health/summary.h"
 #include "core/map_pools.h"
 #include "core/text/escape.h"
+#include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/map_print.h"
@@ -306,53 +307,78 @@ void capacity_print_warning(FILE *to, const struct cluster_view *view)
 
 /* ---------------------------------------------------------------- JSON */
 
-static void print_pool_json(FILE *to, const struct cluster_view *view, const struct shard *first)
+static void print_pool_json(struct json_writer *json, const struct cluster_view *view, const struct shard *first)
 {
     const struct pool pool = present_pool(view, first);
     const struct pool_summary summary = pool_summarize(view, first);
     char code[CODE_TEXT_BYTES];
-    fprintf(to,
-            "{\"name\":\"%s\",\"code\":\"%s\",\"decided\":%s,\"shards\":%u,\"hosts\":%u,\"health\":\"%s\","
-            "\"read_tolerance\":%d,\"write_tolerance\":%d",
-            pool.name, code_print(pool.code, code), pool.kind >= POOL_DECIDED ? "true" : "false", pool.shard_count,
-            count_hosts(view, first), health_json_name(summary.health), summary.read_spare_count,
-            summary.write_spare_count);
-    fprintf(to, ",\"transactional\":%s,\"tombstones\":", pool.kind >= POOL_TRANSACTIONAL ? "true" : "false");
-    tombstones_print_json(to, view, first);
-    fprintf(to, ",\"objects\":%s,\"garbage\":", pool.kind == POOL_OBJECTS ? "true" : "false");
-    if (summary.garbage.is_known)
-        fprintf(to, "{\"bytes\":%.0f,\"uploads\":%.0f,\"held\":%s}", summary.garbage.bytes,
-                summary.garbage.upload_count, summary.garbage.is_held ? "true" : "false");
-    else
-        fputs("null", to);
-    fputc('}', to);
+    json_begin_object(json, NULL);
+    json_string(json, "name", pool.name);
+    json_string(json, "code", code_print(pool.code, code));
+    json_bool(json, "decided", pool.kind >= POOL_DECIDED);
+    json_uint(json, "shards", pool.shard_count);
+    json_uint(json, "hosts", count_hosts(view, first));
+    json_string(json, "health", health_json_name(summary.health));
+    json_int(json, "read_tolerance", summary.read_spare_count);
+    json_int(json, "write_tolerance", summary.write_spare_count);
+    json_bool(json, "transactional", pool.kind >= POOL_TRANSACTIONAL);
+    tombstones_print_json(json, "tombstones", view, first);
+    json_bool(json, "objects", pool.kind == POOL_OBJECTS);
+    if (summary.garbage.is_known) {
+        json_begin_object(json, "garbage");
+        json_fixed(json, "bytes", summary.garbage.bytes, 0);
+        json_fixed(json, "uploads", summary.garbage.upload_count, 0);
+        json_bool(json, "held", summary.garbage.is_held);
+        json_end_object(json);
+    } else {
+        json_null(json, "garbage");
+    }
+    json_end_object(json);
 }
 
-void pools_print_json(FILE *to, const struct cluster_view *view)
+static void print_rebalancing_json(struct json_writer *json, const struct cluster_view *view)
 {
-    const struct shard *const end = view->shards.at + view->shards.count;
     const struct map *map = view->shards.map;
-    const struct capacity capacity = capacity_of(view);
     struct rebalancing work;
-    unsigned count = 0;
-    fputs("\"pools\":[", to);
-    for (const struct shard *first = view->shards.at; first < end; first += first->pool->shard_count)
-        if (first->is_selected && first->shard != MAP_SHARD) {
-            fputs(count++ ? "," : "", to);
-            print_pool_json(to, view, first);
-        }
     rebalancing_take(view, &work);
-    fprintf(to, "],\"rebalancing\":{\"moving\":%u,\"waiting\":%u,\"held\":%u,\"paused\":%s,\"held_by\":[",
-            work.moving_count, work.waiting_count, work.held_count, map->is_paused ? "true" : "false");
-    count = 0;
+    json_begin_object(json, "rebalancing");
+    json_uint(json, "moving", work.moving_count);
+    json_uint(json, "waiting", work.waiting_count);
+    json_uint(json, "held", work.held_count);
+    json_bool(json, "paused", map->is_paused);
+    json_begin_array(json, "held_by");
     for (unsigned i = 0; i < map->host_count; i++)
         if (work.held_counts[i] > 0)
-            fprintf(to, "%s\"%s\"", count++ ? "," : "", map->hosts[i].id.text);
-    fprintf(to, "]},\"capacity\":{\"used_bytes\":%" PRIu64 ",\"free_bytes\":%" PRIu64 ",\"fullness\":%.3f",
-            capacity.used_bytes, capacity.free_bytes, capacity.fullness);
-    if (capacity.largest)
-        fprintf(to, ",\"largest\":\"%s\",\"shortfall_bytes\":%" PRIu64 "}", capacity.largest->id.text,
-                capacity.shortfall_bytes);
-    else
-        fputs(",\"largest\":null,\"shortfall_bytes\":null}", to);
+            json_string(json, NULL, map->hosts[i].id.text);
+    json_end_array(json);
+    json_end_object(json);
+}
+
+static void print_capacity_json(struct json_writer *json, const struct cluster_view *view)
+{
+    const struct capacity capacity = capacity_of(view);
+    json_begin_object(json, "capacity");
+    json_uint(json, "used_bytes", capacity.used_bytes);
+    json_uint(json, "free_bytes", capacity.free_bytes);
+    json_fixed(json, "fullness", capacity.fullness, 3);
+    if (capacity.largest) {
+        json_string(json, "largest", capacity.largest->id.text);
+        json_uint(json, "shortfall_bytes", capacity.shortfall_bytes);
+    } else {
+        json_null(json, "largest");
+        json_null(json, "shortfall_bytes");
+    }
+    json_end_object(json);
+}
+
+void pools_print_json(struct json_writer *json, const struct cluster_view *view)
+{
+    const struct shard *const end = view->shards.at + view->shards.count;
+    json_begin_array(json, "pools");
+    for (const struct shard *first = view->shards.at; first < end; first += first->pool->shard_count)
+        if (first->is_selected && first->shard != MAP_SHARD)
+            print_pool_json(json, view, first);
+    json_end_array(json);
+    print_rebalancing_json(json, view);
+    print_capacity_json(json, view);
 }

@@ -2,6 +2,7 @@
 #ifndef RECONFIG_CLI_PRINT_POOL_TEXT_H
 #define RECONFIG_CLI_PRINT_POOL_TEXT_H
 
+#include "core/text/json_writer.h"
 #include "reconfig/run/next_step.h"
 
 #include <stdio.h>
@@ -17,6 +18,6 @@ void rebalancing_print(FILE *to, const struct cluster_view *view);
 void capacity_print_warning(FILE *to, const struct cluster_view *view);
 
 /** `"pools":[...],"rebalancing":{...},"capacity":{...}`. */
-void pools_print_json(FILE *to, const struct cluster_view *view);
+void pools_print_json(struct json_writer *json, const struct cluster_view *view);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include "core/text/escape.h"
 #include "core/text/json.h"
+#include "core/text/json_writer.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -68,39 +69,46 @@ const char *make_printable(char *text)
     return text;
 }
 
-void print_members_json(FILE *to, const struct config *config, struct voters which)
+void print_members_json(struct json_writer *json, const char *name, const struct config *config, struct voters which)
 {
-    const char *before = "[";
+    json_begin_array(json, name);
     for (unsigned i = 0; i < config->member_count; i++)
-        if (voters_has(which, i)) {
-            fprintf(to, "%s\"%s\"", before, config->members[i].id.text);
-            before = ",";
-        }
-    fputs(which.bits ? "]" : "[]", to);
+        if (voters_has(which, i))
+            json_string(json, NULL, config->members[i].id.text);
+    json_end_array(json);
 }
 
-void print_config_json(FILE *to, const struct config *config)
+void print_config_json(struct json_writer *json, const char *name, const struct config *config)
 {
     char id[CONFIG_ID_TEXT_BYTES];
     char code[CODE_TEXT_BYTES];
     char time_text[TIME_TEXT_BYTES];
     if (!config) {
-        fputs("null", to);
+        json_null(json, name);
         return;
     }
-    fprintf(to, "{\"index\":%" PRIu32 ",\"id\":\"%s\",\"code\":\"%s\",\"n\":%u,\"k\":%u,\"delta\":%u,\"tolerance\":%u",
-            config->index, config_id_print(config->id, id), code_print(config->code, code), config->code.n,
-            config->code.k, config->delta, code_tolerance(config->code));
-    fprintf(to, ",\"decided\":%s,\"transactional\":%s,\"members\":[", config->kind >= POOL_DECIDED ? "true" : "false",
-            config->kind >= POOL_TRANSACTIONAL ? "true" : "false");
-    for (unsigned i = 0; i < config->member_count; i++)
-        fprintf(to, "%s{\"id\":\"%s\",\"address\":\"%s\"}", i > 0 ? "," : "", config->members[i].id.text,
-                config->members[i].address);
-    fprintf(to, "],\"time\":\"%s\",", print_time(config->time_ns, time_text));
-    json_print_member(to, "author", config->author, strlen(config->author));
-    fputc(',', to);
-    json_print_member(to, "reason", config->reason, strlen(config->reason));
-    fputc('}', to);
+    json_begin_object(json, name);
+    json_uint(json, "index", config->index);
+    json_string(json, "id", config_id_print(config->id, id));
+    json_string(json, "code", code_print(config->code, code));
+    json_uint(json, "n", config->code.n);
+    json_uint(json, "k", config->code.k);
+    json_uint(json, "delta", config->delta);
+    json_uint(json, "tolerance", code_tolerance(config->code));
+    json_bool(json, "decided", config->kind >= POOL_DECIDED);
+    json_bool(json, "transactional", config->kind >= POOL_TRANSACTIONAL);
+    json_begin_array(json, "members");
+    for (unsigned i = 0; i < config->member_count; i++) {
+        json_begin_object(json, NULL);
+        json_string(json, "id", config->members[i].id.text);
+        json_string(json, "address", config->members[i].address);
+        json_end_object(json);
+    }
+    json_end_array(json);
+    json_string(json, "time", print_time(config->time_ns, time_text));
+    json_text(json, "author", config->author);
+    json_text(json, "reason", config->reason);
+    json_end_object(json);
 }
 
 const char *print_time(uint64_t time_ns, char text[TIME_TEXT_BYTES])

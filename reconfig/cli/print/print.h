@@ -5,6 +5,7 @@
 #include "client/health/shards.h"
 #include "core/config.h"
 #include "core/quorum.h"
+#include "core/text/json_writer.h"
 
 #include <stdio.h>
 
@@ -26,9 +27,9 @@ void print_text(FILE *to, const char *text);
 const char *make_printable(char *text);
 
 /** `{"index":3,"id":...,"members":[...]...}`, or `null` for NULL. */
-void print_config_json(FILE *to, const struct config *config);
+void print_config_json(struct json_writer *json, const char *name, const struct config *config);
 /** `["s1","s2"]`. */
-void print_members_json(FILE *to, const struct config *config, struct voters which);
+void print_members_json(struct json_writer *json, const char *name, const struct config *config, struct voters which);
 
 enum { TIME_TEXT_BYTES = 24 };
 /** "2026-07-30T12:00:00Z", or "-" for 0. */

@@ -1,6 +1,7 @@
 /* What status says of stored data. */
 #include "client/health/census.h"
 
+#include "core/text/json_writer.h"
 #include "tests/unit/client/health/reported.h"
 
 #include <setjmp.h>
@@ -21,14 +22,17 @@ static const char *printed(enum form form)
     memset(text, 0, sizeof text);
     FILE *to = fmemopen(text, sizeof text, "w");
     census_take(&cluster.view, &census);
-    if (form == FORM_JSON)
-        census_print_json(to, &cluster.view, &census);
-    else if (form == FORM_SCRUBS)
+    if (form == FORM_JSON) {
+        struct json_writer json = json_writer_on(to);
+        json_begin_object(&json, NULL);
+        census_print_json(&json, &cluster.view, &census);
+    } else if (form == FORM_SCRUBS) {
         census_print_scrubs(to, &cluster.view);
-    else
+    } else {
         census_print(to, &cluster.view, &census, form == FORM_VERBOSE);
+    }
     fclose(to);
-    return text;
+    return form == FORM_JSON ? text + strlen("{") : text;
 }
 
 static void a_count_is_exact_until_two_hosts_may_count_the_same_registers(void **state)

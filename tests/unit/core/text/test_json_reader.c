@@ -1,6 +1,6 @@
 /* The reader of flat JSON objects, on good and on hostile text. */
-#include "core/text/json.h"
 #include "core/text/json_reader.h"
+#include "core/text/json_writer.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -194,7 +194,8 @@ static void printed_strings_read_back_as_they_were(void **state)
     FILE *to = fmemopen(printed, sizeof printed, "w");
     assert_non_null(to);
     fprintf(to, "{\"k\":");
-    json_print_string(to, all, all_bytes);
+    struct json_writer json = json_writer_on(to);
+    json_substring(&json, NULL, all, all_bytes);
     fprintf(to, "}");
     fclose(to);
     struct json_reader reader = json_reader_on(printed, strlen(printed));
