@@ -1,17 +1,10 @@
-# Not tests: what areg is measured against (scripts/bench.sh). Built by default, never installed.
+# Programs that benchmarks and long tests need from inside the product. Built by default, never installed.
 pkg_check_modules(LMDB REQUIRED IMPORTED_TARGET lmdb)
-pkg_check_modules(ZMQ REQUIRED IMPORTED_TARGET libzmq)
-set(process ${PROJECT_SOURCE_DIR}/lab/cluster/process.c)
-add_executable(areg-bare bare.c bare_client.c bare_host.c bare_packet.c crowd.c ${process})
-target_link_libraries(areg-bare PRIVATE areg_core_cli areg_core PkgConfig::LMDB PkgConfig::ZMQ Threads::Threads)
-# The same clients with libareg, and slow links for both.
-add_executable(areg-calls calls.c crowd.c ${process})
-# So that LD_LIBRARY_PATH can name another libareg.so.
-target_link_options(areg-calls PRIVATE -Wl,--enable-new-dtags)
-target_link_libraries(areg-calls PRIVATE areg_core_cli areg_core libareg Threads::Threads)
+
+# Slow links in front of hosts (tests/peers/areg-slow.sh).
 add_executable(areg-links links.c ${PROJECT_SOURCE_DIR}/lab/cluster/relay.c)
 target_link_libraries(areg-links PRIVATE areg_core_cli areg_core Threads::Threads)
-set_target_properties(areg-bare areg-calls areg-links PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
+set_target_properties(areg-links PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 
 # What puts and gets of the store cost, fresh and after churn (docs/internals/store.md).
 add_executable(store_churn store_churn.c)
@@ -25,6 +18,6 @@ target_link_libraries(advise_truth PRIVATE areg_sim m)
 add_executable(store_list store_list.c)
 target_link_libraries(store_list PRIVATE areg_server_store)
 
-# Millions of registers in a data directory (tests/peers/compare.py).
+# Millions of registers in a data directory (tests/peers/cases/many_keys.py).
 add_executable(store_fill store_fill.c)
 target_link_libraries(store_fill PRIVATE areg_server_store)

@@ -1,8 +1,7 @@
 /*
- * areg-links: links of a given bandwidth between clients and the hosts on this machine, and how many bytes have passed.
+ * areg-links: links of a given bandwidth between clients and the hosts on this machine.
  *
- * It prints the ports to connect to as one line, "8001,8002", then answers each line on stdin with the bytes that have
- * come from clients and from hosts so far, and ends with its stdin.
+ * It prints the ports to connect to as one line, "8001,8002", and runs until it is killed.
  */
 #include "core/cli/command_line.h"
 #include "lab/cluster/relay.h"
@@ -10,6 +9,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static unsigned parse_routes(const char *ports, struct relay_route routes[RELAY_ROUTE_COUNT_MAX])
 {
@@ -24,7 +24,6 @@ static unsigned parse_routes(const char *ports, struct relay_route routes[RELAY_
 static int run(const struct relay_options *options)
 {
     char why[RELAY_WHY_BYTES];
-    char line[16];
     struct relay *relay;
     if (relay_create(&relay, options, why) != AREG_OK) {
         fprintf(stderr, "areg-links: %s\n", why);
@@ -34,14 +33,8 @@ static int run(const struct relay_options *options)
         printf("%s%u", i > 0 ? "," : "", relay_port(relay, i));
     printf("\n");
     fflush(stdout);
-    while (fgets(line, sizeof line, stdin)) {
-        const struct relay_traffic traffic = relay_traffic(relay);
-        printf("{\"from_clients_bytes\":%llu,\"from_hosts_bytes\":%llu}\n", (unsigned long long)traffic.near_bytes,
-               (unsigned long long)traffic.far_bytes);
-        fflush(stdout);
-    }
-    relay_destroy(relay);
-    return 0;
+    for (;;)
+        pause();
 }
 
 int main(int argc, char **argv)

@@ -161,7 +161,6 @@ cluster_test(health suite NO_SANITIZER)
 cluster_test(judgement suite)
 cluster_test(metrics suite)
 cluster_more(metrics long ENVIRONMENT AREG_TEST_SLOW=1)
-cluster_more(metrics_cost long ALONE BUILD release)
 cluster_more(prometheus soak ALONE BUILD release)
 cluster_test(top suite)
 

@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # areg, through libareg. Settings, with the default first:
 #   CODE=rs:5,3      or another rs:N,K or repl:N
+#   HOSTS=N          how many hosts the shards are spread over (default: as many as the code takes)
+#   UP="--secure"    more flags of areg-lab up (default: none)
 #   SYNC=batch|none  whether commits are flushed
 #   VIA=one|many     one handle for all operations; or, as with the other stores, a thread with blocking calls for each
 #   PREFIX=DIR       an installation or a build directory (default: build and use build/release)
@@ -11,7 +13,7 @@ peer=areg
 source "$(dirname "$0")/lib.sh"
 : "${CODE:=rs:5,3}" "${SYNC:=batch}" "${VIA:=one}"
 host_count=${CODE#*:}
-host_count=${host_count%,*}
+host_count=${HOSTS:-${host_count%,*}}
 mode=n$host_count-$STORE-$CODE-$SYNC-$VIA
 prefix=$(realpath -m "${PREFIX:-$root/build/release}")
 areg_library=$prefix/lib/libareg.so
@@ -22,8 +24,9 @@ prepare() {
 }
 
 start_servers() {
-    local pid
-    "$prefix/bin/areg-lab" up -q -n "$host_count" --code "$CODE" --sync "$SYNC" --timeout 300s \
+    local pid flags
+    read -ra flags <<<"${UP:-}"
+    "$prefix/bin/areg-lab" up -q -n "$host_count" --code "$CODE" --sync "$SYNC" --timeout 300s "${flags[@]}" \
         --dir "$data/cluster" >"$run/seeds"
     for pid in $("$prefix/bin/areg-lab" host --dir "$data/cluster" | awk '$2 == "up" { print $3 }'); do
         record_server "$pid"

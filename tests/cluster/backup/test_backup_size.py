@@ -1,8 +1,8 @@
 """
-A large cluster is exported under load, wiped, and imported into another code: complete, fast, and in little memory.
+A large cluster is exported under load, wiped, and imported into another code: complete, and in little memory.
 
-AREG_TEST_REGISTERS is the number of values of 1 KiB (default: 1,000,000); a thousandth as many have 1 MiB. The figures
-are those of docs/reference/performance.md, "Export and import".
+AREG_TEST_REGISTERS is the number of values of 1 KiB (default: 1,000,000); a thousandth as many have 1 MiB.
+scripts/bench.sh measures the speed.
 """
 
 import contextlib
@@ -22,17 +22,13 @@ SIZES = {"1KiB": SMALL_COUNT, "1MiB": SMALL_COUNT // 1000}
 SECONDS_MAX = 3600
 
 
-def bench_seconds(cluster: Any, mix: str, share: int = 1) -> float:
-    """The time for one get ("c") or put ("w") of each register, 64 at a time; measured on a share of them."""
-    seconds = 0.0
+def fill(cluster: Any) -> None:
     for size, count in SIZES.items():
-        flags = "--mix", mix, "--prefix", f"data/{size}/", "--value", size, "--keys", count, "--ops", count // share
-        document = cluster.bench(
+        flags = "--mix", "w", "--prefix", f"data/{size}/", "--value", size, "--keys", count, "--ops", count
+        cluster.bench(
             *flags, "--no-fill", "--dist", "in-turn", "--clients", 1, "--depth", 64, "--timeout", "60s",
             seconds_max=SECONDS_MAX,
         )  # fmt: skip
-        seconds += count / document["read" if mix == "c" else "write"]["per_second"]
-    return seconds
 
 
 def digest(cluster: Any) -> tuple[int, str]:
@@ -78,14 +74,11 @@ def load(cluster: Any, tokens: list[int]) -> Iterator[None]:
 
 
 class Size(unittest.TestCase):
-    def measure(self, cluster: Any, name: str, usual_seconds: float, *arguments: Any) -> None:
+    def measure(self, cluster: Any, name: str, *arguments: Any) -> None:
         begin = time.monotonic()
         peak_bytes = peak_memory_bytes(cluster, *arguments, "--timeout", "60s", seconds_max=SECONDS_MAX)
-        seconds = time.monotonic() - begin
-        ratio = usual_seconds / seconds
-        print(f"| {name} | {seconds:.1f} s | {usual_seconds:.1f} s | {ratio:.2f} | {peak_bytes >> 20} MiB |")
+        print(f"{name}: {time.monotonic() - begin:.1f} s, {peak_bytes >> 20} MiB")
         with self.subTest(name):
-            self.assertGreaterEqual(ratio, 0.7)
             self.assertLessEqual(peak_bytes, 128 << 20)
 
     def test_a_loaded_cluster_is_exported_wiped_and_imported_into_another_code(self) -> None:
@@ -93,19 +86,16 @@ class Size(unittest.TestCase):
         tokens: list[int] = []
         with contextlib.ExitStack() as stack:
             source = start_pools(stack, "rs:5,3", 5, 1)
-            bench_seconds(source, "w")
+            fill(source)
             expected = digest(source)
             self.assertEqual(expected[0], sum(SIZES.values()))
             with load(source, tokens):
-                get_seconds = bench_seconds(source, "c")
-                self.measure(source, "export", get_seconds, "export", "-o", files / "full")
+                self.measure(source, "export", "export", "-o", files / "full")
                 since = "--since", files / "full"
-                self.measure(source, "export --since", get_seconds, "export", *since, "-o", files / "second")
-        with contextlib.ExitStack() as stack:
-            put_seconds = bench_seconds(start_pools(stack, "repl:3", 3, 4), "w", share=2)
+                self.measure(source, "export --since", "export", *since, "-o", files / "second")
         with contextlib.ExitStack() as stack:
             target = start_pools(stack, "repl:3", 3, 4)
-            self.measure(target, "import", put_seconds, "import", files / "full")
+            self.measure(target, "import", "import", files / "full")
             harness.must(target.areg("import", files / "second", seconds_max=SECONDS_MAX))
             self.assertEqual(digest(target), expected)
             client = stack.enter_context(areg.Client(target.seeds, timeout=60))

@@ -1,7 +1,7 @@
 """
 Watches on real clusters: from the shell and from Python, and as the way in which locks, queues and logs wait.
 
-AREG_TEST_SLOW=1 also checks the latency of events, and waits for the report of an outage.
+AREG_TEST_SLOW=1 also waits for the report of an outage.
 """
 
 import asyncio
@@ -11,7 +11,6 @@ import json
 import os
 import pathlib
 import signal
-import statistics
 import sys
 import time
 import unittest
@@ -179,23 +178,12 @@ class Python(SharedCluster):
             keyed[plain.key] = b"sealed now"
             self.assertEqual(next(watch)[:3], ("put", plain.key, b"sealed now"))
 
-    def test_an_event_takes_about_as_long_as_a_get(self) -> None:
-        watcher, events, gets = self.open(), [], []
-        with watcher.watch(self.key, wait=SECONDS) as watch:
+    def test_each_put_gives_one_event_with_its_tag(self) -> None:
+        with self.open().watch(self.key, wait=SECONDS) as watch:
             until_current(watch)
-            for _ in range(1000 if IS_SLOW else 100):
+            for _ in range(100):
                 tag = self.client.put(self.key, b"value")
-                begin = time.perf_counter()
-                event = next(watch)
-                middle = time.perf_counter()
-                watcher.read(self.key)
-                events.append(middle - begin)
-                gets.append(time.perf_counter() - middle)
-                self.assertEqual(event.tag, tag)
-        event, get = statistics.median(events), statistics.median(gets)
-        print(f"event {event * 1e6:.0f} us, get {get * 1e6:.0f} us, ratio {event / get:.2f}", end=" ", file=sys.stderr)
-        if IS_SLOW:
-            self.assertLessEqual(event, 2 * get)
+                self.assertEqual(next(watch).tag, tag)
 
 
 class Waiting(SharedCluster):

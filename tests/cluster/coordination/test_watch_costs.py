@@ -15,7 +15,7 @@ import time
 import unittest
 
 import harness
-from hosts.test_flat_costs import cpu_ns
+from harness import cpu_ns
 from coordination.test_log import next_line
 from coordination.test_watch import SECONDS, areg
 

@@ -12,11 +12,9 @@ calls coordinated omission.
 import csv
 import json
 import os
-import pathlib
 import pty
 import signal
 import subprocess
-import sys
 import threading
 import time
 import unittest
@@ -199,74 +197,49 @@ class Operations(unittest.TestCase):
 
 
 class Comparison(unittest.TestCase):
-    """tests/bench/compare.py, which scripts/bench.sh runs on the release build."""
+    """scripts/bench.sh, with the programs of this build."""
 
-    SIDES = ("areg", "before", "bare")
-
-    def compare(self, workspace, *flags):
-        """Run the script; returns its output and its measurements."""
-        script = pathlib.Path(__file__).parents[2] / "bench" / "compare.py"
-        command = [sys.executable, str(script), "--bin", str(harness.BIN_DIR), "--dir", str(workspace.dir / "bench")]
-        result = harness.must(harness.run([*command, "--quick", "--run", "0.1", *flags], seconds_max=120))
-        lines = (workspace.dir / "bench" / "results.jsonl").read_text().splitlines()
-        return result.stdout.decode(), [json.loads(line) for line in lines]
-
-    def test_sizes_and_depths_are_compared_with_the_bare_loop_alone(self):
+    def compare(self, *flags):
+        """Returns the rows of its table by case and figure: areg's figure, and the one beside it."""
         with harness.Workspace("comparison") as workspace:
-            _, rows = self.compare(workspace, "--sizes", "256,4KiB", "--depths", "2", "--sync", "none")
-        self.assertEqual([(row["size"], row["depth"], row["op"], row["sync"]) for row in rows],
-                         [(size, 2, op, "none") for size in ("256", "4KiB") for op in ("put", "get")])  # fmt: skip
+            command = ["env", f"PEERS_TMP={workspace.dir}", harness.SOURCE_DIR / "scripts/bench.sh", "--quick"]
+            command += ["--prefix", harness.BIN_DIR.parent, "--run", "0.1", *flags]
+            result = harness.run(command, seconds_max=300)
+            rows = [line[2:].split(" | ") for line in result.stdout.decode().splitlines()[2:] if line]
+            has_missed = any(row[-1].startswith("missed") for row in rows)
+            self.assertEqual(result.returncode, int(has_missed), result.stderr.decode())
         for row in rows:
-            self.assertEqual([side for side in self.SIDES if side in row], ["areg", "bare"])
+            self.assertGreater(float(row[2]), 0, row)
+        return {(row[0].removesuffix(" (busy machine)"), row[1]): (float(row[2]), row[3]) for row in rows}
 
-    def test_many_clients_are_compared_with_an_older_build_and_as_many_of_the_bare_loop(self):
-        with harness.Workspace("crowds") as workspace:
-            text, rows = self.compare(workspace, "--cases", "threads,processes", "--against", str(harness.BIN_DIR))
-        self.assertEqual([(row["op"], row["depth"], row["threads"], row["processes"]) for row in rows],
-                         [("put", 64, 1, 1), ("put", 1, 64, 1), ("get", 64, 1, 1), ("get", 1, 64, 1),
-                          ("put", 64, 1, 1), ("put", 1, 1, 64), ("get", 64, 1, 1), ("get", 1, 1, 64)])  # fmt: skip
-        self.assertEqual(text.count("64thr "), 2)
-        self.assertEqual(text.count("64proc "), 2)
-        for row in rows:
-            for side in self.SIDES:
-                (run,) = row[side]
-                self.assertGreater(run["ops_per_s"], 0)
-                self.assertGreater(run["client_cpu_us"], 0)
-                self.assertGreater(run["hosts_cpu_us"], 0)
+    def test_each_size_and_depth_is_measured(self):
+        rows = self.compare("--sizes", "256,4KiB", "--depths", "2", "--sync", "none")
+        cases = [f"{op} {size}, 2 outstanding, sync none" for size in ("256 B", "4 KiB") for op in ("put", "get")]
+        self.assertEqual(list(rows), [(case, figure) for case in cases for figure in ("CPU ms", "per second")])
+        self.assertEqual({beside for _, beside in rows.values()}, {""})
+
+    def test_many_clients_are_compared_with_an_earlier_build(self):
+        rows = self.compare("--cases", "crowds", "--against", harness.BIN_DIR)
+        cases = [f"{op} 256 B, 64 {kind}" for kind in ("outstanding", "threads", "processes") for op in ("put", "get")]
+        self.assertEqual([case for case, figure in rows if figure == "CPU ms"], cases)
+        for _, beside in rows.values():
+            self.assertGreater(float(beside.removeprefix("before: ")), 0)
 
     def test_small_and_large_operations_of_one_process_both_make_progress(self):
-        with harness.Workspace("beside") as workspace:
-            _, (row,) = self.compare(workspace, "--cases", "beside")
-        for (run,) in (row["areg"], row["areg, throttled"]):
-            self.assertEqual(len(run), 10)
-            for title, figure in run.items():
-                self.assertGreater(figure, 0, title)
+        self.assertEqual(len(self.compare("--cases", "beside")), 2 + 8 * 2)
 
     def test_sealed_connections_are_compared_with_open_ones_to_both_kinds_of_host(self):
-        with harness.Workspace("sealed") as workspace:
-            text, (*loads, first_get) = self.compare(workspace, "--cases", "sealed", "--sync", "none")
-        self.assertIn("a new process with one get", text)
-        self.assertEqual(len(loads), 6)
-        for side in ("open", "keyed", "openssl"):
-            self.assertGreater(first_get[side][0]["ms"], 0)
-            for row in loads:
-                self.assertGreater(row[side][0]["hosts_cpu_us"], 0)
+        rows = self.compare("--cases", "sealed", "--sync", "none")
+        for side in ("keyed", "openssl"):
+            self.assertIn((f"a new process with one get, {side}", "ms"), rows)
+            self.assertEqual(sum(case.endswith(side) and figure == "CPU ms" for case, figure in rows), 6)
+        self.assertEqual({beside.split(":")[0] for _, beside in rows.values()}, {"open"})
 
     def test_what_large_puts_send_over_slow_links_is_counted(self):
-        with harness.Workspace("links") as workspace:
-            _, (row,) = self.compare(workspace, "--cases", "slow")
-        for side in ("areg", "bare"):
-            (run,) = row[side]
-            self.assertEqual(run["failed"], 0)
-            # Two values of 4 MiB in fragments of a third, at 12.5 MB/s for each host.
-            self.assertGreater(run["puts_s"], 0.2)
-            self.assertGreater(run["own_p99_ms"], 0)
-        (bare,) = row["bare"]
-        # All fragments, and the small reads beside them: the faster they are, the more.
-        self.assertGreater(bare["sent_per_byte"], 5 / 3)
-        self.assertLess(bare["sent_per_byte"], 1.1 * 5 / 3)
-        (areg,) = row["areg"]
-        self.assertGreater(areg["sent_per_byte"], 4 / 3)  # a quorum has its fragments
+        rows = self.compare("--cases", "slow")
+        case = "2 puts of 4 MiB at once, slow links"
+        self.assertGreater(rows[case, "seconds"][0], 0.2)  # fragments of a third, at 12.5 MB/s for each host
+        self.assertGreater(rows[case, "bytes sent for each byte"][0], 4 / 3)  # a quorum has its fragments
 
 
 if __name__ == "__main__":

@@ -13,6 +13,12 @@
 #include <inttypes.h>
 #include <string.h>
 
+/* The library of an earlier release may lack these, and can still be measured with puts and gets. */
+#pragma weak areg_transact
+#pragma weak areg_txn_get_many
+#pragma weak areg_txn_put
+#pragma weak areg_update
+
 static bool copies, keeps_pieces;
 
 static void *open_handle(unsigned thread_index)

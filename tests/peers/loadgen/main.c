@@ -29,6 +29,8 @@ static struct {
     long user_count;         /* -c */
     long depth;              /* -a: users per thread, if the backend has begin(); 0: blocking calls */
     bool has_processes;      /* -p: a process for each user, with blocking calls */
+    const char *bulk_op;     /* -B: put or get: another thread repeats this with a large value meanwhile */
+    long bulk_bytes;         /* -S: of that value */
     long key_count;          /* -k */
     const char *key_prefix;  /* -K */
     double warm_up_s;        /* -w */
@@ -107,6 +109,12 @@ static void set_option(int flag, const char *text)
     case 'p':
         options.has_processes = true;
         break;
+    case 'B':
+        options.bulk_op = text;
+        break;
+    case 'S':
+        options.bulk_bytes = atol(text);
+        break;
     case 'k':
         options.key_count = atol(text);
         break;
@@ -146,7 +154,7 @@ static void set_option(int flag, const char *text)
 
 static void parse_options(int argument_count, char **arguments)
 {
-    for (int flag; (flag = getopt(argument_count, arguments, "o:Ws:c:a:pk:K:w:t:b:q:P:d:L:x:")) != -1;)
+    for (int flag; (flag = getopt(argument_count, arguments, "o:Ws:c:a:pB:S:k:K:w:t:b:q:P:d:L:x:")) != -1;)
         set_option(flag, optarg);
     const bool is_scan = strcmp(options.op, "scan") == 0;
     is_one_pass = is_scan || strcmp(options.op, "fill") == 0;
@@ -161,6 +169,9 @@ static void parse_options(int argument_count, char **arguments)
         errx(2, "the operation (-o) must be put, get, fill, scan, update or transfer");
     if (options.has_processes && (is_one_pass || is_update || is_transfer || options.depth))
         errx(2, "processes (-p) make only puts and gets, with blocking calls (-a 0)");
+    if (options.bulk_op && (options.bulk_bytes < 1 || is_one_pass || options.has_processes ||
+                            (strcmp(options.bulk_op, "put") != 0 && strcmp(options.bulk_op, "get") != 0)))
+        errx(2, "-B is put or get, needs a size (-S), and does not go with a fill, a scan or processes");
     if (options.value_bytes < 1 || options.key_count < 1 || options.written_mib_max < 1)
         errx(2, "the value size (-s), the number of keys (-k) and the limit in MiB (-b) must be at least 1");
     if (options.user_count < 1 || options.user_count > CONCURRENCY_MAX)
@@ -296,6 +307,48 @@ static void *run_one_user(void *arg)
     return NULL;
 }
 
+/* ---------------------------------------------------------------- large values beside the users */
+
+static struct {
+    pthread_t id;
+    void *connection;
+    struct operation operation;
+    double mb_per_s;
+} bulk;
+
+static void *run_bulk(void *arg)
+{
+    const double begin_s = usage_now_s();
+    long count = 0;
+    do {
+        if (!(bulk.operation.is_put ? backend.put : backend.get)(bulk.connection, &bulk.operation))
+            errx(1, "%s of the large value failed", options.bulk_op);
+        count++;
+    } while (shared->phase != STOPPING);
+    bulk.mb_per_s = count / (usage_now_s() - begin_s) * options.bulk_bytes / 1e6;
+    return arg;
+}
+
+static void start_bulk(long thread_index)
+{
+    bulk.connection = backend.open(thread_index);
+    bulk.operation = (struct operation){.is_put = true, .key = "bulk", .value_bytes = options.bulk_bytes};
+    bulk.operation.value = allocated(malloc(options.bulk_bytes + SPARE_BYTES));
+    memset(bulk.operation.value, 'b', options.bulk_bytes);
+    if (!backend.put(bulk.connection, &bulk.operation))
+        errx(1, "the large value cannot be written");
+    bulk.operation.is_put = strcmp(options.bulk_op, "put") == 0;
+    if (pthread_create(&bulk.id, NULL, run_bulk, NULL) != 0)
+        errx(2, "cannot start a thread");
+}
+
+static void end_bulk(void)
+{
+    pthread_join(bulk.id, NULL);
+    backend.close(bulk.connection);
+    free(bulk.operation.value);
+}
+
 /* ---------------------------------------------------------------- the measurement */
 
 static struct usage measure(void)
@@ -417,6 +470,8 @@ static void print_point(const struct user *users, const struct usage *before, co
     print_latencies();
     if (is_update || is_transfer)
         print_contention(users);
+    if (options.bulk_op)
+        printf("\"bulk_mb_s\":%.3f,", bulk.mb_per_s);
     usage_print(before, after, MAX(count, 1));
     printf("\"errors\":%ld}\n", (long)shared->error_count);
 }
@@ -460,7 +515,11 @@ int main(int argument_count, char **arguments)
     struct usage before, after;
     const uint64_t sum = is_transfer ? sum_accounts(threads[0].connection) : 0;
     await_quiet_machine();
+    if (options.bulk_op)
+        start_bulk(thread_count);
     run(threads, thread_count, &before, &after);
+    if (options.bulk_op)
+        end_bulk();
     if (is_update)
         check_counter(&users[0]);
     if (is_transfer && sum_accounts(threads[0].connection) != sum)

@@ -1,0 +1,198 @@
+"""What a feature costs, beside the same load without it."""
+
+import contextlib
+import json
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import urllib.request
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from clusters import PEERS_TMP, Cluster, Point, all_fresh, fail, run, seconds_of
+from comparison import Comparison, column, key_count_for, only, size_text
+
+# ---------------------------------------------------------------- sealed connections
+
+CIPHERS = ("ipsec-mb", "openssl")
+
+
+def is_available(cluster: Cluster) -> bool:
+    command = cluster.command("areg-lab", "shell", "-q", "-n", 1, "--secure", "--", "true")
+    result = subprocess.run(command, capture_output=True, text=True)
+    if result.returncode != 0:
+        print(f"bench: {cluster.name} is left out: {result.stderr.strip()}", file=sys.stderr)
+    return result.returncode == 0
+
+
+def open_to_all(cluster: Cluster) -> None:
+    """The hosts keep their keys, but clients come without one."""
+    cluster.ask("areg-reconfig", "secure", "--open")
+    hosts = json.loads(run(*cluster.lab("host", "--json")))["hosts"]
+    cluster.data.with_name("seeds").write_text(",".join(host["address"] for host in hosts))
+
+
+def first_get(cluster: Cluster) -> Point:
+    return {"ms": 1e3 * seconds_of(*cluster.command("areg", "get", "first", "--seeds", cluster.seeds()))}
+
+
+def case_sealed(bench: Comparison) -> None:
+    """sealed connections with each cipher library, and open ones to hosts with keys: beside hosts without keys"""
+    sealed = {cipher: bench.areg(cipher, UP="--secure", AREG_CIPHER=cipher) for cipher in CIPHERS}
+    keyed = {"keyed": bench.areg("keyed", UP="--secure")}
+    keyed |= {cipher: cluster for cipher, cluster in sealed.items() if is_available(cluster)}
+    with all_fresh(keyed | {"open": bench.areg("open")}) as clusters:
+        open_to_all(clusters["keyed"])
+        for size, outstanding in ((256, 64), (1 << 20, 1), (1 << 20, 16)):
+            for cluster in clusters.values():
+                cluster.measure("fill", size, key_count_for(size), "-c", 8)
+            for op in ("put", "get"):
+                results = bench.load(clusters, op, size, key_count_for(size), "-c", outstanding)
+                for side in keyed:
+                    case = f"{op} {size_text(size)}, {outstanding} outstanding, {side}"
+                    bench.add_sides(case, "CPU ms", "cpu_ms_op", only(results, side, "open"))
+        for cluster in clusters.values():
+            cluster.ask("areg", "put", "first", "value")
+        results = bench.in_turns(clusters, first_get, times=10)
+        for side in keyed:
+            bench.add_sides(f"a new process with one get, {side}", "ms", "ms", only(results, side, "open"))
+
+
+# ---------------------------------------------------------------- scrub
+
+# Sizes of the values for the scrub to read, and how many it reads in a second. At 192 KiB it reads the most bytes.
+SCRUBBED = ((256, 2000), (16 << 10, 1000), (192 << 10, 320), (1 << 20, 60))
+SCRUB_SPARE_SECONDS = 3
+
+
+def threads_cpu_ns(cluster: Cluster, name: str) -> int:
+    """Of the hosts' threads whose names begin with `name`."""
+    threads = [thread for pid in cluster.pids() for thread in Path(f"/proc/{pid}/task").iterdir()]
+    named = [thread for thread in threads if (thread / "comm").read_text().startswith(name)]
+    return sum(int((thread / "schedstat").read_text().split()[0]) for thread in named)
+
+
+def case_scrub(bench: Comparison) -> None:
+    """puts of 256 B while all hosts scrub: beside puts while none does"""
+
+    def put(is_scrubbing: bool) -> Point:
+        if is_scrubbing:
+            cluster.ask("areg-reconfig", "scrub", "--no-wait")
+        scrub_ns, all_ns = threads_cpu_ns(cluster, "aregd scrub"), threads_cpu_ns(cluster, "")
+        point = cluster.measure("put", 256, 1024, "-c", 64, "-t", bench.options.seconds)
+        share = (threads_cpu_ns(cluster, "aregd scrub") - scrub_ns) / (threads_cpu_ns(cluster, "") - all_ns)
+        if is_scrubbing:
+            hosts = cluster.ask("areg-reconfig", "status")["hosts"]
+            if not all(host["status"]["scrub"]["is_running"] for host in hosts):
+                fail("a scrub ended before the load did")
+            cluster.ask("areg-reconfig", "scrub")
+        return point | {"percent": 100 * share * point["srv_ms_op"] / point["cpu_ms_op"]}
+
+    for size, per_second in SCRUBBED:
+        with bench.areg("scrub").fresh() as cluster:
+            count = int(per_second * (bench.options.seconds + SCRUB_SPARE_SECONDS))
+            cluster.measure("fill", size, count, "-c", 16, "-K", "a/")  # The scrub begins with these.
+            put(is_scrubbing=False)
+            results = bench.in_turns({"scrub": True, "no scrub": False}, put)
+        case = f"put 256 B, 64 outstanding, during a scrub of {size_text(size)}"
+        bench.add_sides(case, "CPU ms", "cpu_ms_op", results)
+        bench.add(case, "% of the CPU in scrub threads", column(results["scrub"], "percent"))
+
+
+# ---------------------------------------------------------------- scrapers
+
+STALLED_SCRAPER_COUNT = 100  # for each host
+
+
+@contextlib.contextmanager
+def scraped(addresses: list[str]) -> Iterator[None]:
+    """Each address has scrapers that never read, and is scraped once a second."""
+    is_over = threading.Event()
+
+    def scrape() -> None:
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        while not is_over.is_set():
+            for address in addresses:
+                with direct.open(f"http://{address}/metrics", timeout=30) as page:
+                    page.read()
+            is_over.wait(1)
+
+    with contextlib.ExitStack() as stack, ThreadPoolExecutor() as pool:
+        for address in addresses * STALLED_SCRAPER_COUNT:
+            host, port = address.rsplit(":", 1)
+            client = stack.enter_context(socket.socket())
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1024)  # A page does not fit.
+            client.settimeout(30)
+            client.connect((host, int(port)))
+            with contextlib.suppress(ConnectionError):  # The host may have replaced it already.
+                client.sendall(b"GET /metrics HTTP/1.1\r\nHost: areg\r\n\r\n")
+        scraper = pool.submit(scrape)
+        try:
+            yield
+        finally:
+            is_over.set()
+        scraper.result()
+
+
+def case_scrapers(bench: Comparison) -> None:
+    """the clients' p99 with 100 stalled scrapers on each host: beside none"""
+
+    def measure(addresses: list[str]) -> Point:
+        with scraped(addresses):
+            return cluster.measure(op, 4096, 1000, "-c", 4, "-a", 0, "-t", bench.options.seconds)
+
+    with bench.areg("scrapers", UP="--metrics").fresh() as cluster:
+        cluster.measure("fill", 4096, 1000, "-c", 8)
+        addresses = [host["metrics"] for host in json.loads(run(*cluster.lab("host", "--json")))["hosts"]]
+        for op in ("get", "put"):
+            results = bench.in_turns({"scraped": addresses, "alone": []}, measure, times=7)
+            bench.add_sides(f"{op} 4 KiB, 4 threads, with scrapers", "p99 ms", "p99_ms", results, at_most=1.1)
+
+
+# ---------------------------------------------------------------- more hosts
+
+
+def case_hosts(bench: Comparison) -> None:
+    """CPU for an operation with 24 hosts: beside 5 hosts"""
+
+    def put_and_get(cluster: Cluster) -> Point:
+        points = [cluster.measure(op, 4096, 200, "-c", 1, "-t", bench.options.seconds / 2) for op in ("put", "get")]
+        return {"cpu_ms_op": sum(column(points, "cpu_ms_op")) / 2}
+
+    sides = {f"{count} hosts": bench.areg(f"hosts-{count}", HOSTS=str(count), UP="--shards 64") for count in (24, 5)}
+    with all_fresh(sides):
+        for cluster in sides.values():
+            cluster.measure("fill", 4096, 200, "-c", 8)
+            cluster.settle()
+        results = bench.in_turns(sides, put_and_get, times=7)  # The ratio of a single round varies by about 0.1.
+    bench.add_sides("put and get 4 KiB, one at a time, 24 hosts", "CPU ms", "cpu_ms_op", results, at_most=1.3)
+
+
+# ---------------------------------------------------------------- export and import
+
+
+def case_backup(bench: Comparison) -> None:
+    """export and import of --keys values of 1 KiB and a thousandth as many of 1 MiB, once: beside gets and puts"""
+    counts = {1 << 10: bench.options.keys, 1 << 20: max(1, bench.options.keys // 1000)}
+
+    def pass_seconds(cluster: Cluster, op: str) -> float:
+        return sum(float(cluster.measure(op, size, count, "-c", 64)["secs"]) for size, count in counts.items())
+
+    def add(cluster: Cluster, title: str, usual: tuple[str, list[float]], *words: object) -> None:
+        seconds = seconds_of(*cluster.command("areg", *words, "-q", "--timeout", "60s", "--seeds", cluster.seeds()))
+        bench.add(f"{title}, {bench.options.keys:,} keys", "seconds", [seconds], usual, at_most=1.43)
+
+    target = bench.areg("import", CODE="repl:3", UP="--shards 4")
+    with tempfile.TemporaryDirectory(dir=PEERS_TMP) as folder:
+        with bench.areg("export").fresh() as source:
+            pass_seconds(source, "fill")
+            gets = ("gets", [pass_seconds(source, "scan")])
+            add(source, "export", gets, "export", "-o", f"{folder}/full")
+            add(source, "export --since", gets, "export", "--since", f"{folder}/full", "-o", f"{folder}/second")
+        with target.fresh():
+            puts = ("puts", [pass_seconds(target, "fill")])
+        with target.fresh():
+            add(target, "import", puts, "import", f"{folder}/full")

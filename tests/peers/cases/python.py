@@ -1,0 +1,47 @@
+"""The Python package."""
+
+import json
+import sys
+from pathlib import Path
+
+from clusters import HERE, ROOT, Cluster, Point, fail, run
+from comparison import Comparison, column
+
+
+def run_script(name: str, cluster: Cluster, package: Path, prefix: Path) -> Point:
+    variables = {"PYTHONPATH": str(package), "AREG_LIBRARY": f"{prefix}/lib/libareg.so.0"}
+    variables["AREG_SEEDS"] = cluster.seeds()
+    point: Point = json.loads(run(sys.executable, "-B", HERE / name, variables=variables))
+    return point
+
+
+def package_of(prefix: Path) -> Path:
+    """A build directory is two levels below its source."""
+    for folder in (prefix / "python", prefix / "../../python"):
+        if (folder / "areg").is_dir():
+            return folder
+    fail(f"{prefix} has no folder python/, and is not in a source tree")
+
+
+def case_python(bench: Comparison) -> None:
+    """each kind of call of the Python package, on a decided pool without flushes; and its puts beside those of C"""
+    builds = {"areg": (ROOT / "python", bench.options.prefix)}
+    if bench.options.against:
+        builds["before"] = (package_of(bench.options.against), bench.options.against)
+    with bench.areg("python", SYNC="none", UP="--decided").fresh() as cluster:
+        results = bench.in_turns(builds, lambda build: run_script("python_calls.py", cluster, *build))
+        in_c = bench.load({"C": cluster}, "put", 256, 64, "-c", 64)["C"]
+    for call in results["areg"][0]:
+        sides = {side: [point[call] for point in rounds] for side, rounds in results.items()}
+        bench.add_sides(f"Python: {call}", "per second", "per_s", sides)
+        bench.add_sides(f"Python: {call}", "client's CPU us", "cpu_us", sides)
+    rates = [point["asyncio put"]["per_s"] for point in results["areg"]]
+    bench.add("Python: asyncio put", "per second", rates, ("C", column(in_c, "ops_s")))
+
+
+def case_watch(bench: Comparison) -> None:
+    """the time from a put's return to its event: beside a get"""
+    with bench.areg("watch", UP="--transactional").fresh() as cluster:
+        arguments = "watch_delay.py", cluster, ROOT / "python", bench.options.prefix
+        rounds = [run_script(*arguments) for _ in range(bench.options.repeat)]
+    bench.add("event of a watch", "median ms", column(rounds, "event_ms"), ("get", column(rounds, "get_ms")), at_most=2)
