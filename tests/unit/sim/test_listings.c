@@ -112,7 +112,7 @@ static void a_watch_becomes_current_on_a_link_that_carries_one_value_in_time(voi
         const struct sim_watcher *watcher = calm.sim->clients[0].watcher;
         for (unsigned seconds = 0; seconds < 400 && watcher->state != AREG_EVENT_CURRENT; seconds++) {
             calm_idle(&calm, SECOND);
-            assert_int_equal(watcher->reads[1].engine_id, 0);
+            assert_false(runner_is_running(&watcher->machine.runner, 1));
         }
         assert_int_equal(watcher->state, AREG_EVENT_CURRENT);
         assert_int_equal(calm.report.watches.changes, KEY_COUNT);
