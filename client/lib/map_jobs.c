@@ -8,7 +8,7 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
     (void)client;
     struct map_job **job = arg;
     if (*job)
-        map_job_take(*job, done);
+        runner_take(map_job_runner(*job), (struct machine_time){.now_ns = clock_now_ns()}, done);
 }
 
 /* Returns when the next step is due; 0: the job is over, or was interrupted and destroyed. */
@@ -21,10 +21,10 @@ static uint64_t step(struct areg_client *client, struct map_job **job, uint64_t 
         *job = NULL;
     } else {
         hub_note_deadline(client, now_ns, now_ns + patience_ns);
-        map_job_step(*job, client->engine, now_ns);
+        runner_run(map_job_runner(*job), client->engine, (struct machine_time){.now_ns = now_ns});
     }
     hub_unlock(client);
-    return !*job || map_job_result(*job) ? 0 : u64_min(map_job_wake_ns(*job), now_ns + patience_ns);
+    return !*job || map_job_result(*job) ? 0 : u64_min(runner_wake_ns(map_job_runner(*job)), now_ns + patience_ns);
 }
 
 enum areg_error map_run(struct areg_client *client, const struct map_job_options *options, struct map_job **job)
