@@ -126,7 +126,7 @@ static bool deliver_outcomes(struct sim_port *port)
         if (running)
             end_op(port, running, &done);
         else if (port->job)
-            map_job_take(port->job, &done);
+            runner_take(map_job_runner(port->job), (struct machine_time){.now_ns = now_ns(&port->port)}, &done);
         process_drop_outcome(&done);
         has_ended = true;
     }
@@ -153,10 +153,10 @@ static enum areg_error run_map_job(struct port *base, const struct map_job_optio
     port->job = map_job_create(&own);
     CHECK(port->job != NULL);
     while (!port->is_dead) {
-        map_job_step(port->job, base->engine, now_ns(base));
+        runner_run(map_job_runner(port->job), base->engine, (struct machine_time){.now_ns = now_ns(base)});
         if (map_job_result(port->job))
             break;
-        wait_until(base, map_job_wake_ns(port->job));
+        wait_until(base, runner_wake_ns(map_job_runner(port->job)));
     }
     if (port->is_dead)
         map_job_destroy(port->job, NULL, 0);

@@ -216,7 +216,7 @@ void editor_step(struct sim *sim, uint32_t client_index)
 {
     struct map_job *job;
     while ((job = job_of(sim, client_index)) && !sim->is_broken) {
-        map_job_step(job, sim->clients[client_index].engine, process_now(sim, client_index));
+        runner_run(map_job_runner(job), sim->clients[client_index].engine, calls_now(sim, client_index));
         if (!map_job_result(job))
             return;
         take_result(sim, client_index, editor_of(sim, client_index));
@@ -226,12 +226,12 @@ void editor_step(struct sim *sim, uint32_t client_index)
 void editor_done(struct sim *sim, uint32_t client_index, const struct client_done *done)
 {
     if (job_of(sim, client_index))
-        map_job_take(job_of(sim, client_index), done);
+        runner_take(map_job_runner(job_of(sim, client_index)), calls_now(sim, client_index), done);
 }
 
 uint64_t editor_wake_ns(const struct sim *sim, uint32_t client_index)
 {
-    return job_of(sim, client_index) ? map_job_wake_ns(job_of(sim, client_index)) : UINT64_MAX;
+    return job_of(sim, client_index) ? runner_wake_ns(map_job_runner(job_of(sim, client_index))) : UINT64_MAX;
 }
 
 void editor_stop(struct sim *sim, uint32_t client_index)

@@ -73,19 +73,18 @@ static void note_entries(struct sim *sim, struct sim_lister *lister)
     }
 }
 
-static void submit(struct sim *sim, struct sim_lister *lister)
+static bool submit(struct runner *runner, struct client *engine, struct submission *submission)
 {
-    struct client_op op = lister->machine.step.op;
-    struct sim_op *noted = &lister->ops[lister->machine.step.slot];
-    *noted = (struct sim_op){.kind = op.kind,
-                             .key_index = op.kind == CLIENT_LIST ? UINT32_MAX : host_key_index(sim, op.key)};
+    struct sim *sim = runner->driver.arg;
+    struct client_op *op = &submission->op;
+    struct sim_op *noted = &sim->lister->ops[submission->slot];
+    *noted = (struct sim_op){.kind = op->kind,
+                             .key_index = op->kind == CLIENT_LIST ? UINT32_MAX : host_key_index(sim, op->key)};
     noted->floor = noted->key_index == UINT32_MAX ? TAG_ZERO : sim->keys[noted->key_index].completed;
-    op.context = lister;
-    op.key_count_max = (uint32_t)draw_between(sim, 1, PAGE_KEY_COUNT_MAX);
-    CHECK(client_submit(sim->clients[lister->client_index].engine, process_now(sim, lister->client_index), &op,
-                        &noted->engine_id) == AREG_OK);
-    machine_submitted(&lister->machine);
-    process_drain(sim, lister->client_index);
+    op->key_count_max = (uint32_t)draw_between(sim, 1, PAGE_KEY_COUNT_MAX);
+    submission_send(submission, engine);
+    CHECK(submission->error == AREG_OK);
+    return true;
 }
 
 /* A read of the listing may complete a write, so the invariants have to hear of it. */
@@ -105,12 +104,11 @@ static void note_read(struct sim *sim, struct sim_op *op, const struct client_do
 void listings_done(struct sim *sim, struct client_done *done)
 {
     struct sim_lister *lister = sim->lister;
-    for (unsigned slot = 0; slot < MACHINE_SLOT_COUNT; slot++) {
-        if (lister->ops[slot].engine_id != done->id || lister->machine.step.kind == MACHINE_DONE)
-            continue;
-        note_read(sim, &lister->ops[slot], done);
-        machine_take_done(&lister->machine, calls_now(sim, lister->client_index), slot, done);
-    }
+    const int slot = runner_slot_of(&lister->machine.runner, done->id);
+    if (slot < 0 || lister->machine.step.kind == MACHINE_DONE)
+        return;
+    note_read(sim, &lister->ops[slot], done);
+    runner_take_slot(&lister->machine.runner, calls_now(sim, lister->client_index), (unsigned)slot, done);
 }
 
 static void list(struct sim *sim, struct sim_lister *lister)
@@ -124,9 +122,11 @@ static void list(struct sim *sim, struct sim_lister *lister)
                                             .listing.shard_count = sim->cluster.shard_count};
     const uint64_t until_ns = sim->now_ns + LISTING_NS;
     CHECK(machine_init(machine, &request, &options, calls_now(sim, lister->client_index)) == AREG_OK);
+    machine->runner.driver = (struct runner_driver){.context = lister, .arg = sim, .submit = submit};
     while (machine->step.kind != MACHINE_DONE && !sim->is_broken) {
-        if (machine->step.kind == MACHINE_SUBMIT) {
-            submit(sim, lister);
+        struct client *engine = sim->clients[lister->client_index].engine;
+        if (runner_submit(&machine->runner, engine, calls_now(sim, lister->client_index))) {
+            process_drain(sim, lister->client_index);
         } else if (machine->step.kind == MACHINE_PAUSE) {
             note_entries(sim, lister);
             machine_continue(machine, calls_now(sim, lister->client_index), AREG_LEAVE, (struct slice){0});
