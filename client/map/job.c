@@ -70,21 +70,6 @@ struct runner *map_job_runner(struct map_job *job)
     return &job->runner;
 }
 
-void map_job_step(struct map_job *job, struct client *client, uint64_t now_ns)
-{
-    runner_run(&job->runner, client, (struct machine_time){.now_ns = now_ns});
-}
-
-bool map_job_take(struct map_job *job, const struct client_done *done)
-{
-    return runner_take(&job->runner, (struct machine_time){0}, done);
-}
-
-uint64_t map_job_wake_ns(const struct map_job *job)
-{
-    return runner_wake_ns(&job->runner);
-}
-
 const struct map_result *map_job_result(const struct map_job *job)
 {
     return job->is_over ? &job->result : NULL;

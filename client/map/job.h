@@ -88,10 +88,6 @@ void map_job_destroy(struct map_job *job, struct client *client, uint64_t now_ns
 
 /** Its driver has the job's `context`. The job also uses the engine of runner_run() itself. */
 struct runner *map_job_runner(struct map_job *job);
-/** runner_run(), runner_take() and runner_wake_ns() of the job's runner. */
-void map_job_step(struct map_job *job, struct client *client, uint64_t now_ns);
-bool map_job_take(struct map_job *job, const struct client_done *done);
-uint64_t map_job_wake_ns(const struct map_job *job);
 /** NULL while the job runs, and until the step after its last outcome. Lent for the life of the job. */
 const struct map_result *map_job_result(const struct map_job *job);
 
