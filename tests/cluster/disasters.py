@@ -1,7 +1,6 @@
 """Faults beyond the fault model, and an admin who types what status shows."""
 
 import json
-import os
 import re
 import shutil
 import struct
@@ -13,8 +12,6 @@ from harness import must
 
 QUICK = ["--timeout", "600"]  # for a status that finds no quorum
 LARGE = 30_000  # bytes of a value whose fragments are in the file "fragments"
-
-slow = unittest.skipUnless(os.environ.get("AREG_TEST_SLOW"), "only with scripts/test.sh --full")
 
 
 def value_of(key: str, size: int = 100) -> str:
@@ -104,12 +101,7 @@ class DisasterTest(unittest.TestCase):
     def rot(self, marker: bytes, *hosts: str, file: str = "fragments") -> None:
         """Flip a bit wherever a file of these hosts has the marker."""
         for host in hosts:
-            with open(self.cluster.dir / host / file, "r+b") as stored:
-                places = [match.end() - 1 for match in re.finditer(re.escape(marker), stored.read())]
-                self.assertTrue(places, host)
-                for place in places:
-                    stored.seek(place)
-                    stored.write(bytes([marker[-1] ^ 0x10]))
+            self.assertTrue(harness.rot(self.cluster.dir / host / file, marker), host)
 
     def corrupt_record(self, key: str, host: str) -> None:
         writer = json.loads(must(self.cluster.areg("stat", key, "--json")).stdout)["tag"].split(".")[1]

@@ -9,6 +9,7 @@ Environment, set by CTest:
     PYTHONPATH           this folder
     AREG_BIN_DIR         where the programs are
     AREG_WORK_DIR        where directories of clusters are made
+    AREG_TEST_SLOW       1: larger sizes, and the cases that are marked as slow
     AREG_TEST_SECONDS    how long tests put load on a cluster, instead of their own short times
     AREG_TEST_REGISTERS  how many registers test_reconfiguration_size.py moves, instead of its own few
 
@@ -27,6 +28,7 @@ import os
 import pathlib
 import random
 import re
+import select
 import shutil
 import signal
 import socket
@@ -40,11 +42,14 @@ SOURCE_DIR = pathlib.Path(__file__).resolve().parents[2]
 BIN_DIR = pathlib.Path(os.environ.get("AREG_BIN_DIR", SOURCE_DIR / "build/dev/bin"))
 WORK_DIR = pathlib.Path(os.environ.get("AREG_WORK_DIR", tempfile.gettempdir()))
 IS_SECURE = os.environ.get("AREG_TEST_SECURE") == "1"
+IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 
 # It has led the test to this module. The programs that the test starts must not import from here.
 os.environ.pop("PYTHONPATH", None)
 
 COMMAND_SECONDS_MAX = 30  # for one command, unless its test says otherwise
+
+slow = unittest.skipUnless(IS_SLOW, "needs AREG_TEST_SLOW=1")
 
 
 def load_seconds(default):
@@ -129,6 +134,17 @@ def finish(process, seconds_max):
         process.communicate()
         raise
     return subprocess.CompletedProcess(process.args, process.returncode, stdout, stderr)
+
+
+def next_line(pipe):
+    """Read without a buffer, so that finish() gets the rest."""
+    line = b""
+    while not line.endswith(b"\n"):
+        assert select.select([pipe], [], [], COMMAND_SECONDS_MAX)[0], f"no whole line: {line}"
+        byte = os.read(pipe.fileno(), 1)
+        assert byte, f"the output has ended: {line}"
+        line += byte
+    return line
 
 
 def wait_until(claim, seconds_max, what):
@@ -592,6 +608,11 @@ class Aregd:
             self.kill()
             raise AssertionError(f"not ready: {self.log_path.read_text(errors='replace')[-2000:]}")
 
+    def set_quota(self, settings: pathlib.Path, quota: str) -> None:
+        """Replace its settings file, and tell it to read the file. It does not wait."""
+        settings.write_text(f'storage = {{ quota = "{quota}"; }};\n')
+        self.process.send_signal(signal.SIGHUP)
+
     def stop(self):
         """SIGTERM; returns its exit code."""
         self.process.terminate()
@@ -601,6 +622,42 @@ class Aregd:
         if self.process:
             self.process.kill()
             self.process.wait()
+
+
+class Newcomer(Aregd):
+    """A host that is not in genesis."""
+
+    def __init__(self, cluster, host_id, *flags):
+        super().__init__("", host_id, cluster.dir / f"new-{host_id}", "")
+        self.address = f"tcp://127.0.0.1:{free_port()}"
+        self.word = f"{host_id}@{self.address}"
+        if cluster.is_secure:
+            name = f"new-{host_id}-{self.address.rpartition(':')[2]}"
+            must(cluster.reconfig("allow", "add", host_id, keygen(cluster.dir, name), "--role", "host"))
+            flags = (*flags, "--secret", f"{cluster.dir}/{name}.secret")
+        seeds = ",".join(map(cluster.seed, cluster.ids))
+        self._arguments = [
+            program("aregd"), "--join", seeds, "--id", host_id, "--sync", "none",
+            "--data", str(cluster.dir / f"new-{host_id}"), "--listen", self.address, *flags,
+        ]  # fmt: skip
+
+
+def admit(cluster: Clients, name: str, role: str, *flags: str) -> Clients:
+    """List a new key at all hosts; returns the programs that use it."""
+    must(cluster.reconfig("allow", "add", name, keygen(cluster.dir, name), "--role", role, *flags))
+    wait_until(lambda: len({host["status"]["security"]["list"] for host in cluster.status().values()}) == 1, 5,
+               "all hosts have the same allow-list")  # fmt: skip
+    return cluster.with_key(name)
+
+
+def rot(path: pathlib.Path, marker: bytes) -> int:
+    """Flip a bit wherever the file has the marker; returns the number of places."""
+    with open(path, "r+b") as file:
+        places = [match.end() - 1 for match in re.finditer(re.escape(marker), file.read())]
+        for place in places:
+            file.seek(place)
+            file.write(bytes([marker[-1] ^ 0x10]))
+    return len(places)
 
 
 def main():

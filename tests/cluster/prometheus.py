@@ -12,8 +12,8 @@ from collections.abc import Iterable, Iterator
 from typing import Any
 
 import harness
+from harness import SOURCE_DIR
 
-SOURCE_DIR = pathlib.Path(__file__).parents[2]
 SAMPLE = SOURCE_DIR / "configs/prometheus/prometheus.yml"
 RULES = SOURCE_DIR / "configs/prometheus/areg.rules.yml"
 DASHBOARD = SOURCE_DIR / "configs/grafana/areg.json"

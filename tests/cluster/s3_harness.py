@@ -13,7 +13,6 @@ import hmac
 import http.client
 import itertools
 import json
-import os
 import pathlib
 import re
 import select
@@ -31,7 +30,6 @@ from xml.sax.saxutils import escape
 import harness
 from harness import must
 
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 MIB = 1 << 20
 SECONDS_MAX = 60  # for one step of a request
 REGION = "us-east-1"

@@ -1,10 +1,8 @@
 """What the tests of upgrades share: the programs of a release, and the steps of an upgrade under load."""
 
 import contextlib
-import importlib
 import itertools
 import json
-import os
 import pathlib
 import random
 import shutil
@@ -14,13 +12,13 @@ from typing import Any
 
 import harness
 import power
+from harness import IS_SLOW, SOURCE_DIR
+from library import areg
 
-SOURCE_DIR = pathlib.Path(__file__).parents[2]
 LAZY_LAB = harness.BIN_DIR.parent / "tests/cluster/lazy_lab"
 BUILD_SECONDS_MAX = 400
 SKIPPED = 77
 DELETE_COUNT = 3
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 START_CALL_COUNT = 30  # more than the writes and flushes of a first start
 
 KEYS = ["--keys", 50, "--value", "100..4MiB"]  # large ones travel in pieces, unless one of the two ends is old
@@ -36,10 +34,6 @@ for expression in sys.argv[2:]:
         print(type(error).__name__)
 """
 
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(SOURCE_DIR / "python"))
-areg = importlib.import_module("areg")
 
 Values = dict[bytes, bytes]
 

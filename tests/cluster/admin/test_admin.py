@@ -9,6 +9,7 @@ import time
 import unittest
 
 import harness
+from harness import Newcomer
 
 VALUE = b"\x00\xffvalue" * 1000
 
@@ -18,24 +19,6 @@ def document(result):
     parsed = json.loads(result.stdout)
     assert parsed["v"] == 1
     return parsed
-
-
-class Newcomer(harness.Aregd):
-    """A host that is not in genesis."""
-
-    def __init__(self, cluster, host_id, *flags):
-        super().__init__("", host_id, cluster.dir / f"new-{host_id}", "")
-        self.address = f"tcp://127.0.0.1:{harness.free_port()}"
-        self.word = f"{host_id}@{self.address}"
-        if cluster.is_secure:
-            name = f"new-{host_id}-{self.address.rpartition(':')[2]}"
-            harness.must(cluster.reconfig("allow", "add", host_id, harness.keygen(cluster.dir, name), "--role", "host"))
-            flags = (*flags, "--secret", f"{cluster.dir}/{name}.secret")
-        seeds = ",".join(map(cluster.seed, cluster.ids))
-        self._arguments = [
-            harness.program("aregd"), "--join", seeds, "--id", host_id, "--sync", "none",
-            "--data", str(cluster.dir / f"new-{host_id}"), "--listen", self.address, *flags,
-        ]  # fmt: skip
 
 
 class AdminTest(unittest.TestCase):
@@ -353,11 +336,7 @@ class Refusals(AdminTest):
     def rot(self, value):
         """Corrupt the value on every host that stores it."""
         self.current.stop("s1", "s2", "s3")
-        count = 0
-        for path in self.current.dir.glob("s[123]/*"):
-            content = path.read_bytes()
-            count += value in content
-            path.write_bytes(content.replace(value, value[::-1]))
+        count = sum(harness.rot(path, value) > 0 for path in self.current.dir.glob("s[123]/*"))
         self.assertGreaterEqual(count, 2)  # a quorum, or all
         self.current.start_hosts("s1", "s2", "s3")
 

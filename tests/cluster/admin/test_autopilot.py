@@ -10,8 +10,7 @@ import time
 import unittest
 
 import harness
-from disasters import slow
-from harness import Cluster, must
+from harness import Cluster, must, slow
 
 KEYS = ["--keys", 64, "--value", "24KiB"]
 # With these delays, reads meet the limit with every code for five hosts, and writes only with repl:5.

@@ -11,8 +11,7 @@ from typing import Any
 
 import harness
 import proxy
-from admin.test_admin import Newcomer
-from changes.test_growth import slow_only
+from harness import Newcomer, slow
 
 USAGE, NOT_FOUND, UNAVAILABLE, CONFLICT, UNFINISHED, DENIED, REFUSED, AT_RISK = 2, 3, 4, 5, 6, 7, 9, 11
 CREATE = ("pool", "create", "p", "--plain", "--code")
@@ -125,7 +124,7 @@ class Commands(MapTest):
         self.assertIn("cannot be undone", self.admin(REFUSED, "undo"))
         self.assertEqual(list(self.pools()), ["default"])
 
-    @slow_only
+    @slow
     def test_the_rate_limits_a_host_and_not_each_shard_and_ctrl_c_leaves_the_work_to_the_hosts(self) -> None:
         self.start(shards=32)
         self.fill(300, "96KiB")
@@ -139,7 +138,7 @@ class Commands(MapTest):
         harness.wait_until(lambda: self.document("progress")["done"], 60, "the hosts complete the change")
         self.assertGreater(time.monotonic() - began, 5)  # s6 gets 8 MiB.
 
-    @slow_only
+    @slow
     def test_a_plan_tells_a_large_pool_from_an_empty_one(self) -> None:
         self.start()
         self.admin(0, "pool", "create", "empty", "--code", "rs:5,3", "--plain")
@@ -157,7 +156,7 @@ class Commands(MapTest):
         self.admin(0, "pool", "set", "empty", "--decided")
         self.assertTrue(self.pools()["empty"]["decided"])
 
-    @slow_only
+    @slow
     def test_without_a_map_throttle_and_pause_also_reach_the_shards_that_have_not_begun(self) -> None:
         self.start(shards=48)
         self.fill(480, "64KiB")
@@ -200,7 +199,7 @@ class Troubles(MapTest):
         self.admin(0, "apply", "replace", "s3", *self.cluster.add_hosts("s6"))
         harness.wait_until(lambda: "p" not in self.pools(), 60, "the name is free")
 
-    @slow_only
+    @slow
     def test_a_dead_host_is_named_until_it_is_removed(self) -> None:
         self.start()
         self.fill(20, "4KiB")
@@ -212,7 +211,7 @@ class Troubles(MapTest):
         self.assertIn("can be decommissioned: s3", self.admin(0, "host", "remove", "s3"))
         self.assertEqual(self.slots(), dict.fromkeys(("s1", "s2", "s4", "s5", "s6"), 8))
 
-    @slow_only
+    @slow
     def test_a_host_that_cannot_reach_the_members_is_not_added(self) -> None:
         self.cluster = self.enterContext(proxy.ProxiedCluster("map", shards=8))
         self.cluster.ids = list(self.cluster.proxies)
@@ -225,7 +224,7 @@ class Troubles(MapTest):
             each.heal()
         self.admin(0, "host", "add", s6.word)
 
-    @slow_only
+    @slow
     def test_history_and_undo_reach_back_beyond_a_forced_rescue(self) -> None:
         self.start()
         self.admin(0, "pool", "set", "default", "--code", "rs:5,2", "-m", "before the rescue")
@@ -234,7 +233,7 @@ class Troubles(MapTest):
         self.admin(0, "undo")
         self.assertEqual(self.pools()["default"]["code"], "rs:5,3")
 
-    @slow_only
+    @slow
     def test_no_map_is_founded_while_a_shard_lacks_its_quorum(self) -> None:
         self.start()
         self.fill(100, "1KiB")
@@ -242,7 +241,7 @@ class Troubles(MapTest):
         self.assertIn("has no quorum", self.admin(UNAVAILABLE, "host", "add", *self.cluster.add_hosts("s6")))
         self.assertEqual(self.document("host", "list")["serial"], 0)
 
-    @slow_only
+    @slow
     def test_host_add_rebuilds_a_host_that_has_lost_its_disk(self) -> None:
         self.start()
         self.fill(20, "4KiB")
@@ -254,7 +253,7 @@ class Troubles(MapTest):
             self.assertIn(f"rebuilds {host}", self.admin(0, "host", "add", host))
             self.assertGreaterEqual(self.cluster.own_status(host)["store"]["register_count"], 20)
 
-    @slow_only
+    @slow
     def test_the_changes_of_admins_who_act_at_once_all_take_effect(self) -> None:
         self.start()
         self.fill(20, "4KiB")
@@ -267,7 +266,7 @@ class Troubles(MapTest):
         self.assertEqual(len([count for count in self.slots().values() if count > 0]), 8)
         self.assertEqual(self.pools()["p"]["state"], "ready")
 
-    @slow_only
+    @slow
     def test_a_closed_cluster_needs_an_admin_and_a_listed_host(self) -> None:
         self.start(secure=True)
         (s6,) = self.cluster.add_hosts("s6")
@@ -299,15 +298,15 @@ class Troubles(MapTest):
         self.assertIn("% full, above 90 %", self.admin(REFUSED, "host", "remove", "s6", "s7"))
         self.assertIn("% full, above 90 %", self.admin(REFUSED, "plan", "recode", "repl:5"))
 
-    @slow_only
+    @slow
     def test_a_full_cluster_grows_but_does_not_shrink_above_90_percent(self) -> None:
         self.grow_when_full(450, 64 << 10, decided=False)
 
-    @slow_only
+    @slow
     def test_the_same_with_small_values_in_a_decided_pool(self) -> None:
         self.grow_when_full(17000, 1000, decided=True)
 
-    @slow_only
+    @slow
     def test_a_dead_host_of_a_full_cluster_is_replaced_and_not_removed(self) -> None:
         self.start(shards=64)
         self.admin(0, "host", "add", *self.cluster.add_hosts("s6"))

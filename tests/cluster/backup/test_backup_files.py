@@ -11,7 +11,8 @@ import unittest
 import zlib
 
 import harness
-from backup.test_backup import areg, content, frames
+from backup.exports import content, frames
+from library import areg
 
 LAYER = harness.BIN_DIR.parent / "tests/cluster/libflush_layer.so"
 OLD_CHAIN = pathlib.Path(__file__).parents[2] / "fuzz/corpus/export"

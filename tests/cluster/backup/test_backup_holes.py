@@ -9,7 +9,8 @@ import warnings
 import zlib
 
 import harness
-from backup.test_backup import areg, frames, numbered
+from backup.exports import frames, numbered
+from library import areg
 
 MIB = 1 << 20
 COUNT = 45  # of records: two sealed parts, and large records in them and in the head

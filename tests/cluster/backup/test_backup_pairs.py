@@ -12,7 +12,8 @@ import warnings
 import zlib
 
 import harness
-from backup.test_backup import areg, content, frames, numbered, put_all
+from backup.exports import content, frames, numbered, put_all
+from library import areg
 
 DECIDED, INCREMENTAL = 1, 4
 MIB = 1 << 20

@@ -15,7 +15,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import harness
-from backup.test_backup import areg, peak_memory_bytes, start_pools
+from backup.exports import peak_memory_bytes, start_pools
+from library import areg
 
 SMALL_COUNT = int(os.environ.get("AREG_TEST_REGISTERS", 1_000_000))
 SIZES = {"1KiB": SMALL_COUNT, "1MiB": SMALL_COUNT // 1000}

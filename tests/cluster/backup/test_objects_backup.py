@@ -7,7 +7,8 @@ import unittest
 import zlib
 
 import harness
-from backup.test_backup import areg, frames, peak_memory_bytes
+from backup.exports import frames, peak_memory_bytes
+from library import areg
 
 MIB = 1 << 20
 LARGE = harness.seeded_random().randbytes(9 * MIB + 1)

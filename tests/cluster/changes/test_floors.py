@@ -6,8 +6,9 @@ import warnings
 from typing import Any
 
 import harness
+from backup.exports import content, put_all
 from harness import must
-from backup.test_backup import areg, content, put_all
+from library import areg
 from transactions.test_transactional import Case
 
 OUT_OF_ORDER = SKIPPED = 5

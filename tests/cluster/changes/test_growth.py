@@ -4,7 +4,6 @@ rebalancer.
 """
 
 import json
-import os
 import subprocess
 import sys
 import unittest
@@ -12,9 +11,7 @@ from collections.abc import Iterable
 from typing import Any
 
 import harness
-
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
-slow_only = unittest.skipUnless(IS_SLOW, "needs AREG_TEST_SLOW=1")
+from harness import IS_SLOW, slow
 
 LOAD_KEYS = ["--prefix", "load/", "--keys", 128, "--value", "32B"]
 LOAD_FLAGS = ["--rate", 20, "--depth", 16, "--timeout", "60s"]
@@ -93,7 +90,7 @@ class SixthHost(GrowthTest):
     def test_a_sixth_host_gets_a_sixth_of_the_slots_and_only_their_fragments_are_sent(self) -> None:
         self.add_at_once(decided=False)
 
-    @slow_only
+    @slow
     def test_the_same_in_a_decided_pool(self) -> None:
         self.add_at_once(decided=True)
 
@@ -120,19 +117,19 @@ class SixthHost(GrowthTest):
         harness.must(harness.finish(command, 120))
         self.end()
 
-    @slow_only
+    @slow
     def test_hosts_complete_the_change_when_the_command_is_killed(self) -> None:
         self.kill_command(decided=False)
 
-    @slow_only
+    @slow
     def test_hosts_complete_the_change_of_a_decided_pool_when_the_command_is_killed(self) -> None:
         self.kill_command(decided=True)
 
-    @slow_only
+    @slow
     def test_the_change_is_completed_when_the_rebalancer_is_killed(self) -> None:
         self.kill_rebalancer(decided=False)
 
-    @slow_only
+    @slow
     def test_the_change_of_a_decided_pool_is_completed_when_the_rebalancer_is_killed(self) -> None:
         self.kill_rebalancer(decided=True)
 

@@ -9,8 +9,8 @@ from typing import Any
 
 import harness
 from changes import test_moved
-from disasters import LARGE, DisasterTest, slow, value_of
-from harness import must
+from disasters import LARGE, DisasterTest, value_of
+from harness import must, slow
 
 
 class MapTest(DisasterTest):

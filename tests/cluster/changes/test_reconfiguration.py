@@ -114,16 +114,7 @@ class LostDisks(unittest.TestCase):
 class LostValues(unittest.TestCase):
     def rot(self, cluster, host, marker):
         """Flip bits in the stored data of a value, on a host that is down."""
-        found = 0
-        for path in (cluster.dir / host).rglob("*"):
-            content = path.read_bytes() if path.is_file() else b""
-            at = content.find(marker)
-            while at >= 0:
-                with path.open("r+b") as file:
-                    file.seek(at)
-                    file.write(bytes(byte ^ 1 for byte in marker))
-                found += 1
-                at = content.find(marker, at + len(marker))
+        found = sum(harness.rot(path, marker) for path in (cluster.dir / host).rglob("*") if path.is_file())
         self.assertGreater(found, 0, host)
 
     def lose_value(self, cluster, key):

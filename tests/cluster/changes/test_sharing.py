@@ -7,7 +7,7 @@ import unittest
 from typing import Any
 
 import harness
-from admin.test_admin import Newcomer
+from harness import Newcomer
 
 STAYING = ("s1", "s2", "s4", "s5")
 VALUE_COUNT = 16

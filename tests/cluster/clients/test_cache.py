@@ -3,19 +3,13 @@
 import asyncio
 import ctypes
 import importlib
-import os
-import pathlib
 import sys
 import unittest
 from unittest import mock
 
 import harness
-from coordination.test_coordination import build
+from library import PYTHON_VARIABLES, areg, build
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(SOURCE_DIR / "python"))
-areg = importlib.import_module("areg")
 lib = importlib.import_module("areg._library").lib
 
 READS, CACHE_HITS = 0, 32
@@ -145,8 +139,7 @@ class Sessions(Clients):
         for write, expected in ("s[sys.argv[2]] = b'new'", b"new"), ("del s[sys.argv[2]]", None):
             self.client[self.key] = OLD
             arguments = [sys.executable, "-c", script.format(f"{write}; print(s.token())"), cluster.seeds, self.key]
-            variables = [f"PYTHONPATH={SOURCE_DIR}/python", f"AREG_LIBRARY={os.environ['AREG_LIBRARY']}"]
-            token = harness.must(harness.run(["env", *variables, *arguments])).stdout.decode().strip()
+            token = harness.must(harness.run(["env", *PYTHON_VARIABLES, *arguments])).stdout.decode().strip()
             self.assertEqual(self.client.session(max_age=HOUR)[self.key], OLD)
             self.assertEqual(self.client.session(token, max_age=HOUR).get(self.key), expected)
 

@@ -8,7 +8,7 @@ import unittest
 from unittest import mock
 
 import harness
-from backup.test_backup import areg
+from library import areg
 
 SLOW_DISK = {
     "LD_PRELOAD": str(harness.BIN_DIR.parent / "tests" / "cluster" / "libdisk_layer.so"),

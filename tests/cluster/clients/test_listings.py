@@ -1,18 +1,11 @@
 """Listings agree with reads, page through long keys, and end on slow links, as batches of writes do."""
 
-import importlib
 import itertools
-import os
-import pathlib
-import sys
 import unittest
 
 import harness
 import proxy
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from library import areg
 
 
 def fill(client, values):

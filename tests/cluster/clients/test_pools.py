@@ -9,7 +9,7 @@ from typing import Any
 
 import harness
 from harness import must
-from backup.test_backup import areg
+from library import areg
 
 Result = subprocess.CompletedProcess[bytes]
 

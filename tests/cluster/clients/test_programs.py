@@ -3,7 +3,6 @@ Applications that use only the public library (tests/programs/). Each is built a
 runs on its own cluster; some also run under valgrind and with the thread sanitizer.
 """
 
-import os
 import pathlib
 import re
 import shutil
@@ -12,8 +11,8 @@ import threading
 import unittest
 
 import harness
+from harness import IS_SLOW, SOURCE_DIR
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
 PROGRAMS_DIR = SOURCE_DIR / "tests" / "programs"
 PREFIX = harness.WORK_DIR / "programs-prefix"
 LIBRARY_DIR = PREFIX / "lib"
@@ -110,7 +109,7 @@ class Programs(unittest.TestCase):
         self.use([self.build(PROGRAMS_DIR / "callbacks.cc")])
 
     def test_thousands_of_handles_leave_nothing_behind(self):
-        handle_count = "10000" if os.environ.get("AREG_TEST_SLOW") else "2000"
+        handle_count = "10000" if IS_SLOW else "2000"
         self.use([self.build(PROGRAMS_DIR / "handles.c"), handle_count], seconds_max=300)
 
     def test_the_thread_sanitizer_finds_nothing(self):

@@ -23,10 +23,7 @@ from typing import Any
 from unittest import mock
 
 import harness
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from library import PYTHON_DIR, areg
 
 cluster = harness.Cluster(3, "repl:3", name="python", sync="none", decided=True)
 
@@ -262,7 +259,7 @@ class Blocking(unittest.TestCase):
     def test_an_older_library_is_named_at_the_import(self):
         older = cluster.dir / "older.so"
         older.write_bytes(pathlib.Path(os.environ["AREG_LIBRARY"]).read_bytes().replace(b"\0areg_call", b"\0gone_call"))
-        variables = os.environ | {"AREG_LIBRARY": str(older), "PYTHONPATH": sys.path[0]}
+        variables = os.environ | {"AREG_LIBRARY": str(older), "PYTHONPATH": str(PYTHON_DIR)}
         result = subprocess.run([sys.executable, "-c", "import areg"], env=variables, capture_output=True, timeout=60)
         self.assertRegex(result.stderr, b"ImportError: .* lacks areg_call_begin.*upgrade")
 

@@ -4,18 +4,14 @@ An exception at any instant of any public call of the Python package: from a tra
 Afterwards the result was complete or the exception has arrived, the client works, and no lock or job is stuck.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import dis
 import gc
-import importlib
 import inspect
 import io
 import itertools
 import os
-import pathlib
 import signal
 import sys
 import time
@@ -27,10 +23,8 @@ from types import FrameType
 from typing import Any, NamedTuple
 
 import harness
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from harness import IS_SLOW, slow
+from library import areg
 
 PACKAGE = areg.__path__[0] + os.sep
 SECONDS = 60  # for leases and waits: no check relies on the end of a lease
@@ -613,13 +607,13 @@ class Blocking(unittest.TestCase):
     def test_an_exception_at_any_line_does_no_harm(self) -> None:
         self.try_each(lambda number: Trap(number, ("line",)))
 
-    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW"), "needs AREG_TEST_SLOW=1")
+    @slow
     def test_an_exception_at_any_call_or_return_does_no_harm(self) -> None:
         self.try_each(lambda number: Trap(number, ("call", "return")))
 
     def test_a_signal_at_a_random_moment_does_no_harm(self) -> None:
         random, uses = harness.seeded_random(), list(self.uses())
-        for number in range(10_000 if os.environ.get("AREG_TEST_SLOW") else 500):
+        for number in range(10_000 if IS_SLOW else 500):
             self.attempt(*random.choice(uses), Alarm(number, 10 ** random.uniform(-5.5, -3), self.is_async))
 
 

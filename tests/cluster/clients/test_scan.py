@@ -1,18 +1,11 @@
 """Listings with values, a start and a limit, on real hosts."""
 
 import asyncio
-import importlib
 import json
-import os
-import pathlib
-import sys
 import unittest
 
 import harness
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from library import areg
 
 
 class Scan(unittest.TestCase):

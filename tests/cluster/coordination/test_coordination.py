@@ -5,32 +5,16 @@ AREG_TEST_ROUNDS is how often the photo album is filled (default: 1).
 """
 
 import os
-import pathlib
-import re
 import select
 import signal
 import subprocess
 import unittest
 
 import harness
+from library import build, examples
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
-LIBRARY_DIR = harness.BIN_DIR.parent / "lib"
 LONG_LEASE_MS = 600_000
 SHORT_LEASE_MS = 100
-
-
-def examples(page, language):
-    text = (SOURCE_DIR / "docs" / page).read_text()
-    return "".join(re.findall(rf"^```{language}\n(.*?)^```", text, re.MULTILINE | re.DOTALL))
-
-
-def build(directory, name, *compiler):
-    source = SOURCE_DIR / "tests" / "programs" / name
-    flags = ["-Wall", "-Wextra", "-Werror", "-g", f"-I{SOURCE_DIR}/include"]
-    libraries = [f"-L{LIBRARY_DIR}", f"-Wl,-rpath,{LIBRARY_DIR}", "-lareg", "-lpthread"]
-    harness.must(harness.run([*compiler, *flags, "-o", directory / source.stem, source, *libraries], seconds_max=120))
-    return directory / source.stem
 
 
 class Client(subprocess.Popen):

@@ -5,7 +5,6 @@ With AREG_TEST_SLOW=1, the election has 100 rounds.
 """
 
 import asyncio
-import importlib
 import json
 import math
 import os
@@ -20,14 +19,9 @@ from unittest import mock
 
 import harness
 import proxy
-from coordination.test_coordination import build
-from security.test_security import admit
+from harness import IS_SLOW, SOURCE_DIR, admit
+from library import PYTHON_VARIABLES, areg, build
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(SOURCE_DIR / "python"))
-areg = importlib.import_module("areg")
-PYTHON_VARIABLES = [f"PYTHONPATH={SOURCE_DIR}/python", f"AREG_LIBRARY={os.environ['AREG_LIBRARY']}"]
 DATE_LAYER = harness.BIN_DIR.parent / "tests/cluster/libdate_layer.so"
 
 cluster = harness.Cluster(3, "repl:3", name="expiry", sync="none", transactional=True)
@@ -280,7 +274,7 @@ class Election(unittest.TestCase):
     def test_one_command_runs_at_a_time_while_leaders_are_killed_paused_and_cut_off(self):
         self.hosts = self.enterContext(proxy.ProxiedCluster("election", 3, code="repl:3", transactional=True))
         candidates = [self.begin_candidate(number) for number in range(5)]
-        faults = ["kill", "pause", "cut off", "pause the machine"] * (25 if os.environ.get("AREG_TEST_SLOW") else 1)
+        faults = ["kill", "pause", "cut off", "pause the machine"] * (25 if IS_SLOW else 1)
         number, _, token, guard, child = self.await_leader(1)
         for count, fault in enumerate(faults, 2):
             leader, begin = candidates[number], time.monotonic()

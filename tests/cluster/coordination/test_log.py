@@ -10,17 +10,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
-
-
-def next_line(pipe):
-    """Read without a buffer, so that harness.finish() gets the rest."""
-    line = b""
-    while not line.endswith(b"\n"):
-        assert select.select([pipe], [], [], harness.COMMAND_SECONDS_MAX)[0], f"no whole line: {line}"
-        byte = os.read(pipe.fileno(), 1)
-        assert byte, f"the output has ended: {line}"
-        line += byte
-    return line
+from harness import next_line
 
 
 class Log(unittest.TestCase):

@@ -1,22 +1,17 @@
 """Long queues on real hosts. With AREG_TEST_SLOW=1, the killed workers have 100,000 jobs."""
 
 import asyncio
-import importlib
 import os
-import pathlib
 import subprocess
 import sys
 import threading
 import unittest
 
 import harness
+from harness import IS_SLOW
+from library import PYTHON_DIR, areg
 
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-PYTHON_DIR = pathlib.Path(__file__).parents[3] / "python"
-sys.path.insert(0, str(PYTHON_DIR))
-areg = importlib.import_module("areg")
-
-JOB_COUNT, JOB_BYTES = (100_000, 20) if os.environ.get("AREG_TEST_SLOW") else (600, 2000)
+JOB_COUNT, JOB_BYTES = (100_000, 20) if IS_SLOW else (600, 2000)
 # A worker that dies between its two lines may or may not have finished the job.
 WORKER = """
 import areg, os, sys

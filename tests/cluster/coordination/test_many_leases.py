@@ -6,20 +6,13 @@ It lasts AREG_TEST_SECONDS, or else until every lock has outlived its first leas
 
 import asyncio
 import contextlib
-import importlib
 import math
-import os
-import pathlib
-import sys
 import threading
 import time
 import unittest
 
 import harness
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from library import areg
 
 LOCK_COUNT, STUCK_COUNT, LEASE_SECONDS = 1000, 100, 8
 OLD, NEW = ("s1", "s2", "s3"), ("s4", "s5", "s6")

@@ -1,18 +1,12 @@
 """The hosts' timers: many at once, through crashes, and in `status` (docs/internals/expiry.md)."""
 
 import asyncio
-import importlib
-import os
-import pathlib
-import sys
 import time
 import unittest
 
 import harness
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from harness import IS_SLOW
+from library import areg
 
 HOSTS = ("s1", "s2", "s3")
 
@@ -53,7 +47,7 @@ class Timers(unittest.TestCase):
         self.assertGreater(left, 600 - (time.monotonic() - begin))
         self.assertLess(left, 600 - 1.9)
 
-    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW"), "it needs an idle machine, and a minute")
+    @unittest.skipUnless(IS_SLOW, "it needs an idle machine, and a minute")
     def test_leases_end_on_time_in_a_backlog_of_their_shard(self):
         due = time.monotonic() + 30
 
@@ -76,7 +70,7 @@ class Timers(unittest.TestCase):
         harness.wait_until(lambda: self.total("timers") == 0, 60, "all timers end")
         print(f"the backlog has lasted {time.monotonic() - due:.1f} s, with {self.total('failed')} failed deletes")
 
-    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW"), "it waits for 15 s")
+    @unittest.skipUnless(IS_SLOW, "it waits for 15 s")
     def test_status_shows_that_expiry_is_behind_without_a_quorum(self):
         self.client.put("key", b"value", ttl=1)
         holder = next(host for host in HOSTS if self.cluster.own_status(host)["expiry"]["timers"] > 0)

@@ -6,10 +6,7 @@ AREG_TEST_SLOW=1 also waits for the report of an outage.
 
 import asyncio
 import base64
-import importlib
 import json
-import os
-import pathlib
 import signal
 import sys
 import time
@@ -17,15 +14,9 @@ import unittest
 from typing import Any
 
 import harness
-from coordination.test_coordination import LIBRARY_DIR, SOURCE_DIR, examples
-from coordination.test_log import next_line
-from security.test_security import admit
+from harness import IS_SLOW, SOURCE_DIR, admit, next_line, slow
+from library import LIBRARY_DIR, areg, examples
 
-os.environ["AREG_LIBRARY"] = str(LIBRARY_DIR / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
-
-IS_SLOW = bool(os.environ.get("AREG_TEST_SLOW"))
 SECONDS = 60  # for anything that must happen
 
 
@@ -277,7 +268,7 @@ class Faults(unittest.TestCase):
 
         harness.wait_until(lambda: seen() == expected, SECONDS, "the watcher has the last value of each key")
 
-    @unittest.skipUnless(IS_SLOW, "needs AREG_TEST_SLOW=1")
+    @slow
     def test_an_outage_and_its_end_are_reported(self) -> None:
         cluster = self.enterContext(harness.Cluster(3, "repl:3", name="watch-outage", sync="none"))
         watcher = cluster.areg_begin("watch", "key")

@@ -6,7 +6,6 @@ AREG_TEST_SLOW=1 makes it 1,000,000 writes and 10,000 watches.
 
 import asyncio
 import json
-import os
 import pathlib
 import re
 import signal
@@ -15,11 +14,10 @@ import time
 import unittest
 
 import harness
-from harness import cpu_ns
-from coordination.test_log import next_line
-from coordination.test_watch import SECONDS, areg
+from coordination.test_watch import SECONDS
+from harness import IS_SLOW, cpu_ns, next_line
+from library import areg
 
-IS_SLOW = bool(os.environ.get("AREG_TEST_SLOW"))
 WRITE_COUNT = 1_000_000 if IS_SLOW else 40_000  # more than the ring has room for
 WATCH_COUNT = 10_000 if IS_SLOW else 500
 KEY_COUNT = 100

@@ -106,8 +106,7 @@ class NightWatch(unittest.TestCase):
         self.start(host, genesis)
 
     def set_quota(self, host: str, quota: str) -> None:
-        (self.dir / f"{host}.conf").write_text(f'storage = {{ quota = "{quota}"; }};\n')
-        self.hosts[host].process.send_signal(signal.SIGHUP)
+        self.hosts[host].set_quota(self.dir / f"{host}.conf", quota)
 
     def wait(self, claim: Callable[[], Any], what: str) -> None:
         def look() -> Any:

@@ -7,7 +7,6 @@ AREG_TEST_ROUNDS is the number of simulated cuts under load. Kills come on top, 
 import asyncio
 import collections
 import contextlib
-import importlib
 import os
 import pathlib
 import re
@@ -20,10 +19,7 @@ from typing import Any
 
 import harness
 import power
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from library import areg
 
 ROUND_COUNT = int(os.environ.get("AREG_TEST_ROUNDS", 5))
 HOSTS = [f"s{i + 1}" for i in range(5)]

@@ -8,8 +8,8 @@ import shutil
 import unittest
 
 import harness
+from harness import IS_SLOW, slow
 
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 CLONE_NEWNS = 0x20000
 HAS_OWN_MOUNTS = (
     ctypes.CDLL(None).unshare(CLONE_NEWNS) == 0 and harness.run(["mount", "--make-rprivate", "/"]).returncode == 0
@@ -17,8 +17,6 @@ HAS_OWN_MOUNTS = (
 DISK_MIB = {"ext4": 64, "btrfs": 128, "xfs": 320}  # about the least that mkfs accepts
 SIZES = (10, 1500, 3000, 300_000)
 MIB = 1 << 20
-
-slow = unittest.skipUnless(IS_SLOW, "set AREG_TEST_SLOW=1")
 
 
 @unittest.skipUnless(HAS_OWN_MOUNTS, "mounting needs root")

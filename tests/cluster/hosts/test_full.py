@@ -2,20 +2,14 @@
 
 import contextlib
 import ctypes
-import importlib
 import os
-import pathlib
 import signal
-import sys
 import unittest
 from collections.abc import Callable
 from typing import Any
 
 import harness
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from library import areg
 
 HOSTS = ("s1", "s2", "s3", "s4")
 PLAIN_CODES = {"repl": ("repl:3", 3), "rs": ("rs:4,2", 4), "ldr": ("ldr:1,3", 4), "grid": ("grid:2x2", 4)}

@@ -2,17 +2,10 @@
 
 import asyncio
 import contextlib
-import importlib
-import os
-import pathlib
-import sys
 import unittest
 
 import harness
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from library import areg
 
 VALUE = b"v" * 100_000
 

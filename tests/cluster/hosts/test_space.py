@@ -2,15 +2,14 @@
 
 import contextlib
 import json
-import os
 import pathlib
 import random
 import unittest
 from typing import Any
 
 import harness
+from harness import IS_SLOW, slow
 
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 MIB = 1 << 20
 
 
@@ -55,7 +54,7 @@ class Returned(unittest.TestCase):
             cluster.start_hosts()
             self.assertEqual(harness.must(cluster.areg("get", "kept")).stdout, bytes(100_000))
 
-    @unittest.skipUnless(IS_SLOW, "set AREG_TEST_SLOW=1")
+    @slow
     def test_the_index_reuses_what_retired_configurations_leave(self) -> None:
         count = 30_000
         with harness.Cluster(3, "repl:3", "space", sync="none") as cluster:
@@ -114,7 +113,7 @@ class Estimated(unittest.TestCase):
             self.assertIn(b"of free space, but needs about", plan.stdout + plan.stderr)
             self.assertGreater(json.loads(plan.stdout)["shards"][0]["disk_factor"][1], 30)
 
-    @unittest.skipUnless(IS_SLOW, "set AREG_TEST_SLOW=1")
+    @slow
     def test_also_for_records_that_nearly_fill_a_page_and_in_decided_pools(self) -> None:
         self.check_estimates(False, [(1500, 1000, 0.3), (2400, 1000, 0.3), (3600, 1000, 0.3), (4096, 400, 0.05)])
         self.check_estimates(True, [(8, 4000, 0.3), (256, 2000, 0.3), (4098, 200, 0.05)])

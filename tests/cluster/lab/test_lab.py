@@ -2,7 +2,6 @@
 
 import json
 import os
-import pathlib
 import signal
 import subprocess
 import sys
@@ -11,6 +10,7 @@ import time
 import unittest
 
 import harness
+from harness import SOURCE_DIR
 
 
 def lab(*arguments, **options):
@@ -146,7 +146,7 @@ class LocalClusters(unittest.TestCase):
                     self.assertIn(b"stdout: No space left", result.stderr)
 
     def test_no_program_succeeds_with_a_full_or_closed_stdout(self):
-        package = pathlib.Path(__file__).resolve().parents[3] / "python" / "areg_lab"
+        package = SOURCE_DIR / "python" / "areg_lab"
         commands = [[harness.program(name), flag] for name in ("areg", "areg-reconfig", "areg-lab", "aregd")
                     for flag in ("--help", "--version")] + [[sys.executable, package, "--help"]]
         for command in commands:

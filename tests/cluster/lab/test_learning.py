@@ -4,15 +4,15 @@ import csv
 import importlib.util
 import json
 import os
-import pathlib
 import signal
 import subprocess
 import sys
 import unittest
 
 import harness
+from harness import IS_SLOW, SOURCE_DIR, slow
 
-PYTHON_DIR = pathlib.Path(__file__).parents[3] / "python"
+PYTHON_DIR = SOURCE_DIR / "python"
 # Debian's NumPy belongs to the system's Python.
 PYTHON = sys.executable if importlib.util.find_spec("numpy") else "/usr/bin/python3"
 os.environ |= {"PATH": f"{harness.BIN_DIR}:{os.environ['PATH']}", "PYTHONPATH": str(PYTHON_DIR),
@@ -174,7 +174,7 @@ class Learning(unittest.TestCase):
         return [PYTHON, "-B", "-m", "areg_lab.learn", str(self.file), "-o", str(self.dir / "out"), "--episodes", "1",
                 *flags]
 
-    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow; set AREG_TEST_SLOW=1")
+    @slow
     def test_the_learner_finds_the_cheaper_code_and_keeps_its_seeds_after_ctrl_c(self):
         process = harness.start(self.learner("--steps", "600", "--repeats", "1000"))
         self.addCleanup(process.kill)
@@ -201,7 +201,7 @@ class Learning(unittest.TestCase):
                         for name in POLICIES for seed in range(5)]
                 assert verdict in make_report(rows, steps, 1), verdict""")
 
-    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "installs Gymnasium; set AREG_TEST_SLOW=1")
+    @unittest.skipUnless(IS_SLOW, "installs Gymnasium; set AREG_TEST_SLOW=1")
     def test_one_tenant_passes_the_checks_of_gymnasium(self):
         prefix = harness.WORK_DIR / "gymnasium"
         if not (prefix / "bin/python").exists():

@@ -17,10 +17,11 @@ import unittest
 import unittest.mock
 import xml.etree.ElementTree
 
-from lab import fake_runs
 import harness
+from harness import SOURCE_DIR
+from lab import fake_runs
 
-sys.path.append(str(pathlib.Path(__file__).parents[3] / "python"))
+sys.path.append(str(SOURCE_DIR / "python"))
 from areg_lab import quantity, run as runs  # noqa: E402
 
 NAMESPACE = "{http://www.w3.org/2000/svg}"

@@ -14,6 +14,7 @@ import unittest
 
 import harness
 import machines
+from harness import slow
 
 SSHD = "/usr/sbin/sshd"
 HOSTILE = "-a b'\"$(touch pwned);\n`touch pwned`\\"
@@ -21,7 +22,6 @@ HEAD = 'title = "t"; checks = [ "linearizable", "no-failures" ];\n'
 CLUSTER = 'cluster : { code = "rs:3,1"; sync = false; };\n'
 # With a time instead of a count, operations that a busy machine delays past the end would count as failed.
 LOAD = 'workload : { readers = 2; writers = 1; keys = 4; value = "1KiB"; rate = 100; ops = %d; };\n'
-slow = unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow; set AREG_TEST_SLOW=1")
 
 
 def rows(run_dir, name):

@@ -1,11 +1,9 @@
 """scripts/demo.sh runs to its end, and its history is linearizable."""
 
-import pathlib
 import unittest
 
 import harness
-
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
+from harness import SOURCE_DIR
 
 
 class Demo(unittest.TestCase):

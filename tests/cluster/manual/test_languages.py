@@ -1,16 +1,14 @@
 """What docs/use/languages.md and docs/use/python.md show works as it stands, with only a cluster and libareg."""
 
 import json
-import os
-import pathlib
 import re
 import subprocess
 import sys
 import unittest
 
 import harness
+from harness import IS_SLOW, SOURCE_DIR
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
 LIBRARY_DIR = harness.BIN_DIR.parent / "lib"
 NODE_MODULES = SOURCE_DIR / "build" / "npm" / "node_modules"  # scripts/setup.sh --tests
 
@@ -70,7 +68,7 @@ class Languages(unittest.TestCase):
         written = [f"key {i}".encode() for i in range(100)]
         listed = harness.must(self.cluster.areg("ls", "key ")).stdout.splitlines()
         self.assertEqual(sorted(listed), sorted(written))
-        if heading in ("Node.js", "Go") or os.environ.get("AREG_TEST_SLOW"):
+        if heading in ("Node.js", "Go") or IS_SLOW:
             self.assertEqual(self.run_example(heading, file, value=""), (0, "\n"))
             exit_code, said = self.run_example(heading, file, key="")
             self.assertTrue(exit_code != 0 and "bad argument" in said, said)

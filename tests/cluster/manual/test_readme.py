@@ -11,8 +11,8 @@ import tempfile
 import unittest
 
 import harness
+from harness import IS_SLOW, SOURCE_DIR
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
 README = (SOURCE_DIR / "README.md").read_text()
 DOCS_DIR = SOURCE_DIR / "docs"
 
@@ -211,9 +211,8 @@ class Readme(unittest.TestCase):
 
     def test_the_commands_of_the_simulators_page_work(self):
         """With short runs, unless AREG_TEST_SLOW is set: tests/sim and tests/unit/sim have the long ones."""
-        is_slow = bool(os.environ.get("AREG_TEST_SLOW"))
         text = "\n".join(boxes((DOCS_DIR / "research/simulator.md").read_text(), "sh"))
-        if not is_slow:
+        if not IS_SLOW:
             text = re.sub(r"--ops \d{4,}", "--ops 1000", re.sub(r"--seeds \d+", "--seeds 2", text))
             text = text.replace("--plants ", "--plants --seeds 1 ")
         lines = text.splitlines()
@@ -224,9 +223,9 @@ class Readme(unittest.TestCase):
         self.assertIn("no difference", result.stdout)
         self.assertIn("BROKEN", self.run_script([planted]).stdout)
 
-        result = self.run_script([search], seconds_max=3600 if is_slow else 400)
+        result = self.run_script([search], seconds_max=3600 if IS_SLOW else 400)
         missed_count = result.stdout.count(" not found ")
-        self.assertEqual(result.returncode, 1 if missed_count and not is_slow else 0, result.stdout)
+        self.assertEqual(result.returncode, 1 if missed_count and not IS_SLOW else 0, result.stdout)
         self.assertLess(missed_count, len(re.findall(r"^\S+ +\d+ ", result.stdout, re.MULTILINE)), result.stdout)
 
 

@@ -224,7 +224,7 @@ class Files(unittest.TestCase):
             promtool("check", "rules", "--lint-fatal", prometheus.RULES, workspace.dir / "queries.json")
 
     def test_each_alert_has_texts_and_a_row_of_its_own_in_the_recovery_page(self) -> None:
-        page = (prometheus.SOURCE_DIR / "docs/operate/recover.md").read_text()
+        page = (harness.SOURCE_DIR / "docs/operate/recover.md").read_text()
         form = (r"severity: (?:critical|warning)\n.*summary: .*description: .*"
                 r"runbook_url: file:///usr/share/doc/areg/docs/operate/recover\.md#(\S+)")  # fmt: skip
         links = [row for alert in RULES.split("- alert: ")[1:] for row in re.findall(form, alert, re.DOTALL) or [alert]]

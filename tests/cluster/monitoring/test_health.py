@@ -3,7 +3,6 @@
 import contextlib
 import json
 import shutil
-import signal
 import unittest
 from typing import Any
 
@@ -43,8 +42,7 @@ class Health(unittest.TestCase):
 
     def set_quota(self, host: str, quota: str) -> None:
         count = len(self.logged(host, "settings reloaded"))
-        (self.cluster.dir / f"{host}.conf").write_text(f'storage = {{ quota = "{quota}"; }};\n')
-        self.hosts[host].process.send_signal(signal.SIGHUP)
+        self.hosts[host].set_quota(self.cluster.dir / f"{host}.conf", quota)
         harness.wait_until(lambda: len(self.logged(host, "settings reloaded")) > count, 10, "the quota is set")
 
     def logged(self, host: str, words: str) -> list[str]:

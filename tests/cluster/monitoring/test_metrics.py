@@ -18,7 +18,7 @@ from collections.abc import Iterator
 from unittest import mock
 
 import harness
-from harness import Aregd, Cluster, Workspace, http_get, must, scrape, wait_until
+from harness import Aregd, Cluster, IS_SLOW, Workspace, http_get, must, scrape, wait_until
 from recovery.test_damage import FIRST_SLOT, rot
 from tracing import PTRACE_CONT, hanging_commit, traced
 
@@ -182,7 +182,7 @@ class Probes(unittest.TestCase):
         with lone_host("hangs", "batch") as (cluster, address, pid), \
                 hanging_commit(pid, lambda: cluster.areg_begin("put", "key", "value")):
             wait_until(lambda: scrape(address)["areg_writer_batch_age_seconds"] > 0.1, PATIENCE_S, "it hangs")
-            if os.environ.get("AREG_TEST_SLOW"):
+            if IS_SLOW:
                 await_probe(address, "stalled: a commit")
                 self.assertIn(b"not serving: stalled", cluster.reconfig("status").stdout)
                 await_probe(address, "ok", "/healthz")

@@ -3,7 +3,7 @@
 import unittest
 
 import harness
-from coordination.test_coordination import build
+from library import build
 
 
 class Objects(unittest.TestCase):

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from typing import Any
 
 import harness
-from disasters import QUICK, DisasterTest, slow
-from harness import must, wait_until
+from disasters import QUICK, DisasterTest
+from harness import must, slow, wait_until
 
 PIECE = 4 << 20
 SMALL = 300 << 10  # too large for a manifest

@@ -18,11 +18,11 @@ from collections.abc import Callable
 from typing import Any
 
 import harness
+from harness import IS_SLOW, slow
 
 MIB = 1 << 20
 PIECE_BYTES = 4 * MIB
 ERROR, USAGE, NOT_FOUND, CONFLICT, DENIED = 1, 2, 3, 5, 7
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 DATA = os.urandom(2 * PIECE_BYTES + 12345)
 
 Process = subprocess.Popen[bytes]
@@ -377,7 +377,7 @@ class Faults(Shell):
             self.assertEqual(self.document("collect", "--now", "--abort-uploads")["freed_bytes"], len(names) * size)
 
 
-@unittest.skipUnless(IS_SLOW, "slow; set AREG_TEST_SLOW=1")
+@slow
 class Large(Shell):
     mib_count = int(os.environ.get("AREG_TEST_MIB", 5 << 10))
 

@@ -10,6 +10,7 @@ import time
 import unittest
 
 import harness
+from harness import slow
 
 NAME_COUNT = int(os.environ.get("AREG_TEST_NAMES", "1000000"))
 OBJECT_MIB = int(os.environ.get("AREG_TEST_MIB", "1024"))
@@ -36,7 +37,7 @@ def measure_listing(cluster: harness.Cluster) -> tuple[float, float]:
     return statistics.median(seconds), min(sent)
 
 
-@unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "slow; set AREG_TEST_SLOW=1")
+@slow
 class Speed(unittest.TestCase):
     def test_a_listing_of_directories_costs_the_same_with_ten_times_the_names(self) -> None:
         with harness.Cluster(name="listing", objects=True, shards=SHARD_COUNT, sync="none") as cluster:

@@ -4,11 +4,9 @@ import asyncio
 import contextlib
 import ctypes
 import gc
-import importlib
 import io
 import json
 import os
-import pathlib
 import shutil
 import signal
 import sys
@@ -23,11 +21,8 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 import harness
-
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(SOURCE_DIR / "python"))
-areg = importlib.import_module("areg")
+from harness import SOURCE_DIR
+from library import areg
 
 PIECE = 4 << 20
 LARGE = harness.seeded_random().randbytes(PIECE + 70_001)

@@ -6,23 +6,16 @@ not exist. Also the first start of a host, and clones of a handle after the clus
 
 import asyncio
 import contextlib
-import importlib
 import json
-import os
-import pathlib
 import shlex
 import signal
-import sys
 import time
 import unittest
 
 import harness
 import s3_harness
-from harness import must, wait_until
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg = importlib.import_module("areg")
+from harness import IS_SLOW, must, wait_until
+from library import areg
 
 NOT_FOUND, UNAVAILABLE = 3, 4
 FIRST, LATER = ("s1", "s2", "s3"), ("s4", "s5", "s6")
@@ -228,7 +221,7 @@ class EmptiedPool(unittest.TestCase):
         self.restart_meta(lambda path: must(harness.run([harness.program("aregd"), "--accept-data", path])))
         self.assertEqual(must(self.cluster.areg("get", "meta/owner", *PATIENT)).stdout, b"bob")
 
-    @unittest.skipUnless(os.environ.get("AREG_TEST_SLOW") == "1", "each command waits for the pool in vain")
+    @unittest.skipUnless(IS_SLOW, "each command waits for the pool in vain")
     def test_it_never_serves_beside_hosts_with_the_map_and_the_advice_of_status_leads_on(self):
         self.start(LATER, "repl:3", FIRST)
         self.found_map()

@@ -10,9 +10,9 @@ import unittest.mock
 from typing import Any
 
 import harness
+from disasters import LARGE, QUICK, DisasterTest, value_of
+from harness import must, slow, wait_until
 from objects import test_objects_hosts
-from disasters import LARGE, QUICK, DisasterTest, slow, value_of
-from harness import must, wait_until
 from proxy import Proxy
 
 UNAVAILABLE, CONFLICT, UNFINISHED, REFUSED = 4, 5, 6, 9

@@ -1,7 +1,8 @@
 """A host that meets a later configuration may run on the only copy of its data (docs/operate/recover.md)."""
 
 import harness
-from disasters import DisasterTest, slow
+from disasters import DisasterTest
+from harness import slow
 
 
 class WithoutAccept(DisasterTest):

@@ -6,7 +6,6 @@ Rows that are marked as slow need AREG_TEST_SLOW=1.
 
 import contextlib
 import json
-import pathlib
 import re
 import shutil
 import signal
@@ -17,11 +16,11 @@ from typing import Any
 
 import harness
 import proxy
-from disasters import LARGE, QUICK, DisasterTest, slow, value_of
-from harness import must
+from disasters import LARGE, QUICK, DisasterTest, value_of
+from harness import SOURCE_DIR, must, slow
 from tracing import hanging_commit
 
-PAGE = pathlib.Path(__file__).parents[3] / "docs/operate/recover.md"
+PAGE = SOURCE_DIR / "docs/operate/recover.md"
 CASES: list[str] = []
 
 

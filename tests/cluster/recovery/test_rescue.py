@@ -9,10 +9,10 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 import harness
-from releases import test_upgrade_second
 import upgrades
-from disasters import LARGE, DisasterTest, slow, value_of
-from harness import must
+from disasters import LARGE, DisasterTest, value_of
+from harness import must, slow
+from releases import test_upgrade_second
 
 
 class Rescues(DisasterTest):

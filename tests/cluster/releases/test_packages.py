@@ -19,7 +19,8 @@ import unittest
 import debian
 import harness
 import machines
-from manual.test_readme import SOURCE_DIR, commands_on_a_cluster
+from harness import SOURCE_DIR
+from manual.test_readme import commands_on_a_cluster
 
 PACKAGES = "areg-doc areg-host areg-s3 areg-tools libareg-dev libareg0 python3-areg"
 INSTALL = "apt-get install -qy --no-install-recommends /packages/{}/*.deb"

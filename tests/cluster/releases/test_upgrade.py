@@ -7,7 +7,7 @@ import harness
 import s3_harness
 import upgrades
 from harness import must
-from upgrades import areg
+from library import areg
 
 RELEASE = "057a0c5c92a8bfe7fd2d95a8569a9b4c8a084a78"
 LONG_KEYS = [b"long/".ljust(1020, b"x") + b"%04d" % number for number in range(12)]

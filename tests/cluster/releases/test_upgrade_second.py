@@ -11,7 +11,8 @@ from typing import Any
 
 import harness
 import upgrades
-from upgrades import LoneHost, Values, areg, write_values
+from library import areg
+from upgrades import LoneHost, Values, write_values
 
 RELEASE = "c87ab9eaba0add084500e2960b6b82216d96a94a"
 DYING_CLIENT = harness.BIN_DIR.parent / "tests/cluster/dying_client"

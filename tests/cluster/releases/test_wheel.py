@@ -8,7 +8,6 @@ Debian, which needs root and Debian's mirror.
 import base64
 import csv
 import hashlib
-import os
 import pathlib
 import platform
 import re
@@ -20,12 +19,11 @@ import zipfile
 
 import debian
 import harness
+from harness import SOURCE_DIR, slow
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
 PYTHON_DIR = SOURCE_DIR / "python"
 LIBRARY = harness.BIN_DIR.parent / "lib" / "libareg.so.0"
 
-slow = unittest.skipUnless(os.environ.get("AREG_TEST_SLOW"), "needs AREG_TEST_SLOW=1")
 
 # Writes and reads an encrypted value, and prints the files that the process has loaded.
 PROGRAM = """

@@ -11,8 +11,8 @@ import sys
 import unittest
 
 import harness
-from harness import must
-from s3_harness import IS_SLOW, MIB, REGION, S3Test, chance, etag, in_parallel, new_cluster
+from harness import IS_SLOW, must
+from s3_harness import MIB, REGION, S3Test, chance, etag, in_parallel, new_cluster
 
 # Each client has its own environment, because shared dependencies would hold some of them back.
 PACKAGES = {"aws": ["awscli"], "duckdb": ["python-duckdb", "duckdb-extension-httpfs"]}

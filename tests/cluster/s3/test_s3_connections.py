@@ -8,7 +8,8 @@ import sys
 import time
 
 import harness
-from s3_harness import IS_SLOW, LARGE, MIB, SMALL, UNSIGNED, Connection, S3Test, in_parallel
+from harness import IS_SLOW
+from s3_harness import LARGE, MIB, SMALL, UNSIGNED, Connection, S3Test, in_parallel
 
 QUIET_MS = 1000 if IS_SLOW else 200  # If the gateway accepts no byte for this time, it has taken all that it will.
 HUGE = LARGE * 8  # more than the pieces that one request holds

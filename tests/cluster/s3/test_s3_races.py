@@ -6,7 +6,8 @@ import itertools
 import sys
 
 import harness
-from s3_harness import IS_SLOW, LARGE, Connection, GatewayTest, chance, etag, in_parallel, parts_xml
+from harness import IS_SLOW
+from s3_harness import LARGE, Connection, GatewayTest, chance, etag, in_parallel, parts_xml
 
 
 class Races(GatewayTest):

@@ -10,6 +10,7 @@ import signal
 import unittest
 
 import harness
+from harness import SOURCE_DIR
 
 IDS = ["s1", "s2", "s3"]
 EXIT_USAGE = 2
@@ -154,7 +155,7 @@ class AllowListTest(unittest.TestCase):
     def test_a_closed_host_starts_only_with_a_private_key_file(self) -> None:
         s1 = self.hosts["s1"]
         self.start("s1")
-        page = (pathlib.Path(__file__).parents[3] / "docs/reference/status.md").read_text()
+        page = (SOURCE_DIR / "docs/reference/status.md").read_text()
         self.assertEqual(re.findall(r"^\| `security\.(\w+)` \|", page, re.MULTILINE), list(s1.security()))
         self.assertEqual(s1.stop(), 0)
         code, log = s1.use().fail_to_start()

@@ -20,6 +20,7 @@ import unittest
 from collections.abc import Callable, Iterator
 
 import harness
+from harness import admit
 from proxy import TO_CLIENT, TO_HOST, ProxiedCluster, Proxy
 
 DENIED = 7  # the exit code
@@ -52,14 +53,6 @@ def end_load(load: harness.Load) -> None:
     """It still works, and none of its operations has failed."""
     load.wait_for_progress()
     load.end()
-
-
-def admit(cluster: harness.Clients, name: str, role: str, *flags: str) -> harness.Clients:
-    """List a new key at all hosts; returns the programs that use it."""
-    harness.must(cluster.reconfig("allow", "add", name, harness.keygen(cluster.dir, name), "--role", role, *flags))
-    harness.wait_until(lambda: len({host["status"]["security"]["list"] for host in cluster.status().values()}) == 1, 5,
-                       "all hosts have the same allow-list")  # fmt: skip
-    return cluster.with_key(name)
 
 
 class SecurityTest(unittest.TestCase):

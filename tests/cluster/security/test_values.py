@@ -2,19 +2,13 @@
 
 import asyncio
 import contextlib
-import importlib
-import os
 import pathlib
 import re
-import sys
 import unittest
 
 import harness
-
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(SOURCE_DIR / "python"))
-areg = importlib.import_module("areg")
+from harness import SOURCE_DIR
+from library import areg
 
 CALLS = ["put", "large", "update", "fenced", "job", "record", "large record", "async put", "async update", "command"]
 COUNT = 918273645546372819

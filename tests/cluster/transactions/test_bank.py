@@ -7,7 +7,6 @@ import collections
 import hashlib
 import itertools
 import json
-import os
 import pathlib
 import random
 import subprocess
@@ -17,10 +16,9 @@ import unittest
 from typing import Any
 
 import harness
-from harness import must
-from backup.test_backup import areg
+from harness import IS_SLOW, must
+from library import areg
 
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 TRANSFERS, CLIENT_KILLS, HOST_KILLS, CHANGES, AUDITS = (10000, 50, 10, 5, 100) if IS_SLOW else (300, 4, 1, 1, 3)
 TELLER_COUNT, AUDITOR_COUNT = 8, 2
 SECONDS_MAX = 600 if IS_SLOW else 120

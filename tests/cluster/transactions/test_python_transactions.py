@@ -6,10 +6,7 @@ With AREG_TEST_SLOW=1, there are 1,000 repeated requests, and the time of a comm
 
 import asyncio
 import contextlib
-import importlib
 import itertools
-import os
-import pathlib
 import re
 import signal
 import subprocess
@@ -21,14 +18,9 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import harness
-from security.test_security import admit
+from harness import IS_SLOW, SOURCE_DIR, admit
+from library import PYTHON_VARIABLES, areg
 
-SOURCE_DIR = pathlib.Path(__file__).parents[3]
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(SOURCE_DIR / "python"))
-areg = importlib.import_module("areg")
-
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 KEYS_MAX, BYTES_MAX = 128, 4 << 20
 
 cluster = harness.Cluster(3, "repl:3", name="python-txn", sync="none", transactional=True, shards=4)
@@ -40,8 +32,7 @@ def setUpModule() -> None:
 
 def python(code: str, *arguments: str) -> list[str]:
     """The command for a program that has the package."""
-    variables = [f"PYTHONPATH={SOURCE_DIR}/python", f"AREG_LIBRARY={os.environ['AREG_LIBRARY']}"]
-    return ["env", *variables, sys.executable, "-B", "-c", code, *arguments]
+    return ["env", *PYTHON_VARIABLES, sys.executable, "-B", "-c", code, *arguments]
 
 
 def writing(values: dict[str, bytes], reply: object = None) -> Callable[[Any], object]:

@@ -1,28 +1,19 @@
 """Hosts clean up after a client that was killed in a commit, and nothing shows half of its transaction."""
 
 import contextlib
-import importlib
-import os
-import pathlib
 import signal
 import subprocess
-import sys
 import time
 import unittest
 import warnings
 from typing import Any
 
 import harness
-from harness import must, wait_until
-from security.test_security import admit
-
-os.environ["AREG_LIBRARY"] = str(harness.BIN_DIR.parent / "lib" / "libareg.so.0")
-sys.path.insert(0, str(pathlib.Path(__file__).parents[3] / "python"))
-areg: Any = importlib.import_module("areg")
+from harness import IS_SLOW, admit, must, slow, wait_until
+from library import areg
 
 DYING_CLIENT = str(harness.BIN_DIR.parent / "tests/cluster/dying_client")
-slow = unittest.skipUnless(os.environ.get("AREG_TEST_SLOW"), "it waits for several seconds")
-FREE_SECONDS_MAX = 2.5 if os.environ.get("AREG_TEST_SLOW") else 10  # The default suite shares the machine.
+FREE_SECONDS_MAX = 2.5 if IS_SLOW else 10  # The default suite shares the machine.
 
 # The transaction replaces a, deletes b, and creates c. Its writes are three locks, the commit, and three applies.
 OLD, NEW = {"a": b"old", "b": b"old"}, {"a": b"new", "c": b"new"}

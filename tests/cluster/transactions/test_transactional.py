@@ -3,7 +3,6 @@
 import contextlib
 import itertools
 import json
-import os
 import re
 import shutil
 import time
@@ -11,11 +10,9 @@ import unittest
 from typing import Any
 
 import harness
-from harness import must
-from admin.test_admin import Newcomer
-from backup.test_backup import areg
+from harness import IS_SLOW, Newcomer, must
+from library import areg
 
-IS_SLOW = os.environ.get("AREG_TEST_SLOW") == "1"
 ERROR, USAGE, NOT_FOUND, REFUSED = 1, 2, 3, 9
 SWITCH = "areg-reconfig pool set default --transactional"
 BATCH_COUNT = 100

@@ -4,7 +4,7 @@ import json
 import unittest
 
 import harness
-from coordination.test_coordination import build
+from library import build
 
 cluster = harness.Cluster(3, "repl:3", name="transactions", sync="none", shards=4, transactional=True, secure=True)
 
