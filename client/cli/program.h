@@ -10,7 +10,7 @@
 
 #include "client/cli/hint.h"
 #include "core/cli/command_line.h"
-#include "core/cli/exit_code.h"
+#include "core/exit_code.h"
 
 #include <areg.h>
 

@@ -6,7 +6,7 @@
 #define CLIENT_HEALTH_HEALTH_H
 
 #include "client/health/shards.h"
-#include "core/cli/exit_code.h"
+#include "core/exit_code.h"
 
 enum health {
     HEALTH_GOOD,     /* tolerates all failures that the code does, and at least one */

@@ -1,10 +1,8 @@
 #include "client/health/lost.h"
 
 #include "client/call/object/stored.h"
-#include "client/map/job.h"
 #include "core/key.h"
 #include "core/key_page.h"
-#include "core/text/escape.h"
 #include "core/text/json_writer.h"
 
 #include <stdlib.h>
@@ -99,18 +97,6 @@ void lost_key_print_json(struct json_writer *json, const struct pool *pool, stru
     json_bytes(json, "key", key.at, key.bytes);
     if (name.bytes > 0)
         json_bytes(json, "object", name.at, name.bytes);
-}
-
-void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, const struct map *map)
-{
-    for (size_t i = 0; i < lost->count; i++) {
-        const struct slice name = lost_object(lost->at[i].pool, lost->at[i].key);
-        const struct slice shown = name.bytes > 0 ? name : lost->at[i].key;
-        const char *part = lost->at[i].key.at[0] == OBJECT_KEY_NAME ? "object " : "a piece of object ";
-        fprintf(to, "%s: %s\"", word, name.bytes > 0 ? part : "");
-        escape_print_bytes(to, shown.at, shown.bytes);
-        fprintf(to, map_is_founded(map) ? "\" in pool %s\n" : "\"\n", lost->at[i].pool->name);
-    }
 }
 
 void lost_keys_print_json(struct json_writer *json, const char *name, const struct lost_keys *lost)

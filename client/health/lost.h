@@ -32,8 +32,6 @@ void lost_keys_fini(struct lost_keys *lost);
 struct slice lost_object(const struct pool *pool, struct slice key);
 /** The member "key", and "object" if there is one. */
 void lost_key_print_json(struct json_writer *json, const struct pool *pool, struct slice key);
-/** A line `WORD: "KEY"` for each. With a founded map, a key does not tell its pool, so ` in pool NAME` follows. */
-void lost_keys_print(FILE *to, const struct lost_keys *lost, const char *word, const struct map *map);
 /** An array in the form of FIGURE_REPAIR_KEYS, with the pools. */
 void lost_keys_print_json(struct json_writer *json, const char *name, const struct lost_keys *lost);
 

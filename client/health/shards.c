@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/minmax.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -338,4 +339,19 @@ bool shards_select_host(const struct shards *shards, const struct host_id *id)
             config_member_index(&shards->at[i].current, id) >= 0)
             return true;
     return false;
+}
+
+struct shard_name shard_name(const struct shard *shard)
+{
+    struct shard_name name = {"the map"};
+    if (shard->shard != MAP_SHARD)
+        snprintf(name.text, sizeof name.text, "pool %s, shard %" PRIu32, shard->pool->name, shard->shard);
+    return name;
+}
+
+bool shard_is_switching(const struct shard *shard)
+{
+    return shard->current.kind < POOL_TRANSACTIONAL &&
+           (shard->pool->kind >= POOL_TRANSACTIONAL ||
+            (shard->has_pending && shard->pending.kind >= POOL_TRANSACTIONAL));
 }

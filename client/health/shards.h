@@ -88,4 +88,12 @@ bool shards_select_host(const struct shards *shards, const struct host_id *id);
 /** Whether two configurations of different shards have the same index, members, code, delta and kind. */
 bool configs_are_alike(const struct config *a, const struct config *b);
 
+struct shard_name {
+    char text[POOL_NAME_BYTES_MAX + 32];
+};
+/** "pool default, shard 3", or "the map". */
+struct shard_name shard_name(const struct shard *shard);
+/** Whether the shard is on its way to a transactional configuration. */
+bool shard_is_switching(const struct shard *shard);
+
 #endif

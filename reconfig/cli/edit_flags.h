@@ -3,6 +3,7 @@
 #define RECONFIG_CLI_EDIT_FLAGS_H
 
 #include "reconfig/cli/program.h"
+#include "reconfig/run/edit_flags.h"
 
 enum edit_verb {
     EDIT_APPLY = 1 << 0, /* also undo and host move */
@@ -16,27 +17,6 @@ enum edit_verb {
     EDIT_POOL_COMPACT = 1 << 8,
     EDIT_HOST = EDIT_APPLY | EDIT_HOST_ADD | EDIT_HOST_REMOVE | EDIT_HOST_SET,
     EDIT_POOL = EDIT_POOL_CREATE | EDIT_POOL_SET | EDIT_POOL_DELETE | EDIT_POOL_COMPACT,
-};
-
-#define NOT_GIVEN UINT64_MAX
-
-/** Texts are NULL, and numbers NOT_GIVEN, without their flag. */
-struct edit_flags {
-    const char *reason;
-    const char *rate;
-    const char *rack;
-    const char *code;
-    const char *on;
-    uint64_t weight;
-    uint64_t shard_count;
-    bool is_plain;
-    bool is_decided;
-    bool is_transactional;
-    bool has_objects;
-    bool is_confirmed;
-    bool is_forced;
-    bool is_detached;
-    uint64_t bytes_per_s; /* of `rate`, by edit_flags_check() */
 };
 
 /** call_parse() with the flags of these verbs. */

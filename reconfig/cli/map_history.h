@@ -1,18 +1,10 @@
-/* The kept maps, for `history` and `undo`. */
+/* Prints the kept maps, for `history`. */
 #ifndef RECONFIG_CLI_MAP_HISTORY_H
 #define RECONFIG_CLI_MAP_HISTORY_H
 
 #include "core/text/json_writer.h"
-#include "reconfig/cli/map_access.h"
+#include "reconfig/cli/program.h"
 
-struct map_history {
-    unsigned count;
-    struct map *at[MAP_EARLIER_COUNT]; /* the present map first; after a restore, serial numbers have gaps */
-    struct map_outcome last;           /* of the last read. After an error, the older maps are missing */
-};
-
-void map_history_read(const struct admin *admin, struct map_history *history);
-void map_history_fini(struct map_history *history);
 /** Print the kept maps, oldest first, with what each has changed; with `json`, as the member "maps". */
 enum exit_code map_history_print(const struct admin *admin, struct json_writer *json) MUST_USE;
 

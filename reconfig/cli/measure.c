@@ -3,8 +3,8 @@
 #include "client/lib/handle.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "reconfig/cli/sizes.h"
 #include "reconfig/plan/plan.h"
+#include "reconfig/run/sizes.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /*
- * The state that the commands of areg-reconfig share: the connection to the cluster, and the selected pool.
+ * What the commands of areg-reconfig share beyond their struct admin, at which `call->own` points.
  *
  * In this folder, a function that takes a struct admin and returns an exit code has printed its error.
  */
@@ -7,8 +7,8 @@
 #define RECONFIG_CLI_PROGRAM_H
 
 #include "client/cli/program.h"
-#include "client/health/view.h"
 #include "client/lib/handle.h"
+#include "reconfig/run/admin.h"
 
 enum {
     /* Enough for the longest change: three words for each host, two for the code and two for delta. */
@@ -17,31 +17,11 @@ enum {
     TIMEOUT_MS_LONG = 30000,
 };
 
-/** What `call->own` points at: one run of one command. */
-struct admin {
-    struct call *call;
-    const char *pool_name;      /* of --pool */
-    const char *plans;          /* of --plans */
-    struct inquiry *inquiry;    /* admin_open() fills it in */
-    struct areg_client *client; /* of admin_connect(); main() closes it */
-    bool explains_signal;       /* the command itself says what to do after an interrupted change */
-};
-
-/** Open the handle if necessary. False: exit with `*code`. */
-bool admin_connect(struct admin *admin, enum exit_code *code) MUST_USE;
-/**
- * admin_connect(), fetch the cluster's description, and look up --pool. Further calls do nothing. After
- * areg_interrupt(), it fails without a message.
- */
-enum exit_code admin_open(struct admin *admin) MUST_USE;
-/** admin_open() and shards_look(). Call shards_fini() in any case. */
-enum exit_code admin_look(struct admin *admin, struct shards *shards) MUST_USE;
-/** admin_open() and view_take(). Call view_drop() in any case. */
-enum exit_code admin_take_view(struct admin *admin, enum view_kind kind, struct cluster_view *view) MUST_USE;
-/** Print an error that needs no explanation, such as a lack of memory. AREG_OK is none. */
-enum exit_code admin_fail(const struct admin *admin, enum areg_error error);
 /** Parse the command's words as host ids. */
 enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX]) MUST_USE;
+/** Check that each of the ids, one for each of the command's words, is a member's. */
+enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view,
+                                  const struct host_id *ids) MUST_USE;
 /** Parse the value of the flag or command `name` as a rate; NULL leaves `*bytes_per_s` as it is. */
 enum exit_code admin_parse_rate(const struct admin *admin, const char *name, const char *text,
                                 uint64_t *bytes_per_s) MUST_USE;
@@ -51,5 +31,7 @@ enum areg_error rate_parse(const char *text, uint64_t *bytes_per_s) MUST_USE;
 bool admin_own_key(const struct admin *admin, struct public_key *key) MUST_USE;
 /** The author of a change: "root@build7", cut to fit a descriptor. */
 void admin_name_author(char author[HOST_ID_BYTES_MAX + 1]);
+/** admin_survey_copies(), with the short timeout unless another one was given. */
+enum exit_code admin_survey_quickly(struct admin *admin, struct map **map, struct cluster_view *view) MUST_USE;
 
 #endif

@@ -16,13 +16,6 @@ struct pile {
     uint64_t count;   /* each key once */
 };
 
-bool shard_is_switching(const struct shard *shard)
-{
-    return shard->current.kind < POOL_TRANSACTIONAL &&
-           (shard->pool->kind >= POOL_TRANSACTIONAL ||
-            (shard->has_pending && shard->pending.kind >= POOL_TRANSACTIONAL));
-}
-
 static bool presses(const struct host_asked *host, uint64_t count)
 {
     return host->status.free_bytes.is_known &&
@@ -40,32 +33,6 @@ bool view_has_tombstone_pile(const struct cluster_view *view)
         if (host_has_tombstone_pile(&view->hosts[i]))
             return true;
     return false;
-}
-
-double tombstones_bytes(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
-{
-    const struct shard_share share = shard_share(shard, hosts, host_count);
-    const double record_bytes = share.used_bytes - share.fragment_bytes;
-    return share.register_count > 0 && record_bytes > 0 ? record_bytes * share.tombstone_count / share.register_count
-                                                        : 0;
-}
-
-/* A compaction copies the records of the values. It may exceed the quota, and use half of the disk's reserve. */
-bool tombstones_can_drop(const struct proposal *proposal, const struct host_asked *host, double *needed_bytes,
-                         uint64_t *room_bytes)
-{
-    const struct host_status *status = &host->status;
-    for (const struct plan *plan = proposal->plans; plan < proposal->plans + proposal->plan_count; plan++) {
-        const int position = config_member_index(&plan->wanted, &host->id);
-        if (position >= 0 &&
-            !(plan->wanted.kind >= POOL_TRANSACTIONAL && voters_has(plan->keeping, (unsigned)position)))
-            return false;
-    }
-    if (!status->tombstone_count.is_known || !status->disk_free_bytes.is_known || status->register_count.value == 0)
-        return false;
-    *needed_bytes *= 1 - (double)status->tombstone_count.value / (double)status->register_count.value;
-    *room_bytes = u64_max(*room_bytes, status->disk_free_bytes.value / 2);
-    return *needed_bytes <= (double)*room_bytes;
 }
 
 /* Hosts report one sum for their slots in a pool. The slots of those that answer stand for all. */

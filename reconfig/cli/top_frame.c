@@ -3,8 +3,8 @@
 #include "client/health/findings.h"
 #include "client/health/settle.h"
 #include "core/minmax.h"
-#include "reconfig/cli/checks.h"
-#include "reconfig/cli/workers.h"
+#include "reconfig/run/checks.h"
+#include "reconfig/run/workers.h"
 
 #include <string.h>
 #include <time.h>

@@ -7,9 +7,9 @@
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/advice_flags.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/print.h"
+#include "reconfig/run/checks.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

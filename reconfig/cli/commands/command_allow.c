@@ -6,9 +6,9 @@
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/keys/allow_edit.h"
 #include "reconfig/cli/keys/allow_place.h"
 #include "reconfig/cli/print/print.h"
+#include "reconfig/run/allow_edit.h"
 
 #include <assert.h>
 #include <glob.h>

@@ -7,14 +7,15 @@
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "reconfig/cli/advice_flags.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/map_access.h"
-#include "reconfig/cli/past.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/plan/autopilot.h"
+#include "reconfig/run/checks.h"
+#include "reconfig/run/map_access.h"
+#include "reconfig/run/past.h"
 
+#include "reconfig/run/apply.h"
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

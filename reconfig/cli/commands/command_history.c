@@ -1,12 +1,12 @@
 /* areg-reconfig history: lists the past and present configurations of each shard. */
 #include "core/minmax.h"
 #include "core/text/json_writer.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/map_access.h"
 #include "reconfig/cli/map_history.h"
-#include "reconfig/cli/past.h"
 #include "reconfig/cli/print/print.h"
+#include "reconfig/run/checks.h"
+#include "reconfig/run/map_access.h"
+#include "reconfig/run/past.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,13 +1,15 @@
 /* areg-reconfig plan: shows what a change would do, and saves the plan on this machine. The cluster is not changed. */
 #include "core/text/json_writer.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/forecast.h"
-#include "reconfig/cli/kept.h"
-#include "reconfig/cli/map_access.h"
-#include "reconfig/cli/map_apply.h"
-#include "reconfig/cli/moves.h"
+#include "reconfig/cli/plan_cache.h"
+#include "reconfig/run/checks.h"
+#include "reconfig/run/forecast.h"
+#include "reconfig/run/map_access.h"
+#include "reconfig/run/map_apply.h"
+#include "reconfig/run/moves.h"
 
+#include "reconfig/cli/print/edit_print.h"
+#include "reconfig/cli/print/proposal_print.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,7 +20,7 @@ static bool is_undo(const struct admin *admin)
 
 static bool keep(const struct admin *admin, const struct proposal *proposal)
 {
-    struct kept_plan kept = {
+    struct cached_plan kept = {
         .cluster = admin->inquiry->cluster->digest,
         .is_forced = proposal->is_forced,
         .word_count = admin->call->word_count,
@@ -30,10 +32,10 @@ static bool keep(const struct admin *admin, const struct proposal *proposal)
     memcpy(kept.words, admin->call->words, kept.word_count * sizeof kept.words[0]);
     for (unsigned i = 0; i < proposal->plan_count && kept.bases; i++) {
         const struct config *base = &proposal->plans[i].base;
-        kept.bases[i] = (struct kept_base){.shard = base->shard, .index = base->index, .id = base->id};
+        kept.bases[i] = (struct cached_base){.shard = base->shard, .index = base->index, .id = base->id};
     }
-    char why[KEPT_WHY_BYTES] = "out of memory";
-    const bool is_kept = kept.bases && kept_plan_write(admin, proposal->id, &kept, why) == AREG_OK;
+    char why[PLAN_CACHE_WHY_BYTES] = "out of memory";
+    const bool is_kept = kept.bases && cached_plan_write(admin, proposal->id, &kept, why) == AREG_OK;
     if (!is_kept)
         call_say(admin->call, "the plan could not be saved (%s): use apply with the same words", why);
     free(kept.bases);
@@ -109,7 +111,7 @@ enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
                         .flags = flags,
                         .pool_name = admin->pool_name,
                         .is_apply = true,
-                        .is_plan = true,
+                        .show_plan = edit_print_plan,
                         .keep = is_undo(admin) ? NULL : keep};
     code = moves_look(admin, &change, &shards);
     if (!code)

@@ -8,13 +8,13 @@
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/broken.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/scrubs.h"
 #include "reconfig/cli/signals.h"
+#include "reconfig/run/checks.h"
+#include "reconfig/run/scrubs.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

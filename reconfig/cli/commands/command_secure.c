@@ -3,11 +3,11 @@
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/keys/allow_edit.h"
 #include "reconfig/cli/keys/allow_place.h"
 #include "reconfig/cli/keys/exposure.h"
+#include "reconfig/run/allow_edit.h"
+#include "reconfig/run/checks.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

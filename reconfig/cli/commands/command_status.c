@@ -11,7 +11,6 @@
 #include "core/text/json.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/exposure.h"
 #include "reconfig/cli/print/health_text.h"
@@ -20,6 +19,7 @@
 #include "reconfig/cli/print/pool_text.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/tombstones.h"
+#include "reconfig/run/checks.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

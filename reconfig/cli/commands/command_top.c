@@ -141,8 +141,8 @@ static enum exit_code watch_attended(struct top *top)
 
 static enum exit_code watch_live(struct top *top)
 {
-    enum exit_code code = EXIT_CODE_OK;
-    if (!admin_connect(top->admin, &code))
+    enum exit_code code = top->admin->console->connect(top->admin);
+    if (code)
         return code;
     if (!terminal_open(&top->terminal))
         return fail_to(top, "watch for signals", errno);

@@ -33,13 +33,6 @@ enum exit_code host_words_run(struct admin *admin, const char *const *words, uns
 enum exit_code pool_words_run(struct admin *admin, const char *const *words, unsigned count, struct edit_flags *flags);
 /** The same for apply, undo and host move. */
 enum exit_code apply_run(struct admin *admin, struct edit_flags *flags);
-/**
- * Give the pool `admin->pool_name` this code, like pool set, but without founding a map. It is a conflict if the pool
- * or the map has changed since `shards` was read. Without a map, pending changes are completed first.
- */
-enum exit_code apply_code(struct admin *admin, struct shards *shards, struct code code, struct edit_flags *flags);
-/** The last step of resume without a map: complete the pending changes of the selected shards. */
-enum exit_code resume_pending(struct admin *admin, struct shards *shards);
 /** plan rescue, which parses the flags of rescue itself. */
 enum exit_code rescue_plan_run(struct call *call);
 /** Run plan, for the words of a CHANGE. */

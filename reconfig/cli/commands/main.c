@@ -1,5 +1,6 @@
 /* areg-reconfig: the admin's program. It contains no protocol code; the client engine carries out all changes. */
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/console.h"
 
 static const struct command *const commands[] = {
     &command_init,  &command_status,   &command_top,    &command_plan,    &command_advise,   &command_autopilot,
@@ -37,7 +38,7 @@ int main(int argc, char **argv)
 {
     struct call call = {.program = &program};
     struct inquiry inquiry = {0};
-    struct admin admin = {.call = &call, .inquiry = &inquiry};
+    struct admin admin = {.inquiry = &inquiry, .console = &terminal_console, .call = &call};
     const struct flag flags[] = {
         {"pool", 0, FLAG_TEXT, &admin.pool_name, "POOL", "only this pool (default: all)", 0, 0},
         {"plans", 0, FLAG_TEXT, &admin.plans, "DIR", "where plans and history are kept (default: ~/.cache/areg)", 0, 0},

@@ -5,8 +5,8 @@
 #include "core/text/append.h"
 #include "core/text/json_writer.h"
 #include "net/crypto/secret_file.h"
-#include "reconfig/cli/checks.h"
 #include "reconfig/cli/print/print.h"
+#include "reconfig/run/checks.h"
 
 #include <errno.h>
 #include <stdlib.h>

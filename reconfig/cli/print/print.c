@@ -1,6 +1,5 @@
 #include "reconfig/cli/print/print.h"
 
-#include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/json_writer.h"
 
@@ -27,28 +26,11 @@ void print_config(FILE *to, const struct config *config)
         fprintf(to, " (%s pool)", config->kind == POOL_OBJECTS ? "object" : pool_kind_name(config->kind));
 }
 
-struct shard_name shard_name(const struct shard *shard)
-{
-    struct shard_name name = {"the map"};
-    if (shard->shard != MAP_SHARD)
-        snprintf(name.text, sizeof name.text, "pool %s, shard %" PRIu32, shard->pool->name, shard->shard);
-    return name;
-}
-
 void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last)
 {
     fprintf(to, "pool %s, shard%s %u", pool, last > first ? "s" : "", first);
     if (last > first)
         fprintf(to, "..%u", last);
-}
-
-/* How many bytes at `text` a terminal must not see: 0, 1, or 2 for U+0080 to U+009F. */
-static size_t unprintable_bytes(const char *text, bool is_utf8)
-{
-    const uint8_t *at = (const uint8_t *)text;
-    if (is_utf8 && *at >= 0x80)
-        return escape_begins_wide_control(at) ? 2 : 0;
-    return *at < 0x20 || *at >= 0x7F;
 }
 
 void print_text(FILE *to, const char *text)
@@ -59,14 +41,6 @@ void print_text(FILE *to, const char *text)
         fputc(bytes ? '?' : *text, to);
         text += bytes ? bytes : 1;
     }
-}
-
-const char *make_printable(char *text)
-{
-    const bool is_utf8 = json_is_utf8(text, strlen(text));
-    for (char *at = text; *at; at++)
-        memset(at, '?', unprintable_bytes(at, is_utf8));
-    return text;
 }
 
 void print_members_json(struct json_writer *json, const char *name, const struct config *config, struct voters which)

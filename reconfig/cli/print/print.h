@@ -7,6 +7,7 @@
 #include "core/quorum.h"
 #include "core/text/json_writer.h"
 
+#include "core/text/printable.h"
 #include <stdio.h>
 
 /** "c3 rs:5,3 on s1 s2 s3 s4 s5", followed by " (decided pool)" if it is decided. */
@@ -14,17 +15,10 @@ void print_config(FILE *to, const struct config *config);
 /** "s1 s2 s3": the members at these positions, with a separator between them. */
 void print_members(FILE *to, const struct config *config, struct voters which, const char *separator);
 
-struct shard_name {
-    char text[POOL_NAME_BYTES_MAX + 32];
-};
-/** "pool default, shard 3", or "the map". */
-struct shard_name shard_name(const struct shard *shard);
 /** "pool default, shard 3", or "pool default, shards 3..7". */
 void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last);
 /** Print free text from a descriptor, with '?' for control characters and invalid UTF-8. */
 void print_text(FILE *to, const char *text);
-/** Make the same replacements in place, in a message that repeats a user's words. Returns `text`. */
-const char *make_printable(char *text);
 
 /** `{"index":3,"id":...,"members":[...]...}`, or `null` for NULL. */
 void print_config_json(struct json_writer *json, const char *name, const struct config *config);

@@ -5,6 +5,7 @@
 #ifndef TESTS_UNIT_RECONFIG_CLI_CLUSTER_H
 #define TESTS_UNIT_RECONFIG_CLI_CLUSTER_H
 
+#include "reconfig/cli/console.h"
 #include "reconfig/cli/program.h"
 
 #include <stdio.h>
@@ -48,6 +49,7 @@ static inline struct fixture *fixture_create(const char *command_name)
     fixture->call.program = &program;
     fixture->command.name = command_name;
     fixture->call.command = &fixture->command;
+    fixture->admin.console = &terminal_console;
     fixture->admin.call = &fixture->call;
     fixture->admin.inquiry = &fixture->inquiry;
     fixture->inquiry.cluster = cluster;

@@ -8,6 +8,7 @@
 
 #include "core/check.h"
 #include "core/rescue.h"
+#include "reconfig/cli/console.h"
 #include "reconfig/cli/program.h"
 
 #include <stdio.h>
@@ -146,7 +147,7 @@ static inline uint64_t stopped_clock_ns(const struct port *port)
 /** Begin anew: all hosts are up, and all shards are as the map wants them. */
 static inline void rescued_open(void)
 {
-    static const struct port_driver driver = {.now_ns = stopped_clock_ns};
+    static const struct port_driver driver = {.now_ns = stopped_clock_ns, .wall_ns = stopped_clock_ns};
     static const struct program program = {.name = "areg-reconfig"};
     static const uint32_t numbers[RESCUED_SHARD_COUNT] = {0, 1, MAP_SHARD, MEDIA};
     rescued_close(NULL);
@@ -173,7 +174,7 @@ static inline void rescued_open(void)
     rescued.call.program = &program;
     rescued.port.driver = &driver;
     rescued.inquiry = (struct inquiry){.port = &rescued.port, .map = map};
-    rescued.admin = (struct admin){.call = &rescued.call, .inquiry = &rescued.inquiry};
+    rescued.admin = (struct admin){.inquiry = &rescued.inquiry, .console = &terminal_console, .call = &rescued.call};
 }
 
 /** The same without a map, and so without its shard. */

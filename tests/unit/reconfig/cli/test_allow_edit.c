@@ -1,5 +1,5 @@
 /* Which records an edit of the allow-list changes, and which edits lock out an admin or a member. */
-#include "reconfig/cli/keys/allow_edit.h"
+#include "reconfig/run/allow_edit.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

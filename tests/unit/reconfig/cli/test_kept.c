@@ -1,5 +1,5 @@
 /* The local cache of plans and configurations, including damaged files. */
-#include "reconfig/cli/kept.h"
+#include "reconfig/cli/plan_cache.h"
 
 #include "tests/unit/flushes.h"
 #include "tests/unit/reconfig/cli/cluster.h"
@@ -40,19 +40,19 @@ static int remove_scratch(void **state)
     return failed;
 }
 
-static struct kept_plan example(struct kept_base *bases)
+static struct cached_plan example(struct cached_base *bases)
 {
-    struct kept_plan plan = {.pool = "a", .is_forced = true, .word_count = 3, .base_count = 2, .bases = bases};
+    struct cached_plan plan = {.pool = "a", .is_forced = true, .word_count = 3, .base_count = 2, .bases = bases};
     plan.words[0] = "replace";
     plan.words[1] = "s2";
     plan.words[2] = "s6@tcp://10.0.0.6:7600";
-    bases[0] = (struct kept_base){.shard = 0, .index = 7, .id = {{1, 2, 0xFF}}};
-    bases[1] = (struct kept_base){.shard = 1023, .index = UINT32_MAX, .id = {{0xAB}}};
+    bases[0] = (struct cached_base){.shard = 0, .index = 7, .id = {{1, 2, 0xFF}}};
+    bases[1] = (struct cached_base){.shard = 1023, .index = UINT32_MAX, .id = {{0xAB}}};
     memset(plan.cluster.bytes, 0xC5, sizeof plan.cluster.bytes);
     return plan;
 }
 
-static void assert_same_plan(const struct kept_plan *a, const struct kept_plan *b)
+static void assert_same_plan(const struct cached_plan *a, const struct cached_plan *b)
 {
     assert_memory_equal(a->cluster.bytes, b->cluster.bytes, sizeof a->cluster.bytes);
     assert_string_equal(a->pool, b->pool);
@@ -74,23 +74,23 @@ static void a_plan_is_read_as_it_was_written(void **state)
 {
     const struct scratch *scratch = *state;
     const struct admin admin = {.plans = scratch->plans};
-    struct kept_base bases[2];
-    const struct kept_plan plan = example(bases);
-    struct kept_plan read_plan;
-    char why[KEPT_WHY_BYTES];
-    assert_int_equal(kept_plan_write(&admin, "p-0123456789", &plan, why), AREG_OK);
-    assert_int_equal(kept_plan_read(&admin, "p-0123456789", &read_plan, why), AREG_OK);
+    struct cached_base bases[2];
+    const struct cached_plan plan = example(bases);
+    struct cached_plan read_plan;
+    char why[PLAN_CACHE_WHY_BYTES];
+    assert_int_equal(cached_plan_write(&admin, "p-0123456789", &plan, why), AREG_OK);
+    assert_int_equal(cached_plan_read(&admin, "p-0123456789", &read_plan, why), AREG_OK);
     assert_same_plan(&plan, &read_plan);
-    kept_plan_fini(&read_plan);
-    assert_int_equal(kept_plan_read(&admin, "p-9999999999", &read_plan, why), AREG_ENOTFOUND);
+    cached_plan_fini(&read_plan);
+    assert_int_equal(cached_plan_read(&admin, "p-9999999999", &read_plan, why), AREG_ENOTFOUND);
     const struct admin nowhere = {.plans = "/proc/none"};
-    assert_int_equal(kept_plan_write(&nowhere, "p-0123456789", &plan, why), AREG_EIO);
+    assert_int_equal(cached_plan_write(&nowhere, "p-0123456789", &plan, why), AREG_EIO);
 }
 
 static void the_largest_plan_fits_its_file(void **state)
 {
     (void)state;
-    struct kept_plan plan = {.base_count = SHARD_COUNT_MAX, .word_count = ADMIN_WORD_COUNT_MAX};
+    struct cached_plan plan = {.base_count = SHARD_COUNT_MAX, .word_count = ADMIN_WORD_COUNT_MAX};
     char word[HOST_ID_BYTES_MAX + 1 + ADDRESS_BYTES_MAX + 1];
     memset(word, 'x', sizeof word - 1);
     word[sizeof word - 1] = 0;
@@ -98,14 +98,14 @@ static void the_largest_plan_fits_its_file(void **state)
         plan.words[i] = word;
     plan.bases = calloc(SHARD_COUNT_MAX, sizeof *plan.bases);
     for (unsigned i = 0; i < SHARD_COUNT_MAX; i++)
-        plan.bases[i] = (struct kept_base){.shard = SHARD_COUNT_MAX - 1, .index = UINT32_MAX};
-    char *text = malloc(KEPT_PLAN_BYTES_MAX);
-    assert_int_equal(kept_plan_print(&plan, text, KEPT_PLAN_BYTES_MAX), AREG_OK);
-    struct kept_plan read_plan;
-    assert_int_equal(kept_plan_parse(text, &read_plan), AREG_OK);
+        plan.bases[i] = (struct cached_base){.shard = SHARD_COUNT_MAX - 1, .index = UINT32_MAX};
+    char *text = malloc(CACHED_PLAN_BYTES_MAX);
+    assert_int_equal(cached_plan_print(&plan, text, CACHED_PLAN_BYTES_MAX), AREG_OK);
+    struct cached_plan read_plan;
+    assert_int_equal(cached_plan_parse(text, &read_plan), AREG_OK);
     assert_same_plan(&plan, &read_plan);
-    kept_plan_fini(&read_plan);
-    assert_int_equal(kept_plan_print(&plan, text, 1000), AREG_ETOOBIG);
+    cached_plan_fini(&read_plan);
+    assert_int_equal(cached_plan_print(&plan, text, 1000), AREG_ETOOBIG);
     free(text);
     free(plan.bases);
 }
@@ -113,15 +113,15 @@ static void the_largest_plan_fits_its_file(void **state)
 static void a_plan_that_was_cut_off_is_none(void **state)
 {
     (void)state;
-    struct kept_base bases[2];
-    const struct kept_plan plan = example(bases);
+    struct cached_base bases[2];
+    const struct cached_plan plan = example(bases);
     char text[1024];
-    assert_int_equal(kept_plan_print(&plan, text, sizeof text), AREG_OK);
+    assert_int_equal(cached_plan_print(&plan, text, sizeof text), AREG_OK);
     for (size_t bytes = 0; bytes + 1 < strlen(text); bytes++) {
         char cut[1024];
-        struct kept_plan read_plan;
+        struct cached_plan read_plan;
         snprintf(cut, sizeof cut, "%.*s", (int)bytes, text);
-        assert_int_equal(kept_plan_parse(cut, &read_plan), AREG_EINVAL);
+        assert_int_equal(cached_plan_parse(cut, &read_plan), AREG_EINVAL);
     }
 }
 
@@ -129,23 +129,23 @@ static void a_damaged_plan_is_refused_or_another_plan_but_never_trouble(void **s
 {
     (void)state;
     struct random_source random = test_random();
-    struct kept_base bases[2];
-    const struct kept_plan plan = example(bases);
+    struct cached_base bases[2];
+    const struct cached_plan plan = example(bases);
     char text[1024];
-    assert_int_equal(kept_plan_print(&plan, text, sizeof text), AREG_OK);
+    assert_int_equal(cached_plan_print(&plan, text, sizeof text), AREG_OK);
     const size_t bytes = strlen(text);
     for (unsigned round = 0; round < 20000; round++) {
         char damaged[1024];
         memcpy(damaged, text, bytes + 1);
         for (uint64_t damages = 1 + random_below(&random, 4); damages-- > 0;)
             damaged[random_below(&random, bytes)] = (char)(1 + random_below(&random, 255));
-        struct kept_plan read_plan;
-        const enum areg_error error = kept_plan_parse(damaged, &read_plan);
+        struct cached_plan read_plan;
+        const enum areg_error error = cached_plan_parse(damaged, &read_plan);
         assert_true(error == AREG_OK || error == AREG_EINVAL);
         if (error)
             continue;
         assert_true(read_plan.word_count > 0 && read_plan.base_count > 0);
-        kept_plan_fini(&read_plan);
+        cached_plan_fini(&read_plan);
     }
 }
 
@@ -162,7 +162,7 @@ static bool count_config(const struct config *config, void *arg)
 static unsigned count_kept(const struct admin *admin)
 {
     unsigned count = 0;
-    kept_configs_each(admin, count_config, &count);
+    plan_cache_each_config(admin, count_config, &count);
     return count;
 }
 
@@ -180,12 +180,12 @@ static void configurations_are_kept_once(void **state)
     struct fixture *fixture = fixture_create("history");
     fixture->admin.plans = scratch->plans;
     struct shard *shard = &fixture->shards.at[1];
-    kept_configs_add(&fixture->admin, &fixture->shards);
+    plan_cache_add_configs(&fixture->admin, &fixture->shards);
     assert_int_equal(count_kept(&fixture->admin), 0); /* configurations from genesis are not cached */
     for (unsigned i = 1; i < 4; i++) {
         go_on(shard);
-        kept_configs_add(&fixture->admin, &fixture->shards);
-        kept_configs_add(&fixture->admin, &fixture->shards);
+        plan_cache_add_configs(&fixture->admin, &fixture->shards);
+        plan_cache_add_configs(&fixture->admin, &fixture->shards);
         assert_int_equal(count_kept(&fixture->admin), i);
     }
     fixture_destroy(fixture);
@@ -199,7 +199,7 @@ static void lines_that_are_no_configurations_are_passed_over(void **state)
     char digest[CONFIG_ID_TEXT_BYTES];
     char path[256];
     go_on(&fixture->shards.at[0]);
-    kept_configs_add(&fixture->admin, &fixture->shards);
+    plan_cache_add_configs(&fixture->admin, &fixture->shards);
     snprintf(path, sizeof path, "%s/%s.configs", scratch->plans, config_id_print(fixture->cluster.digest, digest));
     FILE *file = fopen(path, "ae");
     assert_non_null(file);
@@ -209,7 +209,7 @@ static void lines_that_are_no_configurations_are_passed_over(void **state)
     fputc('\n', file);
     fclose(file);
     go_on(&fixture->shards.at[0]);
-    kept_configs_add(&fixture->admin, &fixture->shards);
+    plan_cache_add_configs(&fixture->admin, &fixture->shards);
     assert_int_equal(count_kept(&fixture->admin), 2);
     fixture_destroy(fixture);
 }
@@ -219,13 +219,13 @@ static void a_saved_plan_is_flushed(void **state)
     (void)state;
     char folder[] = "/tmp/areg-kept.XXXXXX";
     char path[64];
-    char why[KEPT_WHY_BYTES];
-    struct kept_base bases[2];
-    const struct kept_plan plan = example(bases);
+    char why[PLAN_CACHE_WHY_BYTES];
+    struct cached_base bases[2];
+    const struct cached_plan plan = example(bases);
     const struct admin admin = {.plans = mkdtemp(folder)};
     snprintf(path, sizeof path, "%s/p-0123456789", folder);
     flush_count = 0;
-    assert_int_equal(kept_plan_write(&admin, "p-0123456789", &plan, why), AREG_OK);
+    assert_int_equal(cached_plan_write(&admin, "p-0123456789", &plan, why), AREG_OK);
     assert_true(was_flushed(path));
     assert_int_equal(remove(path), 0);
     assert_int_equal(remove(folder), 0);

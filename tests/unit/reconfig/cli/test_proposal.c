@@ -1,5 +1,5 @@
 /* Changes of many shards before they are carried out. */
-#include "reconfig/cli/proposal.h"
+#include "reconfig/run/proposal.h"
 
 #include "tests/unit/reconfig/cli/cluster.h"
 

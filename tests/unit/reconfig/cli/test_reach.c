@@ -1,5 +1,5 @@
 /* The reachability check before a change, and the hosts that its message names. */
-#include "reconfig/cli/reach.h"
+#include "reconfig/run/reach.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,10 +1,10 @@
 /* What a rescue decides before it changes anything: its shards, its force, its holds and its draft of the map. */
-#include "reconfig/cli/triage.h"
+#include "reconfig/run/rescue_checks.h"
 
 #include "core/map_pools.h"
-#include "reconfig/cli/holds.h"
-#include "reconfig/cli/rescue_map.h"
 #include "reconfig/plan/rescue_plan.h"
+#include "reconfig/run/holds.h"
+#include "reconfig/run/rescue_map.h"
 #include "tests/unit/reconfig/cli/rescued.h"
 
 #include <setjmp.h>
@@ -17,7 +17,7 @@
 
 static struct change change;
 static struct treatment treatments[RESCUED_SHARD_COUNT];
-static struct triage triage;
+static struct rescue_checks checks;
 static struct rescue_map draft;
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
@@ -51,8 +51,8 @@ static enum exit_code run(const char *text)
     unsigned count = 0;
     char *rest = NULL;
     memset(treatments, 0, sizeof treatments);
-    triage =
-        (struct triage){.admin = &rescued.admin, .view = &rescued.view, .change = &change, .treatments = treatments};
+    checks = (struct rescue_checks){
+        .admin = &rescued.admin, .view = &rescued.view, .change = &change, .treatments = treatments};
     snprintf(copy, sizeof copy, "%s", text);
     for (const char *word = strtok_r(copy, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
         if (word[0] == 's')
@@ -60,11 +60,11 @@ static enum exit_code run(const char *text)
         else if (word[0] == 'r')
             code = word;
         else if (word[0] == 'f')
-            triage.may_force = true;
+            checks.may_force = true;
         else
-            triage.on_lost = word[0] == 'o' ? ON_LOST_OLDER : ON_LOST_DELETE;
+            checks.on_lost = word[0] == 'o' ? ON_LOST_OLDER : ON_LOST_DELETE;
     assert_int_equal(rescue_parse(words, count, code, &change, why), AREG_OK);
-    return triage_run(&triage);
+    return rescue_checks_run(&checks);
 }
 
 /* A letter for each shard: - left alone, c chosen, r renewed in any case; a capital one with force. */
@@ -202,13 +202,13 @@ static void a_shard_without_a_survivor_is_emptied_only_on_request_and_if_no_host
     rescued_open();
     empty("126");
     assert_string_equal(treated("s1 s2 s6 force"), "ccc-");
-    assert_true(triage.hopeless_count == 1 && triage.recreated_count == 0);
+    assert_true(checks.hopeless_count == 1 && checks.recreated_count == 0);
     assert_string_equal(treated("s1 s2 s6 force older"), "ccc-");
-    assert_int_equal(triage.recreated_count, 0);
+    assert_int_equal(checks.recreated_count, 0);
     assert_string_equal(treated("s1 s2 s6 delete"), "ccc-");
-    assert_int_equal(triage.recreated_count, 0);
+    assert_int_equal(checks.recreated_count, 0);
     assert_string_equal(treated("s1 s2 s6 force delete"), "ccc-");
-    assert_true(triage.hopeless_count == 0 && triage.recreated_count == 1 && triage.recreated[0] == MEDIA);
+    assert_true(checks.hopeless_count == 0 && checks.recreated_count == 1 && checks.recreated[0] == MEDIA);
     select_pool("media");
     assert_int_equal(run("s1 s2 force delete"), EXIT_CODE_UNAVAILABLE);
     stop("3");
@@ -217,7 +217,7 @@ static void a_shard_without_a_survivor_is_emptied_only_on_request_and_if_no_host
     rescued_open_without_map();
     empty("126");
     assert_int_equal(run("s1 s2 s6 force delete"), EXIT_CODE_OK);
-    assert_true(triage.hopeless_count == 1 && triage.recreated_count == 0);
+    assert_true(checks.hopeless_count == 1 && checks.recreated_count == 0);
 }
 
 static void the_shard_of_the_map_is_made_anew_only_with_force(void **state)
@@ -228,8 +228,8 @@ static void the_shard_of_the_map_is_made_anew_only_with_force(void **state)
     stop("12345");
     assert_int_equal(run("s1 s2 s3 s4 s5"), EXIT_CODE_REFUSED);
     assert_string_equal(treated("s1 s2 s3 s4 s5 force"), "----");
-    assert_true(triage.recreated_count == 1 && triage.recreated[0] == MAP_SHARD);
-    assert_true(holds_are_needed(&triage, NULL));
+    assert_true(checks.recreated_count == 1 && checks.recreated[0] == MAP_SHARD);
+    assert_true(holds_are_needed(&checks, NULL));
 }
 
 /* ---------------------------------------------------------------- holds */
@@ -237,9 +237,9 @@ static void the_shard_of_the_map_is_made_anew_only_with_force(void **state)
 static bool needs_hold(const char *text)
 {
     assert_int_equal(run(text), EXIT_CODE_OK);
-    assert_false(holds_are_needed(&triage, shard_at(0)->pool));
-    assert_int_equal(holds_are_needed(&triage, shard_at(MEDIA)->pool), holds_are_needed(&triage, NULL));
-    return holds_are_needed(&triage, NULL);
+    assert_false(holds_are_needed(&checks, shard_at(0)->pool));
+    assert_int_equal(holds_are_needed(&checks, shard_at(MEDIA)->pool), holds_are_needed(&checks, NULL));
+    return holds_are_needed(&checks, NULL);
 }
 
 static void a_pool_gets_a_hold_if_its_names_or_its_former_hold_may_go_back(void **state)

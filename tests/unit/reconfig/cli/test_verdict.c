@@ -1,5 +1,5 @@
 /* The outcomes and messages of interrupted changes. */
-#include "reconfig/cli/verdict.h"
+#include "reconfig/run/verdict.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

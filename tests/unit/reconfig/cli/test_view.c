@@ -1,7 +1,7 @@
 /* When the allow-lists that the hosts have sent are enough to base a change on. */
 #include "client/health/view.h"
 
-#include "reconfig/cli/checks.h"
+#include "reconfig/run/checks.h"
 #include "tests/unit/reconfig/cli/cluster.h"
 
 #include <setjmp.h>

@@ -1,5 +1,5 @@
 /* The lists of workers in messages. */
-#include "reconfig/cli/workers.h"
+#include "reconfig/run/workers.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

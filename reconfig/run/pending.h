@@ -1,0 +1,38 @@
+/* Pending changes, for `progress`, `pause`, `throttle` and `resume`: finding them, and setting their pace. */
+#ifndef RECONFIG_RUN_PENDING_H
+#define RECONFIG_RUN_PENDING_H
+
+#include "reconfig/run/follow.h"
+#include "reconfig/run/workers.h"
+
+/** Read all configurations into `view->shards`. Only admins may talk to workers. Call view_drop() in any case. */
+enum exit_code pending_look(struct admin *admin, struct cluster_view *view) MUST_USE;
+/** Warn of the first shard whose configuration could not be read: it may have a pending change. */
+enum exit_code pending_check_unknown(const struct admin *admin, const struct shards *shards) MUST_USE;
+/** Whether the shard is selected, and has a pending change. */
+bool pending_is_in(const struct shard *shard);
+unsigned pending_count(const struct shards *shards);
+/** With a map: a follower of all that is left to do, for follow_init(). */
+struct follow pending_follow(struct admin *admin, struct shards *shards);
+
+struct pace_result {
+    bool is_tried; /* otherwise the command has failed before it asked any worker */
+    bool has_map;
+    bool is_in_map;       /* the pace also holds for later changes */
+    unsigned shard_count; /* with a pending change */
+};
+
+/** `pause` and `throttle`. */
+enum exit_code pending_change_pace(struct admin *admin, const struct shards *shards, const struct pace *pace,
+                                   struct pace_result *result) MUST_USE;
+/** Tell the workers. Hosts that do not answer are reported, because they keep their old settings when they return. */
+enum exit_code pending_set_pace(const struct admin *admin, const struct shards *shards, const struct pace *pace);
+/** The same for unfinished rescues, whose workers the rebalancer leaves alone. They pass it on to their next shards. */
+enum exit_code pending_set_pace_of_rescue(const struct admin *admin, const struct shards *shards,
+                                          const struct pace *pace);
+/** Store the pace in the map, from which the rebalancer takes it. This also completes an interrupted founding. */
+enum exit_code pending_set_pace_of_map(struct admin *admin, struct pace pace) MUST_USE;
+/** Whether a selected shard has an unfinished rescue. */
+bool pending_has_rescue(const struct shards *shards);
+
+#endif

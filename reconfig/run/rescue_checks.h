@@ -1,0 +1,34 @@
+/* Decides which shards a rescue changes, and refuses one that cannot work or would lose data without consent. */
+#ifndef RECONFIG_RUN_RESCUE_CHECKS_H
+#define RECONFIG_RUN_RESCUE_CHECKS_H
+
+#include "client/health/view.h"
+#include "core/rescue.h"
+#include "reconfig/plan/change.h"
+#include "reconfig/run/admin.h"
+
+/** What a rescue does in one shard. */
+struct treatment {
+    bool is_chosen;
+    bool has_named;  /* only such shards get a new code */
+    bool must_renew; /* it gets a new configuration, even if no host is left to replace */
+    bool uses_force;
+    struct rescue rescue;
+};
+
+struct rescue_checks {
+    const struct admin *admin;
+    const struct cluster_view *view; /* after hosts_take_facts() */
+    const struct change *change;     /* by rescue_parse() */
+    bool may_force;
+    enum on_lost on_lost;
+    struct treatment *treatments; /* one for each shard, zeroed */
+    unsigned hopeless_count;      /* shards that were passed over with a warning, because no rescue can help them */
+    uint32_t recreated_count;
+    uint32_t recreated[MAP_SHARD_COUNT_MAX + 1]; /* shards without a survivor, which are to be created anew */
+};
+
+/** Fill in the treatments. Nothing has been changed if this fails. */
+enum exit_code rescue_checks_run(struct rescue_checks *checks) MUST_USE;
+
+#endif
