@@ -136,14 +136,6 @@ bool backup_await_call(struct backup *backup, const struct machine *call)
     return !backup->error;
 }
 
-bool backup_begin_call(struct backup *backup, const struct areg_call_request *request, struct machine **call)
-{
-    const struct list_options pool = {.shard_first = backup->pool.shard_first, .shard_count = backup->pool.shard_count};
-    const char *detail;
-    const enum areg_error error = backup->driver->begin_call(backup, request, &pool, call, &detail);
-    return !error || backup_fail(backup, error, "%s", detail);
-}
-
 /* ---------------------------------------------------------------- pools */
 
 const struct cluster *backup_cluster(struct backup *backup)

@@ -73,8 +73,6 @@ bool backup_tick(struct backup *backup);
 bool backup_wait(struct backup *backup);
 /** Wait until the call has paused or ended. */
 bool backup_await_call(struct backup *backup, const struct machine *call);
-/** Begin a call in the backup's pool. */
-bool backup_begin_call(struct backup *backup, const struct areg_call_request *request, struct machine **call);
 
 /** Wait for the cluster file; NULL after a failure. */
 const struct cluster *backup_cluster(struct backup *backup);

@@ -41,6 +41,8 @@ struct backup_driver {
     uint64_t (*draw_id)(struct backup *backup);
     /** Decrypt the value of a GET in the backup's pool, or set `done->error`. NULL: the client has no value keys. */
     void (*reveal)(struct backup *backup, struct slice key, struct client_done *done);
+    /** Replace a counted value by its encrypted form. NULL likewise. */
+    bool (*seal)(struct backup *backup, struct slice key, struct slice *value);
 
     /** A call goes on while the port waits, until it pauses or ends. After an error, `*detail` is lent. */
     enum areg_error (*begin_call)(struct backup *backup, const struct areg_call_request *request,

@@ -11,6 +11,8 @@
  */
 #include "client/backup/import.h"
 
+#include "client/log/machine.h"
+#include "core/envelope.h"
 #include "core/floor.h"
 #include "core/key.h"
 #include "core/plant.h"
@@ -47,7 +49,7 @@ struct log_import {
     struct access access; /* of the cluster's head */
     struct head present;
     struct head wanted;
-    struct machine *trim; /* NULL: it has not begun */
+    struct slice trimmed_head; /* counted; from keep_trim() */
     bool is_kept;
     bool is_untouched;   /* the cluster has the head of the export before this one */
     const char *refusal; /* why the log is skipped; NULL: it is not */
@@ -58,8 +60,7 @@ static void log_import_fini(struct log_import *log)
     inner_table_fini(&log->table);
     needs_fini(&log->needs);
     access_clear(&log->access);
-    if (log->trim)
-        log->backup->driver->free_call(log->backup, log->trim);
+    slice_unref(&log->trimmed_head);
     log_part_fini(&log->present.decoded);
     log_part_fini(&log->wanted.decoded);
 }
@@ -245,18 +246,30 @@ static bool delete_inner(struct log_import *log, uint32_t flags, bool is_importe
 
 /* ---------------------------------------------------------------- the head */
 
-/* The tombstones of a former log with the same name are no obstacle. */
-static const char *judge_parts(const struct log_import *log)
+/*
+ * Judge the parts that only the cluster has. The file has no record of a deleted part if a compaction of its source has
+ * dropped the tombstone. The tombstones of a former log with the same name are no obstacle.
+ */
+static const char *judge_parts(struct log_import *log, bool is_equal)
 {
+    const struct log_header *wanted = &log->wanted.decoded.header;
     const char *refusal = NULL;
     for (size_t i = 0; i < log->table.count && log->table.rows[i].inner.number != INNER_RECORD; i++) {
-        const struct inner_row *row = &log->table.rows[i];
+        struct inner_row *row = &log->table.rows[i];
         if (row->in_file != INNER_ABSENT || row->in_cluster == INNER_ABSENT)
             continue;
-        if (log->wanted.form == PART_ENCRYPTED || row->inner.id == log->wanted.decoded.header.log_id)
-            return has_later_parts;
-        if (row->in_cluster == INNER_VALUE)
+        if (log->wanted.form == PART_ENCRYPTED) {
+            if (!log->is_untouched && !is_equal)
+                return has_later_parts;
+        } else if (row->inner.id == wanted->log_id) {
+            if (row->inner.number >= log_part_of(wanted->trimmed))
+                return has_later_parts;
+            row->in_file = INNER_DELETED;
+        } else if (log->is_untouched) {
+            row->in_file = INNER_DELETED;
+        } else if (row->in_cluster == INNER_VALUE) {
             refusal = SKIP_ANOTHER;
+        }
     }
     return refusal;
 }
@@ -297,25 +310,30 @@ static const char *judge_heads(const struct log_import *log)
     return log->present.form == PART_ENCRYPTED ? SKIP_ENCRYPTED : SKIP_ANOTHER;
 }
 
-/* The file has later records, and the cluster had a later trim. */
-static bool repeat_trim(struct log_import *log)
+/*
+ * The file has later records, and the cluster had a later trim: give the head that is written this trim. If the trim
+ * were a second write, an interruption before it would leave a head that needs deleted registers.
+ *
+ * A queue trims the jobs that it has moved into its register, and the file's register lacks them. So its head stays
+ * as it is, and the missing jobs are reported as holes.
+ */
+static bool keep_trim(struct log_import *log, struct slice *value)
 {
-    const uint64_t trimmed = log->present.decoded.header.trimmed;
-    if (!is_same_log(log) || trimmed <= log->wanted.decoded.header.trimmed)
+    const struct log_header *present = &log->present.decoded.header;
+    struct log_header header = log->wanted.decoded.header;
+    const struct access stored = {.piece_count = 1, .pieces = {*value}};
+    if (!is_same_log(log) || present->trimmed <= header.trimmed || head_is_queue(log->backup, log->name, &stored))
         return true;
-    struct backup *backup = log->backup;
-    const struct areg_call_request request = {.kind = AREG_CALL_LOG_TRIM,
-                                              .key = log->name.at,
-                                              .key_bytes = log->name.bytes,
-                                              .position = trimmed + 1,
-                                              .timeout_ms = backup->timeout_ms};
-    if (!backup_begin_call(backup, &request, &log->trim) || !backup_await_call(backup, log->trim))
-        return false;
-    const struct areg_call *result = &log->trim->result;
-    char text[KEY_TEXT_BYTES];
-    return !result->error ||
-           backup_fail(backup, result->error == AREG_EMAYBE ? AREG_EUNAVAIL : result->error,
-                       "cannot trim the log %s again: %s", key_print(log->name, text), result->detail);
+    header.trimmed = present->trimmed; /* The next trim deletes what this import may have brought back. */
+    struct bytes_writer writer;
+    *value = log->trimmed_head = log_encode(&header, log->wanted.decoded.entries, 0, &writer);
+    if (!value->owner)
+        return backup_fail_memory(log->backup);
+    struct envelope envelope;
+    if (envelope_parse(&log->wanted.value, 1, &envelope) &&
+        log->backup->driver->seal(log->backup, log->name, &log->trimmed_head))
+        *value = log->trimmed_head;
+    return !log->backup->error;
 }
 
 static bool import_head(struct log_import *log, const struct export_record *record)
@@ -328,7 +346,7 @@ static bool import_head(struct log_import *log, const struct export_record *reco
         head_init(log, &log->wanted, record->value);
     const bool is_equal =
         log->present.has_value && log->wanted.has_value && slice_equal(log->present.value, record->value);
-    const char *refusal = judge_parts(log);
+    const char *refusal = judge_parts(log, is_equal);
     if (refusal || (!log->refusal && log->present.has_value && !is_equal))
         log->refusal = refusal ? refusal : judge_heads(log);
     if (log->is_kept || (is_equal && !log->refusal))
@@ -336,8 +354,9 @@ static bool import_head(struct log_import *log, const struct export_record *reco
     if (log->is_kept || is_equal || log->refusal)
         return true;
     const bool is_lost = log->access.error && log->access.error != AREG_ENOTFOUND;
-    return add_write(log, record, is_lost ? WRITE_ALWAYS : WRITE_ON_BASE, log->access.tag) && finish_writes(log) &&
-           (log->refusal || repeat_trim(log));
+    struct export_record written = *record;
+    return keep_trim(log, &written.value) &&
+           add_write(log, &written, is_lost ? WRITE_ALWAYS : WRITE_ON_BASE, log->access.tag) && finish_writes(log);
 }
 
 /* ---------------------------------------------------------------- holes that remain */

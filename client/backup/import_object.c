@@ -33,8 +33,11 @@ bool object_write_start(struct writes *writes, struct write *write, const struct
                                               .key = name.at,
                                               .key_bytes = name.bytes,
                                               .object = &options};
-    if (!backup_begin_call(backup, &request, &write->call))
-        return false;
+    const struct list_options pool = {.shard_first = backup->pool.shard_first, .shard_count = backup->pool.shard_count};
+    const char *detail;
+    const enum areg_error error = backup->driver->begin_call(backup, &request, &pool, &write->call, &detail);
+    if (error)
+        return backup_fail(backup, error, "%s", detail);
     return write->call->result.state != AREG_CALL_PAUSED || give(writes, write, write->record.value);
 }
 

@@ -61,6 +61,15 @@ static void reveal(struct backup *backup, struct slice key, struct client_done *
     encryption_reveal(client_of(backup)->encryption, backup_new_pool(backup), key, done);
 }
 
+static bool seal(struct backup *backup, struct slice key, struct slice *value)
+{
+    struct slice plain = *value;
+    const enum areg_error error =
+        encryption_seal(client_of(backup)->encryption, backup_new_pool(backup), key, plain, value);
+    slice_unref(&plain);
+    return !error || backup_fail(backup, error, "%s", encryption_sentence(error));
+}
+
 static enum areg_error begin_call(struct backup *backup, const struct areg_call_request *request,
                                   const struct list_options *shards, struct machine **call, const char **detail)
 {
@@ -119,6 +128,7 @@ bool handle_backup_begin(struct handle_backup *own, uint32_t timeout_ms, areg_pr
                                          .is_busy = is_busy,
                                          .draw_id = draw_id,
                                          .reveal = client && client->encryption ? reveal : NULL,
+                                         .seal = client && client->encryption ? seal : NULL,
                                          .begin_call = begin_call,
                                          .resume_call = resume_call,
                                          .cancel_call = cancel_call,
