@@ -2,6 +2,14 @@
  * The holder's view of the lease of a lock, a job or a key: how long it lasts, renewing it, and giving it back
  * (docs/use/coordination.md, "Clocks and waiting"). A lease counts from the moment at which its write was computed, so
  * the holder sees it end no later than others do.
+ *
+ * For example, an acquire with a lease of 1 s whose write takes 900 ms would return a lock that is almost over. So it
+ * renews the lease first. If it is canceled meanwhile, it gives the lock back.
+ *
+ *     AS_REQUESTED --- little is left ---> RENEWING --- the lease is lost ---> AS_REQUESTED
+ *          |                                  |
+ *          +--------- canceled, with ---------+---> GIVING_BACK
+ *                       the lease
  */
 #include "client/call/inside.h"
 

@@ -1,6 +1,15 @@
 /*
  * The compare-and-set loop, and its simplest users: updates, counters and creates. Only AREG_ESTALE leads to another
  * try, because only then is the last write known to have no effect.
+ *
+ * For example, two clients read a counter of 5, and both write 6 on the tag that they have read. One write succeeds.
+ * The other client gets AREG_ESTALE, backs off, reads 6, and writes 7.
+ *
+ *     read --> edit --> write on the tag that was read --> end
+ *      ^        |         |
+ *      |        |         +--> conflict: back off ------------+
+ *      |        +--> held or empty: wait, if the call may ----+
+ *      +------------------------------------------------------+
  */
 #include "client/call/inside.h"
 
