@@ -4,11 +4,10 @@
 #include "core/text/escape.h"
 #include "core/text/json.h"
 
-#include <float.h>
 #include <math.h>
 #include <string.h>
 
-enum { DEPTH_MAX = 32, PRECISION_MAX = 20, UINT64_DIGITS_MAX = 20 };
+enum { DEPTH_MAX = 32, EXPONENT_MAX = 308, PRECISION_MAX = 20, UINT64_DIGITS_MAX = 20 };
 
 static const char HEX_DIGITS[] = "0123456789abcdef";
 
@@ -26,10 +25,10 @@ struct json_writer json_writer_in(char *memory, size_t room_bytes)
 
 /* ---------------------------------------------------------------- bytes */
 
-static void put(struct json_writer *json, const void *data, size_t bytes)
+static inline void put(struct json_writer *json, const void *data, size_t bytes)
 {
     if (json->file) {
-        fwrite(data, 1, bytes, json->file);
+        fwrite_unlocked(data, 1, bytes, json->file);
         return;
     }
     json->is_cut |= bytes >= json->room_bytes - json->used_bytes;
@@ -40,10 +39,10 @@ static void put(struct json_writer *json, const void *data, size_t bytes)
     json->memory[json->used_bytes] = 0;
 }
 
-static void put_char(struct json_writer *json, char character)
+static inline void put_char(struct json_writer *json, char character)
 {
     if (json->file)
-        putc(character, json->file);
+        putc_unlocked(character, json->file); /* NOLINT(concurrency-mt-unsafe): see json_writer_on() */
     else
         put(json, &character, 1);
 }
@@ -58,13 +57,20 @@ static void put_escape(struct json_writer *json, uint8_t code)
         put(json, (char[]){'\\', 'u', '0', '0', HEX_DIGITS[code >> 4], HEX_DIGITS[code & 15]}, 6);
 }
 
+static bool is_plain(uint8_t byte)
+{
+    return byte >= 0x20 && byte < 0x7F && byte != '"' && byte != '\\';
+}
+
 /* JSON allows U+007F to U+009F, but terminals obey them. */
 static void put_escaped(struct json_writer *json, const uint8_t *at, size_t bytes)
 {
     size_t done_bytes = 0;
     for (size_t i = 0; i < bytes; i++) {
-        const bool is_wide = at[i] >= 0x80 && i + 1 < bytes && at[i + 1] >= 0x80 && escape_begins_wide_control(at + i);
-        if (!is_wide && at[i] >= 0x20 && at[i] != 0x7F && at[i] != '"' && at[i] != '\\')
+        if (is_plain(at[i]))
+            continue;
+        const bool is_wide = i + 1 < bytes && at[i + 1] >= 0x80 && escape_begins_wide_control(at + i);
+        if (at[i] >= 0x80 && !is_wide)
             continue;
         if (done_bytes < i)
             put(json, at + done_bytes, i - done_bytes);
@@ -119,6 +125,22 @@ static void separate(struct json_writer *json)
     json->needs_line_break = false;
 }
 
+/* One write takes a plain name with its comma and quotes. Several would make a history's line much slower. */
+static bool put_plain_name(struct json_writer *json, const char *name)
+{
+    char text[64] = ",\"";
+    size_t bytes = 2;
+    for (; *name; name++) {
+        if (!is_plain((uint8_t)*name) || bytes + 2 == sizeof text)
+            return false;
+        text[bytes++] = *name;
+    }
+    text[bytes++] = '"';
+    text[bytes++] = ':';
+    put(json, text, bytes);
+    return true;
+}
+
 static void put_name(struct json_writer *json, const char *name, const char *end)
 {
     put_char(json, '"');
@@ -129,6 +151,8 @@ static void put_name(struct json_writer *json, const char *name, const char *end
 static void begin_value(struct json_writer *json, const char *name)
 {
     CHECK(is_in_object(json) == (name != NULL));
+    if (name && json->needs_comma && !json->needs_line_break && put_plain_name(json, name))
+        return;
     separate(json);
     if (name)
         put_name(json, name, "\":");
@@ -228,7 +252,7 @@ void json_int(struct json_writer *json, const char *name, int64_t value)
 
 void json_fixed(struct json_writer *json, const char *name, double value, int decimal_count)
 {
-    char text[sizeof "-1." + DBL_MAX_10_EXP + PRECISION_MAX];
+    char text[sizeof "-1." + EXPONENT_MAX + PRECISION_MAX];
     CHECK(decimal_count >= 0 && decimal_count <= PRECISION_MAX);
     snprintf(text, sizeof text, "%.*f", decimal_count, value);
     json_raw(json, name, isfinite(value) ? text : NULL);
@@ -244,10 +268,11 @@ void json_float(struct json_writer *json, const char *name, double value, int di
 
 void json_hex(struct json_writer *json, const char *name, uint64_t value)
 {
-    char digits[16];
-    for (size_t i = sizeof digits; i-- > 0; value >>= 4)
-        digits[i] = HEX_DIGITS[value & 15];
-    json_substring(json, name, digits, sizeof digits);
+    char text[] = "\"0123456789abcdef\"";
+    for (size_t i = 16; i > 0; i--, value >>= 4)
+        text[i] = HEX_DIGITS[value & 15];
+    begin_value(json, name);
+    put(json, text, sizeof text - 1);
 }
 
 void json_substring(struct json_writer *json, const char *name, const void *text, size_t bytes)

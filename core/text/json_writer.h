@@ -35,7 +35,7 @@ struct json_writer {
     uint32_t array_bits; /* one for each of them, set for an array; the lowest is the innermost */
 };
 
-/** A writer of one value of any kind. */
+/** A writer of one value of any kind. If another thread may use or flush the file, hold flockfile() while writing. */
 struct json_writer json_writer_on(FILE *file);
 /** The same into memory, which always ends with a NUL. */
 struct json_writer json_writer_in(char *memory, size_t room_bytes);

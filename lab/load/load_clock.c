@@ -134,7 +134,9 @@ void load_clock_print(struct load_clock *clock, FILE *to, struct history_op op, 
 {
     op.clock_id = clock_id();
     pthread_mutex_lock(&clock->lock);
+    flockfile(to); /* Another thread flushes the file. */
     history_print_with_readings(to, &op, key, strlen(key), &clock->unwritten);
+    funlockfile(to);
     clock->unwritten.count = 0;
     pthread_mutex_unlock(&clock->lock);
 }

@@ -66,6 +66,22 @@ static void commas_and_brackets_are_placed(void **state)
     assert_string_equal(printed, "{\"v\":1,\"a\":[{},[],null,[1]],\n\"o\":{\"yes\":true,\"\\\"\":\"x\"}}\n");
 }
 
+static void names_of_any_length_are_whole(void **state)
+{
+    (void)state;
+    char name[100] = "";
+    for (size_t bytes = 0; bytes < sizeof name - 1; name[bytes++] = 'n') {
+        char text[2 * sizeof name];
+        char expected[2 * sizeof name];
+        struct json_writer json = json_writer_in(text, sizeof text);
+        json_begin_object(&json, NULL);
+        json_uint(&json, "a", 1);
+        json_uint(&json, name, 2);
+        snprintf(expected, sizeof expected, "{\"a\":1,\"%s\":2", name);
+        assert_string_equal(text, expected);
+    }
+}
+
 static void numbers_are_exact_or_null(void **state)
 {
     (void)state;
@@ -210,6 +226,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(commas_and_brackets_are_placed),
+        cmocka_unit_test(names_of_any_length_are_whole),
         cmocka_unit_test(numbers_are_exact_or_null),
         cmocka_unit_test(memory_that_is_too_small_holds_the_beginning),
         cmocka_unit_test(controls_of_terminals_are_escaped),
