@@ -228,6 +228,52 @@ class Logs(Case):
         self.assertIn("from position 65537 on", self.problem_of(self.export, "broken").message)
 
 
+class Trims(Case):
+    def test_an_import_keeps_a_later_trim_in_the_pool_of_its_log_and_trims_no_other_log(self):
+        options = {"name": "backup-holes", "sync": "none", "transactional": True}
+        source, target = (self.enterContext(harness.Cluster(1, "repl:1", **options)) for _ in range(2))
+        for cluster in source, target:
+            harness.must(cluster.reconfig("pool", "create", "named", "--code", "repl:1", "--transactional", "--force"))
+        full, second = self.dir / "full", self.dir / "second"
+        for name, values in ("plain", ""), ("encrypted", self.value_keys()):
+            with self.subTest(name):
+                exporter, importer = self.client(source, values=values), self.client(target, values=values)
+                old, new = (self.client(each, pool="named", values=values).log(name) for each in (source, target))
+                fill(namesake := importer.log(name))
+                fill(old)
+                exporter.export_to(full, name)
+                fill(old, COUNT, COUNT + 1)
+                exporter.export_to(second, name, since=full)
+                importer.import_from(full)
+                new.trim(new.tail().last)
+                importer.import_from(second)
+                self.assertEqual(records(namesake), list(range(COUNT)))
+                self.assertEqual(records(new), [COUNT - 1, COUNT])
+
+    def test_a_chain_restores_a_log_whose_deleted_parts_a_compaction_has_dropped(self):
+        options = {"name": "backup-holes", "sync": "none", "transactional": True}
+        source, target = (self.enterContext(harness.Cluster(1, "repl:1", **options)) for _ in range(2))
+        keys = {"plain": "", "encrypted": self.value_keys()}
+        logs = [self.client(source, values=values).log(name) for name, values in keys.items()]
+        fill(self.client(source).log("deleted"))
+        full, second = self.dir / "full", self.dir / "second"
+        for log in logs:
+            fill(log)
+        self.said(source.areg("export", "-o", full), 0)
+        for log in logs:
+            log.trim(log.tail().last)
+            fill(log, COUNT, 2 * COUNT)
+        harness.must(source.areg("log", "del", "deleted"))
+        for _ in range(2):
+            harness.must(source.reconfig("pool", "compact", "default"))
+        self.said(source.areg("export", "--since", full, "-o", second), 0)
+        for file in full, second:
+            self.said(target.areg("import", file), 0)
+        for name, values in keys.items():
+            self.assertEqual(records(self.client(target, values=values).log(name)), list(range(COUNT - 1, 2 * COUNT)))
+        self.assertEqual([key for key in self.client(target).list_keys("deleted") if b"record" not in key.key], [])
+
+
 class Rescue(Case):
     def lose(self, cluster, *marks):
         """Damage the only fragments that have these bytes."""
