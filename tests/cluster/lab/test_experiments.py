@@ -340,6 +340,12 @@ class Mistakes(unittest.TestCase):
                 self.assertEqual(result.returncode, exit_code, result.stderr)
                 self.assertIn(said, result.stderr)
 
+    def test_the_name_of_a_file_stays_text_in_json(self):
+        with harness.Workspace("exp-name") as workspace:
+            (workspace.dir / 'a"b\\c.cfg').write_text((EXPERIMENTS / "local.cfg").read_text())
+            listed = harness.must(exp("list", "--json", "--configs", workspace.dir)).stdout
+            self.assertEqual(json.loads(listed)["name"], 'a"b\\c')
+
     def test_all_experiments_that_come_with_areg_can_be_read_both_ways(self):
         for flags in ([], ["--full"]):
             listed = [json.loads(line) for line in harness.must(exp("list", "--json", *flags)).stdout.splitlines()]
