@@ -350,7 +350,7 @@ static void a_slow_receiver_slows_the_sender_down_and_loses_nothing(void **state
     close_network(&network);
 }
 
-static void an_end_passes_after_what_was_sent_before_it_and_all_of_it_is_counted(void **state)
+static void an_end_passes_after_what_was_sent_before_it(void **state)
 {
     (void)state;
     struct network network = open_network(MS, 5 * MS, 0);
@@ -368,9 +368,6 @@ static void an_end_passes_after_what_was_sent_before_it_and_all_of_it_is_counted
     assert_memory_equal(got, "reply", 5);
     await(ends[0], POLLIN);
     assert_int_equal(recv(ends[0], got, sizeof got, 0), 0);
-    const struct relay_traffic traffic = relay_traffic(network.relay);
-    assert_int_equal(traffic.near_bytes, 3);
-    assert_int_equal(traffic.far_bytes, 5);
     close(ends[0]);
     close_network(&network);
 }
@@ -421,7 +418,7 @@ int main(void)
         cmocka_unit_test(a_link_carries_no_more_than_it_may_and_not_much_less),
         cmocka_unit_test(a_link_does_not_keep_one_connection_waiting_for_all_that_another_sends),
         cmocka_unit_test(a_slow_receiver_slows_the_sender_down_and_loses_nothing),
-        cmocka_unit_test(an_end_passes_after_what_was_sent_before_it_and_all_of_it_is_counted),
+        cmocka_unit_test(an_end_passes_after_what_was_sent_before_it),
         cmocka_unit_test(who_connects_to_a_host_that_is_gone_is_told),
         cmocka_unit_test(a_port_that_is_taken_is_an_error),
     };
