@@ -11,7 +11,6 @@
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,9 +94,8 @@ struct relay {
     struct connection *connections;
     struct connection *dead;
     unsigned connection_count;
-    _Atomic uint64_t taken_bytes[SIDE_COUNT]; /* indexed by the sending side */
-    bool accepts;                             /* listeners are watched */
-    struct timer_heap timers;                 /* their subjects are flows */
+    bool accepts;             /* listeners are watched */
+    struct timer_heap timers; /* their subjects are flows */
     int epoll_fd;
     int stop_fd;
     pthread_t thread;
@@ -264,7 +262,6 @@ static bool take(struct relay *relay, struct flow *flow, uint64_t now)
         (struct chunk){.due_ns = due_ns, .chunk_bytes = (uint32_t)got};
     flow->chunk_count++;
     flow->stored_bytes += (size_t)got;
-    atomic_fetch_add(&relay->taken_bytes[flow->from_side], (uint64_t)got);
     return true;
 }
 
@@ -521,14 +518,6 @@ uint64_t relay_cpu_ns(const struct relay *relay)
 {
     clockid_t clock;
     return pthread_getcpuclockid(relay->thread, &clock) == 0 ? clock_read_ns(clock) : 0;
-}
-
-struct relay_traffic relay_traffic(const struct relay *relay)
-{
-    return (struct relay_traffic){
-        .near_bytes = atomic_load(&relay->taken_bytes[NEAR_SIDE]),
-        .far_bytes = atomic_load(&relay->taken_bytes[FAR_SIDE]),
-    };
 }
 
 void relay_destroy(struct relay *relay)

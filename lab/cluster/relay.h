@@ -45,12 +45,6 @@ enum areg_error relay_create(struct relay **relay, const struct relay_options *o
 uint16_t relay_port(const struct relay *relay, unsigned route_index);
 /** The CPU time of the relay's thread so far. */
 uint64_t relay_cpu_ns(const struct relay *relay);
-/** Bytes received so far, on all routes together. */
-struct relay_traffic {
-    uint64_t near_bytes; /* from the connecting side */
-    uint64_t far_bytes;  /* from hosts */
-};
-struct relay_traffic relay_traffic(const struct relay *relay);
 /** Close all connections at once, dropping buffered data. NULL is allowed. */
 void relay_destroy(struct relay *relay);
 
