@@ -15,6 +15,7 @@
 #include "core/envelope.h"
 #include "core/floor.h"
 #include "core/key.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 
 #include <inttypes.h>
@@ -50,6 +51,7 @@ struct log_import {
     struct head present;
     struct head wanted;
     struct slice trimmed_head; /* counted; from keep_trim() */
+    bool may_lack_record;      /* from note_missing() */
     bool is_kept;
     bool is_untouched;   /* the cluster has the head of the export before this one */
     const char *refusal; /* why the log is skipped; NULL: it is not */
@@ -182,6 +184,16 @@ static bool create_inner(struct log_import *log, const struct export_record *rec
     return write_inner(log, record, row, WRITE_ON_BASE, row->in_cluster == INNER_DELETED ? row->tag : TAG_ZERO);
 }
 
+/* The cluster lacks a register of an earlier export. It may have trimmed the register, and dropped the tombstone. */
+static void note_missing(struct log_import *log, struct inner inner)
+{
+    const struct log_header *present = &log->present.decoded.header;
+    if (inner.number == INNER_RECORD && present->trimmed > 0)
+        log->may_lack_record = true;
+    else if (inner.id != present->log_id || inner.number >= log_part_of(present->trimmed))
+        log->refusal = lacks_parts;
+}
+
 static bool import_inner(struct log_import *log, const struct export_record *record, struct inner inner)
 {
     struct inner_row *row = inner_table_get(log->backup, &log->table, inner);
@@ -195,7 +207,7 @@ static bool import_inner(struct log_import *log, const struct export_record *rec
         const bool is_missing =
             row->in_cluster == INNER_ABSENT || (row->in_cluster == INNER_DELETED && !log->present.has_value);
         if (record->kind == EXPORT_SAME && is_missing && !log->importer->is_forced && !log->refusal)
-            log->refusal = lacks_parts;
+            note_missing(log, inner);
     }
     if (record->kind != EXPORT_PUT)
         return true;
@@ -288,6 +300,20 @@ static bool lacks_trimmed_register(const struct log_import *log)
     return false;
 }
 
+/* Whether the file's head needs a large record that neither the file nor the cluster has, nor has trimmed. */
+static bool lacks_needed_record(struct log_import *log)
+{
+    struct log_part head = log->wanted.decoded;
+    if (is_same_log(log))
+        head.header.trimmed = u64_max(head.header.trimmed, log->present.decoded.header.trimmed);
+    if (!needs_read(&log->needs, &head) || !needs_mark(&log->needs, &head))
+        return false;
+    for (const struct inner_row *row = log->table.rows; row < log->table.rows + log->table.count; row++)
+        if (row->is_needed && row->in_file == INNER_VALUE && row->in_cluster == INNER_ABSENT && !row->is_created)
+            return true;
+    return false;
+}
+
 /* The cluster's head has a value, which the file would replace or delete. */
 static const char *judge_heads(const struct log_import *log)
 {
@@ -346,6 +372,8 @@ static bool import_head(struct log_import *log, const struct export_record *reco
         head_init(log, &log->wanted, record->value);
     const bool is_equal =
         log->present.has_value && log->wanted.has_value && slice_equal(log->present.value, record->value);
+    if (log->may_lack_record && !log->refusal && lacks_needed_record(log))
+        log->refusal = lacks_parts;
     const char *refusal = judge_parts(log, is_equal);
     if (refusal || (!log->refusal && log->present.has_value && !is_equal))
         log->refusal = refusal ? refusal : judge_heads(log);
