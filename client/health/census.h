@@ -4,9 +4,6 @@
 
 #include "client/health/lack.h"
 #include "client/health/view.h"
-#include "core/text/json_writer.h"
-
-#include <stdio.h>
 
 enum { CENSUS_KEY_COUNT_MAX = 64 };
 
@@ -28,11 +25,21 @@ void census_take(const struct cluster_view *view, struct census *census);
 /** The age of the oldest of the members' last scrubs; false while a member has finished none. */
 bool census_scrub_age(const struct cluster_view *view, uint64_t *age_s);
 
-/** The line "data: ..." and its details. `is_verbose`: also name the registers that are not lost. */
-void census_print(FILE *to, const struct cluster_view *view, const struct census *census, bool is_verbose);
-/** The line "scrub: ..."; nothing if no member checks its data. */
-void census_print_scrubs(FILE *to, const struct cluster_view *view);
-/** `"data":{...}`. */
-void census_print_json(struct json_writer *json, const struct cluster_view *view, const struct census *census);
+/** Kinds of members. A host may be of several. */
+enum census_kind {
+    CENSUS_CHECKED,       /* it serves, and scrubs its data */
+    CENSUS_UNCHECKED,     /* one of the next two */
+    CENSUS_ABSENT,        /* it does not serve */
+    CENSUS_WITHOUT_SCRUB, /* it serves, but its release cannot scrub */
+    CENSUS_CATCHING_UP,
+    CENSUS_BEHIND, /* it misses fragments that do not count yet */
+    CENSUS_SCRUBBING,
+    CENSUS_NEVER_SCRUBBED,
+    CENSUS_UNSCHEDULED, /* it scrubs only on request */
+};
+bool census_host_is(const struct cluster_view *view, const struct host_asked *host, enum census_kind kind);
+bool census_has_any(const struct cluster_view *view, enum census_kind kind);
+/** The checked host whose last scrub is the oldest; NULL if none has finished one. */
+const struct host_asked *census_oldest_scrub(const struct cluster_view *view);
 
 #endif

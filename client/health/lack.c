@@ -6,6 +6,7 @@
 #include "core/text/units.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 /* No host has more registers, and no sum of such counts overflows. */
@@ -41,16 +42,6 @@ const char *lack_print(struct lack lack, char text[LACK_TEXT_BYTES])
         if (counts[i] > 0)
             text_append(text, LACK_TEXT_BYTES, "%s%" PRIu64 " %s", text[0] ? ", " : "", counts[i], names[i]);
     return text;
-}
-
-void lack_print_json(struct json_writer *json, const char *name, struct lack lack)
-{
-    json_begin_object(json, name);
-    json_uint(json, "damaged", lack.damaged_count);
-    json_uint(json, "missing", lack.missing_count);
-    json_uint(json, "bad_records", lack.bad_record_count);
-    json_uint(json, "lost", lack.lost_count);
-    json_end_object(json);
 }
 
 /* ---------------------------------------------------------------- shards */

@@ -3,9 +3,6 @@
 #define CLIENT_HEALTH_LACK_H
 
 #include "client/health/hosts.h"
-#include "core/text/json_writer.h"
-
-#include <stdio.h>
 
 /* A host usually fetches a write that it has missed at once, so only an older gap is a fault. */
 enum { MISSING_S_MIN = 60 };
@@ -32,8 +29,6 @@ void lack_add(struct lack *sum, struct lack more);
 enum { LACK_TEXT_BYTES = 160 };
 /** "3 damaged, 5 missing, 1 lost", or "nothing". Returns `text`. */
 const char *lack_print(struct lack lack, char text[LACK_TEXT_BYTES]);
-/** `{"damaged":0,...}`. */
-void lack_print_json(struct json_writer *json, const char *name, struct lack lack);
 
 /** A reader for lack_next(). It borrows the host's status. */
 struct json_reader lack_reader_on(const struct host_asked *host);

@@ -2,10 +2,10 @@
  * The status of a host, as areg-reconfig reads it. Whatever it holds, no control character reaches the terminal, and
  * the JSON that is made from it is well-formed.
  */
-#include "client/health/census.h"
 #include "client/health/findings.h"
 #include "core/text/json.h"
 #include "core/text/json_writer.h"
+#include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "tests/fuzz/fuzz.h"

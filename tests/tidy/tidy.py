@@ -22,7 +22,7 @@ import sys
 TOP_ORDER = "core codec net client server reconfig sim lab".split()
 TOP_FOLDERS = {*TOP_ORDER, "configs", "docs", "include", "python", "scripts", "tests"}
 # Folders that may use a clock, socket, thread or file. All others are pure: bytes and state in, bytes and state out.
-DRIVER_FOLDERS = r"core/os|net/socket|net/server|client/health|client/s3|lab|.*/(lib|cli|daemon|commands)"
+DRIVER_FOLDERS = r"core/os|net/socket|net/server|client/s3|lab|.*/(lib|cli|daemon|commands)"
 PURE_HEADERS = set("""areg.h assert.h ctype.h errno.h inttypes.h limits.h math.h stdalign.h stdarg.h stdatomic.h
     stdbool.h stddef.h stdint.h stdio.h stdlib.h string.h""".split())
 # These load the cipher's library, read key files, and draw random numbers.

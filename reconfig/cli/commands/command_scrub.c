@@ -1,5 +1,4 @@
 /* areg-reconfig scrub and repair: make hosts check and rebuild their fragments now, and wait for the result. */
-#include "client/health/census.h"
 #include "client/health/findings.h"
 #include "client/health/settle.h"
 #include "core/cli/table.h"
@@ -9,6 +8,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/broken.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/cli/print/print.h"

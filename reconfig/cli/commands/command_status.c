@@ -1,6 +1,5 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
 #include "client/health/balance.h"
-#include "client/health/census.h"
 #include "client/health/findings.h"
 #include "client/health/health.h"
 #include "client/health/settle.h"
@@ -13,6 +12,7 @@
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/exposure.h"
+#include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/hinted.h"
 #include "reconfig/cli/print/next_step_text.h"
@@ -326,18 +326,13 @@ static void print_facts_json(struct json_writer *json, const struct cluster_view
 
 static void print_host_json(struct json_writer *json, const struct cluster_view *view, const struct host_asked *host)
 {
-    static const char *const names[] = {
-        [MEMBER_UP] = "up",          [MEMBER_DOWN] = "down",     [MEMBER_STRANGER] = "stranger",
-        [MEMBER_SILENT] = "silent",  [MEMBER_DENIED] = "denied", [MEMBER_FOREIGN] = "silent",
-        [MEMBER_WAITING] = "silent", [MEMBER_FENCED] = "silent", [MEMBER_STALLED] = "silent",
-    };
     const struct host_findings findings = findings_of_host(view, host);
     const struct map_host *mapped = find_in_map(view, host);
     const struct host_slots slots = host_slots_of(view, host);
     json_begin_object(json, NULL);
     json_string(json, "id", host->id.text);
     json_string(json, "address", host->address);
-    json_string(json, "state", names[findings.state]);
+    json_string(json, "state", member_state_row(findings.state)->name);
     json_uint(json, "round_trip_us", host->round_trip_us);
     print_facts_json(json, view, host, &findings);
     json_bool(json, "nearly_full", host_is_nearly_full(host));

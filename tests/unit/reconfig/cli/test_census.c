@@ -1,5 +1,5 @@
 /* What status says of stored data. */
-#include "client/health/census.h"
+#include "reconfig/cli/print/census_text.h"
 
 #include "core/text/json_writer.h"
 #include "tests/unit/client/health/reported.h"
@@ -99,7 +99,7 @@ static void hosts_of_older_releases_are_named_as_not_checked(void **state)
     snprintf(cluster.texts[0], sizeof cluster.texts[0], "{}");
     host_set_status(&cluster.hosts[0], cluster.texts[0]);
     reported_set(&cluster, 1, "", "", "");
-    assert_non_null(strstr(printed(FORM_TEXT), "missing\n  not checked: s0 (an older release"));
+    assert_non_null(strstr(printed(FORM_TEXT), "missing\n  not checked: s0 (release 0.0.1"));
     snprintf(cluster.texts[1], sizeof cluster.texts[1], "{}");
     host_set_status(&cluster.hosts[1], cluster.texts[1]);
     hosts_take_facts(cluster.hosts, 2);
