@@ -246,6 +246,8 @@ class Trims(Case):
                 exporter.export_to(second, name, since=full)
                 importer.import_from(full)
                 new.trim(new.tail().last)
+                for _ in range(2):  # The tombstones are dropped.
+                    harness.must(target.reconfig("pool", "compact", "named"))
                 importer.import_from(second)
                 self.assertEqual(records(namesake), list(range(COUNT)))
                 self.assertEqual(records(new), [COUNT - 1, COUNT])
