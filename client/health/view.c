@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define GREETING_NS UINT64_C(500000000)
+enum { LOST_TEXT_BYTES_FIRST = 1024 };
 
 /* ---------------------------------------------------------------- majorities */
 
@@ -261,6 +262,21 @@ enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cl
     return error ? error : hosts_merge_lists(view->hosts, view->host_count, &view->list);
 }
 
+/* In the form in which hosts name their lost keys. NULL: out of memory. */
+static char *describe_lost(const struct lost_keys *lost)
+{
+    for (size_t room_bytes = LOST_TEXT_BYTES_FIRST;; room_bytes *= 4) {
+        char *text = malloc(room_bytes);
+        if (!text)
+            return NULL;
+        struct json_writer json = json_writer_in(text, room_bytes);
+        lost_keys_print_json(&json, NULL, lost);
+        if (!json.is_cut)
+            return text;
+        free(text);
+    }
+}
+
 enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view)
 {
     struct lost_keys lost = {0};
@@ -268,15 +284,12 @@ enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view
     for (struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count && !error; shard++)
         if (shard->is_selected && shard_health(shard, view->hosts, view->host_count, NULL, 0).change == CHANGE_STUCK)
             error = lost_keys_add(&lost, inquiry, shard, view->hosts, view->host_count);
-    size_t bytes;
-    FILE *text = error ? NULL : open_memstream(&view->stuck_keys, &bytes);
-    struct json_writer json = json_writer_on(text);
-    if (text)
-        lost_keys_print_json(&json, NULL, &lost);
+    if (!error)
+        view->stuck_keys = describe_lost(&lost);
     view->stuck_count = lost.count;
     view->has_more_stuck = lost.has_more;
     lost_keys_fini(&lost);
-    return text && fclose(text) == 0 ? AREG_OK : AREG_ENOMEM;
+    return !error && view->stuck_keys ? AREG_OK : AREG_ENOMEM;
 }
 
 void view_drop(struct cluster_view *view)

@@ -84,21 +84,6 @@ size_t handle_run(struct areg_client *client, uint64_t until_ns)
     }
 }
 
-const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns)
-{
-    return port_await_cluster(&client->port, until_ns);
-}
-
-struct map *handle_map(struct areg_client *client)
-{
-    return port_map(&client->port);
-}
-
-void handle_adopt_map(struct areg_client *client, struct map *map)
-{
-    port_adopt_map(&client->port, map);
-}
-
 void handle_rest(struct areg_client *client)
 {
     hub_lock(client);

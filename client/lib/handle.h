@@ -159,8 +159,6 @@ void outcome_drop(struct client_done *done);
 /* ---------------------------------------------------------------- port.c */
 
 extern const struct port_driver handle_port_driver;
-/** The handle whose member this port is. */
-struct areg_client *handle_of_port(struct port *port);
 
 /* ---------------------------------------------------------------- drive.c */
 
@@ -173,12 +171,6 @@ size_t handle_turn(struct areg_client *client);
  * If `until_ns` is UINT64_MAX, also stop when no operation is running.
  */
 size_t handle_run(struct areg_client *client, uint64_t until_ns);
-/** Wait until a host has sent the cluster map; NULL if none has by `until_ns`, or if all seeds have refused. */
-const struct cluster *handle_await_cluster(struct areg_client *client, uint64_t until_ns);
-/** The newest map that the handle has seen, one reference; NULL: no host has answered yet. */
-struct map *handle_map(struct areg_client *client);
-/** See client_adopt_map(). */
-void handle_adopt_map(struct areg_client *client, struct map *map);
 /**
  * Check for a local limit that makes healthy hosts seem silent: AREG_ENOMEM if there is no memory for their replies,
  * AREG_EIO if there is no descriptor or thread for a connection, else AREG_OK. Needs the hub's lock.

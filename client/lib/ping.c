@@ -91,7 +91,7 @@ enum areg_error areg_ping(struct areg_client *client, const struct areg_op_optio
         return error;
     handle_detail(client, AREG_OK, "");
     const uint64_t until_ns = handle_deadline_ns(client, options ? options->timeout_ms : 0);
-    const struct cluster *cluster = handle_await_cluster(client, until_ns);
+    const struct cluster *cluster = port_await_cluster(&client->port, until_ns);
     handle_rest(client);
     if (!cluster && hub_take_interrupt(client))
         return handle_interrupted(client);

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-struct areg_client *handle_of_port(struct port *port)
+static struct areg_client *handle_of_port(struct port *port)
 {
     return (struct areg_client *)((char *)port - offsetof(struct areg_client, port));
 }

@@ -294,7 +294,7 @@ static const struct cluster *await_cluster(struct areg_client *client)
     sigaddset(&ending, SIGINT);
     CHECK(sigaction(SIGTERM, &action, NULL) == 0 && sigaction(SIGINT, &action, NULL) == 0);
     CHECK(pthread_sigmask(SIG_UNBLOCK, &ending, &before) == 0);
-    const struct cluster *known = handle_await_cluster(client, clock_now_ns() + LEARN_NS);
+    const struct cluster *known = port_await_cluster(&client->port, clock_now_ns() + LEARN_NS);
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
     return known;
 }

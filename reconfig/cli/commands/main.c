@@ -1,4 +1,4 @@
-/* areg-reconfig: the admin's program. It contains no protocol code; the client engine carries out all changes. */
+/* areg-reconfig: the admin's program. It parses words and prints; the procedures of reconfig/run/ decide. */
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/console.h"
 

@@ -166,7 +166,7 @@ static bool take_events(const struct pair *pair)
 
 static void await_cluster(struct areg_client *client)
 {
-    assert_non_null(handle_await_cluster(client, clock_now_ns() + UINT64_C(1000000) * PATIENCE_MS));
+    assert_non_null(port_await_cluster(&client->port, clock_now_ns() + UINT64_C(1000000) * PATIENCE_MS));
 }
 
 /* ---------------------------------------------------------------- tests */
@@ -281,11 +281,11 @@ static void a_late_reply_to_a_closed_handle_answers_no_request_of_the_next(void 
 {
     struct pair *pair = *state;
     open_both(pair, local_hosts_seeds(pair->hosts));
-    pair->other->asking_phase += 5;
-    const uint32_t next_phase = pair->other->asking_phase;
+    pair->other->port.asking_phase += 5;
+    const uint32_t next_phase = pair->other->port.asking_phase;
     areg_close(pair->other);
     assert_int_equal(areg_open(&pair->other, local_hosts_seeds(pair->hosts), NULL), AREG_OK);
-    assert_true(pair->other->asking_phase >= next_phase);
+    assert_true(pair->other->port.asking_phase >= next_phase);
 }
 
 static void a_child_closes_a_handle_on_which_a_thread_of_the_parent_waits(void **state)
