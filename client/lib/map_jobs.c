@@ -43,27 +43,3 @@ enum areg_error map_run(struct areg_client *client, const struct map_job_options
     handle_turn(client); /* The outcomes of canceled operations point to `shared`. */
     return *job ? map_job_result(*job)->error : AREG_ECANCELED;
 }
-
-enum areg_error map_update(struct areg_client *client, enum map_goal goal, map_edit_fn *edit, void *arg,
-                           struct map_job **job)
-{
-    enum areg_error error = map_run(client, &(struct map_job_options){.goal = MAP_READ, .may_write = true}, job);
-    /* The loop needs no limit: each conflict means that another admin's edit has succeeded. */
-    for (bool is_due = error == AREG_OK; is_due;) {
-        struct map_job *last = *job;
-        struct map *base = map_job_result(last)->map;
-        struct map *edited = NULL;
-        error = edit(base, &edited, arg);
-        if (error == AREG_OK && !edited && map_job_result(last)->error == AREG_OK)
-            return AREG_OK;
-        *job = NULL;
-        if (error == AREG_OK)
-            error = map_run(client,
-                            &(struct map_job_options){.goal = edited ? goal : MAP_READ, .base = base, .edited = edited},
-                            job);
-        is_due = *job && error == AREG_ESTALE && !map_job_result(*job)->is_written && map_job_result(*job)->map;
-        map_unref(edited);
-        map_job_destroy(last, NULL, 0);
-    }
-    return error;
-}

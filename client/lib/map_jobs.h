@@ -13,17 +13,4 @@
 enum areg_error map_run(struct areg_client *client, const struct map_job_options *options,
                         struct map_job **job) MUST_USE;
 
-/**
- * A pure edit: make `*edited` from `base` with map_copy(), with time, author and reason, or leave it NULL if nothing
- * is to change. An error ends map_update(), which takes `*edited` in any case.
- */
-typedef enum areg_error map_edit_fn(const struct map *base, struct map **edited, void *arg);
-
-/**
- * Read the map, edit it, and write it; after a conflict, edit the later map. `goal` is MAP_WRITE or MAP_CREATE_POOL.
- * The map must be founded. `*job` is the last job, as above, and NULL after an error of `edit`.
- */
-enum areg_error map_update(struct areg_client *client, enum map_goal goal, map_edit_fn *edit, void *arg,
-                           struct map_job **job) MUST_USE;
-
 #endif
