@@ -8,6 +8,7 @@
 #include "sim/disaster/admin.h"
 #include "sim/history/atomicity.h"
 #include "sim/history/timeline.h"
+#include "sim/subjects/backups.h"
 #include "sim/subjects/listings.h"
 #include "sim/subjects/sessions.h"
 
@@ -326,6 +327,10 @@ static void run_without_faults(struct sim *sim)
 
 void sim_run(const struct sim_options *options, struct sim_report *report)
 {
+    if (options->has_backups) {
+        backups_run(options, report);
+        return;
+    }
     struct sim *sim = sim_create(options, report);
     struct sim_sessions *sessions = sessions_create(sim);
     objects_begin(sim);

@@ -129,6 +129,7 @@ struct sim_options {
     bool has_sessions;              /* clients have caches, and chains of sessions use them (sim/subjects/sessions.h) */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */
+    bool has_backups;      /* exports and imports in place of all other operations (sim/subjects/backups.h) */
     enum sim_map_use map;
     enum sim_objects objects;
     enum sim_shards shards;
@@ -230,6 +231,13 @@ struct sim_object_counts {
     uint64_t deleted_keys; /* other than names */
 };
 
+/** Counts of runs with backups. */
+struct sim_backup_counts {
+    uint64_t runs;
+    struct sim_outcomes exports;
+    struct sim_outcomes imports;
+};
+
 /** Counts of runs with roles. */
 struct sim_role_counts {
     uint64_t runs;
@@ -310,6 +318,7 @@ struct sim_report {
     struct sim_watch_counts watches;
     struct sim_session_counts sessions;
     struct sim_object_counts objects;
+    struct sim_backup_counts backups;
     struct sim_role_counts roles;
     struct sim_copies copies;
     struct sim_disasters disasters;
@@ -339,6 +348,7 @@ struct plant_info {
     bool needs_ttls;            /* it shows only with keys that expire */
     bool needs_transactions;    /* it shows only in a run with transactions */
     bool needs_sessions;        /* it shows only to a session */
+    bool needs_backups;         /* it shows only in an export or an import */
     bool has_own_test;          /* the tests of its feature find it */
     enum sim_objects objects;   /* it shows only in a run with objects, and soonest with these calls */
 };

@@ -350,7 +350,8 @@ void editor_strike(struct sim *sim, uint32_t client_index)
         return;
     struct sim_edit edit = {.kind = kinds[random_below(&sim->random, sizeof kinds / sizeof kinds[0])]};
     if ((map && map->is_paused && random_below(&sim->random, 2)) ||
-        (edit.kind == EDIT_SET_DECIDED && sim->options.pool == SIM_POOL_PLAIN))
+        (edit.kind == EDIT_SET_DECIDED && sim->options.pool == SIM_POOL_PLAIN) ||
+        (edit.kind == EDIT_CREATE_POOL && sim->options.has_backups))
         edit.kind = EDIT_RESUME;
     edit.number = (uint32_t)draw_between(sim, edit.kind == EDIT_ADD_HOST, 3);
     edit.host_index = edit.kind == EDIT_ADD_HOST ? draw_newcomer(sim) : draw_member(sim);

@@ -1,0 +1,389 @@
+/*
+ * The operator of a run with backups. Like a person, it repeats a command that has failed. After some failures the
+ * faults end, and the command must then succeed.
+ */
+#include "sim/subjects/backups.h"
+
+#include "client/backup/logs.h"
+#include "client/backup/reader.h"
+#include "client/call/object/stored.h"
+#include "sim/inside.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    CHAIN_COUNT_MAX = 3,
+    STORMY_TRY_COUNT = 4,
+    CALM_TRY_COUNT = 2,
+    LATE_TOKEN_COUNT = 6,
+    CALL_COUNT_DEFAULT = 120,
+    /* A command that is to be interrupted has up to so many ticks. Any other one has run for too long after the second
+       number. */
+    KILL_TICK_COUNT_MAX = 2000,
+    TICK_COUNT_MAX = 200 * 1000,
+};
+
+/** What a file has about one pool, together with the files before it. */
+struct pool_image {
+    uint32_t values[SITE_KEY_COUNT];
+    bool is_written[SITE_KEY_COUNT]; /* by this file */
+    bool has_lock;
+    struct site_marks marks; /* without the token */
+};
+
+struct chain_link {
+    struct memory_file file;
+    struct pool_image pools[SITE_POOL_COUNT_MAX];
+};
+
+struct operator_state {
+    struct site *site; /* where it works now */
+    struct backup_process process;
+    bool has_doubtful_skip; /* the last import has skipped something that a repetition may import */
+    /* A failed import may leave an entry of its journal that shows up only later. The next file then needs force. */
+    bool has_failed_import;
+    bool needs_force;
+    unsigned link_count;
+    struct chain_link chain[CHAIN_COUNT_MAX];
+};
+
+static struct slice bytes_of(const struct memory_file *file)
+{
+    return slice_borrow(file->at, file->bytes);
+}
+
+static bool is_text(struct slice key, const char *text)
+{
+    return slice_equal(key, slice_borrow(text, strlen(text)));
+}
+
+/* ---------------------------------------------------------------- what a file has */
+
+static void take_value(const struct site *site, const struct site_pool *pool, const struct export_record *record,
+                       struct pool_image *image)
+{
+    const bool is_object = record->flags & EXPORT_OBJECTS;
+    const int index = site_key_index(shown_key(record->key, is_object));
+    if (index < 0 || (record->kind != EXPORT_PUT && record->kind != EXPORT_DEL))
+        return;
+    struct object_name name = {0};
+    if (record->kind == EXPORT_PUT &&
+        (is_object ? name_decode(record->value, &name) != AREG_OK
+                   : !site_is_intact(pool, (unsigned)index, record->value, record->ttl_ms)))
+        broken(site->sim, "B1", "an export has a value with wrong bytes or a wrong TTL");
+    image->values[index] = (uint32_t)(is_object ? name.manifest.bytes : record->value.bytes);
+    image->is_written[index] = true;
+    name_fini(&name);
+}
+
+static void take_record(const struct site *site, struct reader *reader, struct chain_link *link)
+{
+    const struct export_record *record = &reader->record;
+    unsigned index = 0;
+    while (strcmp(site->pools[index].pool.name, record->pool.name) != 0)
+        CHECK(++index < site->pool_count);
+    struct pool_image *image = &link->pools[index];
+    struct log_part head = {0};
+    take_value(site, &site->pools[index], record, image);
+    image->has_lock |= is_text(record->key, SITE_LOCK);
+    if (is_text(record->key, site->log_name) &&
+        part_decode(reader->backup, record->key, &record->value, 1, &head) == PART_DECODED)
+        image->marks.log_last = log_part_last(&head);
+    log_part_fini(&head);
+}
+
+static void read_file(const struct site *site, struct chain_link *link)
+{
+    struct sim_backup reading = sim_backup_of(NULL);
+    struct memory_source source = memory_source_of(bytes_of(&link->file));
+    struct reader *reader = calls_allocate(sizeof *reader);
+    for (reader_open(reader, &reading.backup, READER_EARLIER, &source.source); reader->has_more; reader_advance(reader))
+        take_record(site, reader, link);
+    if (reading.backup.error)
+        broken(site->sim, "B1", "%.300s", reading.backup.report.detail);
+    reader_close(reader);
+    free(reader);
+}
+
+static void drop_chain(struct operator_state *state)
+{
+    while (state->link_count > 0)
+        free(state->chain[--state->link_count].file.at);
+    memset(state->chain, 0, sizeof state->chain);
+}
+
+/* Add the file to the chain, and check B1. `before` has the marks of each pool when the export began. */
+static void add_link(struct operator_state *state, struct memory_file file, uint64_t begin_ns,
+                     const struct site_marks before[])
+{
+    const struct site *site = state->site;
+    struct chain_link *link = &state->chain[state->link_count];
+    if (state->link_count++ > 0)
+        *link = link[-1];
+    link->file = file;
+    for (unsigned i = 0; i < site->pool_count; i++)
+        memset(link->pools[i].is_written, 0, sizeof link->pools[i].is_written);
+    read_file(site, link);
+    for (unsigned i = 0; i < site->pool_count; i++) {
+        const struct site_pool *pool = &site->pools[i];
+        struct pool_image *image = &link->pools[i];
+        for (unsigned j = 0; j < SITE_KEY_COUNT; j++)
+            if (!site_may_have(&pool->keys[j], image->values[j], begin_ns))
+                broken(site->sim, "B1",
+                       "export %u has value %u (0: none) for key %u in pool \"%s\", which it did not have",
+                       state->link_count, image->values[j], j, pool->pool.name);
+        if (image->marks.log_last < before[i].log_last)
+            broken(site->sim, "B1", "in export %u, the log ends at %" PRIu64 ", but %" PRIu64 " was known before",
+                   state->link_count, image->marks.log_last, before[i].log_last);
+        image->marks.log_trimmed = pool->marks.log_trimmed;
+        image->marks.pushed_count = before[i].pushed_count;
+        image->marks.finished_count = pool->marks.finished_count;
+    }
+}
+
+/* ---------------------------------------------------------------- commands */
+
+/* No fault of these runs loses a register, so a hole is a bug. */
+static void take_problem(const struct areg_problem *problem, void *arg)
+{
+    struct operator_state *state = arg;
+    struct sim *sim = state->site->sim;
+    trace_note(sim, "problem: %s", problem->detail);
+    if (strstr(problem->detail, " of its registers") || strstr(problem->detail, "older head") ||
+        strstr(problem->detail, "piece is missing"))
+        broken(sim, problem->kind == AREG_PROBLEM_SKIPPED ? "B2" : "B1", "%.300s", problem->detail);
+    const bool is_ahead = strstr(problem->detail, "later records or trims");
+    state->has_doubtful_skip |= problem->kind == AREG_PROBLEM_SKIPPED && !is_ahead;
+}
+
+/* The operator's process is the reconfigurer before the application's. */
+static struct sim_backup begin_command(struct operator_state *state, unsigned try_count)
+{
+    struct site *site = state->site;
+    struct sim *sim = site->sim;
+    if (try_count == STORMY_TRY_COUNT)
+        site_heal(site);
+    backup_process_open(&state->process, sim, site->application.port.client_index - 1, site->wall_offset_ns);
+    state->process.port.on_step = site_step;
+    state->process.port.arg = site;
+    state->has_doubtful_skip = false;
+    struct sim_backup command = sim_backup_of(&state->process);
+    command.backup.problem = take_problem;
+    command.backup.arg = state;
+    command.ticks_left = TICK_COUNT_MAX;
+    if (try_count < STORMY_TRY_COUNT && random_below(&sim->random, 2))
+        command.backup.timeout_ms = calls_draw_ms(sim);
+    if (try_count < STORMY_TRY_COUNT && random_below(&sim->random, 3) == 0)
+        command.ticks_left = draw_scale(sim, 20, KILL_TICK_COUNT_MAX);
+    return command;
+}
+
+static void end_command(struct operator_state *state, struct sim_backup *command, const char *name, unsigned try_count,
+                        bool is_done)
+{
+    struct sim *sim = state->site->sim;
+    const struct backup *backup = &command->backup;
+    const enum areg_error error = backup->error;
+    const bool is_usual = error == AREG_ECANCELED || error == AREG_EUNAVAIL || error == AREG_EFULL ||
+                          error == AREG_ECORRUPT ||
+                          (error == AREG_ESTALE && (backup->report.skipped_count > 0 || state->has_failed_import));
+    trace_note(sim, "the %s ends with %s %s", name, error_name(error), backup->report.detail);
+    if (!is_done && (!is_usual || try_count + 1 == STORMY_TRY_COUNT + CALM_TRY_COUNT))
+        broken(sim, is_usual ? "liveness" : "outcome", "an %s fails with %s: %.300s", name, error_name(error),
+               backup->report.detail);
+    backup_fini(&command->backup);
+    backup_process_close(&state->process);
+}
+
+/* Any beginning of an export is what an interrupted one may have left. */
+static struct slice draw_salvage(struct sim *sim, const struct memory_file *file)
+{
+    return slice_borrow(file->at, u64_min(file->bytes, draw_between(sim, 0, 2 * file->bytes)));
+}
+
+static bool try_export(struct operator_state *state, unsigned try_count)
+{
+    struct site *site = state->site;
+    struct sim *sim = site->sim;
+    struct sim_backup command = begin_command(state, try_count);
+    const struct memory_file *last = &state->chain[state->link_count > 0 ? state->link_count - 1 : 0].file;
+    struct memory_source earlier = memory_source_of(bytes_of(last));
+    struct memory_source salvage = memory_source_of(draw_salvage(sim, last));
+    struct memory_sink output = memory_sink_create();
+    struct site_marks before[SITE_POOL_COUNT_MAX];
+    const uint64_t begin_ns = sim->now_ns;
+    for (unsigned i = 0; i < site->pool_count; i++)
+        before[i] = site->pools[i].marks;
+    const bool is_full = state->link_count == 0 || random_below(&sim->random, 4) == 0;
+    output.sink.salvage = &salvage.source;
+    site->calls_left = random_below(&sim->random, 4) ? sim->options.op_count / 4 : 0;
+    backup_export(&command.backup, &(struct export_request){.prefix = slice_borrow(SITE_PREFIX, strlen(SITE_PREFIX)),
+                                                            .earlier = is_full ? NULL : &earlier.source,
+                                                            .sink = &output.sink});
+    const bool is_done = command.backup.error == AREG_OK;
+    workload_count(&sim->report->backups.exports, command.backup.error);
+    end_command(state, &command, "export", try_count, is_done);
+    if (is_done && is_full)
+        drop_chain(state);
+    if (is_done)
+        add_link(state, output.file, begin_ns, before);
+    else
+        free(output.file.at);
+    return is_done;
+}
+
+/* A failed import may have written any of its records. */
+static void note_import(struct site *site, const struct chain_link *link, uint64_t begin_ns, uint64_t end_ns)
+{
+    for (unsigned i = 0; i < site->pool_count; i++)
+        for (unsigned j = 0; j < SITE_KEY_COUNT; j++)
+            if (link->pools[i].is_written[j])
+                site_add_write(&site->pools[i].keys[j],
+                               (struct site_write){link->pools[i].values[j], begin_ns, end_ns});
+}
+
+static bool try_import(struct operator_state *state, const struct chain_link *link, unsigned try_count, bool is_origin)
+{
+    struct sim *sim = state->site->sim;
+    struct sim_backup command = begin_command(state, try_count);
+    struct memory_source input = memory_source_of(bytes_of(&link->file));
+    const uint64_t begin_ns = sim->now_ns;
+    if (try_count < STORMY_TRY_COUNT && random_below(&sim->random, 2))
+        input.slow_port = &state->process.port;
+    backup_import(&command.backup, &input.source, state->needs_force ? AREG_IMPORT_FORCE : 0);
+    const bool has_skipped = command.backup.error == AREG_ESTALE && command.backup.report.skipped_count > 0;
+    const bool is_done = !command.backup.error || (has_skipped && (is_origin || !state->has_doubtful_skip));
+    workload_count(&sim->report->backups.imports, command.backup.error);
+    end_command(state, &command, "import", try_count, is_done);
+    state->has_failed_import |= !is_done;
+    state->needs_force = !is_done && (state->needs_force || (command.backup.error == AREG_ESTALE && !has_skipped));
+    note_import(state->site, link, begin_ns, is_done ? sim->now_ns : UINT64_MAX);
+    return is_done;
+}
+
+/* ---------------------------------------------------------------- a run */
+
+static void back_up(struct operator_state *state)
+{
+    struct site *site = state->site;
+    struct sim *sim = site->sim;
+    for (uint64_t left = draw_between(sim, 1, CHAIN_COUNT_MAX); left > 0; left--) {
+        site_work(site, (uint32_t)draw_between(sim, 0, sim->options.op_count / 2));
+        for (unsigned try_count = 0; !sim->is_broken && !try_export(state, try_count); try_count++)
+            continue;
+    }
+    site_work(site, (uint32_t)draw_between(sim, 0, sim->options.op_count / 4));
+    site->load = SITE_LOAD_LOCKS; /* No file knows of these tokens. */
+    site_work(site, LATE_TOKEN_COUNT);
+}
+
+/* At the origin, the queue may be the file's afterwards, or stay as it is. */
+static void expect_marks(struct site *site, const struct site *origin, const struct chain_link *link)
+{
+    for (unsigned i = 0; i < site->pool_count; i++) {
+        const struct pool_image *image = &link->pools[i];
+        struct site_marks *marks = &site->pools[i].marks;
+        marks->log_last = u64_max(marks->log_last, image->marks.log_last);
+        marks->log_trimmed = u64_max(marks->log_trimmed, image->marks.log_trimmed);
+        marks->pushed_count = image->marks.pushed_count;
+        marks->finished_count = u64_max(marks->finished_count, image->marks.finished_count);
+        marks->token = image->has_lock ? origin->pools[i].marks.token : marks->token;
+    }
+}
+
+/* Clients may work between two commands, so a repeated import must not trust what it has written before. */
+static void restore(struct operator_state *state, struct site *site, const struct site *origin)
+{
+    struct sim *sim = site->sim;
+    state->site = site;
+    site->load = SITE_LOAD_DISTURBANCE;
+    for (const struct chain_link *link = state->chain; link < state->chain + state->link_count; link++) {
+        bool is_done = false;
+        for (unsigned try_count = 0; !is_done && !sim->is_broken; try_count++) {
+            site_work(site, try_count > 0 || random_below(&sim->random, 2) ? (uint32_t)draw_between(sim, 1, 8) : 0);
+            is_done = try_import(state, link, try_count, site == origin);
+        }
+        expect_marks(site, origin, link);
+    }
+    site_heal(site);
+    site_check(site);
+}
+
+static struct sim_options shape_options(struct sim_options options)
+{
+    struct random_source random = {.state = options.seed ^ UINT64_C(0x6261636b7570)};
+    const bool can_decide = options.code.n == 0 || code_can_decide(options.code);
+    if (options.map == SIM_MAP_ANY)
+        options.map = can_decide && random_below(&random, 3) == 0 ? SIM_MAP_ON : SIM_MAP_OFF;
+    const bool has_map = options.map == SIM_MAP_ON;
+    return (struct sim_options){
+        .seed = options.seed,
+        .has_backups = true,
+        .pool = has_map || (can_decide && random_below(&random, 5) > 0) ? SIM_POOL_DECIDED : SIM_POOL_PLAIN,
+        .is_transactional = has_map || random_below(&random, 3) > 0,
+        .map = options.map,
+        .pool_count = 1,
+        .shard_count = options.shard_count ? options.shard_count : 1 + (unsigned)random_below(&random, 3),
+        .code = options.code,
+        .host_count = options.host_count,
+        /* One changes configurations or the map. The others are the operator and the application. */
+        .reconfigurer_count = 3,
+        .editor_count = has_map,
+        .client_count = 1,
+        .key_count = 1,
+        .op_count = options.op_count ? options.op_count : CALL_COUNT_DEFAULT,
+        .value_bytes_max = 8 * SITE_VALUE_BYTES_MAX,
+        .has_faults = options.has_faults,
+        .faults = options.faults | UINT32_C(1) << FAULT_RECONFIG,
+        .log = options.log,
+    };
+}
+
+/* The spare site has the pools of the origin, but its own code, shards and faults. */
+static void restore_to_spare(struct operator_state *state, struct sim_options options, const struct site *origin)
+{
+    struct sim_report *report = calls_allocate(sizeof *report);
+    struct sim_report *whole = origin->sim->report;
+    struct site *spare = calls_allocate(sizeof *spare);
+    options.seed = random_next(&origin->sim->random);
+    options.shard_count = (unsigned)draw_between(origin->sim, 1, 3);
+    trace_note(origin->sim, "the spare site begins");
+    struct sim *sim = sim_create(&options, report);
+    report->backups = whole->backups;
+    site_init(spare, sim, origin);
+    restore(state, spare, origin);
+    site_fini(spare);
+    if (sim->is_broken)
+        broken(origin->sim, report->broken, "at the spare site: %.370s", report->why);
+    whole->backups = report->backups;
+    whole->event_count += report->event_count;
+    origin->sim->digest ^= sim->digest;
+    sim_destroy(sim);
+    free(spare);
+    free(report);
+}
+
+void backups_run(const struct sim_options *options, struct sim_report *report)
+{
+    const struct sim_options shaped = shape_options(*options);
+    struct sim *sim = sim_create(&shaped, report);
+    struct site *origin = calls_allocate(sizeof *origin);
+    struct operator_state *state = calls_allocate(sizeof *state);
+    state->site = origin;
+    report->backups.runs = 1;
+    site_init(origin, sim, NULL);
+    back_up(state);
+    if (!sim->is_broken && random_below(&sim->random, 3) > 0)
+        restore_to_spare(state, shaped, origin);
+    else if (!sim->is_broken)
+        restore(state, origin, origin);
+    site_fini(origin);
+    drop_chain(state);
+    report->trace_digest = sim->digest;
+    report->virtual_ns = sim->now_ns - SECOND;
+    sim_destroy(sim);
+    free(state);
+    free(origin);
+}

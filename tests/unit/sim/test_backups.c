@@ -1,0 +1,67 @@
+/*
+ * The real export and import in random runs: B1 to B4 hold, and their planted bugs are found.
+ */
+#include "plant_find.h"
+#include "tests/unit/sim/history/search.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static struct sim_options short_options(enum sim_map_use map)
+{
+    return (struct sim_options){.seed = search_seed(),
+                                .has_backups = true,
+                                .map = map,
+                                .op_count = 60,
+                                .code = code_plain(3, 1),
+                                .has_faults = true,
+                                .faults = 1u << FAULT_DELAY | 1u << FAULT_LOSS | 1u << FAULT_PARTITION};
+}
+
+static void every_planted_bug_is_found(void **state)
+{
+    (void)state;
+    static const unsigned seeds_needed[PLANT_COUNT] = {
+        [PLANT_EXPORT_TRUSTS_LISTING] = 4,   [PLANT_EXPORT_ALWAYS_SAME] = 3,     [PLANT_EXPORT_FORGETS_DELETION] = 8,
+        [PLANT_EXPORT_IGNORES_APPENDS] = 8,  [PLANT_IMPORT_WITHOUT_GAP] = 9,     [PLANT_IMPORT_SETS_LOG_BACK] = 6,
+        [PLANT_IMPORT_TIMEOUT_IS_DONE] = 25, [PLANT_IMPORT_TRUSTS_JOURNAL] = 10, [PLANT_IMPORT_DROPS_TTL] = 3,
+    };
+    for (enum plant plant = PLANT_NONE; plant < PLANT_COUNT; plant++)
+        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_backups);
+    const struct sim_options options = short_options(SIM_MAP_OFF);
+    assert_int_equal(plant_find_all(&options, seeds_needed), 0);
+}
+
+static void nothing_is_found_where_nothing_is_planted(void **state)
+{
+    (void)state;
+    const struct sim_options without_map = short_options(SIM_MAP_OFF);
+    const struct sim_options with_map = short_options(SIM_MAP_ON);
+    plant_assert_none_found(&without_map, 5);
+    plant_assert_none_found(&with_map, 1);
+}
+
+static void a_run_exports_and_imports_and_can_be_repeated(void **state)
+{
+    (void)state;
+    struct sim_options options = short_options(SIM_MAP_OFF);
+    struct sim_report first;
+    struct sim_report second;
+    options.seed = 1;
+    sim_run(&options, &first);
+    sim_run(&options, &second);
+    assert_int_equal(first.trace_digest, second.trace_digest);
+    assert_true(first.backups.exports.ok > 0 && first.backups.imports.ok + first.backups.imports.stale > 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_planted_bug_is_found),
+        cmocka_unit_test(nothing_is_found_where_nothing_is_planted),
+        cmocka_unit_test(a_run_exports_and_imports_and_can_be_repeated),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
