@@ -48,6 +48,16 @@ static void check_json(const struct cluster_view *view, const struct census *cen
     free(text);
 }
 
+/* The lists that neither the text nor the JSON above reads. */
+static void read_lists(const struct host_status *status)
+{
+    uint64_t counts[LATENCY_BUCKET_COUNT];
+    status_copy_latencies(&status->commit_latencies, counts);
+    status_transfer_into(status, &(struct config){.index = 1});
+    status_garbage_in(status, 0);
+    CHECK((double)status_tombstones_in(status, 0) <= status_tombstones_in_pools(status));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
 {
     static struct reported reported;
@@ -61,6 +71,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
     census_take(&reported.view, &census);
     check_text(&reported.view, &census);
     check_json(&reported.view, &census);
+    read_lists(&reported.hosts[0].status);
     free(status);
     return 0;
 }
