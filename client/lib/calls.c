@@ -183,7 +183,12 @@ static bool take_step(struct handle_call *call, struct machine_time *time)
         ring_insert(&calls->mapless, &call->queued);
         return false;
     }
-    if (step->kind != MACHINE_CONSULT && step->kind != MACHINE_GET_CLUSTER)
+    if (step->kind == MACHINE_GET_CLUSTER) { /* Without the lock, since a commit encrypts its values next. */
+        *time = calls_time();
+        machine_take_cluster(&call->machine, *time, calls->cluster);
+        return true;
+    }
+    if (step->kind != MACHINE_CONSULT)
         return runner_submit(runner, NULL, *time);
     hub_lock(call->client);
     *time = calls_time();
