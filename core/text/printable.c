@@ -2,6 +2,7 @@
 
 #include "core/text/escape.h"
 #include "core/text/json.h"
+
 #include <stdint.h>
 #include <string.h>
 

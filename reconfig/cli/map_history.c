@@ -3,8 +3,8 @@
 #include "core/text/json_writer.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
-
 #include "reconfig/run/map_history.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 

@@ -1,11 +1,11 @@
 #include "reconfig/cli/program.h"
 
+#include "client/lib/handle.h"
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "net/socket/keyring.h"
-
-#include "client/lib/handle.h"
 #include "reconfig/run/founding.h"
+
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,6 +3,7 @@
 #include "core/minmax.h"
 #include "core/text/suggest.h"
 #include "core/time_units.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 

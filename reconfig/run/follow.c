@@ -3,12 +3,12 @@
 #include "client/health/findings.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
+#include "core/text/printable.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/overflow.h"
 #include "reconfig/run/report.h"
 #include "reconfig/run/rescue_advice.h"
 
-#include "core/text/printable.h"
 #include <string.h>
 
 /* Ctrl-C waits for the end of a poll. */

@@ -1,4 +1,5 @@
 #include "reconfig/run/map_access.h"
+
 #include <stdio.h>
 
 /* Takes the job, which may be NULL. */

@@ -193,7 +193,7 @@ void moves_check(const struct admin *admin, const struct shards *shards, const s
 
 /* ---------------------------------------------------------------- before and after the change */
 
-/* With --json, the one document is that of the change that follows. */
+/* The one report of such a console is that of the change that follows. */
 static enum exit_code run_silently(struct runs *runs)
 {
     runs_run(runs);

@@ -3,6 +3,7 @@
 #include "core/key.h"
 #include "reconfig/run/overflow.h"
 #include "reconfig/run/verdict.h"
+
 #include <stdlib.h>
 
 /* ---------------------------------------------------------------- events */

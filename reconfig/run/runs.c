@@ -4,10 +4,10 @@
 #include "client/health/health.h"
 #include "core/minmax.h"
 #include "core/text/append.h"
+#include "core/time_units.h"
 #include "reconfig/run/reach.h"
 #include "reconfig/run/workers.h"
 
-#include "core/time_units.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

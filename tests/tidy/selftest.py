@@ -96,6 +96,8 @@ PLANTED = [
     ("purity", source("client/engine/a.c", "int a = rand();\n"), "rand()"),
     ("purity", source("codec/a.c", 'int a = printf("x");\n'), "printf()"),
     ("purity", source("server/replica/a.c", "int a = pthread_self();\n"), "pthread_self()"),
+    ("purity", source("reconfig/run/a.c", "int a = clock_now_ns();\n"), "clock_now_ns()"),
+    ("purity", source("reconfig/run/a.c", 'int a = puts("x");\n'), "puts()"),
     ("calls", {"include/areg.h": CLEAN["include/areg.h"].replace("= 1 }", "= 1, AREG_CALL_PUT }")}, "has no row"),
     ("calls", source("sim/a.c", "int a = kind >= AREG_CALL_GET;\n"), "the order of the kinds"),
     ("calls", source("sim/a.c", "int a = AREG_CALL_GET + 1;\n"), "the order of the kinds"),

@@ -2,8 +2,8 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/plan_cache.h"
 #include "reconfig/cli/print/print.h"
-
 #include "reconfig/run/apply.h"
+
 #include <string.h>
 
 /* What the words of the change point into. */

@@ -11,11 +11,11 @@
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
 #include "reconfig/plan/autopilot.h"
+#include "reconfig/run/apply.h"
 #include "reconfig/run/checks.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/past.h"
 
-#include "reconfig/run/apply.h"
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>

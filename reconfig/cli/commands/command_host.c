@@ -7,11 +7,11 @@
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/print/edit_print.h"
 #include "reconfig/plan/map_change.h"
 #include "reconfig/run/edit.h"
 #include "reconfig/run/founding.h"
 
-#include "reconfig/cli/print/edit_print.h"
 #include <inttypes.h>
 #include <string.h>
 

@@ -2,14 +2,14 @@
 #include "core/text/json_writer.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/plan_cache.h"
+#include "reconfig/cli/print/edit_print.h"
+#include "reconfig/cli/print/proposal_print.h"
 #include "reconfig/run/checks.h"
 #include "reconfig/run/forecast.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/map_apply.h"
 #include "reconfig/run/moves.h"
 
-#include "reconfig/cli/print/edit_print.h"
-#include "reconfig/cli/print/proposal_print.h"
 #include <stdlib.h>
 #include <string.h>
 

@@ -7,6 +7,7 @@
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
+#include "reconfig/cli/print/edit_print.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
@@ -16,7 +17,6 @@
 #include "reconfig/run/report.h"
 #include "reconfig/run/sizes.h"
 
-#include "reconfig/cli/print/edit_print.h"
 #include <string.h>
 
 enum { SHARD_COUNT_DEFAULT = 64 };

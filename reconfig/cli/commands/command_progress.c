@@ -5,9 +5,9 @@
 #include "reconfig/cli/map_progress.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/run/map_access.h"
-
 #include "reconfig/run/pending.h"
 #include "reconfig/run/resume.h"
+
 #include <inttypes.h>
 
 static unsigned count_bits(uint32_t bits)

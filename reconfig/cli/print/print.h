@@ -6,8 +6,8 @@
 #include "core/config.h"
 #include "core/quorum.h"
 #include "core/text/json_writer.h"
-
 #include "core/text/printable.h"
+
 #include <stdio.h>
 
 /** "c3 rs:5,3 on s1 s2 s3 s4 s5", followed by " (decided pool)" if it is decided. */

@@ -3,6 +3,7 @@
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/print.h"
+
 #include <stdlib.h>
 
 /* ---------------------------------------------------------------- problems */

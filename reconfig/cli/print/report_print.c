@@ -1,5 +1,7 @@
 #include "reconfig/cli/print/report_print.h"
 
+#include "client/call/object/stored.h"
+#include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "reconfig/cli/print/estimate_print.h"
 #include "reconfig/cli/print/map_print.h"
@@ -7,8 +9,6 @@
 #include "reconfig/cli/print/proposal_print.h"
 #include "reconfig/run/verdict.h"
 
-#include "client/call/object/stored.h"
-#include "core/text/escape.h"
 #include <inttypes.h>
 
 void event_print(const struct shard *shard, const char *event, const struct config *config)
