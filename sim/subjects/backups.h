@@ -145,8 +145,8 @@ struct site {
 /** Found the pools, and start the application, which is idle. `origin` is NULL, or the site that this one replaces. */
 void site_init(struct site *site, struct sim *sim, const struct site *origin);
 void site_fini(struct site *site);
-/** Let the application take its turn. For the `on_step` of a port. */
-void site_step(void *site);
+/** Let the application take its turn. It is the `on_step` of a port, and `arg` is the site. */
+void site_step(void *arg);
 /** Let the application begin this many calls, and wait for their ends. */
 void site_work(struct site *site, uint32_t call_count);
 /** End all faults. The process of the operator must be closed. */
