@@ -233,6 +233,7 @@ static void take_news(struct campaign *campaign, struct campaign_worker *worker,
     add_counters(&result->sum.copies, &report->copies, sizeof report->copies);
     add_counters(&result->sum.maps, &report->maps, sizeof report->maps);
     add_counters(&result->sum.sessions, &report->sessions, sizeof report->sessions);
+    add_counters(&result->sum.backups, &report->backups, sizeof report->backups);
     add_counters(&result->sum.objects, &report->objects, sizeof report->objects);
     add_counters(&result->sum.watches, &report->watches, sizeof report->watches);
     add_counters(&result->sum.disasters, &report->disasters, sizeof report->disasters);

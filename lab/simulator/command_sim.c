@@ -47,6 +47,7 @@ struct sim_flags {
     bool is_transactional;
     bool has_transactions;
     bool has_objects;
+    bool has_backups;
     bool has_calls;
     bool has_watchers;
     bool has_roles;
@@ -150,6 +151,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     options->shards = is_narrowed || flags->shard_count || flags->pool_count ? SIM_SHARDS_GIVEN : SIM_SHARDS_ANY;
     options->map = flags->has_map ? SIM_MAP_ON : is_narrowed ? SIM_MAP_OFF : SIM_MAP_ANY;
     options->has_disaster = flags->has_disaster;
+    options->has_backups = flags->has_backups;
     options->calls = flags->has_calls ? SIM_CALLS_ON : SIM_CALLS_ANY;
     const bool may_watch = !is_narrowed || (!flags->plant && (flags->is_transactional || flags->has_disaster));
     options->watchers = flags->has_watchers ? SIM_CALLS_ON : may_watch ? SIM_CALLS_ANY : SIM_CALLS_OFF;
@@ -185,6 +187,8 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
         fputs(flags->has_transactions ? " --transactions" : " --transactional", to);
     if (flags->has_objects)
         fputs(" --objects", to);
+    if (flags->has_backups)
+        fputs(" --backups", to);
     if (flags->has_watchers)
         fputs(" --watchers", to);
     fprintf(to, "%s%s%s%s%s%s\n",
@@ -352,6 +356,7 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         campaign.sim.key_count = 8;
         campaign.sim.op_count = 100;
     }
+    campaign.sim.has_backups = plant_info(plant)->needs_backups;
     if (plant_info(plant)->objects)
         campaign.sim = plant_object_options(plant_info(plant)->objects);
     campaign.jobs = 1;
@@ -489,7 +494,7 @@ static bool has_flags_of_runs(const struct sim_flags *flags)
            flags->seed_count || flags->run_ns || flags->jobs || flags->state || flags->lists_plants ||
            flags->is_decided || flags->is_transactional || flags->has_transactions || flags->has_restores ||
            flags->has_roles || flags->has_repairs || flags->has_disaster || flags->has_map || flags->has_watchers ||
-           flags->has_objects;
+           flags->has_objects || flags->has_backups;
 }
 
 static int settle_and_run(struct sim_flags *flags)
@@ -522,6 +527,11 @@ static int settle_and_run(struct sim_flags *flags)
     if (plant_info(plant)->needs_map)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
+    options.has_backups |= plant_info(plant)->needs_backups;
+    if (options.has_backups && (options.has_disaster || options.objects || flags->history ||
+                                (options.map == SIM_MAP_ON && !may_have_objects(&options))))
+        return program_fail_usage(
+            "a run with backups has no --disaster, --objects or --history, and with --map needs a repl or rs code");
     if (options.objects && !may_have_objects(&options))
         return program_fail_usage("objects need a repl or rs code, and a run without --disaster and --transactional");
     if (options.has_disaster &&
@@ -564,6 +574,8 @@ static enum exit_code run_sim(struct call *call)
          "like --transactional, with transactions in every run", 0, 0},
         {"objects", 0, FLAG_SWITCH, &flags.has_objects, NULL,
          "like --map, with calls on objects in place of other operations", 0, 0},
+        {"backups", 0, FLAG_SWITCH, &flags.has_backups, NULL, "run exports and imports in place of other operations", 0,
+         0},
         {"watchers", 0, FLAG_SWITCH, &flags.has_watchers, NULL, "let clients watch keys in every run", 0, 0},
         {"calls", 0, FLAG_SWITCH, &flags.has_calls, NULL,
          "like --decided, with locks, queues and other calls in every run", 0, 0},

@@ -131,6 +131,16 @@ static void print_objects(const struct sim_object_counts *counts, FILE *to)
                 counts->listed, counts->deleted_keys);
 }
 
+static void print_backups(const struct sim_backup_counts *counts, FILE *to)
+{
+    if (counts->runs > 0)
+        fprintf(to,
+                "backups   runs %" PRIu64 "; exports ok %" PRIu64 ", failed %" PRIu64 "; imports ok %" PRIu64
+                ", with a skipped log %" PRIu64 ", failed %" PRIu64 "\n",
+                counts->runs, counts->exports.ok, counts->exports.failed, counts->imports.ok, counts->imports.stale,
+                counts->imports.failed);
+}
+
 static void print_roles(const struct sim_role_counts *counts, FILE *to)
 {
     if (counts->runs == 0)
@@ -187,6 +197,7 @@ static void print_counts(const struct sim_report *report, double seconds, uint32
     print_watches(&report->watches, to);
     print_sessions(&report->sessions, to);
     print_objects(&report->objects, to);
+    print_backups(&report->backups, to);
     print_roles(&report->roles, to);
     print_maps(&report->maps, to);
     print_disasters(&report->disasters, to);
@@ -202,7 +213,8 @@ void sim_report_text(const struct sim_report *report, double seconds, FILE *to)
     const uint64_t write_count = report->writes.ok;
     sim_report_setting(&report->drawn, to);
     print_counts(report, seconds, report->drawn.faults, to);
-    if (!report->drawn.objects) /* Their bytes would count as those of the few registers. */
+    if (!report->drawn.objects &&
+        !report->drawn.has_backups) /* Their bytes would count as those of the few registers. */
         fprintf(
             to,
             "costs     per write: %.2f rounds, %.2f values sent; per read: %.2f rounds, %.2f values received; %" PRIu64
