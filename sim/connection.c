@@ -97,12 +97,25 @@ void connection_send_requests(struct sim *sim, uint32_t client_index)
     }
 }
 
-void connection_ask_directly(struct sim *sim, uint32_t client_index, uint32_t host_index, const struct request *request)
+static struct transit directly_to_host(struct sim *sim, uint32_t client_index, uint32_t host_index)
 {
     struct transit like = to_host(sim, client_index, host_index);
     like.connection = CONNECTION_DIRECT;
+    return like;
+}
+
+void connection_ask_directly(struct sim *sim, uint32_t client_index, uint32_t host_index, const struct request *request)
+{
+    const struct transit like = directly_to_host(sim, client_index, host_index);
     add(sim, sim->writers[host_index], request, NULL, &like);
-    network_flush(sim, sim->writers[host_index], &like);
+}
+
+void connection_send_directly(struct sim *sim, uint32_t client_index)
+{
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const struct transit like = directly_to_host(sim, client_index, i);
+        network_flush(sim, sim->writers[i], &like);
+    }
 }
 
 bool connection_hear_reply(struct sim *sim, uint32_t client_index, uint32_t host_index, struct packet *packet)

@@ -256,9 +256,10 @@ void connection_drop_host(struct sim *sim, uint32_t host_index);
 /** Queue a request for connection_send_requests(). */
 void connection_ask(struct sim *sim, uint32_t client_index, uint32_t host_index, const struct request *request);
 void connection_send_requests(struct sim *sim, uint32_t client_index);
-/** Send a direct request of a port at once. */
+/** The same two for the direct requests of a port. No event may come between them. */
 void connection_ask_directly(struct sim *sim, uint32_t client_index, uint32_t host_index,
                              const struct request *request);
+void connection_send_directly(struct sim *sim, uint32_t client_index);
 /** Queue a reply for connection_send_replies(). */
 void connection_answer(struct sim *sim, const struct sim_caller *to, const struct reply *reply);
 void connection_send_replies(struct sim *sim, const struct sim_caller *to);

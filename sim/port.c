@@ -69,6 +69,7 @@ static void listen_until(struct port *base, uint64_t until_ns)
         port->dead_ns = until_ns == UINT64_MAX ? port->dead_ns : u64_max(port->dead_ns, until_ns);
         return;
     }
+    connection_send_directly(port->sim, port->client_index);
     process_drain(port->sim, port->client_index);
     if (until_ns > 0)
         await_news(port, until_ns);

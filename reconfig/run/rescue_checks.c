@@ -2,6 +2,7 @@
 
 #include "client/health/findings.h"
 #include "client/map/job.h"
+#include "core/plant.h"
 #include "core/text/suggest.h"
 #include "reconfig/run/proposal.h"
 #include "reconfig/run/shard_facts.h"
@@ -204,6 +205,7 @@ static enum exit_code check_shard(struct rescue_checks *checks, const struct sha
 enum exit_code rescue_checks_run(struct rescue_checks *checks)
 {
     const struct shards *shards = &checks->view->shards;
+    checks->may_force |= PLANTED(PLANT_RESCUE_WITHOUT_CONSENT);
     enum exit_code code = check_names(checks);
     if (!code)
         choose_all(checks);
@@ -212,6 +214,8 @@ enum exit_code rescue_checks_run(struct rescue_checks *checks)
         if (!checks->treatments[i].is_chosen)
             continue;
         code = check_shard(checks, &shards->at[i], &checks->treatments[i]);
+        if (PLANTED(PLANT_RESCUE_WITHOUT_RENEWAL))
+            checks->treatments[i].must_renew = rescue->must_force = false;
         rescue->may_force = checks->may_force;
         rescue->on_lost = checks->on_lost;
         for (unsigned j = 0; j < checks->change->host_count; j++)

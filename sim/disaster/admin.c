@@ -1,33 +1,29 @@
 #include "sim/disaster/admin.h"
 
-#include "reconfig/plan/remedy.h"
+#include "core/text/append.h"
+#include "reconfig/run/next_step.h"
+#include "sim/disaster/commands.h"
 #include "sim/inside.h"
 
 #include <string.h>
 
-#define REASON_FORCED "rescue --force"
-
-/* The --timeout of a command, and the time after which areg-reconfig ends a transfer that stands still. */
-#define TIMEOUT_NS (10 * SECOND)
-#define COMMAND_NS (20 * SECOND)
-/* Then `apply` and `resume` end if some registers cannot be moved. */
-#define STUCK_NS (2 * SECOND)
 /* A read of a lost register must end within this time. */
 #define PROMPT_NS (5 * SECOND)
 /* Enough for a scrub of a few registers, and for the repairs that follow. */
 #define SCRUB_NS (3 * SECOND)
+/* The admin who is told to wait looks again after a second, and then less and less often. */
+#define WAIT_NS_MAX (32 * SECOND)
 
 /* The admin takes at most so many steps while other faults go on, and so many afterwards. */
 enum { STORMY_STEP_COUNT_MAX = 8, CALM_STEP_COUNT_MAX = 40 };
 
-struct admin {
+struct person {
     struct sim *sim;
-    uint32_t process;
-    struct sim_view view;
-    struct shard_facts facts;
-    enum on_lost on_lost; /* for the next rescue, after the last one has listed lost registers */
-    bool prefers_older;   /* to writing lost registers anew, where status offers both */
-    bool is_interrupted;  /* the next command */
+    struct cluster_view view; /* of the last `status` */
+    enum on_lost on_lost;     /* for the next rescue, after the last one has listed lost registers */
+    bool prefers_older;       /* to writing lost registers anew, where status offers both */
+    bool is_stormy;           /* other faults go on */
+    uint64_t wait_ns;
 };
 
 static const char *const step_names[] = {
@@ -44,7 +40,7 @@ static const char *const step_names[] = {
     [REMEDY_START_HOSTS] = "start hosts",
 };
 
-/* ---------------------------------------------------------------- status */
+/* ---------------------------------------------------------------- new hosts */
 
 /* The hosts that answer, and are not fenced. */
 static uint64_t find_reachable(const struct sim *sim)
@@ -53,227 +49,6 @@ static uint64_t find_reachable(const struct sim *sim)
     for (uint32_t i = 0; i < sim->host_count; i++)
         hosts |= (uint64_t)(host_is_up(sim, i) && !heartbeats_is_fenced(sim, i)) << i;
     return hosts & ~disaster_absent(sim);
-}
-
-/* By the host's reply to a READ_CONFIG. */
-static enum standing find_standing(struct sim *sim, const struct config *config, unsigned member_index)
-{
-    static struct reply reply;
-    const struct member *member = &config->members[member_index];
-    const uint32_t host_index = host_of_id(sim, &member->id);
-    const struct sim_host *host = &sim->hosts[host_index];
-    const struct request probe = {.kind = MESSAGE_READ_CONFIG, .config = config->id};
-    if (disaster_absent(sim) >> host_index & 1)
-        return STANDING_GONE;
-    if (!host_is_up(sim, host_index))
-        return STANDING_DOWN;
-    if (heartbeats_is_fenced(sim, host_index))
-        return STANDING_FENCED;
-    if (member->incarnation != 0 && member->incarnation != host->incarnation)
-        return STANDING_EMPTY;
-    if (!fence_admits(host->heartbeat.fence, &probe))
-        return STANDING_STARTING;
-    struct store_txn *txn = host_begin(host, STORE_READ);
-    CHECK(replica_read(host->replica, txn, &probe, &reply) == AREG_OK);
-    store_abort(txn);
-    if (reply.status == REPLY_UNKNOWN_CONFIG)
-        return STANDING_EMPTY;
-    return heartbeats_serves(sim, host_index) ? STANDING_SERVES : STANDING_STARTING;
-}
-
-static enum transfer_fact find_transfer(const struct sim *sim, uint32_t host_index, uint32_t number)
-{
-    const struct transfer_progress *progress = &shadow_of(sim, host_index, number)->transfer;
-    if ((progress->parts_given & ~progress->parts_moved) == 0)
-        return TRANSFER_FACT_IDLE;
-    return progress->stuck_count > 0 ? TRANSFER_FACT_STUCK : TRANSFER_FACT_MOVING;
-}
-
-static bool is_successor_stuck(const struct sim *sim, uint32_t host_index, uint32_t pending)
-{
-    for (uint32_t number = 0; number < sim->config_count && pending != CONFIG_NONE; number++)
-        if (shadow_of(sim, host_index, number)->slot && find_transfer(sim, host_index, number) == TRANSFER_FACT_STUCK &&
-            sim->configs[number]->config.index == sim->configs[pending]->config.index + 1)
-            return true;
-    return false;
-}
-
-/* As aregd reports it: a configuration from before --accept-data is not retired yet. */
-static bool is_restored(const struct sim *sim, uint32_t host_index)
-{
-    const struct config_snapshot *configs = sim->hosts[host_index].snapshot;
-    for (uint32_t i = 0; i < configs->joined_count; i++)
-        if (configs->joined[i].slot <= sim->disaster.accepted_slots[host_index] &&
-            configs->joined[i].next != LINK_FINALIZED)
-            return true;
-    return false;
-}
-
-static void ask_members(struct admin *admin, uint32_t number, struct config_facts *facts)
-{
-    static struct task_status status;
-    struct sim *sim = admin->sim;
-    if (number == CONFIG_NONE)
-        return;
-    const struct sim_config *config = sim->configs[number];
-    facts->config = &config->config;
-    for (unsigned i = 0; i < config->config.member_count; i++) {
-        const struct sim_host *host = &sim->hosts[config->hosts[i]];
-        facts->standings[i] = find_standing(sim, &config->config, i);
-        if (voters_has(remedy_survivors(facts), i))
-            admin->facts.is_restored |= is_restored(sim, config->hosts[i]);
-        if (facts->standings[i] != STANDING_DOWN && facts->standings[i] != STANDING_GONE)
-            admin->facts.is_successor_stuck |= is_successor_stuck(sim, config->hosts[i], admin->view.pending);
-        if (facts->standings[i] != STANDING_SERVES)
-            continue;
-        status = (struct task_status){0};
-        tasks_status(host->tasks, TASK_LANE_MAIN, &status);
-        if (status.shard_count > 0 && status.shards[0].counts[LACK_BAD_RECORD] > 0)
-            voters_add(&facts->corrupt, i);
-        if (host_stats(host).is_full)
-            voters_add(&facts->full, i);
-        admin->facts.has_lost |= status.shard_count > 0 && status.shards[0].counts[LACK_LOST] > 0;
-        if (number == admin->view.pending && find_transfer(sim, config->hosts[i], number) > admin->facts.transfer)
-            admin->facts.transfer = find_transfer(sim, config->hosts[i], number);
-    }
-}
-
-static void log_members(struct sim *sim, const char *name, const struct config_facts *facts)
-{
-    static const char *const names[] = {"serves", "starting", "down", "gone", "empty", "fenced", "damaged"};
-    char text[MEMBER_COUNT_MAX * 32];
-    char code[CODE_TEXT_BYTES];
-    size_t used = 0;
-    for (unsigned i = 0; facts->config && i < facts->config->member_count; i++)
-        used += (size_t)snprintf(text + used, sizeof text - used, ", %.4s %s%s", facts->config->members[i].id.text,
-                                 names[facts->standings[i]], voters_has(facts->corrupt, i) ? " (corrupt)" : "");
-    if (facts->config)
-        trace_note(sim, "%s c%u %s%s", name, facts->config->index, code_print(facts->config->code, code), text);
-}
-
-static struct remedy run_status(struct admin *admin)
-{
-    struct sim *sim = admin->sim;
-    admin->view = disaster_view_of(sim, find_reachable(sim));
-    admin->facts = (struct shard_facts){0};
-    ask_members(admin, admin->view.current, &admin->facts.current);
-    ask_members(admin, admin->view.pending, &admin->facts.pending);
-    const struct remedy remedy = remedy_of(&admin->facts);
-    log_members(sim, "current", &admin->facts.current);
-    log_members(sim, "pending", &admin->facts.pending);
-    trace_note(sim, "status: %s%s%s", step_names[remedy.step], remedy.needs_force ? ", with force" : "",
-               admin->facts.has_lost ? "; values are lost" : "");
-    return remedy;
-}
-
-/* areg-reconfig scrub */
-static void run_scrub(struct sim *sim)
-{
-    const uint64_t hosts = find_reachable(sim);
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        if (!(hosts >> i & 1))
-            continue;
-        tasks_ask(sim->hosts[i].tasks, TASK_SCRUB);
-        process_drain(sim, agent_of_host(sim, i));
-    }
-    sim_pass(sim, SCRUB_NS);
-}
-
-/* ---------------------------------------------------------------- commands */
-
-/* The command dies, a survivor restarts, or a host that was taken for lost returns. */
-static void interrupt(struct admin *admin, const struct rescue *rescue)
-{
-    struct sim *sim = admin->sim;
-    const uint64_t dice = random_below(&sim->random, 3);
-    const uint64_t hosts = random_next(&sim->random);
-    if (dice == 0)
-        process_crash(sim, admin->process);
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        const bool is_absent = disaster_absent(sim) >> i & 1;
-        if (dice == 1 && hosts >> i & 1 && host_is_up(sim, i)) {
-            host_crash(sim, i);
-            host_start(sim, i);
-        }
-        if (dice == 2 && hosts >> i & 1 && is_absent && !sim->hosts[i].is_lost && !losses_is_abandoned(sim, i) &&
-            !(rescue && rescue->may_force))
-            disaster_return(sim, i);
-    }
-}
-
-static void await_change(struct sim *sim, const struct sim_change *change, uint64_t time_ns)
-{
-    const uint64_t until_ns = sim->now_ns + time_ns;
-    while (!sim->is_broken && !change->has_ended && !change->is_lost && sim_step(sim, until_ns))
-        ;
-}
-
-/* One member misses the new configuration for a while, so the others install it. */
-static void hide_successor(const struct admin *admin, uint32_t change_index)
-{
-    struct sim *sim = admin->sim;
-    const struct sim_config *config = sim->configs[admin->view.current];
-    const uint32_t host_index = config->hosts[random_below(&sim->random, config->config.member_count)];
-    disaster_await_step(sim, change_index, RECONFIGURE_INSTALLING);
-    disaster_cut_link(sim, admin->process, host_index, 1);
-    sim_pass(sim, 4 * sim->weather.delay_max_ns + 10 * MS);
-    disaster_cut_link(sim, admin->process, host_index, -1);
-}
-
-static bool is_stuck(const struct sim *sim, const struct sim_change *change)
-{
-    struct reconfigure_progress progress;
-    return !change->has_ended && !change->is_lost &&
-           client_reconfigure_progress(sim->clients[change->client_index].engine, change->engine_id, &progress) &&
-           progress.stuck_count > 0;
-}
-
-/* Force may also finish another admin's change, whose registers were moved without it. */
-static bool is_made_by_force(const struct sim *sim, uint32_t number)
-{
-    return strncmp(sim->configs[number]->config.reason, REASON_FORCED, strlen(REASON_FORCED)) == 0;
-}
-
-/* One reconfiguration of the running command. AREG_ECANCELED: the command has died. */
-static enum areg_error reconfigure(struct admin *admin, struct change_request request)
-{
-    struct sim *sim = admin->sim;
-    request.timeout_ns = TIMEOUT_NS;
-    workload_allow(sim, sim->options.op_count / 8);
-    const uint32_t change_index = reconfigurer_submit(sim, admin->process, &request);
-    const struct sim_change *change = sim->changes.items[change_index];
-    if (admin->is_interrupted && random_below(&sim->random, 2)) {
-        await_change(sim, change, draw_between(sim, 0, 30 * sim->weather.delay_max_ns + 60 * MS));
-        interrupt(admin, request.rescue);
-    } else if (request.goal == RECONFIGURE_CHANGE) {
-        hide_successor(admin, change_index);
-    }
-    for (uint64_t waited_ns = 0; waited_ns < COMMAND_NS; waited_ns += SECOND) {
-        await_change(sim, change, SECOND);
-        if (!request.rescue && waited_ns >= STUCK_NS && is_stuck(sim, change))
-            reconfigurer_cancel(sim, sim->changes.items[change_index]);
-    }
-    if (!change->has_ended)
-        process_crash(sim, admin->process);
-    if (change->is_forced && change->error == AREG_OK && change->pending == CONFIG_NONE &&
-        is_made_by_force(sim, change->current))
-        sim->disaster.forced_count = sim->configs[change->current]->config.index + 1;
-    if (change->has_ended && change->current != CONFIG_NONE)
-        admin->view = (struct sim_view){change->current, change->pending};
-    return change->has_ended ? change->error : AREG_ECANCELED;
-}
-
-static enum areg_error finish(struct admin *admin, const struct rescue *rescue)
-{
-    return reconfigure(admin, (struct change_request){.goal = RECONFIGURE_FINISH, .rescue = rescue});
-}
-
-static bool is_in(const struct wish *wish, uint32_t host_index)
-{
-    for (unsigned i = 0; i < wish->count; i++)
-        if (wish->hosts[i] == host_index)
-            return true;
-    return false;
 }
 
 static void renew(struct sim *sim, uint32_t host_index)
@@ -285,72 +60,123 @@ static void renew(struct sim *sim, uint32_t host_index)
     host_renew(sim, host_index);
 }
 
-/* A spare host, or the member's machine with a new disk. PROCESS_NONE: the configuration shrinks. */
-static uint32_t choose_successor(struct sim *sim, const struct wish *wish, uint32_t host_index,
-                                 enum successor successor)
+/* The hosts that cannot be new to the cluster. A former member can. */
+static uint64_t find_taken(const struct person *admin, const struct advised_command *advised)
 {
-    if (successor == SUCCESSOR_EMPTIED)
-        renew(sim, host_index);
-    if (successor != SUCCESSOR_OTHER)
-        return host_index;
+    const struct sim *sim = admin->sim;
+    const struct shard *shard = &admin->view.shards.at[0];
+    const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
+    uint64_t hosts = 0;
     for (uint32_t i = 0; i < sim->host_count; i++)
-        if (find_reachable(sim) >> i & 1 && !is_in(wish, i) && !(sim->disaster.named >> i & 1))
-            return i;
+        if (config_member_index(last, &sim->hosts[i].id) >= 0)
+            hosts |= disaster_bit(i);
+    for (const struct advised_host *host = advised->hosts; host < advised->hosts + advised->host_count; host++) {
+        hosts |= disaster_bit(host_of_id(sim, &host->id));
+        hosts |= host->heir ? disaster_bit(host_of_id(sim, &host->heir->id)) : 0;
+    }
+    return hosts;
+}
+
+/* For NEW@ADDRESS: a spare host, or the member's machine with a new disk. PROCESS_NONE: there is none. */
+static uint32_t find_newcomer(struct sim *sim, uint32_t host_index, uint64_t taken)
+{
+    const uint64_t spares = find_reachable(sim) & ~taken;
+    const uint64_t first = random_below(&sim->random, sim->host_count);
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const uint32_t spare = (uint32_t)((first + i) % sim->host_count);
+        if (spares >> spare & 1)
+            return spare;
+    }
     if (!sim->hosts[host_index].is_lost || !nemesis_may_renew(sim, host_index))
         return PROCESS_NONE;
     renew(sim, host_index);
     return host_index;
 }
 
-/* The last configuration, with successors for the hosts of the remedy. */
-static struct wish plan(struct admin *admin, uint32_t number, const struct remedy *remedy)
+/* Do on the hosts what the advice demands. Returns the host that takes this one's place, or PROCESS_NONE. */
+static uint32_t prepare_successor(struct sim *sim, const struct advised_host *host, uint64_t taken)
+{
+    const uint32_t host_index = host_of_id(sim, &host->id);
+    switch (host->successor) {
+    case SUCCESSOR_NONE:
+        return host->heir ? host_of_id(sim, &host->heir->id) : PROCESS_NONE;
+    case SUCCESSOR_OTHER:
+        return find_newcomer(sim, host_index, taken);
+    case SUCCESSOR_EMPTIED:
+        renew(sim, host_index);
+        break;
+    case SUCCESSOR_ITSELF:
+        break;
+    }
+    return host_index;
+}
+
+/* ---------------------------------------------------------------- commands */
+
+/* The only shard needs a code for the members that are left. */
+static void shrink_code(const struct person *admin, struct change *change)
+{
+    const struct shard *shard = &admin->view.shards.at[0];
+    const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
+    struct wish wish = {.kind = last->kind, .code = last->code, .count = last->member_count};
+    for (const struct host_change *host = change->hosts; host < change->hosts + change->host_count; host++)
+        wish.count -= host->kind == HOST_REMOVE && config_member_index(last, &host->out) >= 0;
+    if (wish.count == last->member_count || wish.count == 0)
+        return;
+    reconfigurer_fit_code(&wish);
+    change->has_code = true;
+    change->code = wish.code;
+}
+
+/* A host for which there is no successor is removed. */
+static struct typed_command fill_in(const struct person *admin, const struct advised_command *advised)
 {
     struct sim *sim = admin->sim;
-    const struct sim_config *config = sim->configs[number];
-    struct wish wish = reconfigurer_wish_of(sim, number);
-    for (unsigned i = 0; i < remedy->host_count; i++) {
-        const uint32_t host_index = host_of_id(sim, &remedy->hosts[i].id);
-        const int position = sequence_member(config, host_index);
-        const bool is_absent = disaster_absent(sim) >> host_index & 1;
-        if (position >= 0)
-            wish.hosts[position] =
-                choose_successor(sim, &wish, host_index, is_absent ? SUCCESSOR_OTHER : remedy->hosts[i].successor);
+    struct typed_command typed = {.verb = advised->verb,
+                                  .change = {.has_code = advised->has_code, .code = advised->code, .is_forced = true},
+                                  .pool = advised->pool,
+                                  .may_force = advised->is_forced,
+                                  .may_be_interrupted = admin->is_stormy};
+    uint64_t taken = find_taken(admin, advised);
+    bool lacks_successor = false;
+    for (const struct advised_host *host = advised->hosts; host < advised->hosts + advised->host_count; host++) {
+        struct host_change *change = &typed.change.hosts[typed.change.host_count++];
+        const uint32_t successor = prepare_successor(sim, host, taken);
+        *change = (struct host_change){.kind = successor == PROCESS_NONE ? HOST_REMOVE : HOST_REPLACE, .out = host->id};
+        lacks_successor |= successor == PROCESS_NONE && host->successor == SUCCESSOR_OTHER;
+        if (successor == PROCESS_NONE)
+            continue;
+        taken |= disaster_bit(successor);
+        change->in = sim->hosts[successor].id;
+        if (!host_id_equal(&change->in, &change->out))
+            memcpy(change->in_address, sim->hosts[successor].address, sizeof change->in_address);
     }
-    const unsigned count = wish.count;
-    wish.count = 0;
-    for (unsigned i = 0; i < count; i++)
-        if (wish.hosts[i] != PROCESS_NONE)
-            wish.hosts[wish.count++] = wish.hosts[i];
-    for (uint32_t i = 0; i < sim->host_count && wish.count == 0; i++)
-        if (find_reachable(sim) >> i & 1)
-            wish.hosts[wish.count++] = i;
-    reconfigurer_fit_code(&wish);
-    return wish;
+    if (lacks_successor)
+        shrink_code(admin, &typed.change);
+    typed.may_force |= typed.verb == VERB_RESCUE && typed.change.has_code && code_tolerance(typed.change.code) == 0;
+    return typed;
 }
 
-static enum areg_error change(struct admin *admin, const struct remedy *remedy, const struct rescue *rescue)
+static void log_command(struct sim *sim, const struct typed_command *typed)
 {
-    const uint32_t last = admin->view.pending != CONFIG_NONE ? admin->view.pending : admin->view.current;
-    const struct wish wish = plan(admin, last, remedy);
-    char reason[32];
-    snprintf(reason, sizeof reason, REASON_FORCED " %u", admin->sim->changes.count);
-    return reconfigure(admin, (struct change_request){.goal = RECONFIGURE_CHANGE,
-                                                      .wish = &wish,
-                                                      .reason = rescue && rescue->may_force ? reason : NULL,
-                                                      .expected = last,
-                                                      .rescue = rescue});
+    static const char *const verbs[] = {[VERB_RESUME] = "resume", [VERB_REPLACE] = "apply", [VERB_RESCUE] = "rescue"};
+    char words[SIM_WHY_BYTES] = "";
+    char code[CODE_TEXT_BYTES];
+    for (unsigned i = 0; i < typed->change.host_count; i++) {
+        const struct host_change *host = &typed->change.hosts[i];
+        text_append(words, sizeof words, " %s%s%s", host->out.text, host->in.text[0] ? "=" : "", host->in.text);
+    }
+    if (typed->change.has_code)
+        text_append(words, sizeof words, " --code %s", code_print(typed->change.code, code));
+    if (typed->on_lost != ON_LOST_KEEP)
+        text_append(words, sizeof words, " --on-lost %s", typed->on_lost == ON_LOST_OLDER ? "older" : "delete");
+    trace_note(sim, "the admin runs: %s%s%s", verbs[typed->verb], words, typed->may_force ? " --force" : "");
 }
 
-/* Whether the last configuration still has one of the remedy's hosts as a member that does not serve. */
-static bool has_casualty(struct admin *admin, const struct remedy *remedy)
+static enum exit_code run(const struct person *admin, const struct typed_command *typed)
 {
-    const struct config *config = &admin->sim->configs[admin->view.current]->config;
-    for (unsigned i = 0; i < remedy->host_count; i++) {
-        const int position = config_member_index(config, &remedy->hosts[i].id);
-        if (position >= 0 && find_standing(admin->sim, config, (unsigned)position) != STANDING_SERVES)
-            return true;
-    }
-    return false;
+    log_command(admin->sim, typed);
+    return commands_run(admin->sim, typed);
 }
 
 static void switch_off_unreachable(struct sim *sim)
@@ -361,46 +187,60 @@ static void switch_off_unreachable(struct sim *sim)
 }
 
 /* As --force demands, the named hosts are switched off, other commands are ended, and all clients are restarted. */
-static void run_rescue(struct admin *admin, const struct remedy *remedy, enum on_lost on_lost)
+static enum exit_code run_with_force(struct person *admin, const struct typed_command *typed)
 {
     struct sim *sim = admin->sim;
-    struct disaster *disaster = &sim->disaster;
-    struct rescue rescue = {.host_count = remedy->host_count,
-                            .may_force = remedy->needs_force,
-                            .must_force = admin->facts.is_restored,
-                            .on_lost = on_lost};
-    const uint32_t index = admin->facts.current.config->index + 1;
-    disaster->named = 0;
-    for (unsigned i = 0; i < remedy->host_count; i++) {
-        const uint32_t host_index = host_of_id(sim, &remedy->hosts[i].id);
-        rescue.hosts[i] = remedy->hosts[i].id;
-        disaster->named |= UINT64_C(1) << host_index;
-    }
-    if (rescue.may_force) {
-        switch_off_unreachable(sim);
-        process_crash_all(sim, admin->process);
-    }
-    sim->report->disasters.rescues++;
-    sim->report->disasters.forced += rescue.may_force;
-    sim->report->disasters.with_on_lost += on_lost != ON_LOST_KEEP;
-    enum areg_error error = finish(admin, &rescue);
-    /* The transfer of an interrupted rescue was forced from its start. */
-    if (sim->configs[admin->view.current]->config.index >= index && is_made_by_force(sim, admin->view.current))
-        rescue.must_force = false;
-    const bool must_renew =
-        rescue.must_force || (on_lost != ON_LOST_KEEP && admin->facts.has_lost && !admin->facts.pending.config);
-    if (error == AREG_OK && (admin->view.pending != CONFIG_NONE || must_renew || has_casualty(admin, remedy)))
-        error = change(admin, remedy, &rescue);
-    if (rescue.may_force)
-        process_crash_all(sim, 0);
-    if (error == AREG_ECORRUPT || error == AREG_OK)
-        admin->on_lost = error == AREG_OK ? ON_LOST_KEEP : on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : ON_LOST_DELETE;
+    sim->report->disasters.forced++;
+    switch_off_unreachable(sim);
+    process_crash_all(sim, sim->options.client_count);
+    const enum exit_code code = run(admin, typed);
+    process_crash_all(sim, 0);
+    return code;
 }
 
-static bool has_gone_member(const struct config_facts *facts)
+static void run_rescue(struct person *admin, const struct advised_command *advised, enum on_lost on_lost)
 {
-    for (unsigned i = 0; facts->config && i < facts->config->member_count; i++)
-        if (facts->standings[i] == STANDING_GONE)
+    struct sim *sim = admin->sim;
+    struct typed_command typed = fill_in(admin, advised);
+    typed.on_lost = on_lost;
+    sim->report->disasters.rescues++;
+    sim->report->disasters.with_on_lost += typed.on_lost != ON_LOST_KEEP;
+    if (typed.may_force && typed.change.host_count > 0 && random_below(&sim->random, 4) == 0) {
+        struct typed_command timid = typed; /* A careful admin first tries to do without force. */
+        timid.may_force = false;
+        if (commands_run(sim, &timid) != EXIT_CODE_REFUSED)
+            return;
+    }
+    const enum exit_code code = typed.may_force ? run_with_force(admin, &typed) : run(admin, &typed);
+    if (code == EXIT_CODE_OK)
+        admin->on_lost = ON_LOST_KEEP;
+    else if (code == EXIT_CODE_STOPPED) /* It has listed lost registers. */
+        admin->on_lost = on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : ON_LOST_DELETE;
+}
+
+static void run_advised(struct person *admin, const struct advised_command *advised)
+{
+    if (advised->verb == VERB_RESCUE) {
+        run_rescue(admin, advised, admin->on_lost);
+        return;
+    }
+    const struct typed_command typed = fill_in(admin, advised);
+    run(admin, &typed);
+}
+
+static void run_scrub(struct sim *sim)
+{
+    commands_scrub(sim);
+    sim_pass(sim, SCRUB_NS);
+}
+
+/* ---------------------------------------------------------------- lost registers */
+
+static bool has_gone_member(const struct person *admin)
+{
+    const struct sim *sim = admin->sim;
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (disaster_absent(sim) >> i & 1 && shards_have_host(&admin->view.shards, &sim->hosts[i].id))
             return true;
     return false;
 }
@@ -409,7 +249,7 @@ static bool has_gone_member(const struct config_facts *facts)
  * areg get, put or del. A read waits for members that are gone, so then its timeout counts as AREG_ECORRUPT.
  * AREG_ECANCELED: the process has died.
  */
-static enum areg_error run_access(const struct admin *admin, enum client_op_kind kind, uint32_t key_index)
+static enum areg_error run_access(const struct person *admin, enum client_op_kind kind, uint32_t key_index)
 {
     struct sim *sim = admin->sim;
     const struct op_request request = {.kind = kind, .key_index = key_index, .value_bytes = 8, .timeout_ns = PROMPT_NS};
@@ -417,8 +257,7 @@ static enum areg_error run_access(const struct admin *admin, enum client_op_kind
     while (!sim->is_broken && !sim->ops[op_index].has_ended && !sim->ops[op_index].is_lost && sim_step(sim, UINT64_MAX))
         ;
     const enum areg_error error = sim->ops[op_index].has_ended ? sim->ops[op_index].error : AREG_ECANCELED;
-    if (kind == CLIENT_GET && error == AREG_EUNAVAIL && sim->nemesis.is_over &&
-        (has_gone_member(&admin->facts.current) || has_gone_member(&admin->facts.pending)))
+    if (kind == CLIENT_GET && error == AREG_EUNAVAIL && sim->nemesis.is_over && has_gone_member(admin))
         return AREG_ECORRUPT;
     const bool is_well =
         error == AREG_OK || (kind == CLIENT_GET && (error == AREG_ENOTFOUND || error == AREG_ECORRUPT));
@@ -428,12 +267,14 @@ static enum areg_error run_access(const struct admin *admin, enum client_op_kind
     return error;
 }
 
-static void replace_lost(struct admin *admin, const struct remedy *remedy)
+static void replace_lost(struct person *admin, const struct advice *advice)
 {
     struct sim *sim = admin->sim;
-    if (remedy->needs_rescue || (admin->prefers_older && admin->on_lost != ON_LOST_DELETE)) {
-        const struct remedy rescue = remedy->needs_rescue ? *remedy : remedy_rescue(&admin->facts);
-        run_rescue(admin, &rescue, admin->on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : admin->on_lost);
+    const bool keeps_older =
+        admin->prefers_older && admin->on_lost != ON_LOST_DELETE && advice->keep_older.verb != VERB_NONE;
+    if (advice->remedy.needs_rescue || keeps_older) {
+        run_rescue(admin, advice->remedy.needs_rescue ? &advice->command : &advice->keep_older,
+                   admin->on_lost == ON_LOST_KEEP ? ON_LOST_OLDER : admin->on_lost);
         return;
     }
     switch_off_unreachable(sim); /* The admin borrows a client, and must reach only hosts that others reach. */
@@ -447,15 +288,20 @@ static void replace_lost(struct admin *admin, const struct remedy *remedy)
     }
     expiry_replace_lost(sim);
     transactions_free_lost(sim, PROMPT_NS / MS);
-    if (admin->view.pending != CONFIG_NONE)
-        (void)finish(admin, NULL);
+    if (advice->command.verb != VERB_NONE)
+        run_advised(admin, &advice->command);
     else
         run_scrub(sim);
 }
 
+/* ---------------------------------------------------------------- steps */
+
 static void accept_data(struct sim *sim, uint32_t host_index)
 {
-    host_crash(sim, host_index);
+    if (disaster_absent(sim) >> host_index & 1)
+        return;
+    if (host_is_up(sim, host_index))
+        host_crash(sim, host_index);
     disaster_accept(sim, host_index);
     host_start(sim, host_index);
 }
@@ -469,29 +315,62 @@ static void accept_unnoticed(struct sim *sim)
             accept_data(sim, i);
 }
 
-static void take_step(struct admin *admin, const struct remedy *remedy)
+/* Hosts that go back to kept data must meet no host that knows a later configuration. */
+static void accept_advised(struct sim *sim, uint64_t hosts, enum acceptance acceptance)
+{
+    for (uint32_t i = 0; i < sim->host_count && acceptance == ACCEPT_KEPT; i++) {
+        const bool is_spare = i >= sim->options.host_count && sim->hosts[i].config_count == 0;
+        if (is_spare)
+            renew(sim, i);
+        else if (!(hosts >> i & 1))
+            disaster_switch_off(sim, i);
+    }
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (hosts >> i & 1)
+            accept_data(sim, i);
+}
+
+static uint64_t hosts_of(const struct sim *sim, const struct remedy *remedy)
+{
+    uint64_t hosts = 0;
+    for (unsigned i = 0; i < remedy->host_count; i++)
+        hosts |= disaster_bit(host_of_id(sim, &remedy->hosts[i].id));
+    return hosts;
+}
+
+static void wait_a_while(struct person *admin)
+{
+    sim_pass(admin->sim, admin->wait_ns);
+    admin->wait_ns = u64_min(2 * admin->wait_ns, WAIT_NS_MAX);
+}
+
+/* Hosts that run are only out of reach for a while. */
+static void start_hosts(struct person *admin, uint64_t hosts)
 {
     struct sim *sim = admin->sim;
-    switch (remedy->step) {
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if ((hosts & ~disaster_absent(sim)) >> i & 1 && !host_is_up(sim, i))
+            host_start(sim, i);
+}
+
+static void take_step(struct person *admin, const struct advice *advice)
+{
+    struct sim *sim = admin->sim;
+    const uint64_t hosts = hosts_of(sim, &advice->remedy);
+    switch (advice->remedy.step) {
     case REMEDY_START_HOSTS:
-        for (unsigned i = 0; i < remedy->host_count; i++)
-            host_start(sim, host_of_id(sim, &remedy->hosts[i].id));
+        start_hosts(admin, hosts);
         break;
     case REMEDY_ACCEPT_DATA:
-        for (unsigned i = 0; i < remedy->host_count; i++)
-            accept_data(sim, host_of_id(sim, &remedy->hosts[i].id));
+        accept_advised(sim, hosts, advice->acceptance);
         break;
     case REMEDY_RESCUE:
-        run_rescue(admin, remedy, admin->on_lost);
-        break;
     case REMEDY_RESUME:
-        (void)finish(admin, NULL);
-        break;
     case REMEDY_REPLACE_HOSTS:
-        (void)change(admin, remedy, NULL);
+        run_advised(admin, &advice->command);
         break;
     case REMEDY_REPLACE_LOST:
-        replace_lost(admin, remedy);
+        replace_lost(admin, advice);
         break;
     case REMEDY_NONE:
         accept_unnoticed(sim);
@@ -501,50 +380,84 @@ static void take_step(struct admin *admin, const struct remedy *remedy)
     case REMEDY_WAIT_FOR_HOSTS:
     case REMEDY_MAKE_ROOM: /* Disks are full only for a while. */
     case REMEDY_START_OVER:
-        sim_pass(sim, SECOND);
+        wait_a_while(admin);
         break;
     }
+}
+
+/* NULL: `status` has failed. The admin knows which hosts cannot be brought back. */
+static const struct advice *run_status(struct person *admin, struct next_step *next)
+{
+    struct sim *sim = admin->sim;
+    view_drop(&admin->view);
+    if (!commands_status(sim, &admin->view))
+        return NULL;
+    next_step_take(&admin->view, NULL, next);
+    const bool are_gone = (hosts_of(sim, &next->first.remedy) & ~disaster_absent(sim)) == 0;
+    const struct advice *advice = are_gone && next->if_gone.remedy.step != REMEDY_NONE ? &next->if_gone : &next->first;
+    char hosts[SIM_WHY_BYTES] = "";
+    for (unsigned i = 0; i < advice->remedy.host_count; i++)
+        text_append(hosts, sizeof hosts, " %s", advice->remedy.hosts[i].id.text);
+    trace_note(sim, "status: %s%s", step_names[advice->remedy.step], hosts);
+    return advice;
 }
 
 /* ---------------------------------------------------------------- recovery */
 
 /* Only a new cluster helps, so no value may have been left. */
-static void check_start_over(const struct admin *admin)
+static void check_start_over(struct sim *sim)
 {
-    struct sim *sim = admin->sim;
     for (uint32_t i = 0; i < sim->options.key_count; i++)
         if (!tag_is_zero(sim->losses.remnants[i].version))
             broken(sim, "survival", "status says to start over, although %s had k fragments", sim->keys[i].text);
     sim->report->disasters.started_over = 1;
 }
 
-bool admin_recover(struct sim *sim)
+/* Returns the step at which the admin stops, after `status` has named it twice: REMEDY_NONE, or REMEDY_START_OVER. */
+static enum remedy_step follow_status(struct person *admin)
 {
-    struct admin admin = {
-        .sim = sim, .process = sim->options.client_count, .prefers_older = random_below(&sim->random, 2)};
+    static struct next_step next;
+    struct sim *sim = admin->sim;
     const uint64_t stormy_count = draw_between(sim, 0, STORMY_STEP_COUNT_MAX);
+    const uint64_t all_hosts = UINT64_MAX >> (64 - sim->host_count);
     enum remedy_step before = REMEDY_RESCUE;
-    sim_pass(sim, draw_scale(sim, 1 * MS, 3 * SECOND));
     for (uint64_t i = 0; i < stormy_count + CALM_STEP_COUNT_MAX && !sim->is_broken; i++) {
         if (i == stormy_count)
             disaster_calm(sim);
-        admin.is_interrupted = i < stormy_count;
-        const struct remedy remedy = run_status(&admin);
-        if (i > stormy_count && remedy.step == before && remedy.step == REMEDY_NONE &&
-            !(sim->losses.set_back & find_reachable(sim)))
-            return true;
-        if (i > stormy_count && remedy.step == before && remedy.step == REMEDY_START_OVER) {
-            check_start_over(&admin);
-            return false;
+        admin->is_stormy = i < stormy_count;
+        const struct advice *advice = run_status(admin, &next);
+        if (!advice && (all_hosts & ~disaster_absent(sim)) == 0 && !admin->is_stormy)
+            return REMEDY_START_OVER;
+        if (!advice) {
+            start_hosts(admin, all_hosts);
+            continue;
         }
-        process_crash(sim, admin.process);
-        take_step(&admin, &remedy);
-        before = remedy.step;
+        const enum remedy_step step = advice->remedy.step;
+        const bool is_healthy = step == REMEDY_NONE && !(sim->losses.set_back & find_reachable(sim));
+        if (i > stormy_count && step == before && (is_healthy || step == REMEDY_START_OVER))
+            return step;
+        if (step != before)
+            admin->wait_ns = SECOND;
+        take_step(admin, advice);
+        before = step;
         sim_pass(sim, draw_scale(sim, 1 * MS, 200 * MS));
     }
     broken(sim, "remedy", "the cluster is not healthy after %d steps without faults; status still says: %s",
            CALM_STEP_COUNT_MAX, step_names[before]);
-    return false;
+    return before;
+}
+
+bool admin_recover(struct sim *sim)
+{
+    struct person admin = {.sim = sim, .prefers_older = random_below(&sim->random, 2), .wait_ns = SECOND};
+    sim_pass(sim, draw_scale(sim, 1 * MS, 3 * SECOND));
+    const enum remedy_step step = follow_status(&admin);
+    view_drop(&admin.view);
+    if (step == REMEDY_START_OVER)
+        check_start_over(sim);
+    if (step == REMEDY_NONE)
+        commands_check_health(sim);
+    return step == REMEDY_NONE && !sim->is_broken;
 }
 
 /* Whether a host has recorded the incarnation of this member of genesis. A copy may be older than that. */

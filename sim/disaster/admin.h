@@ -1,6 +1,7 @@
 /*
- * The admin of a run with a disaster. Like a reader of `areg-reconfig status`, it looks only at what the hosts within
- * its reach report, asks reconfig/plan/remedy.h for the next step, takes that step, and looks again.
+ * The admin of a run with a disaster. It runs `areg-reconfig status`, takes the step that this names, and looks again.
+ * The commands are the real ones (commands.h). This file does what is left to a person: it starts and accepts hosts,
+ * finds new ones, and writes lost registers anew.
  */
 #ifndef SIM_DISASTER_ADMIN_H
 #define SIM_DISASTER_ADMIN_H

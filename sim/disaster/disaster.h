@@ -20,7 +20,6 @@ struct disaster {
     uint64_t off;                          /* hosts that stay down, with or without their disks */
     uint64_t cut_off;                      /* hosts that run, and that only clients reach */
     uint32_t accepted_slots[SIM_HOST_MAX]; /* the last slot that each host had at --accept-data; 0: none */
-    uint64_t named;                        /* by the last rescue */
     uint32_t forced_count; /* configurations up to the one that the last forced rescue has finalized; 0: none */
 };
 

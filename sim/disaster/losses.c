@@ -81,6 +81,16 @@ void losses_allow_rescue(struct sim *sim, const struct rescue *rescue)
     sequence_rewind(sim);
 }
 
+/* Force may also finish another admin's change, whose registers were moved without it. */
+void losses_watch_change(struct sim *sim, const struct sim_change *change)
+{
+    if (!change->is_forced || change->error != AREG_OK || change->pending != CONFIG_NONE)
+        return;
+    const struct config *config = &sim->configs[change->current]->config;
+    if (strcmp(config->reason, RESCUE_REASON_FORCED) == 0)
+        sim->disaster.forced_count = config->index + 1;
+}
+
 /* ---------------------------------------------------------------- remnants */
 
 /** What the members of one configuration have of one tag. */

@@ -11,6 +11,7 @@
 #include "sim/sim.h"
 
 struct sim;
+struct sim_change;
 struct sim_op;
 
 enum lapse {
@@ -68,6 +69,9 @@ void losses_allow_restore(struct sim *sim);
 void losses_allow_force(struct sim *sim);
 /** An admin begins this rescue. */
 void losses_allow_rescue(struct sim *sim, const struct rescue *rescue);
+
+/** A reconfiguration has ended. */
+void losses_watch_change(struct sim *sim, const struct sim_change *change);
 
 /**
  * Right after the disaster: find the values that must survive, without counting on the `absent` hosts. `filled` is the

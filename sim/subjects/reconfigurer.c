@@ -496,6 +496,8 @@ void reconfigurer_end(struct sim *sim, uint32_t change_index, const struct clien
     if (!done->later_serial || !sim_has_map(sim))
         check_error(sim, change);
     check_end(sim, change_index, done);
+    if (sim->options.has_disaster && !sim->is_broken)
+        losses_watch_change(sim, change);
 }
 
 void reconfigurer_died(struct sim *sim, uint32_t client_index)

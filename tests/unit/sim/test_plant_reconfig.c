@@ -34,6 +34,7 @@ static void expect_found(enum plant plant, const char *code, unsigned seed_count
     struct sim_options options = {.seed = search_seed(),
                                   .has_disaster = true,
                                   .has_faults = true,
+                                  .spare_count = 3, /* so that a rescue seldom needs force for its code */
                                   .client_count = 1,
                                   .key_count = 8,
                                   .op_count = 100};
@@ -56,6 +57,20 @@ static void a_rescue_that_reads_an_open_survivor_is_found(void **state)
     expect_found(PLANT_RESCUE_OPEN_SURVIVOR, "rs:9,5", 15);
 }
 
+static void bugs_in_the_checks_of_a_rescue_are_found(void **state)
+{
+    (void)state;
+    expect_found(PLANT_RESCUE_WITHOUT_CONSENT, "rs:5,3", 15);
+    expect_found(PLANT_RESCUE_WITHOUT_RENEWAL, "rs:5,3", 8);
+}
+
+static void bugs_in_the_advice_of_status_are_found(void **state)
+{
+    (void)state;
+    expect_found(PLANT_ADVICE_WITHOUT_FORCE, "rs:5,3", 4);
+    expect_found(PLANT_ADVICE_IGNORES_RESTORE, "rs:5,3", 8);
+}
+
 static void nothing_is_found_where_nothing_is_planted(void **state)
 {
     (void)state;
@@ -70,6 +85,8 @@ int main(void)
         cmocka_unit_test(every_planted_bug_is_found),
         cmocka_unit_test(a_rescue_that_moves_an_older_value_is_found),
         cmocka_unit_test(a_rescue_that_reads_an_open_survivor_is_found),
+        cmocka_unit_test(bugs_in_the_checks_of_a_rescue_are_found),
+        cmocka_unit_test(bugs_in_the_advice_of_status_are_found),
         cmocka_unit_test(nothing_is_found_where_nothing_is_planted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,284 @@
+#include "sim/disaster/commands.h"
+
+#include "client/health/settle.h"
+#include "client/port/direct.h"
+#include "reconfig/run/apply.h"
+#include "reconfig/run/rescue.h"
+#include "reconfig/run/resume.h"
+#include "sim/inside.h"
+
+/* The --timeout of `status` and of the other commands, and the time after which the admin kills a command. */
+#define QUICK_NS (5 * SECOND)
+#define TIMEOUT_NS (10 * SECOND)
+#define COMMAND_NS (60 * SECOND)
+
+enum mishap {
+    MISHAP_NONE,
+    MISHAP_INTERRUPTION, /* at `due_ns` */
+    MISHAP_TO_HIDE,      /* one member will miss the new configuration, so that the others install it */
+    MISHAP_HIDDEN,       /* it does so until `due_ns` */
+};
+
+struct command {
+    struct admin admin;
+    struct inquiry inquiry;
+    struct console console;
+    struct sim_port port;
+    const struct typed_command *typed; /* NULL: the command only looks */
+    uint64_t end_ns;
+    uint32_t seen_count; /* of sim->changes */
+
+    enum mishap mishap;
+    uint64_t due_ns;
+    const struct sim_change *change; /* that the mishap is for */
+    uint32_t hidden_host;
+};
+
+/* ---------------------------------------------------------------- mishaps */
+
+/* The command dies, survivors restart, or hosts that were taken for lost return. */
+static void interrupt(const struct command *command)
+{
+    struct sim *sim = command->port.sim;
+    const uint64_t dice = random_below(&sim->random, 3);
+    const uint64_t hosts = random_next(&sim->random);
+    if (dice == 0)
+        process_crash(sim, command->port.client_index);
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        const bool is_absent = disaster_absent(sim) >> i & 1;
+        if (dice == 1 && hosts >> i & 1 && host_is_up(sim, i)) {
+            host_crash(sim, i);
+            host_start(sim, i);
+        }
+        if (dice == 2 && hosts >> i & 1 && is_absent && !sim->hosts[i].is_lost && !losses_is_abandoned(sim, i) &&
+            !command->typed->may_force)
+            disaster_return(sim, i);
+    }
+}
+
+/* The command has begun to change a shard. */
+static void draw_mishap(struct command *command, const struct sim_change *change)
+{
+    struct sim *sim = command->port.sim;
+    workload_allow(sim, sim->options.op_count / 8);
+    if (command->mishap != MISHAP_NONE)
+        return;
+    command->change = change;
+    if (command->typed->may_be_interrupted && random_below(&sim->random, 1 + sim->sequences.count) == 0) {
+        command->mishap = MISHAP_INTERRUPTION;
+        command->due_ns = sim->now_ns + draw_between(sim, 0, 30 * sim->weather.delay_max_ns + 200 * MS);
+    } else if (change->goal == RECONFIGURE_CHANGE) {
+        command->mishap = MISHAP_TO_HIDE;
+    }
+}
+
+static void hide_successor(struct command *command)
+{
+    struct sim *sim = command->port.sim;
+    struct reconfigure_progress progress;
+    if (!client_reconfigure_progress(command->port.port.engine, command->change->engine_id, &progress)) {
+        command->mishap = MISHAP_NONE;
+    } else if (progress.step >= RECONFIGURE_INSTALLING) {
+        const struct sim_config *config = sim->configs[command->change->expected];
+        command->mishap = MISHAP_HIDDEN;
+        command->due_ns = sim->now_ns + 4 * sim->weather.delay_max_ns + 10 * MS;
+        command->hidden_host = config->hosts[random_below(&sim->random, config->config.member_count)];
+        disaster_cut_link(sim, command->port.client_index, command->hidden_host, 1);
+    }
+}
+
+static void end_mishap(struct command *command)
+{
+    if (command->mishap == MISHAP_HIDDEN)
+        disaster_cut_link(command->port.sim, command->port.client_index, command->hidden_host, -1);
+    command->mishap = MISHAP_NONE;
+}
+
+/* After each event during the command. */
+static void disturb(void *arg)
+{
+    struct command *command = arg;
+    struct sim *sim = command->port.sim;
+    if (sim->now_ns >= command->end_ns && !command->port.is_dead)
+        process_crash(sim, command->port.client_index);
+    if (command->port.is_dead)
+        return;
+    while (command->seen_count < sim->changes.count) {
+        const struct sim_change *change = sim->changes.items[command->seen_count++];
+        if (change->client_index == command->port.client_index && change->goal != RECONFIGURE_LOOK)
+            draw_mishap(command, change);
+    }
+    if (command->mishap == MISHAP_TO_HIDE) {
+        hide_successor(command);
+    } else if (command->mishap != MISHAP_NONE && sim->now_ns >= command->due_ns) {
+        if (command->mishap == MISHAP_INTERRUPTION)
+            interrupt(command);
+        end_mishap(command);
+    }
+}
+
+/* ---------------------------------------------------------------- a command's process */
+
+static void tell(const struct admin *admin, enum tone tone, enum exit_code code, const char *text)
+{
+    const struct command *command = (const struct command *)admin;
+    (void)tone;
+    (void)code;
+    if (!command->port.is_dead)
+        trace_note(command->port.sim, "areg-reconfig: %s", text);
+}
+
+static void begin(struct command *command, struct sim *sim, const struct typed_command *typed)
+{
+    *command = (struct command){
+        .admin = {.inquiry = &command->inquiry, .console = &command->console, .pool_name = typed ? typed->pool : NULL},
+        .inquiry = {.port = &command->port.port,
+                    .timeout_ns = typed ? TIMEOUT_NS : QUICK_NS,
+                    .answer_ns_max = QUICK_NS},
+        .console = silent_console,
+        .typed = typed,
+        .end_ns = sim->now_ns + COMMAND_NS,
+        .seen_count = sim->changes.count,
+    };
+    command->console.tell = tell;
+    sim_port_open(&command->port, sim, sim->options.client_count);
+    command->port.on_step = disturb;
+    command->port.arg = command;
+}
+
+/* Returns whether the command has lived to its end. */
+static bool end(struct command *command)
+{
+    const bool has_lived = !command->port.is_dead;
+    end_mishap(command);
+    inquiry_fini(&command->inquiry);
+    sim_port_close(&command->port);
+    return has_lived;
+}
+
+bool commands_status(struct sim *sim, struct cluster_view *view)
+{
+    static struct command command;
+    begin(&command, sim, NULL);
+    const bool has_looked = admin_take_view(&command.admin, VIEW_MEMBERS_LIST, view) == EXIT_CODE_OK;
+    if (has_looked)
+        settle_view(&command.inquiry, view);
+    return end(&command) && has_looked;
+}
+
+void commands_scrub(struct sim *sim)
+{
+    static struct command command;
+    const struct request scrub = {.kind = MESSAGE_SCRUB, .scrub.reads_fragments = true};
+    struct direct direct = {.port = &command.port.port};
+    begin(&command, sim, NULL);
+    for (uint32_t i = 0; i < sim->host_count; i++) {
+        direct_add_host(&direct, sim->hosts[i].address, DIRECT_QUICK);
+        direct_add(&direct, i, &scrub, NULL);
+    }
+    CHECK(direct_run(&direct, inquiry_answer_ns(&command.inquiry)) == AREG_OK);
+    direct_fini(&direct);
+    end(&command);
+}
+
+/* ---------------------------------------------------------------- what a command claims */
+
+/* Whether the host has this configuration from before --accept-data. */
+static bool is_restored(const struct sim *sim, uint32_t host_index, uint32_t number)
+{
+    const uint32_t slot = shadow_of(sim, host_index, number)->slot;
+    return slot != 0 && slot <= sim->disaster.accepted_slots[host_index];
+}
+
+/* What is wrong with this member of a finalized configuration; NULL: nothing. */
+static const char *find_defect(const struct sim *sim, uint32_t number, unsigned member_index)
+{
+    const uint32_t host_index = sim->configs[number]->hosts[member_index];
+    if (sequence_has_forgotten(sim, number, member_index))
+        return "has lost its data";
+    if (disaster_absent(sim) >> host_index & 1)
+        return "is gone";
+    return is_restored(sim, host_index, number) ? "has it from a restored copy" : NULL;
+}
+
+/* Whether the command has promised that the shard no longer depends on what this member had. */
+static bool is_promised(const struct sim *sim, const struct typed_command *typed, uint32_t number, uint32_t host_index)
+{
+    return !typed || change_takes_out(&typed->change, &sim->hosts[host_index].id) ||
+           (typed->may_force && is_restored(sim, host_index, number));
+}
+
+/* Without `typed`, for all members. */
+static void check_members(struct sim *sim, const struct typed_command *typed, const char *claim)
+{
+    for (uint32_t i = 0; i < sim->sequences.count; i++) {
+        const struct sequence *sequence = sequence_at(sim, i);
+        const uint32_t number = sequence_base(sequence);
+        const struct sim_config *config = sim->configs[number];
+        for (unsigned j = 0; j < config->config.member_count; j++) {
+            const char *defect = is_promised(sim, typed, number, config->hosts[j]) ? find_defect(sim, number, j) : NULL;
+            if (defect)
+                broken(sim, "result", "%s, but %s, a member of %s, %s", claim, host_name(sim, config->hosts[j]),
+                       sequence_describe(sim, number).text, defect);
+        }
+    }
+}
+
+void commands_check_health(struct sim *sim)
+{
+    check_members(sim, NULL, "status advises nothing");
+}
+
+/* `known_count`: the configurations that the only shard had before the command, including a pending one. */
+static void check_success(struct sim *sim, const struct typed_command *typed, uint32_t known_count)
+{
+    if (!typed->pool)
+        check_members(sim, typed, "a command has succeeded");
+    if (typed->verb == VERB_RESUME && sim->sequence->base + 1 < known_count)
+        broken(sim, "result", "resume has succeeded, but %s is still pending",
+               sequence_describe(sim, sequence_last(sim->sequence)).text);
+}
+
+/* Only the operations of a rescue begin a lapse during a command. */
+static void check_consent(struct sim *sim, const struct typed_command *typed, enum lapse before)
+{
+    const enum lapse allowed = typed->may_force                 ? LAPSE_ALL
+                               : typed->on_lost != ON_LOST_KEEP ? LAPSE_VALUES
+                                                                : LAPSE_NONE;
+    if (sim->losses.lapse > before && sim->losses.lapse > allowed)
+        broken(sim, "consent", "a command gives up guarantees without %s",
+               sim->losses.lapse == LAPSE_ALL ? "--force" : "--on-lost");
+}
+
+/* ---------------------------------------------------------------- commands that change */
+
+static enum exit_code run_procedure(struct admin *admin, const struct typed_command *typed)
+{
+    if (typed->verb == VERB_RESCUE)
+        return rescue_run(admin, &(struct rescue_request){.change = typed->change,
+                                                          .may_force = typed->may_force,
+                                                          .on_lost = typed->on_lost});
+    if (typed->verb == VERB_RESUME)
+        return resume_run(admin, (struct pace){.sets_paused = true});
+    return apply_carry_out(
+        &(struct apply){.admin = admin, .flags = &(struct edit_flags){.reason = ""}, .change = typed->change});
+}
+
+enum exit_code commands_run(struct sim *sim, const struct typed_command *typed)
+{
+    static struct command command;
+    begin(&command, sim, typed);
+    const enum lapse lapse = sim->losses.lapse;
+    const bool is_alone = sim->changes.open_count == 0;
+    const uint32_t known_count = sim->sequence->count;
+    const enum exit_code code = run_procedure(&command.admin, typed);
+    const bool has_lived = end(&command);
+    if (has_lived)
+        trace_note(sim, "the command exits with %d", (int)code);
+    else
+        trace_note(sim, "the command has died");
+    check_consent(sim, typed, lapse);
+    if (has_lived && code == EXIT_CODE_OK && is_alone)
+        check_success(sim, typed, known_count);
+    return has_lived ? code : EXIT_CODE_UNKNOWN_OUTCOME;
+}

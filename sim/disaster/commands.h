@@ -1,0 +1,34 @@
+/*
+ * The commands of the simulated admin. Each is a process of its own, which runs a procedure of areg-reconfig
+ * (reconfig/run/) on the simulator's port. This file also disturbs the commands, and checks what they claim.
+ */
+#ifndef SIM_DISASTER_COMMANDS_H
+#define SIM_DISASTER_COMMANDS_H
+
+#include "core/exit_code.h"
+#include "core/rescue.h"
+#include "reconfig/plan/change.h"
+#include "reconfig/run/advised_command.h"
+
+struct sim;
+
+/** An advised command, after the admin has filled in the new hosts. */
+struct typed_command {
+    enum advised_verb verb; /* VERB_RESCUE, VERB_RESUME, or VERB_REPLACE for any `apply` */
+    struct change change;
+    const char *pool; /* NULL: all */
+    bool may_force;
+    enum on_lost on_lost;
+    bool may_be_interrupted; /* it may die, survivors may restart, and hosts that were taken for lost may return */
+};
+
+/** The look of `status`. False: it has failed, or died. Call view_drop() in any case. */
+bool commands_status(struct sim *sim, struct cluster_view *view);
+/** Ask all hosts to scrub, without waiting for the end. */
+void commands_scrub(struct sim *sim);
+/** A command that has died returns EXIT_CODE_UNKNOWN_OUTCOME. */
+enum exit_code commands_run(struct sim *sim, const struct typed_command *typed);
+/** `status` advises nothing: check on the disks that all shards are in order. */
+void commands_check_health(struct sim *sim);
+
+#endif
