@@ -94,6 +94,18 @@ static bool is_wanted(const struct config *wanted, const struct config *last, co
                              wanted->members[position].incarnation == last->members[before].incarnation);
 }
 
+/* A c0 of the cluster file names no incarnations, so the map asks for a later configuration to rebuild a member. */
+static bool is_being_rebuilt(const struct cluster_view *view, const struct config *last, const struct host_id *id)
+{
+    const struct map *map = view->shards.map;
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
+    const int position = config_member_index(last, id);
+    const int listed = map_host_index(map, id);
+    return position >= 0 && listed >= 0 && member_state(last, (unsigned)position, host) == MEMBER_SILENT &&
+           map->hosts[listed].incarnation == host->hello.incarnation &&
+           map_shard(map, last->shard)->index_min > last->index;
+}
+
 /* While a shard has its quorum, the rebalancer completes its change, and replaces the members that the map drops. */
 static struct remedy leave_to_rebalancer(const struct cluster_view *view, const struct shard *shard,
                                          struct remedy remedy)
@@ -106,9 +118,10 @@ static struct remedy leave_to_rebalancer(const struct cluster_view *view, const 
     const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
     if (health.health == HEALTH_STOPPED || health.change == CHANGE_BLOCKED)
         return remedy;
+    const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
     unsigned count = 0;
     for (unsigned i = 0; i < remedy.host_count; i++)
-        if (is_wanted(&wanted, shard->has_pending ? &shard->pending : &shard->current, &remedy.hosts[i].id))
+        if (is_wanted(&wanted, last, &remedy.hosts[i].id) && !is_being_rebuilt(view, last, &remedy.hosts[i].id))
             remedy.hosts[count++] = remedy.hosts[i];
     remedy.host_count = count;
     if (count == 0)

@@ -149,6 +149,27 @@ static void with_a_map_a_host_is_replaced_in_all_pools(void **state)
     assert_string_equal(advised(), "rescue s4=s4 s5=s5 --pool default");
 }
 
+static void a_rebuild_that_the_map_has_already_is_not_advised_again(void **state)
+{
+    (void)state;
+    rescued_open();
+    struct map *map = rescued.view.shards.map;
+    struct config *first = &shard_at(MEDIA)->current;
+    struct host_probe refusal = {.shard = MEDIA, .config = first->id, .status = REPLY_UNKNOWN_CONFIG};
+    first->index = 0;
+    for (unsigned i = 0; i < first->member_count; i++)
+        first->members[i].incarnation = 0;
+    empty("6");
+    rescued.hosts[5].has_refused = true;
+    rescued.hosts[5].probes = &refusal;
+    rescued.hosts[5].probe_count = 1;
+    assert_string_equal(advised(), "apply replace s6 s6");
+    map->hosts[5].incarnation = rescued.hosts[5].hello.incarnation;
+    map_pool_named(map, "media")->shards[0].index_min = 1;
+    map->is_paused = true;
+    assert_string_equal(advised(), "resume");
+}
+
 static void nobody_is_told_to_collect_a_pool_that_is_on_hold(void **state)
 {
     (void)state;
@@ -183,6 +204,7 @@ int main(void)
         cmocka_unit_test(a_host_that_serves_is_never_named),
         cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
         cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
+        cmocka_unit_test(a_rebuild_that_the_map_has_already_is_not_advised_again),
         cmocka_unit_test(nobody_is_told_to_collect_a_pool_that_is_on_hold),
         cmocka_unit_test(a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin),
     };
