@@ -91,9 +91,22 @@ static bool has_left_a_shard(const struct shards *shards, const struct host_id *
     return false;
 }
 
-/* With a map, the command is an edit of it: each host that the map still wants needs a successor, or a removal. */
-static enum successor successor_of(const struct shards *shards, const struct advised_host *host)
+/* Whether the rescue has made the host a member with a new directory, which the map does not know yet. */
+static bool is_rebuilt(const struct shards *shards, const struct map_host *host)
 {
+    struct begun begun;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        const int position = find_begun(shards, shard, &begun) ? config_member_index(begun.after, &host->id) : -1;
+        if (position >= 0 && host->incarnation != 0 && begun.after->members[position].incarnation != host->incarnation)
+            return true;
+    }
+    return false;
+}
+
+/* With a map, the command is an edit of it: each host that the map still wants needs a successor, or a removal. */
+static enum successor successor_of(const struct cluster_view *view, const struct advised_host *host)
+{
+    const struct shards *shards = &view->shards;
     const struct map *map = shards_founded_map(shards);
     const bool has_left = has_left_a_shard(shards, &host->id);
     if (!map)
@@ -104,6 +117,8 @@ static enum successor successor_of(const struct shards *shards, const struct adv
         return SUCCESSOR_NONE;
     if (stays)
         return host->successor;
+    if (has_left && is_there(view, &host->id) && is_rebuilt(shards, &map->hosts[listed]))
+        return SUCCESSOR_ITSELF; /* A smaller code has taken it out of some shards. */
     return map->hosts[listed].is_leaving ? SUCCESSOR_NONE : SUCCESSOR_OTHER;
 }
 
@@ -233,7 +248,7 @@ struct advised_command rescue_advice_make(const struct cluster_view *view, const
     command.pool = pool;
     command.is_forced = rescue->needs_force && !PLANTED(PLANT_ADVICE_WITHOUT_FORCE);
     for (struct advised_host *host = command.hosts; host < command.hosts + command.host_count; host++)
-        host->successor = successor_of(shards, host);
+        host->successor = successor_of(view, host);
     find_heirs(view, SEARCH_SAME_SLOT, &command);
     find_heirs(view, SEARCH_ANY_SLOT, &command);
     if (command.host_count > 0)

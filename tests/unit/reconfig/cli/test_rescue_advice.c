@@ -170,6 +170,17 @@ static void a_rebuild_that_the_map_has_already_is_not_advised_again(void **state
     assert_string_equal(advised(), "resume");
 }
 
+static void a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_shard(void **state)
+{
+    (void)state;
+    rescued_open();
+    empty("4");
+    stop("5");
+    begin_change(0, "repl:3", "123", RESCUE_REASON);
+    begin_change(1, "repl:3", "124", RESCUE_REASON);
+    assert_non_null(strstr(advised(), "rescue s4=s4 s5 --code repl:3"));
+}
+
 static void nobody_is_told_to_collect_a_pool_that_is_on_hold(void **state)
 {
     (void)state;
@@ -205,6 +216,7 @@ int main(void)
         cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
         cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
         cmocka_unit_test(a_rebuild_that_the_map_has_already_is_not_advised_again),
+        cmocka_unit_test(a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_shard),
         cmocka_unit_test(nobody_is_told_to_collect_a_pool_that_is_on_hold),
         cmocka_unit_test(a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin),
     };
