@@ -316,6 +316,25 @@ static struct run repetition_of(const struct run *run)
                         .is_decided = true};
 }
 
+/* A finish finds no successor if no deciding member survives to store it. The plan must then be proposed again. */
+static void repeat_unfound(const struct runs *runs, struct runs *again)
+{
+    struct run *next = again->at;
+    for (const struct run *run = runs->at; next < again->at + again->count && !again->was_interrupted; run++) {
+        if (run->shard != next->shard)
+            continue;
+        struct runs one = *again;
+        one.at = next++;
+        one.count = 1;
+        if (!run->plan || one.at->error || run->shard->current.index >= run->plan->wanted.index)
+            continue;
+        *one.at = repetition_of(run);
+        one.at->plan = run->plan;
+        runs_carry_out(&one, 0);
+        again->was_interrupted = one.was_interrupted;
+    }
+}
+
 /* Workers list only the lost registers that they keep. So these are found first, and deleted by a second run. */
 static void carry_out_together(struct rescuer *rescuer, struct runs *runs, double register_count)
 {
@@ -332,6 +351,7 @@ static void carry_out_together(struct rescuer *rescuer, struct runs *runs, doubl
     if (again.count > 0) {
         list_deleted(rescuer, runs);
         runs_carry_out(&again, 0);
+        repeat_unfound(runs, &again);
     }
     for (struct run *run = runs->at, *next = again.at; again.count > 0 && next < again.at + again.count; run++)
         if (run->shard == next->shard)
