@@ -52,6 +52,7 @@ struct log_import {
     struct head wanted;
     struct slice trimmed_head; /* counted; from keep_trim() */
     bool may_lack_record;      /* from note_missing() */
+    bool is_queue;             /* the cluster's head is that of a long queue */
     bool is_kept;
     bool is_untouched;   /* the cluster has the head of the export before this one */
     const char *refusal; /* why the log is skipped; NULL: it is not */
@@ -188,10 +189,18 @@ static bool create_inner(struct log_import *log, const struct export_record *rec
 static void note_missing(struct log_import *log, struct inner inner)
 {
     const struct log_header *present = &log->present.decoded.header;
-    if (inner.number == INNER_RECORD && present->trimmed > 0)
+    if (inner.number == INNER_RECORD && present->trimmed > 0 && !log->is_queue)
         log->may_lack_record = true;
     else if (inner.id != present->log_id || inner.number >= log_part_of(present->trimmed))
         log->refusal = lacks_parts;
+}
+
+/* The file still has jobs that were taken here. Its head would need them, since keep_trim() cannot help a queue. */
+static bool is_taken_part(const struct log_import *log, const struct inner_row *row)
+{
+    const struct log_header *present = &log->present.decoded.header;
+    return log->is_queue && row->in_cluster != INNER_VALUE && row->inner.id == present->log_id &&
+           row->inner.number < log_part_of(present->trimmed);
 }
 
 static bool import_inner(struct log_import *log, const struct export_record *record, struct inner inner)
@@ -202,6 +211,8 @@ static bool import_inner(struct log_import *log, const struct export_record *rec
     row->in_file = record->kind == EXPORT_DEL ? INNER_DELETED : INNER_VALUE;
     if (record->kind == EXPORT_DEL)
         return true;
+    if (!log->refusal && is_taken_part(log, row))
+        log->refusal = is_ahead;
     if (record->kind != EXPORT_PUT) {
         import_note(log->importer);
         const bool is_missing =
@@ -258,6 +269,13 @@ static bool delete_inner(struct log_import *log, uint32_t flags, bool is_importe
 
 /* ---------------------------------------------------------------- the head */
 
+/* In the sorted table. */
+static bool is_last_part(const struct inner_table *table, const struct inner_row *row)
+{
+    const struct inner_row *next = row + 1;
+    return next == table->rows + table->count || next->inner.id != row->inner.id || next->inner.number == INNER_RECORD;
+}
+
 /*
  * Judge the parts that only the cluster has. The file has no record of a deleted part if a compaction of its source has
  * dropped the tombstone. The tombstones of a former log with the same name are no obstacle.
@@ -271,7 +289,7 @@ static const char *judge_parts(struct log_import *log, bool is_equal)
         if (row->in_file != INNER_ABSENT || row->in_cluster == INNER_ABSENT)
             continue;
         if (log->wanted.form == PART_ENCRYPTED) {
-            if (!log->is_untouched && !is_equal)
+            if ((!log->is_untouched && !is_equal) || is_last_part(&log->table, row))
                 return has_later_parts;
         } else if (row->inner.id == wanted->log_id) {
             if (row->inner.number >= log_part_of(wanted->trimmed))
@@ -341,7 +359,7 @@ static const char *judge_heads(const struct log_import *log)
  * were a second write, an interruption before it would leave a head that needs deleted registers.
  *
  * A queue trims the jobs that it has moved into its register, and the file's register lacks them. So its head stays
- * as it is, and the missing jobs are reported as holes.
+ * as it is. If that needs a trimmed part, the queue was skipped before; missing large jobs are reported as holes.
  */
 static bool keep_trim(struct log_import *log, struct slice *value)
 {
@@ -466,6 +484,7 @@ static bool read_present(struct log_import *log, struct export_base base)
         return access_fail(log->backup, access, "read", log->name);
     if (!access->error && access_join(log->backup, access))
         head_init(log, &log->present, access->pieces[0]);
+    log->is_queue = log->present.form == PART_DECODED && head_is_queue(log->backup, log->name, access);
     log->is_kept = log->importer->keeps_existing && log->present.has_value;
     log->is_untouched = log->present.has_value && head_is_base(log->present.value, base);
     return inner_table_list(log->backup, &log->table, log->name);

@@ -14,8 +14,6 @@
 #ifndef CORE_TEXT_JSON_WRITER_H
 #define CORE_TEXT_JSON_WRITER_H
 
-#include "core/text/json_writer.h"
-
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>

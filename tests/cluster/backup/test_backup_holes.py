@@ -252,6 +252,24 @@ class Trims(Case):
                 self.assertEqual(records(namesake), list(range(COUNT)))
                 self.assertEqual(records(new), [COUNT - 1, COUNT])
 
+    def test_an_import_leaves_a_long_queue_alone_whose_jobs_were_taken_in_the_cluster(self):
+        options = {"name": "backup-holes", "sync": "none", "transactional": True}
+        source, target = (self.client(self.enterContext(harness.Cluster(1, "repl:1", **options))) for _ in range(2))
+        full, second = self.dir / "full", self.dir / "second"
+        old, new = (each.queue("jobs", long=True) for each in (source, target))
+        count = 200
+        for number in range(count):
+            old.push(numbered(number))
+        source.export_to(full)
+        old.push(numbered(count))
+        source.export_to(second, since=full)
+        target.import_from(full)
+        for _ in range(count - 50):
+            new.take().finish()
+        with self.assertRaises(areg.Incomplete):
+            target.import_from(second)
+        self.assertEqual([int(job.data) for job in iter(new.take, None)], list(range(count - 50, count)))
+
     def test_a_chain_restores_a_log_whose_deleted_parts_a_compaction_has_dropped(self):
         options = {"name": "backup-holes", "sync": "none", "transactional": True}
         source, target = (self.enterContext(harness.Cluster(1, "repl:1", **options)) for _ in range(2))
