@@ -161,6 +161,20 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
     return chosen;
 }
 
+/* A rescue moves a shard to the hosts that the map wants, and needs them all. Some may not be members yet. */
+static void add_missing_successors(const struct cluster_view *view, const struct shard *shard, struct remedy *rescue)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    struct config wanted;
+    if (!map || !map_wanted_config(map, shard->shard, &wanted))
+        return;
+    for (const struct member *member = wanted.members; member < wanted.members + wanted.member_count; member++) {
+        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &member->id);
+        if (host && !host_is_there(host))
+            remedy_add(rescue, &(struct remedy){.host_count = 1, .hosts = {{member->id, SUCCESSOR_OTHER}}});
+    }
+}
+
 /* The rescue of all selected shards; `needs_rescue` is false if none of them allows one. */
 static struct remedy rescue_of_all(const struct cluster_view *view, bool *has_unrescuable)
 {
@@ -173,6 +187,7 @@ static struct remedy rescue_of_all(const struct cluster_view *view, bool *has_un
         const struct shard_facts facts = shard_facts_of(view, shard, STANDING_GONE);
         const struct remedy rescue = remedy_rescue(&facts);
         remedy_add(&all, &rescue);
+        add_missing_successors(view, shard, &all);
         all.needs_rescue |= remedy_can_rescue(&facts);
         *has_unrescuable |= !remedy_can_rescue(&facts);
         if (shard->is_guess || !remedy_can_rescue(&facts)) {
