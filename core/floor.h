@@ -12,7 +12,7 @@
 #define FLOOR_Z_MIN (UINT64_C(1) << 32)
 /**
  * Floors are multiples of this, and each change raises them. A change lasts a second, so tags rise by less than one in
- * a microsecond. Imports rely on that (client/lib/backup/writes.c).
+ * a microsecond. Imports rely on that (client/backup/writes.c).
  */
 #define FLOOR_STEP_Z (UINT64_C(1) << 18)
 

@@ -1,7 +1,7 @@
 /*
  * An estimate of the space that registers take on the hosts' disks: what `store.used_bytes` would be at rest. Beside
  * the fragments, that is keys, records, the free part of the index's pages, and the rest of each fragment's last block.
- * It follows the layout in docs/internals/store.md; tests/cluster/test_space.py compares it with real hosts.
+ * It follows the layout in docs/internals/store.md; the test cluster.space compares it with real hosts.
  */
 #ifndef CORE_FOOTPRINT_H
 #define CORE_FOOTPRINT_H
