@@ -71,7 +71,8 @@ const char *status_print_heard(struct heartbeat *heartbeat, uint64_t now_ns, cha
     FOR_EACH_CONTACT (contact, &heartbeat->contacts) {
         if (contact->heard_ns == 0)
             continue;
-        snprintf(name, sizeof name, "%s@%s", contact->heard_id.text, contact->address);
+        snprintf(name, sizeof name, "%.*s@%.*s", HOST_ID_BYTES_MAX, contact->heard_id.text, ADDRESS_BYTES_MAX,
+                 contact->address);
         json_uint(&json, name, heartbeat_silence_ns(contact, now_ns) / MS);
     }
     json_end_object(&json);
