@@ -390,6 +390,8 @@ static bool import_head(struct log_import *log, const struct export_record *reco
         head_init(log, &log->wanted, record->value);
     const bool is_equal =
         log->present.has_value && log->wanted.has_value && slice_equal(log->present.value, record->value);
+    if (is_equal && log->refusal == is_ahead) /* The file has a part that its own head has trimmed, too. */
+        log->refusal = NULL;
     if (log->may_lack_record && !log->refusal && lacks_needed_record(log))
         log->refusal = lacks_parts;
     const char *refusal = judge_parts(log, is_equal);

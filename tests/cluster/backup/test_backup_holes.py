@@ -270,6 +270,26 @@ class Trims(Case):
             target.import_from(second)
         self.assertEqual([int(job.data) for job in iter(new.take, None)], list(range(count - 50, count)))
 
+    def test_an_import_can_be_repeated_if_the_file_has_a_part_that_its_queue_has_trimmed(self):
+        options = {"name": "backup-holes", "sync": "none", "transactional": True}
+        source, target = (self.client(self.enterContext(harness.Cluster(1, "repl:1", **options))) for _ in range(2))
+        queue = source.queue("jobs", long=True)
+        for number in range(200):
+            queue.push(numbered(number))
+        inner = {entry.key: source.get(entry.key) for entry in source.list_keys("jobs\0")}
+        for _ in range(150):
+            queue.take().finish()
+        trimmed = inner.keys() - {entry.key for entry in source.list_keys("jobs\0")}
+        self.assertTrue(trimmed)
+        for key in trimmed:  # As after a worker that has died before its deletes.
+            source.put(key, inner[key])
+        source.export_to(self.dir / "full")
+        target.import_from(self.dir / "full")
+        for key in trimmed:
+            target.delete(key)
+        target.import_from(self.dir / "full")
+        self.assertEqual([int(job.data) for job in iter(target.queue("jobs").take, None)], list(range(150, 200)))
+
     def test_a_chain_restores_a_log_whose_deleted_parts_a_compaction_has_dropped(self):
         options = {"name": "backup-holes", "sync": "none", "transactional": True}
         source, target = (self.enterContext(harness.Cluster(1, "repl:1", **options)) for _ in range(2))
