@@ -161,18 +161,24 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
     return chosen;
 }
 
-/* A rescue moves a shard to the hosts that the map wants, and needs them all. Some may not be members yet. */
-static void add_missing_successors(const struct cluster_view *view, const struct shard *shard, struct remedy *rescue)
+/* A rescue moves each shard to the hosts that the map wants, and needs them all. Some may not be members yet. */
+static struct remedy start_wanted_hosts(const struct cluster_view *view)
 {
     const struct map *map = shards_founded_map(&view->shards);
-    struct config wanted;
-    if (!map || !map_wanted_config(map, shard->shard, &wanted))
-        return;
-    for (const struct member *member = wanted.members; member < wanted.members + wanted.member_count; member++) {
-        const struct host_asked *host = hosts_find(view->hosts, view->host_count, &member->id);
-        if (host && !host_is_there(host))
-            remedy_add(rescue, &(struct remedy){.host_count = 1, .hosts = {{member->id, SUCCESSOR_OTHER}}});
+    struct remedy missing = {.step = REMEDY_START_HOSTS};
+    for (unsigned i = 0; map && i < view->shards.count; i++) {
+        struct shard guess;
+        struct config wanted;
+        const struct shard *shard = judged_shard(view, i, &guess);
+        if (!shard || !map_wanted_config(map, shard->shard, &wanted))
+            continue;
+        for (const struct member *member = wanted.members; member < wanted.members + wanted.member_count; member++) {
+            const struct host_asked *host = hosts_find(view->hosts, view->host_count, &member->id);
+            if (host && !host_is_there(host))
+                remedy_add(&missing, &(struct remedy){.host_count = 1, .hosts = {{member->id, SUCCESSOR_OTHER}}});
+        }
     }
+    return missing;
 }
 
 /* The rescue of all selected shards; `needs_rescue` is false if none of them allows one. */
@@ -187,7 +193,6 @@ static struct remedy rescue_of_all(const struct cluster_view *view, bool *has_un
         const struct shard_facts facts = shard_facts_of(view, shard, STANDING_GONE);
         const struct remedy rescue = remedy_rescue(&facts);
         remedy_add(&all, &rescue);
-        add_missing_successors(view, shard, &all);
         all.needs_rescue |= remedy_can_rescue(&facts);
         *has_unrescuable |= !remedy_can_rescue(&facts);
         if (shard->is_guess || !remedy_can_rescue(&facts)) {
@@ -195,6 +200,8 @@ static struct remedy rescue_of_all(const struct cluster_view *view, bool *has_un
             remedy_add(&all, &leavers);
         }
     }
+    const struct remedy missing = start_wanted_hosts(view);
+    remedy_add(&all, &missing);
     rescue_advice_add_begun(view, &all);
     return all;
 }
@@ -390,6 +397,8 @@ void next_step_take(const struct cluster_view *view, const char *pool, struct ne
     *next = (struct next_step){.view = view};
 
     struct remedy first = choose(view, situation.is_pending, STANDING_DOWN);
+    if (first.step == REMEDY_RESCUE && start_wanted_hosts(view).host_count > 0)
+        first = start_wanted_hosts(view);
     continue_rescue(view, &first);
     if (needs_move(view, first.step)) {
         next->first.command.verb = VERB_HOST_MOVE;

@@ -129,6 +129,17 @@ static void a_lost_host_is_named_if_the_map_wants_it_as_a_member(void **state)
     assert_non_null(strstr(advised(), " s6"));
 }
 
+static void a_wanted_host_that_is_down_is_started_before_a_rescue_names_it(void **state)
+{
+    (void)state;
+    rescued_open();
+    select_pool("default");
+    empty("45");
+    stop("6");
+    map_pool_named(rescued.view.shards.map, "default")->shards[0].members[0] = 5;
+    assert_non_null(strstr(printed(NULL), "next: bring back s6"));
+}
+
 static void a_host_that_serves_is_never_named(void **state)
 {
     (void)state;
@@ -224,6 +235,7 @@ int main(void)
         cmocka_unit_test(a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough),
         cmocka_unit_test(a_successor_that_is_lost_too_is_replaced),
         cmocka_unit_test(a_lost_host_is_named_if_the_map_wants_it_as_a_member),
+        cmocka_unit_test(a_wanted_host_that_is_down_is_started_before_a_rescue_names_it),
         cmocka_unit_test(a_host_that_serves_is_never_named),
         cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
         cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
