@@ -265,7 +265,8 @@ def rule_globals(tree):
             continue
         symbols = subprocess.run(["objdump", "-t", library], capture_output=True, text=True, check=True).stdout
         for symbol in re.findall(r" O (?:\.data|\.bss)(?:\.(?!rel\.ro)\S*)?\s+\S+\s+(.*)", symbols):
-            if (folder, symbol) not in GLOBALS:
+            # With -fexceptions, the compiler adds a pointer that only the loader writes.
+            if (folder, symbol) not in GLOBALS and "DW.ref." not in symbol:
                 yield folder, 0, f"{symbol} is a mutable global"
 
 
