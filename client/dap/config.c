@@ -460,6 +460,7 @@ void config_ask_forget_progress(struct config_question *question)
 struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count)
 {
     struct transfer_progress all = {.parts_moved = question->parts_moved};
+    uint64_t latest_ns = 0;
     for (unsigned i = 0; i < member_count; i++) {
         const struct transfer_progress *one = &question->progress[i];
         all.parts_given |= one->parts_given;
@@ -467,7 +468,12 @@ struct transfer_progress config_ask_progress(const struct config_question *quest
         all.bytes += one->bytes;
         all.stuck_count += one->stuck_count;
         all.is_paused |= one->is_paused;
-        all.bytes_per_s = u64_max(all.bytes_per_s, one->bytes_per_s);
+        /* The limit may have changed since the last report of a worker that has finished. */
+        if (question->heard_ns[i] > latest_ns)
+            all.bytes_per_s = one->bytes_per_s;
+        else if (question->heard_ns[i] == latest_ns)
+            all.bytes_per_s = u64_max(all.bytes_per_s, one->bytes_per_s);
+        latest_ns = u64_max(latest_ns, question->heard_ns[i]);
     }
     return all;
 }

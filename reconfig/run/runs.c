@@ -87,9 +87,6 @@ static void end_run(struct client_done *done, void *arg)
         run->progress.register_count = done->moved_count;
         run->progress.bytes = done->moved_bytes;
     }
-    /* With a higher limit, the run may have ended before the next poll. */
-    if (done->error == AREG_OK && done->moved_count > 0)
-        follow_throttle(run, done->bytes_per_s);
     run->later_serial = done->later_serial;
     run->needs_force = done->needs_force;
     run->is_forced |= done->is_forced;
@@ -98,6 +95,9 @@ static void end_run(struct client_done *done, void *arg)
         run->error = AREG_OK;
     else if (run->error && run->was_proposed)
         run->error = error_after_proposal(run);
+    /* With a higher limit, the run may have ended before the next poll. */
+    if (run->error == AREG_OK && done->moved_count > 0)
+        follow_throttle(run, done->bytes_per_s);
 }
 
 static void begin_run(struct runs *runs, struct run *run)

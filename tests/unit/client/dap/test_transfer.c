@@ -287,9 +287,19 @@ static void emptied_members_do_not_outvote_one_that_has_its_data(void **state)
     script_close();
 }
 
+static void the_limit_of_a_transfer_is_the_one_that_was_reported_last(void **state)
+{
+    (void)state;
+    const struct config_question question = {.progress = {{.bytes_per_s = 1000}, {.bytes_per_s = 0}},
+                                             .heard_ns = {1, 2}};
+    assert_int_equal(config_ask_progress(&question, 1).bytes_per_s, 1000);
+    assert_int_equal(config_ask_progress(&question, 3).bytes_per_s, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_limit_of_a_transfer_is_the_one_that_was_reported_last),
         cmocka_unit_test(slices_are_given_to_those_that_must_receive_once_all_were_asked),
         cmocka_unit_test(slices_are_shared_evenly),
         cmocka_unit_test(a_silent_receiver_is_awaited_for_a_second_and_then_gets_nothing),
