@@ -17,7 +17,8 @@ class Interrupted(unittest.TestCase):
     """The keys are so long that a proxy can tell the first round of a write from the second."""
 
     def interrupt(self, cluster, *arguments):
-        cluster.swallow(["s3", "s4", "s5"], 1700)
+        cluster.swallow(["s3"], 0)  # So the first round needs s4 and s5, and uses up their bytes.
+        cluster.swallow(["s4", "s5"], 1700)
         self.assertNotEqual(cluster.areg(*arguments, "--timeout", "1s").returncode, 0)
         cluster.swallow(["s3", "s4", "s5"], None)
 
