@@ -266,7 +266,7 @@ def rule_globals(tree):
         symbols = subprocess.run(["objdump", "-t", library], capture_output=True, text=True, check=True).stdout
         for symbol in re.findall(r" O (?:\.data|\.bss)(?:\.(?!rel\.ro)\S*)?\s+\S+\s+(.*)", symbols):
             # With -fexceptions, the compiler adds a pointer that only the loader writes.
-            if (folder, symbol) not in GLOBALS and "DW.ref." not in symbol:
+            if (folder, symbol) not in GLOBALS and symbol != ".hidden DW.ref.__gcc_personality_v0":
                 yield folder, 0, f"{symbol} is a mutable global"
 
 
