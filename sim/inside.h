@@ -12,29 +12,40 @@
  *   process.c       a process with a client engine: a client, a reconfigurer or an agent
  *   port.c          a process that runs a procedure, such as a rescue
  *   agent.c         the client engine that runs a host's worker
- *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
  *   heartbeats.c    a host's heartbeat, and old copies of its disk (numbers.c has the checks of the fence)
+ *   workload.c      client operations and their outcomes
+ *   nemesis.c       injection and repair of faults
+ *   invariants.c    invariants of registers and operations
+ *   configs.c       the tables of shards and configurations
+ *   sequence.c      the configurations found on the disks, and their invariants
+ *   trace.c         the digest and the log of events
+ *
+ * In subjects/:
+ *
+ *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
  *   allow_lists.c   changes of the allow-list, and their invariants
  *   access.c        roles, forged requests, misled and refused connections
  *   reconfigurer.c  changes of configuration and their outcomes
  *   maps.c          the map and its invariants; maps.h lists the other files of runs with a map
- *   workload.c      client operations and their outcomes
- *   nemesis.c       injection and repair of faults
- *   disaster.c      faults beyond the fault model
- *   admin.c         the admin who recovers from them
- *   losses.c        what such faults may cost
- *   study.c         a measured run (study_words.c parses its changes, and ablation.c switches optimisations off)
- *   study_load.c    its clients and their operations
- *   invariants.c    invariants of registers and operations
  *   decisions.c     invariants of decided registers
  *   calls.c         the driver of calls; leases.c, updates.c and logs.c choose and check them
  *   expiry.c        keys with a TTL
  *   transactions.c  transactions, and single operations on their keys
  *   objects.c       calls on objects; object_ledger.c knows what has taken effect
  *   watching.c      clients that watch, and W1 to W3
- *   configs.c       the tables of shards and configurations
- *   sequence.c      the configurations found on the disks, and their invariants
- *   trace.c         the digest and the log of events
+ *   backups.c       exports and imports
+ *
+ * In disaster/:
+ *
+ *   disaster.c      faults beyond the fault model
+ *   admin.c         the admin who recovers from them
+ *   commands.c      the real commands that this admin runs, and the check of their results
+ *   losses.c        what such faults may cost
+ *
+ * In study/:
+ *
+ *   study.c         a measured run (study_words.c parses its changes, and ablation.c switches optimisations off)
+ *   study_load.c    its clients and their operations
  *
  * A `life` is a counter that grows when a process restarts, so that events for the old process can be ignored.
  *

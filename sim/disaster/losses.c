@@ -233,8 +233,8 @@ void losses_watch_request(struct sim *sim, const struct request *request)
 }
 
 /*
- * A host that was not restored cannot tell that the others were. If it takes a FINALIZE from before their restore, the
- * result is as if it had taken it just before: they have lost what was moved to them.
+ * A host that was not restored cannot tell that the others were. So it accepts a FINALIZE from before their restore,
+ * although they have lost the registers that were moved to them.
  */
 void losses_watch_finalize(struct sim *sim, uint32_t host_index, const struct request *request)
 {
