@@ -23,6 +23,8 @@ class Grid(unittest.TestCase):
         with harness.Cluster(hosts=9, code="grid:3x3", name="grid") as cluster:
             harness.must(cluster.areg("put", "k", "before"))
             cluster.kill("s1", "s5", "s9")
+            # A read would have to write back a value that the hosts have not yet stored as confirmed.
+            harness.wait_until(lambda: cluster.areg("get", "k", "--timeout", 500).returncode == 0, 20, "k is confirmed")
             refused = cluster.areg("put", "k", "after", "--timeout", 1000)
             self.assertEqual(refused.returncode, 4, refused.stderr)
             self.assertIn(b"nothing was written", refused.stderr)
