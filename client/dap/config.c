@@ -457,6 +457,14 @@ void config_ask_forget_progress(struct config_question *question)
     question->sets_pace = question->has_new_run = false;
 }
 
+bool config_ask_has_reports(const struct config_question *question)
+{
+    for (unsigned i = 0; i < MEMBER_COUNT_MAX; i++)
+        if (question->heard_ns[i] != 0)
+            return true;
+    return false;
+}
+
 struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count)
 {
     struct transfer_progress all = {.parts_moved = question->parts_moved};

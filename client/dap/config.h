@@ -85,6 +85,7 @@ enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *opti
 /** Prepare a TRANSFER that has ended for another ask, which counts only what the workers report from now on. */
 void config_ask_forget_progress(struct config_question *question);
 
+bool config_ask_has_reports(const struct config_question *question);
 /** The combined progress of all workers. */
 struct transfer_progress config_ask_progress(const struct config_question *question, unsigned member_count);
 

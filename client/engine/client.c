@@ -197,6 +197,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->page = outcome->more_after = outcome->current = outcome->pending = (struct slice){0};
     outcome->has_more = outcome->needs_force = outcome->is_forced = false;
     outcome->moved_count = outcome->moved_bytes = outcome->bytes_per_s = outcome->later_serial = 0;
+    outcome->has_reports = false;
 }
 
 struct code client_code(const struct client *client, struct slice key)

@@ -183,6 +183,7 @@ struct client_op {
     uint64_t bytes_per_s;        /* CHANGE, FINISH: rate limit of each worker; 0: no limit */
     bool sets_pace;              /* CHANGE, FINISH: also without a limit, workers take that rate, and `is_paused` */
     bool is_paused;
+    bool yields_to_rescue; /* CHANGE, FINISH: end with AREG_ESTALE if a rescue is pending, which has its own pace */
     uint32_t config_index; /* LINK */
     uint64_t map_serial; /* CHANGE, FINISH: of the map that it was planned from; 0: there is none. See `later_serial` */
     /*
@@ -355,7 +356,8 @@ struct client_done {
     struct slice pending; /* its successor, if that is not finalized yet */
     uint64_t moved_count; /* registers that workers have moved for this change */
     uint64_t moved_bytes; /* network traffic of these moves */
-    uint64_t bytes_per_s; /* the rate limit that the workers reported last; 0: none */
+    bool has_reports;     /* of workers */
+    uint64_t bytes_per_s; /* the rate limit that they reported last; 0: none */
     bool needs_force;     /* a rescue has too few survivors */
     bool is_forced;       /* a rescue has used force */
     /*
@@ -421,7 +423,8 @@ struct reconfigure_progress {
     uint64_t register_count; /* moved so far */
     uint64_t bytes;          /* network traffic so far */
     uint32_t stuck_count;    /* registers whose last move failed */
-    bool is_paused;          /* as the workers report it */
+    bool has_reports;        /* of workers */
+    bool is_paused;          /* as they report it */
     uint64_t bytes_per_s;    /* the same */
     struct voters missing;   /* members (of the target, or of the current configuration) that are waited for */
 };

@@ -35,10 +35,11 @@ struct reconfiguration {
     uint64_t map_serial;
     struct slice founding; /* FOUND: c0 of the map's shard, to be proposed; counted; empty: none */
     struct transfer pace;  /* without parts */
-    uint64_t patience_ns;  /* timeout without progress; UINT64_MAX: none */
-    struct view *current;  /* the last configuration that is known to be finalized; one reference */
-    struct view *target;   /* its future successor; one reference; NULL: none yet */
-    struct view *own;      /* the configuration that the caller asked for; one reference; NULL: not made yet */
+    bool yields_to_rescue;
+    uint64_t patience_ns; /* timeout without progress; UINT64_MAX: none */
+    struct view *current; /* the last configuration that is known to be finalized; one reference */
+    struct view *target;  /* its future successor; one reference; NULL: none yet */
+    struct view *own;     /* the configuration that the caller asked for; one reference; NULL: not made yet */
     struct ballot ballot;
     bool is_held;     /* when all have joined, wait for reconfigure_propose() */
     bool is_proposed; /* `own` was sent to acceptors: it may be chosen */

@@ -93,6 +93,7 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
     made->founding = op->goal == RECONFIGURE_FOUND ? slice_ref(op->target) : (struct slice){0};
     made->is_held = op->is_held;
     made->pace = (struct transfer){0, op->sets_pace || op->bytes_per_s > 0, op->is_paused, op->bytes_per_s};
+    made->yields_to_rescue = op->yields_to_rescue;
     made->patience_ns = op->deadline_ns == UINT64_MAX ? UINT64_MAX : op->deadline_ns - now_ns;
     return AREG_OK;
 }
@@ -456,12 +457,15 @@ static void transfer(struct client *client, struct operation *operation, uint64_
     begin(client, operation, STEP_TRANSFER, now_ns);
 }
 
-/* A compaction leaves an admin's change alone: it may be paused, or be a rescue that needs its order. */
+/* A compaction leaves an admin's change alone: it may be paused. A rescue needs its own order and pace. */
 static bool must_yield(const struct reconfiguration *reconfiguration, struct slice descriptor)
 {
     struct config pending;
-    return config_is_compaction(&reconfiguration->wanted) && config_decode(descriptor, &pending) == AREG_OK &&
-           !config_is_compaction(&pending);
+    if (config_decode(descriptor, &pending) != AREG_OK)
+        return false;
+    if (config_is_compaction(&reconfiguration->wanted))
+        return !config_is_compaction(&pending);
+    return reconfiguration->yields_to_rescue && config_is_of_rescue(&pending);
 }
 
 static void after_install(struct client *client, struct operation *operation, uint64_t now_ns)
@@ -781,6 +785,7 @@ void reconfigure_progress(const struct operation *operation, struct reconfigure_
         progress->register_count = all.register_count;
         progress->bytes = all.bytes;
         progress->stuck_count = all.stuck_count;
+        progress->has_reports = config_ask_has_reports(&reconfiguration->question);
         progress->is_paused = all.is_paused;
         progress->bytes_per_s = all.bytes_per_s;
     }

@@ -36,6 +36,7 @@ void reconfigure_end(struct client *client, struct operation *operation, enum ar
     const struct transfer_progress moved = config_ask_progress(&reconfiguration->question, MEMBER_COUNT_MAX);
     outcome->moved_count = moved.register_count;
     outcome->moved_bytes = moved.bytes;
+    outcome->has_reports = config_ask_has_reports(&reconfiguration->question);
     outcome->bytes_per_s = moved.bytes_per_s;
     operation_end(client, operation, error);
 }

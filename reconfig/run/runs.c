@@ -41,12 +41,11 @@ void runs_add(struct runs *runs, struct shard *shard, const struct plan *plan)
 }
 
 /* `throttle` reaches only the pending shards. Their workers report the new limit, which the later runs then take. */
-static void follow_throttle(const struct run *run, uint64_t bytes_per_s)
+static void follow_throttle(struct run *run, uint64_t bytes_per_s)
 {
-    const uint64_t before = run->progress.bytes_per_s;
-    const bool is_first_report = before == 0 && bytes_per_s == run->bytes_per_s;
-    if ((run->plan || run->rescue) && bytes_per_s != before && !is_first_report)
+    if ((run->plan || run->rescue) && bytes_per_s != run->reported_bytes_per_s)
         run->all->bytes_per_s = bytes_per_s;
+    run->reported_bytes_per_s = bytes_per_s;
 }
 
 /* Once the last shard is rescued, the rebalancer takes the lost hosts out of the map. Hosts may then refuse the sweep
@@ -96,7 +95,7 @@ static void end_run(struct client_done *done, void *arg)
     else if (run->error && run->was_proposed)
         run->error = error_after_proposal(run);
     /* With a higher limit, the run may have ended before the next poll. */
-    if (run->error == AREG_OK && done->moved_count > 0)
+    if (done->has_reports && (run->error == AREG_OK || run->rescue))
         follow_throttle(run, done->bytes_per_s);
 }
 
@@ -119,7 +118,7 @@ static void begin_run(struct runs *runs, struct run *run)
     run->op = (struct port_op){.outcome = end_run, .arg = run};
     run->changed_ns = port_now_ns(port_of(runs));
     run->all = runs;
-    run->bytes_per_s = runs->bytes_per_s;
+    run->reported_bytes_per_s = run->bytes_per_s = runs->bytes_per_s;
     run->error = port_submit(port_of(runs), &op, &run->op);
     run->state = run->error ? RUN_ENDED : RUN_UNDER_WAY;
 }
@@ -418,7 +417,7 @@ static void look_at_run(struct runs *runs, struct run *run)
     /* A worker that waits for its rate limit goes on reporting bytes, even when it has lost its quorum. */
     if (progress.bytes != run->progress.bytes)
         runs->changed_ns = now_ns;
-    if ((progress.is_own || run->rescue) && progress.step >= RECONFIGURE_TRANSFERRING)
+    if ((progress.is_own || run->rescue) && progress.has_reports)
         follow_throttle(run, progress.bytes_per_s);
     run->progress = progress;
     if (runs->is_trial && progress.step > RECONFIGURE_JOINING)

@@ -305,6 +305,7 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
                                  .map_serial = map->serial,
                                  .sets_pace = true,
                                  .is_paused = map->is_paused,
+                                 .yields_to_rescue = true,
                                  .bytes_per_s = map->bytes_per_s,
                                  .deadline_ns = now_ns + PATIENCE_NS,
                                  .context = moves->context};

@@ -227,9 +227,9 @@ class LaterMaps(test_objects_hosts.ObjectTest):
         self.create("other", shard_count=1)
         for name in range(8):
             self.write(f"a{name}")
-        for rate, edit, exit_code in (
-            ("1GB/s", ["pool", "delete", "other", "--yes"], 0),  # Hosts then free its name, in a map of their own.
-            ("2GB/s", ["pool", "set", "media", "--code", "rs:3,2", "--force", "--no-wait"], CONFLICT),
+        for edit, exit_code in (
+            (["pool", "delete", "other", "--yes"], 0),  # Hosts then free its name, in a map of their own.
+            (["pool", "set", "media", "--code", "rs:3,2", "--force", "--no-wait"], CONFLICT),
         ):
             index = self.index()
             first = self.cluster.reconfig_begin("rescue", "--on-lost", "older", "--pool", "media", "--rate", "2kB/s")
@@ -239,12 +239,12 @@ class LaterMaps(test_objects_hosts.ObjectTest):
             rescue = self.cluster.reconfig_begin("rescue", "--force", "--pool", "media", "--rate", "1kB/s")
             await_rescue(self.cluster, "media", 1000)
             self.admin(0, *edit)
-            self.admin(0, "throttle", rate)
+            self.admin(0, "throttle", "none")
             result = harness.finish(rescue, 60)
             self.assertEqual(result.returncode, exit_code, result.stderr)
             if exit_code == 0:
                 self.assertEqual(self.index(), index + 2)
-            self.admin(0, "resume")  # Hosts that still follow a new map would give the next rescue the map's rate.
+        self.admin(0, "resume")
         self.assert_objects()
 
     def test_throttle_does_not_turn_away_the_shards_that_wait_for_their_turn(self) -> None:

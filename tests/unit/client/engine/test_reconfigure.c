@@ -639,9 +639,39 @@ static void the_pace_is_passed_on(void **state)
     world_close();
 }
 
+static bool is_no_transfer(unsigned host_index, const struct request *request)
+{
+    (void)host_index;
+    return request->kind != MESSAGE_TRANSFER;
+}
+
+static void one_that_yields_leaves_the_pace_of_a_pending_rescue_as_it_is(void **state)
+{
+    (void)state;
+    world_open("repl:3", "012");
+    struct client_op rescue = change("repl:3", "345");
+    snprintf(wanted.reason, sizeof wanted.reason, RESCUE_REASON);
+    world.on_request = is_no_transfer;
+    rescue.deadline_ns = world.now_ns + 1000 * MS;
+    assert_int_not_equal(world_do(rescue, ""), AREG_OK);
+    assert_outcome(0, 1);
+    assert_false(world.done.has_reports);
+
+    world.on_request = NULL;
+    const unsigned from = world.log_count;
+    struct client_op op = finish;
+    op.sets_pace = op.yields_to_rescue = true;
+    assert_int_equal(world_do(op, ""), AREG_ESTALE);
+    assert_string_equal(conversation(from), "R");
+    assert_int_equal(world_do(finish, ""), AREG_OK);
+    assert_true(world.done.has_reports);
+    world_close();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_that_yields_leaves_the_pace_of_a_pending_rescue_as_it_is),
         cmocka_unit_test(a_change_goes_through_its_steps_in_order),
         cmocka_unit_test(whoever_watches_sees_each_step),
         cmocka_unit_test(a_look_changes_nothing),
