@@ -82,12 +82,22 @@ enum exit_code pending_set_pace(const struct admin *admin, const struct shards *
     return code;
 }
 
+/* A rescue may complete a change at its own --rate. If the map has the new limit already, no host would replace that.
+ */
+static bool has_rate_of_rescue(const struct admin *admin, const struct map *map, const struct shard *shard,
+                               const struct pace *pace)
+{
+    struct workers workers;
+    return pending_is_in(shard) && pace->sets_rate && pace->bytes_per_s == map->bytes_per_s &&
+           workers_ask(admin, shard, &workers) == AREG_OK && !workers_have_rate(&workers, pace->bytes_per_s);
+}
+
 enum exit_code pending_set_pace_of_rescue(const struct admin *admin, const struct shards *shards,
                                           const struct pace *pace)
 {
     enum exit_code code = EXIT_CODE_OK;
     for (struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        if (shard_has_unfinished_rescue(shard, NULL)) {
+        if (shard_has_unfinished_rescue(shard, NULL) || has_rate_of_rescue(admin, shards->map, shard, pace)) {
             const enum exit_code shard_code = pending_set_pace(admin, &(struct shards){.count = 1, .at = shard}, pace);
             code = code ? code : shard_code;
         }

@@ -236,7 +236,8 @@ static void warn_if_forced(struct rescuer *rescuer, const struct runs *runs)
 /* ---------------------------------------------------------------- running */
 
 /* The map's shard goes first: without it, no other command can change anything. */
-static void add_run(const struct rescuer *rescuer, struct runs *runs, struct shard *shard, const struct plan *plan)
+static struct run *add_run(const struct rescuer *rescuer, struct runs *runs, struct shard *shard,
+                           const struct plan *plan)
 {
     runs_add(runs, shard, plan);
     struct run added = runs->at[runs->count - 1];
@@ -244,6 +245,7 @@ static void add_run(const struct rescuer *rescuer, struct runs *runs, struct sha
     added.rescue = &rescuer->checks.treatments[shard - rescuer->view.shards.at].rescue;
     memmove(&runs->at[place + 1], &runs->at[place], (runs->count - 1 - place) * sizeof added);
     runs->at[place] = added;
+    return &runs->at[place];
 }
 
 /* The limit of the workers that have one, which may stem from `throttle`. False: no transfer has begun. */
@@ -291,6 +293,15 @@ static void end_pause_and_limit(const struct rescuer *rescuer, const struct shar
     (void)error; /* Workers that stay paused end the run with their own message. */
 }
 
+/* Whether all workers of the shard have one limit already: from an earlier rescue, or from end_pause_and_limit(). */
+static bool has_pace(const struct rescuer *rescuer, const struct shard *shard)
+{
+    struct workers workers;
+    return shard->has_pending && (config_is_of_rescue(&shard->pending) || rescuer->pace.sets_rate) &&
+           workers_ask(rescuer->admin, shard, &workers) == AREG_OK && workers.silent_count == 0 &&
+           workers.sum.parts_given != 0 && workers_have_rate(&workers, workers.hosts[0].transfer.bytes_per_s);
+}
+
 static void set_on_lost(struct rescuer *rescuer, enum on_lost on_lost)
 {
     for (unsigned i = 0; i < rescuer->view.shards.count; i++)
@@ -332,6 +343,7 @@ static void repeat_unfound(const struct runs *runs, struct runs *again)
         one.at->plan = run->plan;
         runs_carry_out(&one, 0);
         again->was_interrupted = one.was_interrupted;
+        again->bytes_per_s = one.bytes_per_s;
     }
 }
 
@@ -418,7 +430,8 @@ static bool finish_pending(struct rescuer *rescuer)
         if (!rescuer->checks.treatments[shard - rescuer->view.shards.at].is_chosen)
             continue;
         end_pause_and_limit(rescuer, shard);
-        add_run(rescuer, &rescuer->finishes, shard, NULL);
+        struct run *run = add_run(rescuer, &rescuer->finishes, shard, NULL);
+        run->keeps_pace = has_pace(rescuer, shard);
         if (shard->has_pending)
             register_count += shard_share(shard, rescuer->view.hosts, rescuer->view.host_count).register_count;
     }

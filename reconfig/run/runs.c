@@ -107,7 +107,7 @@ static void begin_run(struct runs *runs, struct run *run)
         .shard = run->shard->shard,
         .deadline_ns = port_now_ns(port_of(runs)) + runs->admin->inquiry->timeout_ns,
         .is_held = run->plan != NULL,
-        .bytes_per_s = runs->bytes_per_s,
+        .bytes_per_s = run->keeps_pace ? 0 : runs->bytes_per_s,
         .map_serial = u64_max(runs->map_serial, run->map_serial),
         .rescue = run->rescue,
     };

@@ -32,6 +32,7 @@ struct run {
     struct port_op op;
     uint64_t bytes_per_s;          /* the rate limit that this command has given it */
     uint64_t reported_bytes_per_s; /* by its workers; until they report: the limit that it began with */
+    bool keeps_pace;               /* its workers have their limit; to set it again could undo a `throttle` */
     uint64_t map_serial;           /* after a refusal: the later map that `readmit` has checked; else 0 */
     uint64_t later_serial; /* hosts have refused it, because they have seen this map; 1 also stands for a founding */
     enum run_end end;

@@ -72,6 +72,14 @@ enum areg_error workers_set_pace(const struct admin *admin, const struct shard *
     return !error && workers->silent_count > 0 ? AREG_EUNAVAIL : error;
 }
 
+bool workers_have_rate(const struct workers *workers, uint64_t bytes_per_s)
+{
+    for (unsigned i = 0; i < workers->count; i++)
+        if (worker_has_told(&workers->hosts[i]) && workers->hosts[i].transfer.bytes_per_s != bytes_per_s)
+            return false;
+    return true;
+}
+
 struct voters workers_busy(const struct workers *workers)
 {
     struct voters busy = {0};

@@ -35,6 +35,8 @@ enum areg_error workers_set_pace(const struct admin *admin, const struct shard *
 
 /** Whether the worker has reported its progress. */
 bool worker_has_told(const struct host_asked *host);
+/** Whether all that have answered have this limit. */
+bool workers_have_rate(const struct workers *workers, uint64_t bytes_per_s);
 /** The workers that report unfinished work. */
 struct voters workers_busy(const struct workers *workers);
 /** List the workers that did not answer: "s3 (tcp://...), s4 (why it was refused)". */

@@ -159,17 +159,38 @@ class InterruptedRescues(DisasterTest):
         rescue = self.cluster.reconfig_begin(*words)
         await_rescue(self.cluster, "default", 5000)
         self.interrupt(rescue)
-        self.admin(0, "throttle", "6kB/s", *QUICK)
+        self.admin(0, "throttle", "6kB/s")
         await_rescue(self.cluster, "default", 6000)
         self.assertIn("a rescue is not finished", self.admin(UNFINISHED, "resume", *QUICK))
         self.assertEqual(self.advised(self.await_status("the rescue that has begun")), words)
         rescue = self.cluster.reconfig_begin(*words)
-        self.admin(0, "throttle", "none", *QUICK)
+        self.admin(0, "throttle", "none")
         must(harness.finish(rescue, 60))
         self.admin(0, "resume")
         self.assertEqual([host["id"] for host in json.loads(self.admin(0, "host", "list", "--json"))["hosts"]],
                          ["s1", "s3", "s5", "s7", "s6"])  # fmt: skip
         self.assert_recovered()
+
+    def test_throttle_lifts_the_limit_that_a_rescue_has_given_to_a_change_of_the_map(self) -> None:
+        def rates() -> set[int]:
+            pending = json.loads(self.cluster.reconfig("progress", "--json").stdout).get("pending", [])
+            return {worker["bytes_per_s"] for row in pending for worker in row["workers"] if worker.get("slices_given")}
+
+        self.start(sync="none")
+        self.put(large("a", 200))
+        self.admin(0, "host", "set", "s1", "--rack", "r1")
+        self.admin(0, "pool", "set", "default", "--code", "rs:5,2", "--rate", "2kB/s", "--no-wait")
+        wait_until(lambda: rates() == {2000}, 90, "hosts are recoding")
+        self.admin(0, "pause")
+        self.admin(0, "throttle", "none")
+        wait_until(lambda: rates() == {0}, 90, "the workers have no limit")
+        rescue = self.cluster.reconfig_begin("rescue", "--on-lost", "older", "--pool", "default", "--rate", "1kB/s")
+        # The command ends if hosts renew the pause just then.
+        wait_until(lambda: rates() == {1000} or rescue.poll() is not None, 90, "the workers have the rescue's limit")
+        rescue.kill()
+        rescue.wait()
+        self.admin(0, "throttle", "none")
+        self.assertNotIn(1000, rates())
 
     def test_a_rescue_keeps_the_limit_of_the_change_that_it_completes_and_status_keeps_its_code(self) -> None:
         self.start(sync="none")
@@ -225,7 +246,7 @@ class LaterMaps(test_objects_hosts.ObjectTest):
     def test_a_rescue_goes_on_under_a_later_map_unless_that_wants_something_else_for_the_shard(self) -> None:
         self.start_objects(shard_count=1)
         self.create("other", shard_count=1)
-        for name in range(8):
+        for name in range(12):  # A worker begins several moves at once, so it needs more pieces to wait for its limit.
             self.write(f"a{name}")
         for edit, exit_code in (
             (["pool", "delete", "other", "--yes"], 0),  # Hosts then free its name, in a map of their own.
