@@ -49,15 +49,20 @@ static void print_address(uint32_t ip, uint16_t port, char address[ADDRESS_BYTES
     snprintf(address, ADDRESS_BYTES_MAX + 1, "tcp://%s:%u", text, port);
 }
 
+/* Connections linger on a port for a minute after its host has stopped. */
+enum lingering {
+    LINGERING_IGNORED, /* as by the daemon */
+    LINGERING_AVOIDED, /* the host may belong to another cluster, and come back */
+};
+
 /* `ip` is as in struct local_part. */
-static bool port_is_free(uint32_t ip, uint16_t port)
+static bool port_is_free(uint32_t ip, uint16_t port, enum lingering lingering)
 {
     const int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return false;
-    /* Bind as the daemon does, so that lingering connections of an earlier process do not matter. */
-    const int yes = 1;
-    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    const int reuses = lingering == LINGERING_IGNORED;
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuses, sizeof reuses);
     const struct sockaddr_in address = {
         .sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = htonl(ip ? ip : INADDR_LOOPBACK)};
     const bool is_free = bind(fd, (const struct sockaddr *)&address, sizeof address) == 0 && listen(fd, 1) == 0;
@@ -103,7 +108,8 @@ static uint16_t pick_port(const struct local_cluster *cluster)
         if (getrandom(&random, sizeof random, 0) != sizeof random)
             return 0;
         const uint16_t port = (uint16_t)(PORT_MIN + random % range);
-        if (!port_is_taken(cluster, port) && port_is_free(0, port) && (!cluster->ip || port_is_free(cluster->ip, port)))
+        if (!port_is_taken(cluster, port) && port_is_free(0, port, LINGERING_AVOIDED) &&
+            (!cluster->ip || port_is_free(cluster->ip, port, LINGERING_AVOIDED)))
             return port;
     }
     return 0;
@@ -146,7 +152,7 @@ enum areg_error local_cluster_add_metrics(struct local_cluster *cluster, char wh
 
 static bool keep_or_pick_port(const struct local_cluster *cluster, uint16_t *port)
 {
-    if (!*port || !port_is_free(0, *port))
+    if (!*port || !port_is_free(0, *port, LINGERING_IGNORED))
         *port = pick_port(cluster);
     return *port != 0;
 }
@@ -175,8 +181,8 @@ bool local_host_port_is_free(const struct local_host *host)
     CHECK(colon != NULL);
     if (sscanf(address, "tcp://%15[0-9.]", text) == 1)
         inet_pton(AF_INET, text, &ip);
-    return port_is_free(ntohl(ip.s_addr), (uint16_t)strtoul(colon + 1, NULL, 10)) &&
-           (!host->metrics_port || port_is_free(0, host->metrics_port));
+    return port_is_free(ntohl(ip.s_addr), (uint16_t)strtoul(colon + 1, NULL, 10), LINGERING_IGNORED) &&
+           (!host->metrics_port || port_is_free(0, host->metrics_port, LINGERING_IGNORED));
 }
 
 /* ---------------------------------------------------------------- files */
