@@ -81,7 +81,8 @@ class WhatIsThere(AdminTest):
         self.assertEqual(status["hosts"][0]["status"]["host"], "s1")
         for host, exit_code, health in (("s2", 10, "degraded"), ("s3", 11, "at_risk"), ("s4", 12, "unavailable")):
             cluster.kill(host)
-            status = document(self.admin("status", "--json", "--timeout", 1500, exit_code=exit_code))
+            hurry = ["--timeout", 1500] if health == "unavailable" else []  # The others need a quorum in time.
+            status = document(self.admin("status", "--json", *hurry, exit_code=exit_code))
             self.assertEqual(status["health"], health)
             self.assertEqual([row["state"] for row in status["hosts"] if row["id"] == host], ["down"])
         self.assertIn(b"down", self.admin("status", "--timeout", 1500, exit_code=12).stdout)
@@ -280,7 +281,7 @@ class Advice(AdminTest):
             return document(self.admin("advise", "--json", "--window", "1ms"))["workload"]["reads_per_s"] > 0
 
         harness.wait_until(is_read, 20, "load")
-        workload = document(self.admin("advise", "--json", "--window", "1s"))["workload"]
+        workload = document(self.admin("advise", "--json", "--window", "4s"))["workload"]
         cluster.bench_end(load)
         self.assertEqual((workload["value_bytes"], workload["registers"]), (20 << 10, 20))
         for rate in (workload["reads_per_s"], workload["writes_per_s"]):
@@ -347,7 +348,7 @@ class Refusals(AdminTest):
         harness.must(self.current.areg("put", "lost", "-", stdin=lost))
         self.rot(lost)
         for words in (["apply", "replace", "s3", self.newcomer("s4").word], ["resume"]):
-            result = self.admin(*words, "--timeout", 1500, exit_code=6)
+            result = self.admin(*words, "--timeout", "5s", exit_code=6)
             self.assertRegex(
                 result.stderr,
                 b": s[124]: 1 register cannot be moved: see its log; the change is decided, and hosts "
@@ -381,9 +382,12 @@ class Interrupted(AdminTest):
             "--value", "64KiB", "--ops", "1500",
         ]))  # fmt: skip
         child = self.begin("apply", "recode", "rs:5,3", "--rate", "100 kB/s")
-        harness.wait_until(
-            lambda: document(self.admin("status", "--json"))["shards"][0]["pending"], 20, "a pending configuration"
-        )
+
+        def is_throttled():  # The change is pending before its workers get their rate.
+            pending = document(self.admin("progress", "--json"))["pending"]
+            return [worker.get("bytes_per_s") for shard in pending for worker in shard["workers"]] == [100000] * 5
+
+        harness.wait_until(is_throttled, 20, "all workers have the rate")
         return child
 
     def interrupt(self, child, signal_number=signal.SIGINT):

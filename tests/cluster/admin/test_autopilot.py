@@ -62,6 +62,12 @@ def codes(cluster, pool="default"):
     return {config["code"] for config in configs(cluster, pool)}
 
 
+def count_assigned(cluster):
+    """The pending shards whose slices have all been given to workers. Only these go on without their admin."""
+    shards = json.loads(must(cluster.reconfig("progress", "--json")).stdout)["pending"]
+    return sum(sum(row.get("slices_given", 0) for row in shard["workers"]) >= shard["slices"] for shard in shards)
+
+
 class AutopilotTest(unittest.TestCase):
     def test_the_code_follows_a_load_that_shifts_twice_and_no_operation_fails(self):
         with Cluster(5, "repl:5", shards=2, sync="none") as cluster:
@@ -102,7 +108,8 @@ class AutopilotTest(unittest.TestCase):
 
             pilot = Autopilot(cluster, "--tolerate", 1, "--rate", "1 kB/s", "--bandwidth", "none")
             pilot.expect("change")
-            harness.wait_until(lambda: b"slices" in cluster.reconfig("progress").stdout, 30, "a pending change")
+            # Workers move their first registers at once, whatever the rate, which may complete a few shards.
+            harness.wait_until(lambda: count_assigned(cluster) >= 8, 30, "hosts are moving registers")
             stopped = pilot.stop()
             self.assertEqual(stopped.returncode, 6)
             self.assertIn(b"start the autopilot again", stopped.stderr)

@@ -338,7 +338,7 @@ class Interruptions(Case):
         self.assertEqual((areg.check_export(full).value_count, os.listdir(self.dir)), (12, ["full"]))
 
     def test_commands_end_soon_after_their_timeout_when_the_cluster_goes_away_in_the_middle(self) -> None:
-        timeout_s = 1.5
+        timeout_s = 3  # An export takes 1.25 times this, and the rest of the limit is for a busy machine.
         with contextlib.ExitStack() as stack:
             cluster = stack.enter_context(harness.Cluster(1, "repl:1", name="backup", sync="none"))
             put_all(client := self.client(cluster), {b"%04d" % i: bytes(1000) for i in range(1000)})

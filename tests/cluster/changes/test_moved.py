@@ -134,7 +134,8 @@ class Moved(unittest.TestCase):
             hosts.running.pop("s5").kill()
             del cluster.addresses["s5"]
             hosts.move_all()
-            self.check_refused(cluster.reconfig("host", "move", *hosts.words(), "--timeout", 2000), 4, "s5 does not")
+            # The command has to outwait the hosts, which wait 2 s for s5 before they serve.
+            self.check_refused(cluster.reconfig("host", "move", *hosts.words()), 4, "s5 does not")
             harness.must(cluster.reconfig("host", "move", *hosts.words(), "remove", "s5"))
             self.check_stored(hosts)
 

@@ -52,8 +52,12 @@ class Waiting(MapTest):
         down = "s1" if active != "s1" else "s2"
         self.cluster.kill(down)
         self.admin(0, "pool", "delete", "videos", "--yes", "--no-wait")
-        self.cluster.reconfig("resume", "--timeout", "500ms")
+        resume = self.cluster.reconfig_begin("resume")
+        harness.wait_until(lambda: not json.loads(self.cluster.reconfig("progress", "--json").stdout)["paused"], 60,
+                           "the pause has ended")  # fmt: skip
         self.await_held_up(f"areg-reconfig apply replace {down} NEW@ADDRESS")
+        resume.kill()
+        resume.wait()
         self.assertIn(b"being deleted", self.cluster.reconfig(*create).stderr)
         begin = len(self.cluster.log(active))
         self.cluster.start_hosts(down)

@@ -121,6 +121,7 @@ class LostValues(unittest.TestCase):
         # Three of five fragments are data: parts of the value itself.
         parts = [bytes([letter]) * 10000 for letter in b"xyz"]
         harness.must(cluster.areg("put", key, "-", stdin=b"".join(parts)))
+        harness.must(cluster.reconfig("repair"))  # A write waits only for a quorum.
         hosts = "s1", "s2", "s3"
         cluster.stop(*hosts)  # together, since each would rebuild its fragment at its start
         for host, part in zip(hosts, parts):
@@ -156,6 +157,7 @@ class Costs(unittest.TestCase):
         value_bytes = 256 << 10
         with harness.Cluster(name="moved-bytes") as cluster:
             cluster.bench("--mix", "a", "--keys", KEY_COUNT, "--value", value_bytes, "--ops", 1)  # fills all keys
+            harness.must(cluster.reconfig("repair"))  # The change would send a host the fragments that it has missed.
             (comes,) = cluster.add_hosts("s6")
             hosts = ["s1", "s2", "s3", "s4", "s5", "s6"]
             before = {host: cluster.own_status(host)["net"] for host in hosts}

@@ -78,7 +78,7 @@ class HostsThatDie(unittest.TestCase):
             words = cluster.add_hosts(*new)
             change = [part for old, word in zip(cluster.ids, words) for part in ("replace", old, word)]
             # The rate is so low that the hosts are killed during the transfer.
-            admin = cluster.reconfig_begin("apply", *change, "--rate", "1 kB/s", "--timeout", 1200)
+            admin = cluster.reconfig_begin("apply", *change, "--rate", "1 kB/s", "--timeout", "5s")
             harness.wait_until(lambda: cluster.shard()["pending"], 20, "a pending configuration")
             dead = ["s7", "s8", "s10"]
             cluster.kill(*dead)
@@ -86,10 +86,10 @@ class HostsThatDie(unittest.TestCase):
             cut_off = harness.finish(admin, 30)
             self.assertEqual(cut_off.returncode, 6, cut_off)
             self.assertIn(b"areg-reconfig resume", cut_off.stderr)
-            progress = harness.must(cluster.reconfig("progress", "--timeout", 1200)).stdout.decode()
+            progress = harness.must(cluster.reconfig("progress")).stdout.decode()
             for host in new:
                 self.assertEqual(f"{host}: down" in progress, host in dead, progress)
-            again = cluster.reconfig("resume", "--rate", "none", "--timeout", 1200)
+            again = cluster.reconfig("resume", "--rate", "none", "--timeout", "5s")
             self.assertEqual(again.returncode, 6, again)
             for host in dead:
                 self.assertIn(f"{host} (tcp://".encode(), again.stderr)

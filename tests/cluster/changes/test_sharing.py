@@ -32,6 +32,7 @@ class Sharing(unittest.TestCase):
         self.values = {f"key{i}": random.randbytes(value_bytes) for i in range(value_count)}
         for key, value in self.values.items():
             harness.must(self.cluster.areg("put", key, "-", stdin=value))
+        harness.must(self.cluster.reconfig("repair"))  # A host that a write has not reached may notice only after 30 s.
         harness.wait_until(
             lambda: all(store["register_count"] == value_count for store in self.stores().values()),
             30,

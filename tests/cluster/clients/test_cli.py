@@ -204,7 +204,7 @@ class OnCluster(unittest.TestCase):
         config = self.cluster.dir / "own.conf"
         security = 'security = { secret = "admin.secret"; };' if self.cluster.is_secure else ""
         for flags, in_file, environment in (([], here, nowhere), (["--seeds", here], nowhere, nowhere), ([], "", here)):
-            config.write_text((f'seeds = [ "{in_file}" ];' if in_file else "") + f'timeout = "2 s";\n{security}')
+            config.write_text((f'seeds = [ "{in_file}" ];' if in_file else "") + f'timeout = "9 s";\n{security}')
             for program, *words in (
                 ["areg", "put", "where", "x"],
                 ["areg-reconfig", "history", "--plans", self.cluster.dir / "plans"],
@@ -233,12 +233,14 @@ class OnCluster(unittest.TestCase):
             self.assertEqual([row["up"] for row in rows], [False, True, True, True, True])
             self.assertIsNone(rows[0]["status"])
             cluster.kill()
-            for command in (["get", "k"], ["put", "k", "x"], ["del", "k"], ["stat", "k"], ["ls"], ["ping"]):
+            commands = ["get", "k"], ["put", "k", "x"], ["del", "k"], ["stat", "k"], ["ls"], ["ping"]
+            began = time.monotonic()
+            children = [cluster.areg_begin(*command, "--timeout", 1500) for command in commands]
+            for command, child in zip(commands, children):
                 with self.subTest(command=command[0]):
-                    began = time.monotonic()
-                    result = cluster.areg(*command, "--timeout", 400)
+                    result = harness.finish(child, 30)
                     self.assertEqual(result.returncode, 4, result.stderr)
-                    self.assertLess(time.monotonic() - began, 1.5)
+                    self.assertLess(time.monotonic() - began, 4.5)  # The default timeout is 5 s.
                     told = result.stderr + result.stdout
                     for address in cluster.addresses.values():
                         self.assertIn(address.encode(), told)

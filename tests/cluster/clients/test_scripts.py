@@ -193,15 +193,15 @@ class Members(unittest.TestCase):
             cluster.pause("s2", "s3")
             stack.callback(cluster.resume, "s2", "s3")
 
-            def run(command: str) -> tuple[int, bool]:
+            def run(command: str, timeout_ms: int = 300) -> tuple[int, bool]:
                 began = time.monotonic()
-                result = cluster.areg(*command.split(), "--timeout", 300, stdin=keys)
-                return result.returncode, time.monotonic() - began < 3
+                result = cluster.areg(*command.split(), "--timeout", timeout_ms, stdin=keys)
+                return result.returncode, time.monotonic() - began < timeout_ms / 1000 + 2.7
 
             with ThreadPoolExecutor(6) as pool:
                 outcomes = dict(zip(commands, pool.map(run, commands)))
             self.assertEqual(outcomes, dict.fromkeys(commands, (4, True)))
-            self.assertEqual(run("ping"), (0, True))
+            self.assertEqual(run("ping", 3000), (0, True))  # s1 has to answer within this time.
 
 
 if __name__ == "__main__":

@@ -305,12 +305,13 @@ class Election(unittest.TestCase):
         client, value = self.enterContext(areg.Client(hosts.seeds, timeout=30)), bytes(200_000)
         client.get("leader")
         hosts.swallow(["s2", "s3"], len(value) // 2)
-        self.assertRaises(areg.MaybeApplied, client.lease("leader", value, ttl=1, wait=0, timeout=0.7).acquire)
+        ttl = 3  # It runs on s1 from now on, and must last until the stat.
+        self.assertRaises(areg.MaybeApplied, client.lease("leader", value, ttl=ttl, wait=0, timeout=0.7).acquire)
         hosts.hosts["s3"].kill()  # Every read now finds the write on s1, and completes it.
         hosts.swallow(["s2"], None)
         hosts.proxies["s2"].cut()
         abandoned = client.stat("leader").tag
-        with client.lease("leader", value, wait=1 + 2) as lease:
+        with client.lease("leader", value, wait=ttl + 2) as lease:
             self.assertGreater(lease.token, abandoned.z)
 
     def test_the_manuals_servers_find_each_other_and_replace_their_leader(self):

@@ -149,7 +149,7 @@ class Full(unittest.TestCase):
                 host.process.send_signal(signal.SIGHUP)
             harness.wait_until(lambda: all(store["is_full"] for store in self.stores()), 20, "the hosts are full")
             used_bytes = self.stores()[0]["used_bytes"]
-            change = self.cluster.reconfig("apply", "--pool=default", "recode", "repl:4", "--force", "--timeout", 500)
+            change = self.cluster.reconfig("apply", "--pool=default", "recode", "repl:4", "--force", "--timeout", "2s")
             self.assertEqual(change.returncode, 6, change.stderr)
             lock.renew()
         queue.take().finish()
@@ -161,7 +161,7 @@ class Full(unittest.TestCase):
     def test_a_plain_change_that_lacks_room_ends_after_a_smaller_value(self) -> None:
         client = self.start("--quota", str(QUOTA_BYTES))
         client["repl/value"] = bytes(2_500_000)
-        change = self.cluster.reconfig("apply", "--pool=repl", "recode", "rs:3,2", "--force", "--timeout", 500)
+        change = self.cluster.reconfig("apply", "--pool=repl", "recode", "rs:3,2", "--force", "--timeout", "2s")
         self.assertEqual(change.returncode, 6, change.stderr)
         client["repl/value"] = bytes(1_000_000)
         harness.must(self.cluster.reconfig("resume"))

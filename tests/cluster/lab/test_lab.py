@@ -266,12 +266,15 @@ class Load(unittest.TestCase):
 
     def test_a_load_that_is_to_ignore_a_signal_does(self):
         with harness.Cluster(hosts=3, code="rs:3,1", name="ignored") as cluster:
-            words = ["bench", "--json", "--run", "1s", "--keys", "10", "--seeds", cluster.seeds]
+            cluster.pause()  # so that the load cannot end before the signal
+            words = ["bench", "--json", "--no-fill", "--ops", "400", "--run", "1h", "--keys", "10", "--timeout", "60s",
+                     "--seeds", cluster.seeds]
             child = harness.start(["/bin/sh", "-c", 'trap "" HUP; exec "$0" "$@"', harness.program("areg-lab"), *words])
             harness.wait_until(lambda: len(os.listdir(f"/proc/{child.pid}/task")) > 4, 10, "clients have begun")
             child.send_signal(signal.SIGHUP)
-            result = harness.must(harness.finish(child, 20))
-            self.assertGreaterEqual(json.loads(result.stdout)["seconds"], 1)
+            cluster.resume()
+            document = json.loads(harness.must(harness.finish(child, 60)).stdout)
+            self.assertEqual(document["read"]["ops"] + document["write"]["ops"], 400)
 
     def test_a_load_leaves_the_registers_of_users_alone(self):
         with harness.Cluster(hosts=1, code="rs:1,1", name="users", sync="none") as cluster:

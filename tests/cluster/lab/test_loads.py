@@ -135,10 +135,12 @@ class Experiments(unittest.TestCase):
                          [[False, False, False], [True, True, True], [False, True, False], [False, True, True]])
 
     def test_updates_transfers_and_a_shift_have_their_own_rows(self):
-        points = self.points(LOCAL % "transactional" + """workload : { keys = 2; value = "64B"; run = "400ms"; };
-            groups : { u : { writers = 4; keys = 1; updates = true; }; t : { mixed = 1; transfers = true; };
+        """Each group ends after a count of operations: on a busy machine, a short time may pass without any."""
+        points = self.points(LOCAL % "transactional" + """workload : { keys = 2; value = "64B"; run = "20s"; };
+            groups : { u : { writers = 4; keys = 1; updates = true; ops = 400; };
+                       t : { mixed = 1; transfers = true; ops = 40; };
                        s : { mixed = 1; depth = 256; reads = 100; rate = 100; shift_at = "100ms"; shift_for = "100ms";
-                             shift_rate = 500; shift_reads = 0; }; };""")
+                             shift_rate = 500; shift_reads = 0; ops = 80; }; };""")
         row = {row["op"]: row for row in points}
         self.assertEqual(list(row), ["u.update", "t.txn", "t.multi", "s.read", "s.write"])
         self.assertGreater(int(row["u.update"]["lost"]), 0)

@@ -126,11 +126,13 @@ class OnMachines(unittest.TestCase):
         bed, run_dir = self.make(3)
         events = ('events = ( { at = "100ms"; do = "kill"; host = "s2"; }, { at = "200ms"; do = "start"; host = "s2"; '
                   '}, { at = "300ms"; do = "reconfigure"; words = "replace s3 s4"; } );\n')
-        harness.must(harness.run(bed.command(HEAD + CLUSTER + LOAD % 300 + events, [1, 2], [2, 3], "--set",
+        # A load does not wait for the events, so it must last long enough to meet the new configuration.
+        experiment = HEAD + CLUSTER + LOAD % 800 + events
+        harness.must(harness.run(bed.command(experiment, [1, 2], [2, 3], "--set",
                                              "cluster.secure=true", "--set", "cluster.delay=2ms"), seconds_max=120))
         self.assertEqual(bed.leftovers(), [])
         points = rows(run_dir, "points.csv")
-        self.assertAlmostEqual(sum(int(row["ok"]) for row in points), 300, delta=3)
+        self.assertAlmostEqual(sum(int(row["ok"]) for row in points), 800, delta=3)
         self.assertEqual(round(sum(float(row["ops_per_s"]) * 0.1 for row in rows(run_dir, "timeline.csv"))),
                          sum(int(row["ops"]) for row in points))
         for row in points:
@@ -143,7 +145,7 @@ class OnMachines(unittest.TestCase):
         self.assertEqual({op["client"] for op in history if "client" in op}, {0, 1, 2})
         told = json.loads((run_dir / "manifest.json").read_text())["testbed"]
         self.assertEqual([machine["ssh"] for machine in told["clients"]], ["10.9.0.2", "10.9.0.3"])
-        other = harness.run(bed.command(HEAD + CLUSTER + LOAD % 300 + events, [1], [2], "--set",
+        other = harness.run(bed.command(experiment, [1], [2], "--set",
                                         "cluster.secure=true", "--set", "cluster.delay=2ms"))
         self.assertIn(b"was begun with another testbed", other.stderr)
 

@@ -128,13 +128,13 @@ class Health(unittest.TestCase):
         self.assertIn("s3 was started from another cluster file", self.admin(9, "plan", "delta", 2))
 
         for _ in range(20):  # Any of the seeds may answer first.
-            self.cluster.reconfig_elsewhere(["s3", "s1"], "history", "--timeout", 2000).check_returncode()
-        misled = self.cluster.reconfig_elsewhere(["s3"], "status", "--timeout", 500).stdout.decode()
+            self.cluster.reconfig_elsewhere(["s3", "s1"], "history").check_returncode()
+        misled = self.cluster.reconfig_elsewhere(["s3"], "status").stdout.decode()
         self.assertIn("the seed that answered may be the host with the wrong file", misled)
         self.assertNotIn("move its data directory", misled)
 
         self.hosts["s2"].kill()
-        refused = self.cluster.areg("get", "k", "--timeout", 500)
+        refused = self.cluster.areg("get", "k")
         self.assertRegex(refused.stderr.decode(), r"s3 \S+: has another cluster file")
 
     def test_a_host_that_refuses_another_incarnation_logs_it_once_for_all_shards(self) -> None:
@@ -159,7 +159,7 @@ class Health(unittest.TestCase):
             assert result
             self.assertEqual(result.returncode, 11, result)
             self.assertRegex(result.stdout.decode(), r"\nwarning: s1 cannot reach s2 at \S+; ")
-            self.assertIn("reach each other", self.admin(9, "ok-to-stop", "s3", "--timeout", 2000))
+            self.assertIn("reach each other", self.admin(9, "ok-to-stop", "s3"))
             self.cluster.proxies["s2"].heal()
             self.admin(0, "status")
 

@@ -72,12 +72,17 @@ class ObjectTest(DisasterTest):
 
     def await_stored(self, size: int, k: int = 1) -> None:
         """Until each host that is up stores its part of so many bytes, and the small registers."""
+        sizes: list[int] = []
+
         def has_size() -> bool:
             rows = json.loads(self.cluster.areg("ping", "--json", *QUICK).stdout)["hosts"]
-            sizes = [row["status"]["store"]["fragment_bytes"] * k for row in rows if row.get("status")]
+            sizes[:] = [row["status"]["store"]["fragment_bytes"] * k for row in rows if row.get("status")]
             return all(size <= stored < size + SMALL // 2 for stored in sizes)
 
-        wait_until(has_size, 20, f"the hosts store {size} bytes")
+        try:  # A host that a short command has not reached finds out in its next survey, after up to 30 s.
+            wait_until(has_size, 60, f"the hosts store {size} bytes")
+        except AssertionError as error:
+            raise AssertionError(f"they store {sizes}") from error
 
     def live_bytes(self) -> int:
         return sum(map(len, self.objects.values()))

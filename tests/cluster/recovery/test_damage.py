@@ -106,7 +106,8 @@ class RottenRecords(unittest.TestCase):
             self.assertIn(b'lost: "key"', cluster.reconfig("scrub").stdout)
             self.assertEqual([lack_count(cluster, host, "lost") for host in cluster.ids], [1, 1, 1])
 
-            self.assertNotEqual(cluster.reconfig("apply", "delta", 4, "--timeout", 500).returncode, 0)
+            # The change must be decided within the timeout, and stay pending.
+            self.assertNotEqual(cluster.reconfig("apply", "delta", 4, "--timeout", "3s").returncode, 0)
 
             def is_put_everywhere() -> bool:
                 """A host that joins the pending configuration after a write is not repaired until the change ends."""

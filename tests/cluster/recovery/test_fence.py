@@ -35,6 +35,12 @@ def await_state(cluster: Cluster, host: str, wanted: str) -> None:
     wait_until(lambda: state(cluster, host) == wanted, 10, f"{host} is in the state {wanted}")
 
 
+def verdict(cluster: Cluster, host: str) -> str:
+    """The first state after "waiting". A host is ready in that state if the others have not answered within 200 ms."""
+    wait_until(lambda: state(cluster, host) != "waiting", 10, f"{host} is judged")
+    return state(cluster, host)
+
+
 def put(cluster: Cluster, value: str) -> None:
     must(cluster.areg("put", "k", value))
 
@@ -88,7 +94,8 @@ class WentBack(unittest.TestCase):
     def test_an_old_copy_is_fenced_stays_so_and_is_rebuilt(self) -> None:
         with outdated_copy("fenced") as cluster:
             cluster.start_hosts("s2", "s3")
-            self.assertEqual(state(cluster, "s2"), "went_back")
+            self.assertEqual(verdict(cluster, "s2"), "went_back")
+            wait_until(lambda: "is fenced" in cluster.log("s2"), 10, "s2 logs that it is fenced")
             (line,) = [line for line in cluster.log("s2").splitlines() if "is fenced" in line]
             for words in ("went back in time", "areg-reconfig apply replace s2 s2", "aregd --accept-data"):
                 self.assertIn(words, line)
@@ -118,13 +125,16 @@ class WentBack(unittest.TestCase):
             cluster.pause("s2")
             copy(cluster, "s2")
             cluster.resume("s2")
+            # The copy may have the batch that was under way. The other hosts can make progress without s2.
+            batch_count = figures(cluster, "s2")["writer"]["batches"]
+            wait_until(lambda: figures(cluster, "s2")["writer"]["batches"] > batch_count + 2, 20, "s2 commits")
             end = time.monotonic() + harness.load_seconds(1.2)
             while time.monotonic() < end:
                 harness.wait_for_progress(history, kinds=("write",))
             cluster.kill("s2")
             bring_back(cluster, "s2")
             cluster.start_hosts("s2")
-            self.assertEqual(state(cluster, "s2"), "went_back")
+            self.assertEqual(verdict(cluster, "s2"), "went_back")
             harness.wait_for_progress(history, kinds=("write",))
             cluster.bench_end(bench)
             self.assertTrue(cluster.check(history)["linearizable"])
@@ -147,6 +157,7 @@ class WentBack(unittest.TestCase):
         with trio("restored") as cluster:
             for host in cluster.ids:  # copies of different times
                 put(cluster, host)
+                must(cluster.reconfig("repair"))  # A put needs only two hosts, and may have missed this one.
                 cluster.stop(host)
                 copy(cluster, host)
                 cluster.start_hosts(host)
@@ -256,7 +267,13 @@ class Damaged(unittest.TestCase):
             put(cluster, "value")
             pid = cluster.hosts()["s4"]["pid"]
             DAMAGES["cut"](cluster.dir / "s4/data.mdb")
-            put(cluster, "more")
+
+            def is_met() -> bool:
+                """A put needs only two hosts, and may end before it has connected to s4."""
+                put(cluster, "more")
+                return "fenced" in cluster.log("s4")
+
+            wait_until(is_met, 10, "s4 meets the damage")
             self.assert_damaged(cluster, "s4")
             self.assertEqual(cluster.hosts()["s4"]["pid"], pid)
             os.kill(pid, signal.SIGHUP)

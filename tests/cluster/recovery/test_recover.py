@@ -16,7 +16,7 @@ from typing import Any
 
 import harness
 import proxy
-from disasters import LARGE, QUICK, DisasterTest, value_of
+from disasters import LARGE, DisasterTest, value_of
 from harness import SOURCE_DIR, must, slow
 from tracing import hanging_commit
 
@@ -300,7 +300,8 @@ class Rows(DisasterTest):
     def test_a_change_names_the_lost_values_that_it_waits_for(self) -> None:
         self.start(3, "repl:3")
         self.lose_value("k1", "s1", "s2", "s3")
-        self.assertIn('lost: "k1"', self.admin(6, "apply", "delta", 2, *QUICK))
+        # The timeout also limits the votes on the change, which take several flushes.
+        self.assertIn('lost: "k1"', self.admin(6, "apply", "delta", 2, "--timeout", "3s"))
         status = self.see()
         self.assertIn('data: 1 value is lost\n  lost: "k1"\n', status)
         self.put({"k1": "anew"})

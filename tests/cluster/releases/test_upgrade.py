@@ -89,6 +89,8 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
                 if admin:  # Data moves between old and new hosts, and the rebalancer is a new one.
                     must(admin.reconfig("pool", "set", "orders", "--code", code))
             must(new.reconfig("host", "add", *cluster.add_hosts("s6")))
+            # Under load, the restarted hosts may need longer to catch up than status waits for them.
+            harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, "all hosts have caught up")
             self.check_clients(cluster)
             load.end()
             for reader in releases:

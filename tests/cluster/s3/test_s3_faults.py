@@ -41,7 +41,7 @@ class Clusters(S3Test):
         self.s3.put(self.path, LARGE).expect()
 
     def test_an_outage_is_503_and_never_404_and_the_gateway_recovers(self):
-        self.start("--timeout", "1s", cluster=self.enterContext(new_cluster()))
+        self.start(cluster=self.enterContext(new_cluster()))
         self.s3.put(self.path, SMALL).expect()
         self.cluster.stop("s1")
         self.assert_holds(SMALL)

@@ -149,8 +149,12 @@ class AllowListTest(unittest.TestCase):
         self.hosts["s3"].kill()
         self.assertEqual(self.ops.reconfig("allow", "del", "web", "--timeout", 500).returncode, 4)
         self.assertEqual(self.web("put", "k", "v"), 0)
-        self.assertEqual(self.ops.reconfig("allow", "del", "web", "--timeout", 1500, "--force").returncode, 6)
-        self.assertEqual(self.web("get", "k", "--timeout", "1000"), EXIT_DENIED)
+        before = self.hosts["s1"].security()["list"]
+        self.assertEqual(self.ops.reconfig("allow", "del", "web", "--force").returncode, 6)
+        # The command may use up its time on s3, and end before the others have stored the change.
+        harness.wait_until(lambda: all(self.hosts[host].security()["list"] != before for host in ("s1", "s2")), 20,
+                           "s1 and s2 have the new list")
+        self.assertEqual(self.web("get", "k"), EXIT_DENIED)
 
     def test_a_closed_host_starts_only_with_a_private_key_file(self) -> None:
         s1 = self.hosts["s1"]

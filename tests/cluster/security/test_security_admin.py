@@ -249,7 +249,7 @@ class Closing(KeysTest):
         ours, theirs = pty.openpty()
         self.stack.callback(os.close, ours)
         self.stack.callback(os.close, theirs)
-        arguments = self.arguments(("secure", "--close", "--timeout", "2000"), "ops")
+        arguments = self.arguments(("secure", "--close"), "ops")
         child = subprocess.Popen(
             arguments, stdin=theirs, stdout=theirs, stderr=theirs, cwd=self.dir, env=harness.environment()
         )

@@ -22,6 +22,7 @@ from harness import IS_SLOW, SOURCE_DIR, admit
 from library import PYTHON_VARIABLES, areg
 
 KEYS_MAX, BYTES_MAX = 128, 4 << 20
+FREE_SECONDS_MAX = 2.5 if IS_SLOW else 10  # The default suite shares the machine.
 
 cluster = harness.Cluster(3, "repl:3", name="python-txn", sync="none", transactional=True, shards=4)
 
@@ -247,6 +248,7 @@ class Blocking(Case):
             txn[self.y] = txn.get(self.x, b"")
             self.client[self.x] = b"kept"
 
+        self.client[self.x] = b"kept"  # The timeout may end the first run before its put.
         self.assertRaises((areg.Unavailable, areg.MaybeApplied), self.client.transact, lose, timeout=0.3)
         self.assert_values(b"kept", None)
 
@@ -390,7 +392,7 @@ class Crashes(unittest.TestCase):
             value = reader.get("b/other")
             self.assertEqual(admin.get("a/primary"), value)
             print(f"{time.monotonic() - begin:.2f} s", end=" ", file=sys.stderr)
-            self.assertLess(time.monotonic() - begin, 2.5)
+            self.assertLess(time.monotonic() - begin, FREE_SECONDS_MAX)
 
 
 if __name__ == "__main__":
