@@ -85,16 +85,16 @@ uint32_t workload_submit(struct sim *sim, uint32_t client_index, const struct op
         .kind = request->kind,
         .key =
             request->kind == CLIENT_LIST ? access_prefix(sim, client_index) : slice_borrow(key->text, key->text_bytes),
-        .value = value,
-        .cut = cut.code.n ? &cut : NULL,
-        .is_conditional = request->has_base,
-        .expected_tag = request->base,
         .deadline_ns = op->deadline_ns,
-        .due_ns = request->due_ns ? now_ns + request->due_ns : 0,
         .shard = key->sequence->shard,
-        .after = request->has_after ? slice_borrow(key->text, key->text_bytes) : (struct slice){0},
-        .key_count_max = request->key_count_max ? request->key_count_max : KEY_PAGE_COUNT_MAX,
         .context = (void *)(uintptr_t)op_index,
+        .access = {.value = value,
+                   .cut = cut.code.n ? &cut : NULL,
+                   .is_conditional = request->has_base,
+                   .expected_tag = request->base,
+                   .due_ns = request->due_ns ? now_ns + request->due_ns : 0},
+        .list = {.after = request->has_after ? slice_borrow(key->text, key->text_bytes) : (struct slice){0},
+                 .key_count_max = request->key_count_max ? request->key_count_max : KEY_PAGE_COUNT_MAX},
     };
     if (request->kind == CLIENT_DEL)
         key->was_deleted = true;

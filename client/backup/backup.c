@@ -247,7 +247,7 @@ bool backup_probe(struct backup *backup, struct slice key)
     const struct client_op list = {.kind = CLIENT_LIST,
                                    .key = key,
                                    .shard = (uint32_t)shard,
-                                   .key_count_max = 1,
+                                   .list.key_count_max = 1,
                                    .deadline_ns = now_ns + (deadline_ns(backup) - now_ns) / PROBE_TIME_SHARE};
     __attribute__((cleanup(access_clear))) struct access probe = {0};
     return access_run(backup, &probe, list) && probe.error != AREG_EUNAVAIL;

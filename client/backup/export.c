@@ -307,7 +307,7 @@ static bool may_read(struct exporter *exporter, const struct pool *pool)
     const struct client_op list = {.kind = CLIENT_LIST,
                                    .key = backup_key_prefix(pool, exporter->prefix, &room),
                                    .shard = pool->shard_first,
-                                   .key_count_max = 1};
+                                   .list.key_count_max = 1};
     __attribute__((cleanup(access_clear))) struct access probe = {0};
     if (!backup->port->is_secure || !access_run(backup, &probe, list) || probe.denial != DENIAL_PREFIX)
         return true;

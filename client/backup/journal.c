@@ -109,7 +109,8 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
     struct key_copy key = journal->prefix;
     append_text(&key, entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
     __attribute__((cleanup(access_clear))) struct access access = {0};
-    const struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .tag_floor = journal->last_tag};
+    const struct client_op op = {
+        .kind = CLIENT_DEL, .key = key_copy_slice(&key), .access.tag_floor = journal->last_tag};
     if (!access_run(backup, &access, op))
         return false;
     if (access.error)

@@ -34,8 +34,8 @@ void machine_submit(struct machine *machine, struct client_op op, machine_then_f
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
     const enum pool_kind pool = machine->kind->family->pool;
-    op.needs_decided = pool == POOL_DECIDED || pool == POOL_TRANSACTIONAL;
-    op.needs_transactional |= pool == POOL_TRANSACTIONAL || machine->request.ttl_ms > 0;
+    op.access.needs_decided = pool == POOL_DECIDED || pool == POOL_TRANSACTIONAL;
+    op.access.needs_transactional |= pool == POOL_TRANSACTIONAL || machine->request.ttl_ms > 0;
     op.stall_ns = machine->kind->traits & CALL_SHARES_LINK ? (uint64_t)machine->request.timeout_ms * MS : 0;
     machine->step.op = op;
     machine->submitted = NULL;
@@ -331,14 +331,14 @@ void single_op_begin(struct machine *machine)
                                                 [AREG_CALL_PUT] = CLIENT_PUT,
                                                 [AREG_CALL_DEL] = CLIENT_DEL,
                                                 [AREG_CALL_STAT] = CLIENT_STAT};
-    const struct client_op op = {.kind = kinds[machine->request.kind],
-                                 .key = machine->key,
-                                 .value = machine->data,
-                                 .ttl_ms = machine->request.ttl_ms,
-                                 .sees_intents = machine->request.kind == AREG_CALL_DEL &&
-                                                 (machine->request.flags & AREG_CALL_FORCE),
-                                 .is_conditional = machine->request.base != NULL,
-                                 .expected_tag = {machine->base.z, machine->base.writer}};
+    const struct client_op op = {
+        .kind = kinds[machine->request.kind],
+        .key = machine->key,
+        .access = {.value = machine->data,
+                   .ttl_ms = machine->request.ttl_ms,
+                   .sees_intents = machine->request.kind == AREG_CALL_DEL && (machine->request.flags & AREG_CALL_FORCE),
+                   .is_conditional = machine->request.base != NULL,
+                   .expected_tag = {machine->base.z, machine->base.writer}}};
     machine_submit(machine, op, after_access);
 }
 

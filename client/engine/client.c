@@ -146,32 +146,34 @@ static struct operation *find(const struct client *client, uint64_t id)
 
 static bool has_valid_attributes(const struct client_op *op)
 {
+    const struct client_access *access = &op->access;
     const bool is_put = op->kind == CLIENT_PUT;
-    const bool needs_base = op->is_renewal || op->is_on_version || op->has_visible_tag || op->intent.timer_ms > 0;
-    return op->ttl_ms <= (is_put ? TTL_MS_MAX : 0) && (op->ttl_ms || !op->is_renewal) &&
-           op->intent.timer_ms <= (is_put ? INTENT_TIMER_MS_MAX : 0) && (op->is_conditional || !needs_base) &&
-           (!op->has_visible_tag || tag_compare(op->visible_tag, op->expected_tag) <= 0);
+    const bool needs_base =
+        access->is_renewal || access->is_on_version || access->has_visible_tag || access->intent.timer_ms > 0;
+    return access->ttl_ms <= (is_put ? TTL_MS_MAX : 0) && (access->ttl_ms || !access->is_renewal) &&
+           access->intent.timer_ms <= (is_put ? INTENT_TIMER_MS_MAX : 0) && (access->is_conditional || !needs_base) &&
+           (!access->has_visible_tag || tag_compare(access->visible_tag, access->expected_tag) <= 0);
 }
 
 static enum areg_error validate(const struct client *client, const struct client_op *op)
 {
     const bool is_list = op->kind == CLIENT_LIST;
-    if ((op->source.bytes > 0 || op_is_errand(op->kind)) && !client->cluster)
+    if ((op->move.source.bytes > 0 || op_is_errand(op->kind)) && !client->cluster)
         return AREG_EUNAVAIL;
     if (op->kind == CLIENT_RECONFIGURE || op->kind == CLIENT_REGISTER || op->kind == CLIENT_FIND_POOL ||
         op_is_errand(op->kind))
         return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
     if (is_list ? op->key.bytes > AREG_KEY_BYTES_MAX : !key_is_valid(op->key))
         return AREG_EINVAL;
-    if (is_list &&
-        (op->key_count_max < 1 || op->key_count_max > KEY_PAGE_COUNT_MAX || op->after.bytes > AREG_KEY_BYTES_MAX))
+    if (is_list && (op->list.key_count_max < 1 || op->list.key_count_max > KEY_PAGE_COUNT_MAX ||
+                    op->list.after.bytes > AREG_KEY_BYTES_MAX))
         return AREG_EINVAL;
-    if (op->value.bytes > AREG_VALUE_BYTES_MAX)
+    if (op->access.value.bytes > AREG_VALUE_BYTES_MAX)
         return AREG_ETOOBIG;
-    if ((op->kind != CLIENT_PUT && op->value.bytes > 0) || op->tag_floor.z >= TAG_Z_MAX / 2)
+    if ((op->kind != CLIENT_PUT && op->access.value.bytes > 0) || op->access.tag_floor.z >= TAG_Z_MAX / 2)
         return AREG_EINVAL;
-    if (!has_valid_attributes(op) || op->summary.bytes > SUMMARY_BYTES_MAX ||
-        op->delimiter.bytes > AREG_DELIMITER_BYTES_MAX)
+    if (!has_valid_attributes(op) || op->access.summary.bytes > SUMMARY_BYTES_MAX ||
+        op->list.delimiter.bytes > AREG_DELIMITER_BYTES_MAX)
         return AREG_EINVAL;
     return client->inflight_count < client->inflight_max ? AREG_OK : AREG_EBUSY;
 }
@@ -209,33 +211,34 @@ struct code client_code(const struct client *client, struct slice key)
 
 static void submit_write(struct client *client, struct operation *operation, const struct client_op *op)
 {
-    operation->write.value = slice_ref(op->value);
-    operation->write.genesis_value = slice_ref(op->genesis_value);
+    const struct client_access *access = &op->access;
+    operation->write.value = slice_ref(access->value);
+    operation->write.genesis_value = slice_ref(access->genesis_value);
     operation->write.cut.code.n = 0;
-    if (op->cut) {
-        operation->write.cut = *op->cut;
-        for (unsigned i = 0; i < op->cut->code.n; i++)
-            slice_ref(op->cut->fragments[i]);
+    if (access->cut) {
+        operation->write.cut = *access->cut;
+        for (unsigned i = 0; i < access->cut->code.n; i++)
+            slice_ref(access->cut->fragments[i]);
     } else {
-        operation->write.cut.value_digest = checksum_value(op->value);
+        operation->write.cut.value_digest = checksum_value(access->value);
     }
     operation->write.attributes =
-        (struct attributes){.has_visible_tag = op->has_visible_tag || op->is_renewal,
-                            .visible_tag = op->is_renewal ? op->expected_tag : op->visible_tag,
-                            .ttl_ms = op->ttl_ms,
-                            .intent = op->intent,
-                            .summary = slice_borrow(operation->write.summary, op->summary.bytes)};
-    if (op->summary.bytes > 0)
-        memcpy(operation->write.summary, op->summary.at, op->summary.bytes);
-    operation->write.needs_value = op->is_renewal || op->is_expiry;
-    operation->write.is_on_version = op->is_on_version || (op->is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG));
-    operation->write.is_conditional = op->is_conditional;
-    operation->write.expected_tag = op->expected_tag;
-    operation->write.is_zero_exact = op->is_zero_exact || op->is_on_version;
-    operation->write.tag_floor = op->tag_floor;
+        (struct attributes){.has_visible_tag = access->has_visible_tag || access->is_renewal,
+                            .visible_tag = access->is_renewal ? access->expected_tag : access->visible_tag,
+                            .ttl_ms = access->ttl_ms,
+                            .intent = access->intent,
+                            .summary = slice_borrow(operation->write.summary, access->summary.bytes)};
+    if (access->summary.bytes > 0)
+        memcpy(operation->write.summary, access->summary.at, access->summary.bytes);
+    operation->write.needs_value = access->is_renewal || access->is_expiry;
+    operation->write.is_on_version = access->is_on_version || (access->is_expiry && !PLANTED(PLANT_EXPIRY_ON_TAG));
+    operation->write.is_conditional = access->is_conditional;
+    operation->write.expected_tag = access->expected_tag;
+    operation->write.is_zero_exact = access->is_zero_exact || access->is_on_version;
+    operation->write.tag_floor = access->tag_floor;
     operation->write.newest = TAG_ZERO;
     operation->write.full = (struct voters){0};
-    operation->write.growth = op->is_unlocking ? GROWTH_NONE : GROWTH_UNKNOWN;
+    operation->write.growth = access->is_unlocking ? GROWTH_NONE : GROWTH_UNKNOWN;
     if (op->kind == CLIENT_DEL)
         operation->write.growth = GROWTH_IRRELEVANT;
     operation->write.lacks_room = operation->write.is_measuring = false;
@@ -256,7 +259,7 @@ static enum areg_error submit_kind(struct client *client, struct operation *oper
         error = reconfigure_submit(operation, op, now_ns);
     else if (op_is_errand(op->kind))
         error = errand_submit(client, operation, op);
-    if (error == AREG_OK && op->source.bytes > 0)
+    if (error == AREG_OK && op->move.source.bytes > 0)
         error = move_submit(client, operation, op);
     return error;
 }
@@ -264,6 +267,7 @@ static enum areg_error submit_kind(struct client *client, struct operation *oper
 /* A waiting operation with the fields that all kinds have. NULL: out of memory. */
 static struct operation *create_operation(struct client *client, uint64_t now_ns, const struct client_op *op)
 {
+    const struct client_access *access = &op->access;
     struct slice key = slice_copy(op->key);
     struct operation *operation = op->key.bytes == 0 || key.owner ? take_slot(client) : NULL;
     if (!operation) {
@@ -275,11 +279,11 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->kind = op->kind;
     operation->key = key;
     operation->shard = op->shard;
-    operation->has_shard = op->is_in_shard || op->source.bytes > 0 || op->kind == CLIENT_LIST ||
+    operation->has_shard = op->is_in_shard || op->move.source.bytes > 0 || op->kind == CLIENT_LIST ||
                            op->kind == CLIENT_RECONFIGURE || op_is_errand(op->kind);
     operation->deadline_ns = op->deadline_ns;
     operation->stall_ns = op->stall_ns;
-    operation->due_ns = op->due_ns;
+    operation->due_ns = access->due_ns;
     operation->entered_ns = now_ns;
     operation->phase = 0;
     operation->lost_floor = TAG_ZERO;
@@ -287,15 +291,15 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->has_order = false;
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
-    operation->needs_decided = op->needs_decided;
-    operation->needs_transactional = op->needs_transactional || op->ttl_ms > 0 || op->is_on_version ||
-                                     op->has_visible_tag || op->intent.timer_ms > 0;
-    operation->sees_intents = op->sees_intents || op->is_on_version || op->is_expiry;
-    operation->is_of_transaction = operation->sees_intents || op->is_stored;
+    operation->needs_decided = access->needs_decided;
+    operation->needs_transactional = access->needs_transactional || access->ttl_ms > 0 || access->is_on_version ||
+                                     access->has_visible_tag || access->intent.timer_ms > 0;
+    operation->sees_intents = access->sees_intents || access->is_on_version || access->is_expiry;
+    operation->is_of_transaction = operation->sees_intents || access->is_stored;
     operation->outcome.is_of_object = op->is_of_object;
     operation->takes_any_pool = op->takes_any_pool;
     operation->timer_tag =
-        op->is_expiry || (op->sees_intents && !operation_is_write(operation)) ? op->tag_floor : TAG_ZERO;
+        access->is_expiry || (access->sees_intents && !operation_is_write(operation)) ? access->tag_floor : TAG_ZERO;
     reset_outcome(operation, op);
     operation->outcome.begin_ns = now_ns;
     return operation;
@@ -316,9 +320,9 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
         dispatch_begin(client, operation, now_ns);
     else
         give_slot(client, operation);
-    if (op->may_trail && client->trailing && client->has_told_trailing && !client_is_trailing(client))
+    if (op->access.may_trail && client->trailing && client->has_told_trailing && !client_is_trailing(client))
         give_slot(client, client->trailing);
-    if (op->may_trail && error == AREG_OK)
+    if (op->access.may_trail && error == AREG_OK)
         follow_up_trail(client, operation);
     return error;
 }

@@ -108,40 +108,22 @@ void client_cut_fini(struct client_cut *cut);
 /** The code now in use for this key; n is 0 if it is not known yet. */
 struct code client_code(const struct client *client, struct slice key);
 
-struct client_op {
-    enum client_op_kind kind;
-    struct slice key;             /* copied; LIST: the prefix */
+/** For GET, STAT, PUT and DEL. */
+struct client_access {
     struct slice value;           /* PUT: counted; one more reference is held while needed */
     const struct client_cut *cut; /* PUT: the encoded value, or NULL; its fragments are referenced while needed */
     struct slice genesis_value;   /* PUT: counted; if not empty, it replaces `value` in a pool of the cluster file */
+    struct slice summary;         /* PUT of an object: copied */
     bool is_conditional;          /* PUT, DEL */
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
     bool is_zero_exact;           /* an `expected_tag` of zero matches no other floor tag (core/floor.h) */
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
-    bool needs_decided;           /* GET, STAT, PUT, DEL: AREG_EINVAL unless the key's pool is decided */
+    bool needs_decided;           /* AREG_EINVAL unless the key's pool is decided */
     bool needs_transactional;     /* likewise, unless it is transactional */
     uint64_t ttl_ms;              /* PUT: the key expires after this time, at most TTL_MS_MAX; 0: never */
     bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
     bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
-    uint64_t deadline_ns;         /* UINT64_MAX: none */
-    uint64_t due_ns;              /* GET, STAT, PUT, DEL: hosts write in the order of this time; 0: none */
-    bool is_in_shard;             /* GET, STAT, PUT, DEL: the register is in `shard`, whatever its key */
-    uint32_t shard;               /* also for LIST and RECONFIGURE */
-    struct slice after;           /* LIST: copied */
-    uint32_t key_count_max;       /* LIST: 1..KEY_PAGE_COUNT_MAX */
-    bool lists_deleted;           /* LIST: include tombstones */
-    void *context;                /* the driver's own; comes back with the outcome */
-    /*
-     * GET, STAT, LIST: for one of many reads, whose replies wait behind each other on a slow link. It outlasts its
-     * deadline until the hosts that it waits for have delivered nothing for this long. 0: it ends at its deadline.
-     */
-    uint64_t stall_ns;
-    /* An operation that is routed by its key, and FIND_POOL, give AREG_EINVAL in the other kind of pool. */
-    bool is_of_object;      /* LIST: with summaries, and with marks on the keys that need a read (core/key_page.h) */
-    bool takes_any_pool;    /* FIND_POOL */
-    struct slice summary;   /* PUT: copied */
-    struct slice delimiter; /* LIST of objects: copied. A directory shows its first visible entry, if that is sure */
-    bool hears_all;         /* LIST: wait a moment for all members, to find what abandoned puts have left */
+    uint64_t due_ns;              /* hosts write in the order of this time; 0: none */
     /*
      * For transactions. Without `sees_intents` or `is_on_version`, an operation that finds an intent waits until it is
      * gone. Writes with one of them run in order among themselves, but pass the handle's other writes.
@@ -157,26 +139,40 @@ struct client_op {
     bool is_unlocking;         /* PUT: it frees space, or takes it only briefly, so full hosts accept it */
     bool may_trail;            /* if `is_on_version`: it may answer AREG_EMAYBE at once, and go on (follow_up.h) */
     bool is_stored;            /* it belongs to a transaction, whose values bypass the handle's encryption */
+};
+
+/** For LIST. A host's task also says in a struct client_move which configuration it lists. */
+struct client_list {
+    struct slice after;     /* copied */
+    uint32_t key_count_max; /* 1..KEY_PAGE_COUNT_MAX */
+    bool lists_deleted;     /* include tombstones */
+    struct slice delimiter; /* of objects: copied. A directory shows its first visible entry, if that is sure */
+    bool hears_all;         /* wait a moment for all members, to find what abandoned puts have left */
+    uint32_t parts;         /* by a worker: only the keys of these parts, one bit for each; 0: all */
+    bool wants_values;      /* with `parts`: the page has those small values that need no get-data */
+};
+
+/** For the operations of a host's tasks: MOVE, REBUILD, REGISTER, and their LIST. */
+struct client_move {
     /*
      * Encoded configurations. MOVE: a configuration and its pending successor. LIST by a worker: the same, and the
-     * listing includes deleted registers. LIST by an application: both empty. REGISTER, REBUILD, and LIST by a mender:
-     * only `source`.
+     * listing includes deleted registers. REGISTER, REBUILD, and LIST by a mender: only `source`.
      */
     struct slice source;
     struct slice target;
-    uint32_t parts;    /* LIST by a worker: only the keys of these parts, one bit for each; 0: all */
-    bool wants_values; /* with `parts`: the page has those small values that need no get-data */
-    /* MOVE: the register on such a page, if it `has_content`, which is counted and referenced while needed; or NULL. */
+    /* MOVE: the register on a page, if it `has_content`, which is counted and referenced while needed; or NULL. */
     const struct listed_key *listed;
     const struct rescue_order *order; /* MOVE, LIST by a worker: copied; NULL: the transfer is no rescue */
-    struct registration registration; /* this host, for its tasks; a worker does not count its bytes as traffic */
+    struct registration registration; /* this host; a worker does not count its bytes as traffic */
     bool wants_fragment;              /* REBUILD: otherwise only the entry is found */
-    const struct member *host;        /* VISIT: its id and address; copied */
-    const struct map *map;            /* VISIT: sealed, or NULL; its encoding is referenced while needed */
-    /* RECONFIGURE. */
+};
+
+/** For RECONFIGURE, JOIN and FINALIZE. */
+struct client_change {
     enum reconfigure_goal goal;
-    const struct config *wanted; /* CHANGE: copied. Members (without incarnations), code, delta, author, reason, time;
-                                    the rest is filled in */
+    const struct config *wanted; /* CHANGE, JOIN: copied. Members (without incarnations), code, delta, author, reason,
+                                    time; the rest is filled in */
+    struct slice target;         /* FOUND, FINALIZE: an encoded configuration */
     struct config_id expected;   /* CHANGE: the configuration that it was planned for; AREG_ESTALE if another one is
                                     current by now */
     bool is_held;                /* CHANGE: when all members have joined, wait for client_reconfigure_propose() */
@@ -193,6 +189,35 @@ struct client_op {
      * pending, and only lost registers are left to move.
      */
     const struct rescue *rescue;
+};
+
+/** For VISIT. */
+struct client_visit {
+    const struct member *host; /* its id and address; copied */
+    const struct map *map;     /* sealed, or NULL; its encoding is referenced while needed */
+};
+
+/** The members that are not for its kind stay zero. */
+struct client_op {
+    enum client_op_kind kind;
+    struct slice key;     /* copied; LIST: the prefix */
+    bool is_in_shard;     /* GET, STAT, PUT, DEL: the register is in `shard`, whatever its key */
+    uint32_t shard;       /* also for LIST and RECONFIGURE */
+    uint64_t deadline_ns; /* UINT64_MAX: none */
+    /*
+     * GET, STAT, LIST: for one of many reads, whose replies wait behind each other on a slow link. It outlasts its
+     * deadline until the hosts that it waits for have delivered nothing for this long. 0: it ends at its deadline.
+     */
+    uint64_t stall_ns;
+    /* An operation that is routed by its key, and FIND_POOL, give AREG_EINVAL in the other kind of pool. */
+    bool is_of_object;   /* LIST: with summaries, and with marks on the keys that need a read (core/key_page.h) */
+    bool takes_any_pool; /* FIND_POOL */
+    void *context;       /* the driver's own; comes back with the outcome */
+    struct client_access access;
+    struct client_list list;
+    struct client_move move;
+    struct client_change change;
+    struct client_visit visit;
 };
 
 /**

@@ -22,13 +22,13 @@ enum areg_error errand_submit(struct client *client, struct operation *operation
     /* Questions go to the members of a configuration, so a visit makes one up, with the host as its only member. */
     struct config config = {.code = {.dap = DAP_ABD, .n = 1, .k = 1}, .member_count = 1};
     if (op->kind == CLIENT_VISIT)
-        config.members[0] = *op->host;
+        config.members[0] = *op->visit.host;
     else if (op->kind == CLIENT_JOIN)
-        config = *op->wanted;
+        config = *op->change.wanted;
     if (op->kind != CLIENT_FINALIZE)
         operation->view = view_of(client, &config);
-    else if (op->target.bytes > 0)
-        operation->view = sequence_view(client, op->target);
+    else if (op->change.target.bytes > 0)
+        operation->view = sequence_view(client, op->change.target);
     else
         operation->view = view_ref(sequence_known(client, op->shard));
     operation->question = operation->view ? calloc(1, sizeof *operation->question) : NULL;
@@ -38,9 +38,9 @@ enum areg_error errand_submit(struct client *client, struct operation *operation
     operation->outcome.hello = (struct hello_reply){0};
     operation->outcome.fence = FENCE_NONE;
     operation->question->cluster = client->cluster->digest;
-    operation->question->map_serial = op->map ? op->map->serial : op->map_serial;
+    operation->question->map_serial = op->visit.map ? op->visit.map->serial : op->change.map_serial;
     operation->question->needs_maps = op->kind == CLIENT_JOIN;
-    operation->next = op->map ? slice_ref(op->map->encoded) : (struct slice){0};
+    operation->next = op->visit.map ? slice_ref(op->visit.map->encoded) : (struct slice){0};
     return AREG_OK;
 }
 

@@ -298,20 +298,20 @@ enum areg_error listing_submit(struct operation *operation, const struct client_
 {
     operation->list.pages = NULL;
     operation->list.page_count = 0;
-    operation->list.shows_deleted = op->lists_deleted || op->source.bytes > 0;
+    operation->list.shows_deleted = op->list.lists_deleted || op->move.source.bytes > 0;
     operation->list.keys =
         (struct list_keys){.prefix = operation->key,
-                           .after = slice_copy(op->after),
-                           .key_count_max = op->key_count_max,
-                           .wants_sizes = op->lists_deleted || op->is_of_object,
-                           .parts = op->parts,
-                           .wants_summaries = op->source.bytes == 0, /* They come with the confirmations. */
-                           .delimiter = slice_borrow(operation->list.delimiter, op->delimiter.bytes)};
-    operation->list.hears_all = op->hears_all;
+                           .after = slice_copy(op->list.after),
+                           .key_count_max = op->list.key_count_max,
+                           .wants_sizes = op->list.lists_deleted || op->is_of_object,
+                           .parts = op->list.parts,
+                           .wants_summaries = op->move.source.bytes == 0, /* They come with the confirmations. */
+                           .delimiter = slice_borrow(operation->list.delimiter, op->list.delimiter.bytes)};
+    operation->list.hears_all = op->list.hears_all;
     operation->list.has_missed = false;
-    if (op->delimiter.bytes > 0)
-        memcpy(operation->list.delimiter, op->delimiter.at, op->delimiter.bytes);
-    return op->after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
+    if (op->list.delimiter.bytes > 0)
+        memcpy(operation->list.delimiter, op->list.delimiter.at, op->list.delimiter.bytes);
+    return op->list.after.bytes == 0 || operation->list.keys.after.owner ? AREG_OK : AREG_ENOMEM;
 }
 
 enum areg_error listing_keep(struct operation *operation)

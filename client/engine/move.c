@@ -65,21 +65,21 @@ static bool can_use_donors(struct client *client, const struct operation *operat
 static enum areg_error submit_registration(struct operation *operation, const struct client_op *op)
 {
     const struct config *config = &operation->source->config;
-    if (config->member_count == 1 || config_member_index(config, &op->registration.host) < 0)
+    if (config->member_count == 1 || config_member_index(config, &op->move.registration.host) < 0)
         return AREG_EINVAL;
     operation->question = calloc(1, sizeof *operation->question);
     if (!operation->question)
         return AREG_ENOMEM;
-    operation->question->registration = op->registration;
+    operation->question->registration = op->move.registration;
     return AREG_OK;
 }
 
 static enum areg_error submit_rebuild(struct operation *operation, const struct client_op *op)
 {
-    operation->move.needs_value = op->wants_fragment;
-    operation->move.worker = op->registration;
-    const bool is_member = config_member_index(&operation->source->config, &op->registration.host) >= 0;
-    return is_member || !op->wants_fragment ? AREG_OK : AREG_EINVAL;
+    operation->move.needs_value = op->move.wants_fragment;
+    operation->move.worker = op->move.registration;
+    const bool is_member = config_member_index(&operation->source->config, &op->move.registration.host) >= 0;
+    return is_member || !op->move.wants_fragment ? AREG_OK : AREG_EINVAL;
 }
 
 static enum areg_error submit_order(struct client *client, struct operation *operation,
@@ -100,9 +100,9 @@ static enum areg_error submit_order(struct client *client, struct operation *ope
 static void submit_listing(struct operation *operation, const struct client_op *op)
 {
     const struct config *source = &operation->source->config;
-    const int own = config_member_index(source, &op->registration.host);
+    const int own = config_member_index(source, &op->move.registration.host);
     operation->list.keys.wants_values =
-        op->wants_values && op->parts != 0 && !op->order && dap_ask_of(source->code) == &treas_ask;
+        op->list.wants_values && op->list.parts != 0 && !op->move.order && dap_ask_of(source->code) == &treas_ask;
     operation->list.near = (struct voters){0};
     if (own >= 0 && !SWITCHED_OFF(ABLATION_DIRECT_TRANSFER))
         voters_add(&operation->list.near, (unsigned)own);
@@ -156,8 +156,8 @@ uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct sl
 
 enum areg_error move_submit(struct client *client, struct operation *operation, const struct client_op *op)
 {
-    operation->source = op->target.bytes > 0 ? view_like_last(client, &client->last_source, op->source)
-                                             : sequence_view(client, op->source);
+    operation->source = op->move.target.bytes > 0 ? view_like_last(client, &client->last_source, op->move.source)
+                                                  : sequence_view(client, op->move.source);
     if (!operation->source)
         return AREG_ENOMEM;
     operation->shard = operation->source->config.shard;
@@ -165,9 +165,9 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
         return submit_registration(operation, op);
     if (op->kind == CLIENT_REBUILD)
         return submit_rebuild(operation, op);
-    if (op->kind == CLIENT_LIST && op->target.bytes == 0)
+    if (op->kind == CLIENT_LIST && op->move.target.bytes == 0)
         return AREG_OK;
-    operation->target = view_like_last(client, &client->last_target, op->target);
+    operation->target = view_like_last(client, &client->last_target, op->move.target);
     if (!operation->target)
         return AREG_ENOMEM;
     const struct config *source = &operation->source->config;
@@ -175,19 +175,20 @@ enum areg_error move_submit(struct client *client, struct operation *operation, 
     if (target->shard != source->shard || !config_id_equal(target->parent, source->id))
         return AREG_EINVAL;
     if (op->kind == CLIENT_MOVE) {
-        operation->move.donors = op->order || op->listed ? (struct voters){0} : donors_of(source, target);
-        operation->move.needs_value = (move_receivers(source, target).bits && !operation->move.donors.bits) ||
-                                      (op->order && (op->order->earlier.bytes || target->kind >= POOL_DECIDED));
-        operation->move.worker = op->registration;
+        operation->move.donors = op->move.order || op->move.listed ? (struct voters){0} : donors_of(source, target);
+        operation->move.needs_value =
+            (move_receivers(source, target).bits && !operation->move.donors.bits) ||
+            (op->move.order && (op->move.order->earlier.bytes || target->kind >= POOL_DECIDED));
+        operation->move.worker = op->move.registration;
         operation->move.bytes = 0;
         operation->move.target_check = TARGET_UNREAD;
         operation->move.salvages_target = operation->move.is_listed = false;
     } else {
         submit_listing(operation, op);
     }
-    if (op->order)
-        return submit_order(client, operation, op->order);
-    return op->kind == CLIENT_MOVE && op->listed ? submit_listed(operation, op->listed) : AREG_OK;
+    if (op->move.order)
+        return submit_order(client, operation, op->move.order);
+    return op->kind == CLIENT_MOVE && op->move.listed ? submit_listed(operation, op->move.listed) : AREG_OK;
 }
 
 /* Ask the members of the present configuration. Answers of source members count only if they show the target: then a

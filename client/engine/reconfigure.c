@@ -78,22 +78,23 @@ enum areg_error reconfigure_submit(struct operation *operation, const struct cli
     struct reconfiguration *made = operation->reconfiguration = calloc(1, sizeof *made);
     if (!made)
         return AREG_ENOMEM;
-    made->goal = op->goal;
+    made->goal = op->change.goal;
     made->scanned.key_count_max = KEY_PAGE_COUNT_MAX;
-    if (op->goal == RECONFIGURE_CHANGE)
-        made->wanted = *op->wanted;
+    if (op->change.goal == RECONFIGURE_CHANGE)
+        made->wanted = *op->change.wanted;
     for (unsigned i = 0; i < made->wanted.member_count; i++)
         made->named_incarnations[i] = made->wanted.members[i].incarnation;
-    made->is_rescue = op->rescue != NULL;
-    if (op->rescue)
-        made->rescue = *op->rescue;
-    made->expected = op->expected;
-    made->config_index = op->config_index;
-    made->map_serial = op->map_serial;
-    made->founding = op->goal == RECONFIGURE_FOUND ? slice_ref(op->target) : (struct slice){0};
-    made->is_held = op->is_held;
-    made->pace = (struct transfer){0, op->sets_pace || op->bytes_per_s > 0, op->is_paused, op->bytes_per_s};
-    made->yields_to_rescue = op->yields_to_rescue;
+    made->is_rescue = op->change.rescue != NULL;
+    if (op->change.rescue)
+        made->rescue = *op->change.rescue;
+    made->expected = op->change.expected;
+    made->config_index = op->change.config_index;
+    made->map_serial = op->change.map_serial;
+    made->founding = op->change.goal == RECONFIGURE_FOUND ? slice_ref(op->change.target) : (struct slice){0};
+    made->is_held = op->change.is_held;
+    made->pace = (struct transfer){0, op->change.sets_pace || op->change.bytes_per_s > 0, op->change.is_paused,
+                                   op->change.bytes_per_s};
+    made->yields_to_rescue = op->change.yields_to_rescue;
     made->patience_ns = op->deadline_ns == UINT64_MAX ? UINT64_MAX : op->deadline_ns - now_ns;
     return AREG_OK;
 }

@@ -88,7 +88,7 @@ static enum areg_error begin_look(struct inquiry *inquiry, struct shard *shard, 
 {
     const struct client_op op = {
         .kind = CLIENT_RECONFIGURE,
-        .goal = RECONFIGURE_LOOK,
+        .change.goal = RECONFIGURE_LOOK,
         .shard = shard->shard,
         .deadline_ns = port_now_ns(inquiry->port) + patience_ns,
     };

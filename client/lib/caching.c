@@ -42,8 +42,8 @@ void caching_clear(struct areg_client *client)
 /* Whether the operation deals with the value and the tag that a get shows. */
 static bool is_plain(const struct client_op *op, const struct ticket *how)
 {
-    return !how->is_as_stored && !op->is_stored && !op->sees_intents && !op->is_on_version && !op->is_in_shard &&
-           !op->is_renewal && tag_is_zero(op->tag_floor);
+    return !how->is_as_stored && !op->access.is_stored && !op->access.sees_intents && !op->access.is_on_version &&
+           !op->is_in_shard && !op->access.is_renewal && tag_is_zero(op->access.tag_floor);
 }
 
 struct cache_use *caching_begin(struct areg_client *client, struct client_op *op, const struct ticket *how)
@@ -63,10 +63,10 @@ struct cache_use *caching_begin(struct areg_client *client, struct client_op *op
         use->is_checking = entry && entry->value_bytes >= CACHE_CHECKED_BYTES_MIN && !how->is_stat;
         use->op = *op;
         use->op.key = slice_borrow(memcpy(use->key, op->key.at, op->key.bytes), op->key.bytes);
-    } else if (op->kind == CLIENT_PUT && is_plain(op, how) && op->value.bytes < client->cache.bytes_max) {
-        use->value = op->value.owner ? slice_ref(op->value) : slice_copy(op->value);
-        use->is_taken = use->value.owner || op->value.bytes == 0;
-        op->value = use->is_taken ? use->value : op->value;
+    } else if (op->kind == CLIENT_PUT && is_plain(op, how) && op->access.value.bytes < client->cache.bytes_max) {
+        use->value = op->access.value.owner ? slice_ref(op->access.value) : slice_copy(op->access.value);
+        use->is_taken = use->value.owner || op->access.value.bytes == 0;
+        op->access.value = use->is_taken ? use->value : op->access.value;
     }
     return use;
 }

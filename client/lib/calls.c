@@ -142,7 +142,7 @@ static bool submit(struct runner *runner, struct client *engine, struct submissi
     const struct machine *machine = &call->machine;
     if (!admission_take_turn(call))
         return false;
-    const bool is_outdated = call->has_waited_for_turn && submission->op.is_conditional;
+    const bool is_outdated = call->has_waited_for_turn && submission->op.access.is_conditional;
     call->has_waited_for_turn = false;
     if (is_outdated) {
         submission->error = AREG_ESTALE;
@@ -157,7 +157,7 @@ static bool submit(struct runner *runner, struct client *engine, struct submissi
                                .arg = slot,
                                .is_stat = machine->request.kind == AREG_CALL_STAT,
                                .is_as_stored = machine->transact || machine->object};
-    submission->op.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
+    submission->op.access.due_ns = machine->watcher ? 0 : call->due_ns; /* a watch outlasts any deadline */
     submission->error = ticket_try_register(call->client, submission->op, how, &submission->id, &submission->detail);
     if (!submission->error)
         admission_count(lane, 1);
@@ -420,7 +420,7 @@ static bool copy_data(struct machine *machine)
         return false;
     machine->data = copy;
     if (machine->request.kind == AREG_CALL_PUT)
-        machine->step.op.value = copy;
+        machine->step.op.access.value = copy;
     return true;
 }
 

@@ -252,11 +252,11 @@ static enum areg_error encrypt_value(struct areg_client *client, struct client_o
 {
     const char *pool = handle_new_pool(client);
     enum areg_error error =
-        pool ? AREG_OK : encryption_seal(client->encryption, "", op->key, op->value, &op->genesis_value);
+        pool ? AREG_OK : encryption_seal(client->encryption, "", op->key, op->access.value, &op->access.genesis_value);
     if (!error)
-        error = encryption_seal(client->encryption, pool ? pool : client->pool, op->key, op->value, stored);
+        error = encryption_seal(client->encryption, pool ? pool : client->pool, op->key, op->access.value, stored);
     if (error)
-        slice_unref(&op->genesis_value);
+        slice_unref(&op->access.genesis_value);
     return error;
 }
 
@@ -266,8 +266,8 @@ static enum areg_error stored_value(struct areg_client *client, struct client_op
 {
     if (client->encryption && !how->is_as_stored)
         return encrypt_value(client, op, stored);
-    *stored = op->value.owner ? slice_ref(op->value) : slice_copy(op->value);
-    return stored->owner || op->value.bytes == 0 ? AREG_OK : AREG_ENOMEM;
+    *stored = op->access.value.owner ? slice_ref(op->access.value) : slice_copy(op->access.value);
+    return stored->owner || op->access.value.bytes == 0 ? AREG_OK : AREG_ENOMEM;
 }
 
 /* Encode the value without the lock, so that other threads need not wait. If out of memory, the engine does it. */
@@ -281,7 +281,7 @@ static void cut_value(struct areg_client *client, const struct client_op *op, st
         client->codec = code.n ? codec_create(code.n, code.k) : NULL;
         client->code = code;
     }
-    client_cut_init(cut, client->codec, code, op->value);
+    client_cut_init(cut, client->codec, code, op->access.value);
 }
 
 static enum areg_error begin_put(struct areg_client *client, struct client_op op, const struct ticket *how,
@@ -291,15 +291,15 @@ static enum areg_error begin_put(struct areg_client *client, struct client_op op
     enum areg_error error = stored_value(client, &op, how, &stored);
     if (error)
         return error;
-    op.value = stored;
+    op.access.value = stored;
     struct client_cut cut = {0};
-    if (op.value.bytes >= CUT_BYTES_MIN) {
+    if (op.access.value.bytes >= CUT_BYTES_MIN) {
         cut_value(client, &op, &cut);
-        op.cut = &cut;
+        op.access.cut = &cut;
     }
     error = ticket_begin(client, &op, how, id);
     client_cut_fini(&cut);
-    slice_unref(&op.genesis_value);
+    slice_unref(&op.access.genesis_value);
     slice_unref(&stored); /* the engine holds its own reference */
     return error;
 }
@@ -348,21 +348,21 @@ static enum areg_error submit_one(struct areg_client *client, const struct areg_
         .kind = kinds[request->op],
         .key = slice_borrow(request->key, request->key_bytes),
         .deadline_ns = handle_deadline_ns(client, request->timeout_ms),
-        .due_ns = client->due_ns,
+        .access.due_ns = client->due_ns,
     };
     if (client->reads_batches && request->op == AREG_GET)
         op.stall_ns = (uint64_t)(request->timeout_ms ? request->timeout_ms : client->timeout_ms) * 1000000;
     if (request->base && (request->op == AREG_PUT || request->op == AREG_DEL)) {
-        op.is_conditional = true;
-        op.expected_tag = (struct tag){request->base->z, request->base->writer};
+        op.access.is_conditional = true;
+        op.access.expected_tag = (struct tag){request->base->z, request->base->writer};
     }
     if (request->done == AREG_KEEP && !client->kept)
         client->kept = calloc(client->ticket_max, sizeof *client->kept);
     enum areg_error error = request->done == AREG_KEEP && !client->kept ? AREG_ENOMEM : AREG_OK;
     if (!error && request->op == AREG_PUT && request->value)
-        error = value_to_write(request->value, &op.value);
+        error = value_to_write(request->value, &op.access.value);
     else if (request->op == AREG_PUT)
-        op.value = slice_borrow(request->data, request->data_bytes);
+        op.access.value = slice_borrow(request->data, request->data_bytes);
     if (error)
         return handle_detail(client, error, areg_strerror(error));
     const struct ticket how = {.done = request->done, .arg = request->arg, .is_stat = request->op == AREG_STAT};

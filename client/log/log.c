@@ -303,11 +303,10 @@ struct client_op log_op_next(const struct log_op *op)
         [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
     const struct log_step *step = &op->step;
     CHECK(step->kind == LOG_STEP_GET || step->kind == LOG_STEP_PUT || step->kind == LOG_STEP_DEL);
-    return (struct client_op){.kind = kinds[step->kind],
-                              .key = step->key,
-                              .value = step->value,
-                              .is_conditional = step->kind == LOG_STEP_PUT,
-                              .expected_tag = step->base};
+    return (struct client_op){
+        .kind = kinds[step->kind],
+        .key = step->key,
+        .access = {.value = step->value, .is_conditional = step->kind == LOG_STEP_PUT, .expected_tag = step->base}};
 }
 
 void log_op_resume(struct log_op *op, const struct log_outcome *outcome)

@@ -9,7 +9,7 @@
  *                    +------------------------- PAUSE <---------- conflict --------+
  *
  * It always runs inside a call, which carries out log_op_step(), and passes the outcome to log_op_resume(). Operations
- * must set client_op.needs_decided. The machine has no clock, and retries without limit: from its deadline on, the call
+ * must set access.needs_decided. The machine has no clock, and retries without limit: from its deadline on, the call
  * answers every step with AREG_EUNAVAIL (or AREG_ECANCELED) instead of carrying it out.
  */
 #ifndef CLIENT_LOG_LOG_H

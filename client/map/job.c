@@ -155,26 +155,26 @@ static bool offer_for_shard(struct map_job *job, struct client_op *op)
 {
     const struct shard_entry *entry = &job->shards.entries[job->begun_count];
     op->shard = entry->shard;
-    op->target = *(const struct slice *)entry->slot;
-    op->map_serial = job->subject ? job->subject->serial : 0;
+    op->change.target = *(const struct slice *)entry->slot;
+    op->change.map_serial = job->subject ? job->subject->serial : 0;
     if (job->stage == STAGE_JOIN) {
         if (!map_wanted_config(job->subject, op->shard, &job->wanted)) {
             fail_stage(job, AREG_EINVAL);
             return false;
         }
         /* No earlier configuration can have reached this index, so every host and client prefers the new one. */
-        job->wanted.index = job->options.goal == MAP_RECREATE ? (uint32_t)op->map_serial : 0;
+        job->wanted.index = job->options.goal == MAP_RECREATE ? (uint32_t)op->change.map_serial : 0;
         op->kind = CLIENT_JOIN;
-        op->wanted = &job->wanted;
+        op->change.wanted = &job->wanted;
     } else if (job->stage == STAGE_FINALIZE) {
         op->kind = CLIENT_FINALIZE;
     } else if (job->stage == STAGE_VOTE) {
         op->kind = CLIENT_RECONFIGURE;
-        op->goal = RECONFIGURE_FOUND;
+        op->change.goal = RECONFIGURE_FOUND;
         op->shard = 0;
     } else {
         op->kind = CLIENT_RECONFIGURE;
-        op->goal = PLANTED(PLANT_FOUND_UNSWEPT) ? RECONFIGURE_LOOK : RECONFIGURE_FINISH;
+        op->change.goal = PLANTED(PLANT_FOUND_UNSWEPT) ? RECONFIGURE_LOOK : RECONFIGURE_FINISH;
     }
     return true;
 }
@@ -189,8 +189,8 @@ static bool offer(struct map_job *job, uint64_t now_ns, struct client_op *op)
         job->host.id = job->subject->hosts[job->begun_count].id;
         memcpy(job->host.address, job->subject->hosts[job->begun_count].address, sizeof job->host.address);
         op->kind = CLIENT_VISIT;
-        op->host = &job->host;
-        op->map = job->subject;
+        op->visit.host = &job->host;
+        op->visit.map = job->subject;
     } else {
         op->kind = job->stage == STAGE_GET ? CLIENT_GET : CLIENT_PUT;
         op->key = slice_borrow(job->key, strlen(job->key));
@@ -198,9 +198,9 @@ static bool offer(struct map_job *job, uint64_t now_ns, struct client_op *op)
         op->shard = MAP_SHARD;
     }
     if (job->stage == STAGE_PUT) {
-        op->value = job->subject->encoded;
-        op->is_conditional = !job->is_blind;
-        op->expected_tag = job->got_tag;
+        op->access.value = job->subject->encoded;
+        op->access.is_conditional = !job->is_blind;
+        op->access.expected_tag = job->got_tag;
     }
     return true;
 }

@@ -112,8 +112,8 @@ struct txn_op *txn_op_begin(struct txn_op *op, txn_then_fn *first)
 
 static struct client_op write_of(const struct txn_value *value)
 {
-    return (struct client_op){
-        .kind = value->exists ? CLIENT_PUT : CLIENT_DEL, .value = value->bytes, .ttl_ms = value->ttl_ms};
+    return (struct client_op){.kind = value->exists ? CLIENT_PUT : CLIENT_DEL,
+                              .access = {.value = value->bytes, .ttl_ms = value->ttl_ms}};
 }
 
 static struct client_op write_on_version(const struct txn_op *op, const struct txn_item *item)
@@ -122,30 +122,32 @@ static struct client_op write_on_version(const struct txn_op *op, const struct t
     /* Locks that follow each other would keep the hosts from deleting the key, so the rollback does that. */
     if (item->action == TXN_RESTORE && intent->old.ttl_ms == TTL_MS_OVER)
         return (struct client_op){
-            .kind = CLIENT_DEL, .is_conditional = true, .is_on_version = true, .expected_tag = item->version};
-    struct client_op write = {.kind = CLIENT_PUT,
-                              .value = item->sent,
-                              .intent = {.timer_ms = item->timer_ms, .was_absent = !intent->old.exists}};
+            .kind = CLIENT_DEL,
+            .access = {.is_conditional = true, .is_on_version = true, .expected_tag = item->version}};
+    struct client_op write = {
+        .kind = CLIENT_PUT,
+        .access = {.value = item->sent, .intent = {.timer_ms = item->timer_ms, .was_absent = !intent->old.exists}}};
     if (item->action == TXN_APPLY || item->action == TXN_RESTORE)
         write = write_of(item->action == TXN_APPLY ? &intent->next : &intent->old);
-    write.is_conditional = write.is_on_version = write.is_zero_exact = write.has_visible_tag = true;
-    write.expected_tag = item->version;
-    write.visible_tag = item->action == TXN_APPLY ? lock_version(item) : item->old_tag;
-    write.is_unlocking = write.kind == CLIENT_PUT && (item->action != TXN_LOCK || op->needs_no_room);
+    write.access.is_conditional = write.access.is_on_version = write.access.is_zero_exact =
+        write.access.has_visible_tag = true;
+    write.access.expected_tag = item->version;
+    write.access.visible_tag = item->action == TXN_APPLY ? lock_version(item) : item->old_tag;
+    write.access.is_unlocking = write.kind == CLIENT_PUT && (item->action != TXN_LOCK || op->needs_no_room);
     return write;
 }
 
 static struct client_op operation_of(const struct txn_op *op, const struct txn_item *item)
 {
     if (item->action == TXN_GET || item->action == TXN_INSPECT)
-        return (struct client_op){.kind = CLIENT_GET, .sees_intents = item->action == TXN_INSPECT};
+        return (struct client_op){.kind = CLIENT_GET, .access.sees_intents = item->action == TXN_INSPECT};
     if (item->action == TXN_STAT || item->action == TXN_CHECK)
-        return (struct client_op){.kind = CLIENT_STAT, .sees_intents = item->action == TXN_CHECK};
+        return (struct client_op){.kind = CLIENT_STAT, .access.sees_intents = item->action == TXN_CHECK};
     if (item->action != TXN_WRITE)
         return write_on_version(op, item);
     struct client_op write = write_of(&item->key->next);
-    write.is_conditional = write.is_zero_exact = item->is_known;
-    write.expected_tag = item->known.tag;
+    write.access.is_conditional = write.access.is_zero_exact = item->is_known;
+    write.access.expected_tag = item->known.tag;
     return write;
 }
 
@@ -163,8 +165,8 @@ static bool offer(const struct txn_op *op, struct client_op *next, unsigned *slo
         ++*slot;
     *next = operation_of(op, item);
     next->key = item->name;
-    next->needs_transactional = next->is_stored = true;
-    next->may_trail = op->txn && op->is_settled && item == op->primary && item->action == TXN_APPLY;
+    next->access.needs_transactional = next->access.is_stored = true;
+    next->access.may_trail = op->txn && op->is_settled && item == op->primary && item->action == TXN_APPLY;
     return true;
 }
 

@@ -103,17 +103,17 @@ static void begin_run(struct runs *runs, struct run *run)
 {
     struct client_op op = {
         .kind = CLIENT_RECONFIGURE,
-        .goal = run->plan ? RECONFIGURE_CHANGE : RECONFIGURE_FINISH,
         .shard = run->shard->shard,
         .deadline_ns = port_now_ns(port_of(runs)) + runs->admin->inquiry->timeout_ns,
-        .is_held = run->plan != NULL,
-        .bytes_per_s = run->keeps_pace ? 0 : runs->bytes_per_s,
-        .map_serial = u64_max(runs->map_serial, run->map_serial),
-        .rescue = run->rescue,
+        .change = {.goal = run->plan ? RECONFIGURE_CHANGE : RECONFIGURE_FINISH,
+                   .is_held = run->plan != NULL,
+                   .bytes_per_s = run->keeps_pace ? 0 : runs->bytes_per_s,
+                   .map_serial = u64_max(runs->map_serial, run->map_serial),
+                   .rescue = run->rescue},
     };
     if (run->plan) {
-        op.wanted = &run->plan->wanted;
-        op.expected = run->plan->base.id;
+        op.change.wanted = &run->plan->wanted;
+        op.change.expected = run->plan->base.id;
     }
     run->op = (struct port_op){.outcome = end_run, .arg = run};
     run->changed_ns = port_now_ns(port_of(runs));

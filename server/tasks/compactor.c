@@ -321,14 +321,14 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
         return;
     }
     const struct client_op op = {.kind = CLIENT_RECONFIGURE,
-                                 .goal = RECONFIGURE_CHANGE,
                                  .shard = shard->entry->shard,
-                                 .wanted = &wanted,
-                                 .expected = shard->id,
-                                 .map_serial = map->serial,
-                                 .bytes_per_s = map->bytes_per_s,
                                  .deadline_ns = now_ns + PATIENCE_NS,
-                                 .context = task};
+                                 .context = task,
+                                 .change = {.goal = RECONFIGURE_CHANGE,
+                                            .wanted = &wanted,
+                                            .expected = shard->id,
+                                            .map_serial = map->serial,
+                                            .bytes_per_s = map->bytes_per_s}};
     client_adopt_config(client, now_ns, shard->entry->descriptor);
     if (client_submit(client, now_ns, &op, &shard->run_id) == AREG_OK) {
         place_list_take(&self->runs, op.shard);

@@ -127,7 +127,7 @@ static void poll_shard(struct task *task, struct client *client, uint64_t now_ns
 {
     struct shard_poll *shard = entry->slot;
     const struct client_op op = {.kind = CLIENT_RECONFIGURE,
-                                 .goal = RECONFIGURE_LOOK,
+                                 .change.goal = RECONFIGURE_LOOK,
                                  .shard = entry->shard,
                                  .deadline_ns = now_ns + PATIENCE_NS,
                                  .context = task};

@@ -451,14 +451,14 @@ static void submit_delete(struct expiry *expiry, struct deletion *deletion, stru
 {
     const struct client_op op = {.kind = CLIENT_DEL,
                                  .key = deletion->key,
-                                 .is_conditional = !PLANTED(PLANT_EXPIRY_WITHOUT_BASE),
-                                 .is_expiry = true,
-                                 .expected_tag = deletion->version,
-                                 .tag_floor = deletion->tag,
                                  .is_in_shard = true,
                                  .shard = deletion->shard,
                                  .deadline_ns = now_ns + deletion->timeout_ms * MS,
-                                 .context = &expiry->task};
+                                 .context = &expiry->task,
+                                 .access = {.is_conditional = !PLANTED(PLANT_EXPIRY_WITHOUT_BASE),
+                                            .is_expiry = true,
+                                            .expected_tag = deletion->version,
+                                            .tag_floor = deletion->tag}};
     const enum areg_error error = client_submit(client, now_ns, &op, &deletion->id);
     if (error == AREG_OK)
         deletion->state = DELETION_RUNNING;
@@ -501,7 +501,7 @@ static bool submit_for_cleanup(struct runner *runner, struct client *client, str
     cleanup->key = op->key;
     cleanup->shard = op->shard;
     if (!cleanup->has_read)
-        op->tag_floor = deletion->tag;
+        op->access.tag_floor = deletion->tag;
     cleanup->has_read = true;
     /* With large values or slow links, each try of the same length would time out. */
     const uint64_t late_ms = u64_min(ago_ms(expiry, deletion->timer.due_ms), TIMEOUT_MS_MAX);

@@ -144,11 +144,10 @@ static enum areg_error load(struct task *task, const struct task_input *input, s
 static void ask(struct registrations *all, struct job *job, struct client *client, uint64_t now_ns)
 {
     const struct client_op op = {.kind = CLIENT_REGISTER,
-                                 .source = job->config.descriptor,
                                  .shard = job->config.shard,
-                                 .registration = all->task.host->self,
                                  .deadline_ns = UINT64_MAX,
-                                 .context = &all->task};
+                                 .context = &all->task,
+                                 .move = {.source = job->config.descriptor, .registration = all->task.host->self}};
     job->again_ns = now_ns + TASK_RETRY_NS;
     if (client_submit(client, now_ns, &op, &job->id) != AREG_OK)
         return;
@@ -199,10 +198,9 @@ static bool visit_outsiders(struct registrations *all, struct client *client, ui
         struct member host = {.id = outsider->id};
         memcpy(host.address, outsider->address, sizeof host.address);
         const struct client_op op = {.kind = CLIENT_VISIT,
-                                     .host = &host,
-                                     .map = client_map(client),
                                      .deadline_ns = now_ns + VISIT_NS,
-                                     .context = &all->task};
+                                     .context = &all->task,
+                                     .visit = {.host = &host, .map = client_map(client)}};
         uint64_t id;
         if (client_submit(client, now_ns, &op, &id) != AREG_OK)
             return false;

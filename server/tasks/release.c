@@ -109,8 +109,8 @@ static void ask(struct release *self, struct client *client, uint64_t now_ns, co
         shard->asked = final->id;
         shard->has_replicas = config.code.dap == DAP_LDR;
         op.kind = CLIENT_LIST;
-        op.source = final->descriptor;
-        op.key_count_max = 1;
+        op.move.source = final->descriptor;
+        op.list.key_count_max = 1;
     }
     if (client_submit(client, now_ns, &op, &shard->id) != AREG_OK)
         shard->id = 0;

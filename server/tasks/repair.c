@@ -82,13 +82,13 @@ bool repair_submit(struct repair *repair, struct client *client, uint64_t now_ns
                            .deadline_ns = now_ns + PATIENCE_NS + transit_ns,
                            .context = repair->post->task};
     if (repair->step == REPAIR_COMPLETE) {
-        op.is_in_shard = op.sees_intents = true;
+        op.is_in_shard = op.access.sees_intents = true;
         op.shard = repair->post->shard;
     } else {
         op.kind = CLIENT_REBUILD;
-        op.source = repair->step == REPAIR_SUCCESSOR ? repair->successor : repair->post->descriptor;
-        op.registration = repair->post->task->host->self;
-        op.wants_fragment = repair->step == REPAIR_FETCH;
+        op.move.source = repair->step == REPAIR_SUCCESSOR ? repair->successor : repair->post->descriptor;
+        op.move.registration = repair->post->task->host->self;
+        op.move.wants_fragment = repair->step == REPAIR_FETCH;
     }
     if (client_submit(client, now_ns, &op, &repair->id) != AREG_OK)
         return false;

@@ -178,10 +178,9 @@ uint64_t shard_moves_greet(const struct shard_moves *moves, struct client *clien
                            const struct member *host)
 {
     const struct client_op op = {.kind = CLIENT_VISIT,
-                                 .host = host,
-                                 .map = moves->map,
                                  .deadline_ns = now_ns + GREETING_NS,
-                                 .context = moves->context};
+                                 .context = moves->context,
+                                 .visit = {.host = host, .map = moves->map}};
     uint64_t id;
     return client_submit(client, now_ns, &op, &id) == AREG_OK ? id : 0;
 }
@@ -298,17 +297,17 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
     if (config_is_of_rescue(&wanted))
         snprintf(wanted.reason, sizeof wanted.reason, "after a rescue");
     const struct client_op op = {.kind = CLIENT_RECONFIGURE,
-                                 .goal = goal,
                                  .shard = work->shard,
-                                 .wanted = &wanted,
-                                 .expected = work->id,
-                                 .map_serial = map->serial,
-                                 .sets_pace = true,
-                                 .is_paused = map->is_paused,
-                                 .yields_to_rescue = true,
-                                 .bytes_per_s = map->bytes_per_s,
                                  .deadline_ns = now_ns + PATIENCE_NS,
-                                 .context = moves->context};
+                                 .context = moves->context,
+                                 .change = {.goal = goal,
+                                            .wanted = &wanted,
+                                            .expected = work->id,
+                                            .map_serial = map->serial,
+                                            .sets_pace = true,
+                                            .is_paused = map->is_paused,
+                                            .yields_to_rescue = true,
+                                            .bytes_per_s = map->bytes_per_s}};
     uint64_t id;
     if (client_submit(client, now_ns, &op, &id) != AREG_OK) {
         wake_at(moves, now_ns + RETRY_NS);

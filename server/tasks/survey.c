@@ -30,12 +30,11 @@ bool survey_submit(struct survey *survey, const struct post *post, struct client
                    uint64_t patience_ns)
 {
     const struct client_op op = {.kind = CLIENT_LIST,
-                                 .source = post->descriptor,
                                  .shard = post->shard,
-                                 .after = survey->after,
-                                 .key_count_max = KEY_PAGE_COUNT_MAX,
                                  .deadline_ns = now_ns + patience_ns,
-                                 .context = post->task};
+                                 .context = post->task,
+                                 .move.source = post->descriptor,
+                                 .list = {.after = survey->after, .key_count_max = KEY_PAGE_COUNT_MAX}};
     if (client_submit(client, now_ns, &op, &survey->id) != AREG_OK)
         return false;
     survey->state = SURVEY_LISTING;

@@ -221,8 +221,10 @@ static void enter_shard(struct sweeper *self, uint32_t position, struct client *
         struct config config;
         config_entry_decode(entry, &config);
         sweep->greeted = config.members[sweep->silent_count];
-        const struct client_op op = {
-            .kind = CLIENT_VISIT, .host = &sweep->greeted, .deadline_ns = now_ns + TIMEOUT_NS, .context = &self->task};
+        const struct client_op op = {.kind = CLIENT_VISIT,
+                                     .visit.host = &sweep->greeted,
+                                     .deadline_ns = now_ns + TIMEOUT_NS,
+                                     .context = &self->task};
         if (client_submit(client, now_ns, &op, &sweep->greeting_id) != AREG_OK)
             sweep->greeting_id = 0;
     } else if (pool) {

@@ -330,11 +330,11 @@ static bool submit(struct transfers *all, struct job *job, struct client *client
     struct rescue_order order;
     if (job->order.bytes > 0 && !rescue_order_decode(job->order, &order))
         return false;
-    op.order = job->order.bytes > 0 ? &order : NULL;
-    op.source = job->source;
-    op.target = job->target.descriptor;
+    op.move.order = job->order.bytes > 0 ? &order : NULL;
+    op.move.source = job->source;
+    op.move.target = job->target.descriptor;
     op.shard = job->target.shard;
-    op.registration = all->task.host->self;
+    op.move.registration = all->task.host->self;
     op.deadline_ns = UINT64_MAX;
     op.context = &all->task;
     if (client_submit(client, now_ns, &op, &id) != AREG_OK) {
@@ -412,7 +412,7 @@ static void move_some(struct transfers *all, struct job *job, struct client *cli
            has_rested(all, job, now_ns) && may_go_on(all, job, now_ns) &&
            !waits_for_restart(all, job, client, now_ns)) {
         const struct client_op op = {
-            .kind = CLIENT_MOVE, .key = job->key.key, .listed = job->key.has_content ? &job->key : NULL};
+            .kind = CLIENT_MOVE, .key = job->key.key, .move.listed = job->key.has_content ? &job->key : NULL};
         if (!submit(all, job, client, now_ns, op))
             return;
         job->has_key = false;
@@ -589,10 +589,10 @@ static void list_after(struct transfers *all, struct job *job, struct client *cl
 {
     const uint64_t bytes_per_s = job->progress.bytes_per_s;
     const struct client_op op = {.kind = CLIENT_LIST,
-                                 .after = after,
-                                 .key_count_max = PAGE_KEY_COUNT,
-                                 .parts = job->parts_at_work,
-                                 .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN};
+                                 .list = {.after = after,
+                                          .key_count_max = PAGE_KEY_COUNT,
+                                          .parts = job->parts_at_work,
+                                          .wants_values = bytes_per_s == 0 || bytes_per_s >= LISTED_BYTES_PER_S_MIN}};
     if (!job->is_listing && !job->ahead.is_there)
         job->is_listing = submit(all, job, client, now_ns, op);
 }

@@ -107,12 +107,11 @@ static void begin(struct proxy *proxy, struct settle_item *first, struct client 
     uint32_t value_bytes = 0;
     struct client_op op = {.kind = first->key.bytes > 0 ? CLIENT_STAT : CLIENT_RECONFIGURE,
                            .key = first->key,
-                           .goal = RECONFIGURE_LINK,
                            .is_in_shard = true,
                            .shard = first->shard,
-                           .config_index = first->asked.config_index,
                            .deadline_ns = UINT64_MAX,
-                           .context = &proxy->task};
+                           .context = &proxy->task,
+                           .change = {.goal = RECONFIGURE_LINK, .config_index = first->asked.config_index}};
     for (struct settle_item *item = proxy->items; item < proxy->items + ITEM_COUNT; item++) {
         if (item->state == SETTLE_FREE || item->state == SETTLE_ANSWERED || !has_same_subject(item, first))
             continue;

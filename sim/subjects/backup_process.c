@@ -54,12 +54,13 @@ static bool submit(struct runner *runner, struct client *engine, struct submissi
     struct call_slot *slot = &call->slots[submission->slot];
     struct client_op op = submission->op;
     *slot = (struct call_slot){.op = {.outcome = take_outcome, .arg = slot}, .call = call};
-    op.value = op.value.owner || op.value.bytes == 0 ? slice_ref(op.value) : slice_copy(op.value);
+    op.access.value =
+        op.access.value.owner || op.access.value.bytes == 0 ? slice_ref(op.access.value) : slice_copy(op.access.value);
     if (op.kind == CLIENT_LIST)
-        op.key_count_max = (uint32_t)draw_scale(port->sim, 1, PAGE_KEY_COUNT_MAX);
+        op.list.key_count_max = (uint32_t)draw_scale(port->sim, 1, PAGE_KEY_COUNT_MAX);
     submission->error = port_submit(&port->port, &op, &slot->op);
     submission->id = slot->op.engine_id;
-    slice_unref(&op.value);
+    slice_unref(&op.access.value);
     return true;
 }
 

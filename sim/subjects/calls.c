@@ -184,14 +184,15 @@ static void cancel(struct sim *sim, struct sim_call *call)
 static uint64_t submit(struct sim *sim, struct sim_call *call, struct client_op op, unsigned slot)
 {
     uint64_t id;
-    op.value = op.value.owner || op.value.bytes == 0 ? slice_ref(op.value) : slice_copy(op.value);
+    op.access.value =
+        op.access.value.owner || op.access.value.bytes == 0 ? slice_ref(op.access.value) : slice_copy(op.access.value);
     if (op.kind == CLIENT_LIST)
-        op.key_count_max = (uint32_t)draw_scale(sim, 1, PAGE_KEY_COUNT_MAX);
+        op.list.key_count_max = (uint32_t)draw_scale(sim, 1, PAGE_KEY_COUNT_MAX);
     CHECK(client_submit(sim->clients[call->client_index].engine, process_now(sim, call->client_index), &op, &id) ==
           AREG_OK);
     call->key_indexes[slot] = op.kind == CLIENT_LIST ? UINT32_MAX : host_key_index(sim, op.key);
     transactions_submitted(sim, call, &op, id);
-    slice_unref(&op.value);
+    slice_unref(&op.access.value);
     return id;
 }
 
@@ -305,7 +306,7 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
     /* A transaction or a stream has several puts at once, so its last step need not be this one. */
     if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE) &&
         !call_is_txn(call->machine.request.kind) && !sim->objects)
-        value = slice_copy(call->machine.step.op.value);
+        value = slice_copy(call->machine.step.op.access.value);
     if (value.bytes > 0 && call->subject->watch)
         call->subject->watch(sim, call, done->kind, value);
     slice_unref(&value);

@@ -53,9 +53,9 @@ void decisions_submitted(struct sim *sim, uint32_t client_index, uint32_t key_in
 {
     struct sim_op *op = add_step(sim, client_index, key_index, engine_id);
     op->kind = write->kind;
-    op->value_digest = checksum_value(write->value);
-    op->has_base = write->is_on_version;
-    op->base = write->expected_tag;
+    op->value_digest = checksum_value(write->access.value);
+    op->has_base = write->access.is_on_version;
+    op->base = write->access.expected_tag;
 }
 
 void decisions_step_done(struct sim *sim, uint32_t client_index, const struct client_done *done)

@@ -106,16 +106,16 @@ static const struct expiry_op *submit(struct sim *sim, uint32_t client_index, st
     struct client_op submitted = {
         .kind = request.kind,
         .key = expiry_key(request.key_index, key),
-        .value = slice_copy(slice_borrow(&op->value, request.kind == CLIENT_PUT ? sizeof op->value : 0)),
-        .ttl_ms = request.ttl_ms,
-        .is_renewal = request.is_renewal,
-        .is_conditional = request.is_renewal,
-        .expected_tag = renewed ? renewed->tag : TAG_ZERO,
         .deadline_ns = now_ns + TIMEOUT_NS,
-        .context = expiry};
+        .context = expiry,
+        .access = {.value = slice_copy(slice_borrow(&op->value, request.kind == CLIENT_PUT ? sizeof op->value : 0)),
+                   .ttl_ms = request.ttl_ms,
+                   .is_renewal = request.is_renewal,
+                   .is_conditional = request.is_renewal,
+                   .expected_tag = renewed ? renewed->tag : TAG_ZERO}};
     uint64_t id;
     const enum areg_error error = client_submit(sim->clients[client_index].engine, now_ns, &submitted, &id);
-    slice_unref(&submitted.value);
+    slice_unref(&submitted.access.value);
     CHECK(!expiry->running[client_index] && (error == AREG_OK || error == AREG_EBUSY));
     if (error)
         return NULL;

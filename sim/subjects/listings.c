@@ -81,7 +81,7 @@ static bool submit(struct runner *runner, struct client *engine, struct submissi
     *noted = (struct sim_op){.kind = op->kind,
                              .key_index = op->kind == CLIENT_LIST ? UINT32_MAX : host_key_index(sim, op->key)};
     noted->floor = noted->key_index == UINT32_MAX ? TAG_ZERO : sim->keys[noted->key_index].completed;
-    op->key_count_max = (uint32_t)draw_between(sim, 1, PAGE_KEY_COUNT_MAX);
+    op->list.key_count_max = (uint32_t)draw_between(sim, 1, PAGE_KEY_COUNT_MAX);
     submission_send(submission, engine);
     CHECK(submission->error == AREG_OK);
     return true;

@@ -386,7 +386,7 @@ static void watch_put(struct sim *sim, const struct sim_call *call, const struct
         stream->part.number = place.part;
         stream->part.attempt = place.attempt;
     } else if (place.level == OBJECT_NAME && sim->objects->running[call->client_index]) {
-        CHECK(name_decode(put->value, &name) == AREG_OK);
+        CHECK(name_decode(put->access.value, &name) == AREG_OK);
         if (name_is_current(&name, call->machine.result.object->id))
             take_manifest(sim, call, name.manifest.table);
         name_fini(&name);

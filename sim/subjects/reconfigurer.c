@@ -205,7 +205,7 @@ static void begin(struct sim *sim, struct sim_change *change, uint32_t expected,
 {
     change->expected = expected;
     change->floor = sim->configs[expected]->sequence->floor;
-    change->is_rescue = op->rescue != NULL;
+    change->is_rescue = op->change.rescue != NULL;
     change->is_limited = op->deadline_ns != UINT64_MAX;
     sim->clients[change->client_index].outstanding_count++;
     sim->report->reconfigurations.begun++;
@@ -221,14 +221,14 @@ static void submit(struct sim *sim, struct sim_change *change, uint32_t expected
     const struct client_op op = {
         .kind = CLIENT_RECONFIGURE,
         .shard = sim->configs[expected]->config.shard,
-        .goal = change->goal,
-        .wanted = change->goal == RECONFIGURE_CHANGE ? &change->wanted : NULL,
-        .expected = sim->configs[expected]->config.id,
-        .bytes_per_s = bytes_per_s,
-        .rescue = rescue,
-        .map_serial = change->map_serial,
         .deadline_ns = timeout_ns == UINT64_MAX ? UINT64_MAX : now_ns + timeout_ns,
         .context = (void *)(uintptr_t)change_index,
+        .change = {.goal = change->goal,
+                   .wanted = change->goal == RECONFIGURE_CHANGE ? &change->wanted : NULL,
+                   .expected = sim->configs[expected]->config.id,
+                   .bytes_per_s = bytes_per_s,
+                   .rescue = rescue,
+                   .map_serial = change->map_serial},
     };
     begin(sim, change, expected, &op);
     CHECK(client_submit(sim->clients[client_index].engine, now_ns, &op, &change->engine_id) == AREG_OK);
@@ -257,17 +257,17 @@ uint32_t reconfigurer_record(struct sim *sim, uint32_t client_index, const struc
     const struct sequence *sequence = op->kind == CLIENT_RECONFIGURE ? sequence_find_shard(sim, op->shard) : NULL;
     if (!sequence || sequence->count == 0)
         return CHANGE_UNRECORDED;
-    struct sim_change *change = add_change(sim, client_index, op->goal);
-    const uint32_t expected = op->wanted ? sequence_find(sim, op->expected) : sequence->numbers[0];
+    struct sim_change *change = add_change(sim, client_index, op->change.goal);
+    const uint32_t expected = op->change.wanted ? sequence_find(sim, op->change.expected) : sequence->numbers[0];
     CHECK(expected != CONFIG_NONE);
     change->engine_id = engine_id;
-    change->map_serial = op->map_serial;
-    if (op->wanted)
-        change->wanted = *op->wanted;
+    change->map_serial = op->change.map_serial;
+    if (op->change.wanted)
+        change->wanted = *op->change.wanted;
     for (unsigned i = 0; i < change->wanted.member_count; i++)
         host_set_add(&change->wanted_hosts, host_of_id(sim, &change->wanted.members[i].id));
-    if (op->rescue)
-        losses_allow_rescue(sim, op->rescue);
+    if (op->change.rescue)
+        losses_allow_rescue(sim, op->change.rescue);
     begin(sim, change, expected, op);
     return sim->changes.count - 1;
 }

@@ -352,10 +352,10 @@ static bool draw(struct sim *sim, const struct sim_call *call, bool reads_only, 
 uint64_t transactions_strike(struct sim *sim, struct sim_call *call)
 {
     const struct client_op *op = &call->machine.step.op;
-    if (!op->is_stored || call->is_final || sim->nemesis.is_over)
+    if (!op->access.is_stored || call->is_final || sim->nemesis.is_over)
         return 0;
     const uint64_t round_ns = 2 * sim->weather.delay_max_ns + MS;
-    const unsigned permyriad = op->is_on_version ? sim->txns->strike_permyriad : 0;
+    const unsigned permyriad = op->access.is_on_version ? sim->txns->strike_permyriad : 0;
     calls_strike(sim, call, permyriad / 2);
     if (!fault_is_on(sim, FAULT_DELAY) || call->late.until_ns)
         return 0;
@@ -373,7 +373,7 @@ void transactions_submitted(struct sim *sim, const struct sim_call *call, const 
     if (key == SIM_TXN_KEY_COUNT)
         return;
     decisions_submitted(sim, call->client_index, sim->txns->log.key_first + key, op, id);
-    if (op->is_renewal)
+    if (op->access.is_renewal)
         return;
     struct txn_record *write = txn_log_record(&sim->txns->log, txn_log_try(&sim->txns->log, open->try)->writes[key]);
     if (write->step == 0 || sim->ops[write->step - 1].error == AREG_ESTALE)

@@ -52,17 +52,17 @@ static enum areg_error operate(enum client_op_kind kind, unsigned number)
     struct client_op op = {.kind = kind, .key = slice_borrow("k", 1), .deadline_ns = world.now_ns + 10000 * MS};
     memory_rest();
     if (kind == CLIENT_PUT)
-        op.value = filled_with(number);
+        op.access.value = filled_with(number);
     if (number == 1)
         op.key = slice_borrow("another", 7);
     if (kind == CLIENT_LIST) {
         op.key = (struct slice){0};
-        op.key_count_max = 1;
+        op.list.key_count_max = 1;
     }
     memory_resume();
     uint64_t id;
     enum areg_error error = client_submit(world.client, world.now_ns, &op, &id);
-    slice_unref(&op.value);
+    slice_unref(&op.access.value);
     if (error != AREG_OK) {
         CHECK(error == AREG_ENOMEM);
         return error;

@@ -91,7 +91,7 @@ static void operate(void)
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         const bool is_put = kinds[i] == CLIENT_PUT;
         const struct client_op op = {
-            .kind = kinds[i], .value = is_put ? value : (struct slice){0}, .key_count_max = 10};
+            .kind = kinds[i], .access.value = is_put ? value : (struct slice){0}, .list.key_count_max = 10};
         const enum areg_error error = attempt(op, kinds[i] == CLIENT_LIST ? "" : i < 3 ? "k" : "l");
         assert_true(error == AREG_OK || error == AREG_ENOMEM || error == AREG_ENOTFOUND ||
                     ((is_put || kinds[i] == CLIENT_DEL) && error == AREG_EMAYBE));
@@ -104,7 +104,7 @@ static void operate(void)
 static void operate_with_memory(void)
 {
     struct slice value = made_value(3);
-    const struct client_op put = {.kind = CLIENT_PUT, .value = value};
+    const struct client_op put = {.kind = CLIENT_PUT, .access.value = value};
     const struct client_op get = {.kind = CLIENT_GET};
     assert_int_equal(attempt(put, "k"), AREG_OK);
     assert_true(world_holds(after, "345", "k", world.done.tag, value));
@@ -137,7 +137,8 @@ static void reconfigure(void)
         memcpy(wanted.members[i].address, world.cluster.hosts[3 + i].address, sizeof wanted.members[i].address);
     }
     const struct client_op op = {
-        .kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_CHANGE, .wanted = &wanted, .expected = world.configs[0].id};
+        .kind = CLIENT_RECONFIGURE,
+        .change = {.goal = RECONFIGURE_CHANGE, .wanted = &wanted, .expected = world.configs[0].id}};
     outcome = attempt(op, "");
     is_shown = world.done.pending.bytes > 0;
     assert_true(outcome == AREG_OK || outcome == AREG_ENOMEM || outcome == AREG_EMAYBE);
@@ -145,7 +146,7 @@ static void reconfigure(void)
 
 static void finish_with_memory(void)
 {
-    const struct client_op finish = {.kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_FINISH};
+    const struct client_op finish = {.kind = CLIENT_RECONFIGURE, .change.goal = RECONFIGURE_FINISH};
     assert_int_equal(attempt(finish, ""), AREG_OK);
     assert_int_equal(world.done.pending.bytes, 0);
     /* What was proposed is either the last one now, or was never decided. */

@@ -22,7 +22,7 @@ static void run(struct txn_op *op, struct slice own, struct slice others)
         txn_op_take(op, slot,
                     &(struct client_done){.tag = {1, 1},
                                           .version = {9, 1},
-                                          .intent = {.timer_ms = step.sees_intents},
+                                          .intent = {.timer_ms = step.access.sees_intents},
                                           .value_bytes = (uint32_t)value.bytes,
                                           .piece_count = 1,
                                           .pieces = {value}});

@@ -183,8 +183,8 @@ static bool access_register(struct machine *machine, const struct log_step *step
 {
     struct client_op op = log_op_next(machine->queue.backlog->op);
     if (step->kind == LOG_STEP_PUT && slice_equal(step->key, machine->key)) {
-        op.value = machine->update.next = wrap_head(machine, step->value);
-        if (!op.value.owner)
+        op.access.value = machine->update.next = wrap_head(machine, step->value);
+        if (!op.access.value.owner)
             return false;
     }
     machine_submit(machine, op, after_step);

@@ -133,7 +133,7 @@ static void drive(struct machine *machine)
         machine->step.kind = MACHINE_AWAIT;
         return;
     }
-    machine->step.has_locks |= transact->next.is_on_version;
+    machine->step.has_locks |= transact->next.access.is_on_version;
     machine->step.slot = transact->next_slot;
     transact->slot_keys[transact->next_slot] = transact->next.key;
     transact->next.deadline_ns = transact->freeing_end_ns;
@@ -382,7 +382,7 @@ static void after_commit(struct machine *machine, enum areg_error error, const c
     if (!error)
         machine_show(machine, transaction_reply(txn));
     if (!error && request.bytes > 0 && PLANTED(PLANT_TXN_REQUEST_APART))
-        machine_submit(machine, (struct client_op){.kind = CLIENT_PUT, .key = request, .value = txn->reply},
+        machine_submit(machine, (struct client_op){.kind = CLIENT_PUT, .key = request, .access.value = txn->reply},
                        after_planted_put);
     else if (has_tries(machine) && (error == AREG_EMAYBE ? may_look : error == AREG_ESTALE && txn->state->has_conflict))
         try_again(machine);

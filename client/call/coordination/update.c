@@ -130,14 +130,14 @@ static void write_next(struct machine *machine, enum client_op_kind kind)
     const uint64_t ttl_ms = expiry_has_lease(machine) ? machine->update.next_ttl_ms : machine->request.ttl_ms;
     const struct client_op op = {.kind = kind,
                                  .key = machine->key,
-                                 .value = machine->update.next,
-                                 .ttl_ms = kind == CLIENT_PUT ? ttl_ms : 0,
-                                 .is_renewal =
+                                 .access.value = machine->update.next,
+                                 .access.ttl_ms = kind == CLIENT_PUT ? ttl_ms : 0,
+                                 .access.is_renewal =
                                      machine->update.next_ttl_ms > 0 && lease_action_of(machine) == LEASE_RENEW,
-                                 .is_unlocking = kind == CLIENT_PUT && may_exceed_quota(machine),
-                                 .is_conditional = true,
-                                 .expected_tag = machine->update.read_tag,
-                                 .is_zero_exact = true, /* or a token could be given out twice */
+                                 .access.is_unlocking = kind == CLIENT_PUT && may_exceed_quota(machine),
+                                 .access.is_conditional = true,
+                                 .access.expected_tag = machine->update.read_tag,
+                                 .access.is_zero_exact = true, /* or a token could be given out twice */
                                  .deadline_ns = machine->is_canceled ? 0 : machine->wait_end_ns};
     machine->step.needs_turn = true;
     machine_submit(machine, op, after_write);
@@ -244,10 +244,10 @@ static void after_stat(struct machine *machine, const struct machine_outcome *ou
 {
     const struct client_op put = {.kind = CLIENT_PUT,
                                   .key = machine->key,
-                                  .value = machine->data,
-                                  .ttl_ms = machine->request.ttl_ms,
-                                  .is_conditional = true,
-                                  .expected_tag = outcome->tag};
+                                  .access = {.value = machine->data,
+                                             .ttl_ms = machine->request.ttl_ms,
+                                             .is_conditional = true,
+                                             .expected_tag = outcome->tag}};
     machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
     if (outcome->error == AREG_ENOTFOUND)
         machine_submit(machine, put, after_create);
@@ -270,7 +270,7 @@ void update_check_state(const struct machine *machine)
     const struct client_op *op = &machine->step.op;
     const bool is_write = machine->step.kind == MACHINE_SUBMIT && (op->kind == CLIENT_PUT || op->kind == CLIENT_DEL);
     /* A write without a condition could undo that of another client. */
-    CHECK(!is_write || !slice_equal(op->key, machine->key) || op->is_conditional);
+    CHECK(!is_write || !slice_equal(op->key, machine->key) || op->access.is_conditional);
     /* The outcome of a write is known before the next try begins. */
     CHECK(runner_running_count(&machine->runner) == (machine->step.kind == MACHINE_AWAIT));
     lease_check_state(machine);

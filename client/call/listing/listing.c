@@ -305,15 +305,16 @@ static struct client_op op_for(const struct machine *machine, const struct key_s
             .kind = CLIENT_STAT, .key = stream->head.key, .is_in_shard = true, .shard = stream->shard};
     const struct object_listing *objects = &machine->merge->objects;
     const bool is_in_group = stream->order.held.bytes > 0; /* All of it has to be read. */
-    return (struct client_op){.kind = CLIENT_LIST,
-                              .key = objects->deliver ? objects->prefix : machine->key,
-                              .is_of_object = objects->deliver != NULL,
-                              .delimiter = delimiter_for(objects, stream->page.after),
-                              .hears_all = objects->is_for_garbage,
-                              .shard = stream->shard,
-                              .after = stream->page.after,
-                              .key_count_max = is_in_group ? KEY_PAGE_COUNT_MAX : machine->merge->page_key_count,
-                              .lists_deleted = machine->options.listing.lists_deleted};
+    return (struct client_op){
+        .kind = CLIENT_LIST,
+        .key = objects->deliver ? objects->prefix : machine->key,
+        .is_of_object = objects->deliver != NULL,
+        .shard = stream->shard,
+        .list = {.delimiter = delimiter_for(objects, stream->page.after),
+                 .hears_all = objects->is_for_garbage,
+                 .after = stream->page.after,
+                 .key_count_max = is_in_group ? KEY_PAGE_COUNT_MAX : machine->merge->page_key_count,
+                 .lists_deleted = machine->options.listing.lists_deleted}};
 }
 
 static void after_submit(struct machine *machine)

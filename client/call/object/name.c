@@ -47,20 +47,21 @@ static void write_name(struct machine *machine, enum name_change change)
 {
     struct object_call *object = machine->object;
     struct object_name *name = &object->read;
-    struct client_op op = {.kind = CLIENT_DEL,
-                           .key = object_key_at(machine, OBJECT_NAME),
-                           .is_conditional = !(PLANTED(PLANT_OBJECT_COMMIT_PLAIN) && object->edit == edit_commit),
-                           .is_zero_exact = true,
-                           .expected_tag = object->read_tag};
+    struct client_op op = {
+        .kind = CLIENT_DEL,
+        .key = object_key_at(machine, OBJECT_NAME),
+        .access = {.is_conditional = !(PLANTED(PLANT_OBJECT_COMMIT_PLAIN) && object->edit == edit_commit),
+                   .is_zero_exact = true,
+                   .expected_tag = object->read_tag}};
     if (name->has_manifest || name->item_count > 0) {
         const struct summary summary = name_summary(name);
         op.kind = CLIENT_PUT;
-        op.value = machine->update.next = name_encode(name);
-        op.summary = slice_borrow(object->summary, summary_encode(&summary, object->summary));
-        op.ttl_ms = name->timer_ms;
-        op.is_unlocking = change != NAME_GROWS;
+        op.access.value = machine->update.next = name_encode(name);
+        op.access.summary = slice_borrow(object->summary, summary_encode(&summary, object->summary));
+        op.access.ttl_ms = name->timer_ms;
+        op.access.is_unlocking = change != NAME_GROWS;
     }
-    if (op.kind == CLIENT_PUT && !op.value.owner)
+    if (op.kind == CLIENT_PUT && !op.access.value.owner)
         fail(machine, AREG_ENOMEM);
     else
         object_submit(machine, op, after_write);
@@ -129,8 +130,7 @@ static void read_name(struct machine *machine, enum client_op_kind kind)
     object_submit(machine,
                   (struct client_op){.kind = kind,
                                      .key = object_key_at(machine, OBJECT_NAME),
-                                     .sees_intents = !tag_is_zero(due_tag),
-                                     .tag_floor = due_tag},
+                                     .access = {.sees_intents = !tag_is_zero(due_tag), .tag_floor = due_tag}},
                   after_read);
 }
 

@@ -90,7 +90,8 @@ static void after_put(struct machine *machine, const struct machine_outcome *out
 static void after_open(struct machine *machine, enum areg_error error)
 {
     struct object_call *object = machine->object;
-    struct client_op op = {.kind = CLIENT_PUT, .key = object_key_at(machine, OBJECT_UPLOAD), .is_unlocking = true};
+    struct client_op op = {
+        .kind = CLIENT_PUT, .key = object_key_at(machine, OBJECT_UPLOAD), .access.is_unlocking = true};
     struct slice table = table_encode(object->settings.piece_bytes, NULL, 0);
     struct slice body =
         object_body_encode(&(struct object_body){.seal_id = object->id, .table = table, .metadata = object->metadata});
@@ -98,10 +99,10 @@ static void after_open(struct machine *machine, enum areg_error error)
         error = table.owner && body.owner ? object_seal(machine, op.key, body, &machine->update.next) : AREG_ENOMEM;
     struct areg_part whole = {.time_ms = machine->time.wall_ms, .label_bytes = object->info.label_bytes};
     memcpy(whole.label, object->info.label, sizeof whole.label);
-    error = error ? error : object_summarize(machine, op.key, whole, &op.summary);
+    error = error ? error : object_summarize(machine, op.key, whole, &op.access.summary);
     slice_unref(&table);
     slice_unref(&body);
-    op.value = machine->update.next;
+    op.access.value = machine->update.next;
     object->info.time_ms = machine->time.wall_ms;
     if (error)
         fail_begin(machine, error);

@@ -201,7 +201,7 @@ static bool submit_due(struct machine *machine)
         if (put->state != PUT_DUE)
             continue;
         const struct client_op op = {
-            .kind = CLIENT_PUT, .key = object_key(put->place, &machine->object->key), .value = put->stored};
+            .kind = CLIENT_PUT, .key = object_key(put->place, &machine->object->key), .access.value = put->stored};
         object_submit(machine, op, take_event);
         machine->step.slot = i;
         machine->submitted = after_submit;
@@ -282,8 +282,8 @@ static void write_record(struct machine *machine)
     struct writer *writer = object->own;
     struct client_op op = {.kind = CLIENT_PUT,
                            .key = object_key(place_of(object, OBJECT_PART, writer->part, 0), &object->key),
-                           .is_unlocking = true};
-    const enum areg_error error = object_summarize(machine, op.key, writer->part, &op.summary);
+                           .access.is_unlocking = true};
+    const enum areg_error error = object_summarize(machine, op.key, writer->part, &op.access.summary);
     if (error)
         go_on(machine, error);
     else

@@ -56,12 +56,12 @@ static unsigned value_count(void)
 
 static enum areg_error write_cell(struct cell *cell, const struct client_op *op)
 {
-    if (op->is_conditional && !tag_equal(op->expected_tag, cell->tag))
+    if (op->access.is_conditional && !tag_equal(op->access.expected_tag, cell->tag))
         return AREG_ESTALE;
-    if (world.is_full && op->value.bytes > cell->value.bytes)
+    if (world.is_full && op->access.value.bytes > cell->value.bytes)
         return AREG_EFULL;
     slice_unref(&cell->value);
-    *cell = (struct cell){.key = cell->key, .value = slice_copy(op->value), .tag = {cell->tag.z + 1, 1}};
+    *cell = (struct cell){.key = cell->key, .value = slice_copy(op->access.value), .tag = {cell->tag.z + 1, 1}};
     return AREG_OK;
 }
 
@@ -85,9 +85,9 @@ static void carry_out(const struct client_op *op, struct client_done *done)
         done->pieces[0] = cell->value;
         done->value_bytes = (uint32_t)cell->value.bytes;
     } else if (strikes(20)) {
-        slice_unref(&world.late.value);
+        slice_unref(&world.late.access.value);
         world.late = *op;
-        world.late.value = slice_copy(op->value);
+        world.late.access.value = slice_copy(op->access.value);
         world.late_cell = cell;
         done->error = AREG_EMAYBE;
     } else {
@@ -104,7 +104,7 @@ static int reset(void **state)
         slice_unref(&cells[i].key);
         slice_unref(&cells[i].value);
     }
-    slice_unref(&world.late.value);
+    slice_unref(&world.late.access.value);
     world = (struct world){.random = world.random, .time = {1, 1000000}};
     return 0;
 }

@@ -26,7 +26,7 @@ static void drive(struct machine *machine, unsigned maybe_at)
                                           : ++write_count == maybe_at ? AREG_EMAYBE
                                                                       : AREG_OK;
             assert_int_equal(step->is_urgent, has_sent_lock && step->has_locks);
-            has_sent_lock |= step->op.intent.timer_ms > 0;
+            has_sent_lock |= step->op.access.intent.timer_ms > 0;
             outcomes[running_count] = (struct client_done){.kind = step->op.kind, .error = error};
             slots[running_count++] = step->slot;
             machine_submitted(machine);

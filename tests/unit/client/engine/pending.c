@@ -12,7 +12,7 @@ const struct client_op stat_op = {.kind = CLIENT_STAT};
 
 enum areg_error put(const char *key, struct slice value)
 {
-    const struct client_op op = {.kind = CLIENT_PUT, .value = value};
+    const struct client_op op = {.kind = CLIENT_PUT, .access.value = value};
     return world_do(op, key);
 }
 

@@ -35,12 +35,13 @@ static void an_unknown_attribute_stops_reads_and_writes_of_its_key(void **state)
     *type = UINT8_MAX;
     world.on_reply = show_later;
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        const struct client_op op = {.kind = kinds[i], .value = kinds[i] == CLIENT_PUT ? value : (struct slice){0}};
+        const struct client_op op = {.kind = kinds[i],
+                                     .access.value = kinds[i] == CLIENT_PUT ? value : (struct slice){0}};
         assert_int_equal(world_do(op, "k"), AREG_EVERSION);
         assert_non_null(strstr(world.done.detail, "upgrade"));
     }
     assert_true(world_holds(0, "012", "k", tag, value));
-    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = value}, "other"), AREG_OK);
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = value}, "other"), AREG_OK);
     world_close();
     slice_unref(&value);
 }

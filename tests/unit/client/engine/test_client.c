@@ -292,13 +292,13 @@ static void bad_arguments_change_nothing(void **state)
     } cases[] = {
         {{.kind = CLIENT_GET}, AREG_EINVAL},
         {{.kind = CLIENT_GET, .key = too_long}, AREG_EINVAL},
-        {{.kind = CLIENT_PUT, .key = key, .value = large}, AREG_ETOOBIG},
-        {{.kind = CLIENT_GET, .key = key, .value = slice_of(buffer, 0, 1)}, AREG_EINVAL},
-        {{.kind = CLIENT_DEL, .key = key, .value = slice_of(buffer, 0, 1)}, AREG_EINVAL},
-        {{.kind = CLIENT_LIST, .key_count_max = 0}, AREG_EINVAL},
-        {{.kind = CLIENT_LIST, .key_count_max = KEY_PAGE_COUNT_MAX + 1}, AREG_EINVAL},
-        {{.kind = CLIENT_LIST, .key_count_max = 1, .key = too_long}, AREG_EINVAL},
-        {{.kind = CLIENT_LIST, .key_count_max = 1, .after = too_long}, AREG_EINVAL},
+        {{.kind = CLIENT_PUT, .key = key, .access.value = large}, AREG_ETOOBIG},
+        {{.kind = CLIENT_GET, .key = key, .access.value = slice_of(buffer, 0, 1)}, AREG_EINVAL},
+        {{.kind = CLIENT_DEL, .key = key, .access.value = slice_of(buffer, 0, 1)}, AREG_EINVAL},
+        {{.kind = CLIENT_LIST, .list.key_count_max = 0}, AREG_EINVAL},
+        {{.kind = CLIENT_LIST, .list.key_count_max = KEY_PAGE_COUNT_MAX + 1}, AREG_EINVAL},
+        {{.kind = CLIENT_LIST, .list.key_count_max = 1, .key = too_long}, AREG_EINVAL},
+        {{.kind = CLIENT_LIST, .list.key_count_max = 1, .list.after = too_long}, AREG_EINVAL},
     };
     open_client(2);
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -490,7 +490,7 @@ static void a_key_that_no_pool_takes_is_a_bad_argument(void **state)
     assert_true(client_next_done(client, &done));
     assert_int_equal(done.error, AREG_EINVAL);
     assert_non_null(strstr(done.detail, "pool"));
-    const struct client_op op = {.kind = CLIENT_LIST, .shard = 1, .key_count_max = 1, .deadline_ns = UINT64_MAX};
+    const struct client_op op = {.kind = CLIENT_LIST, .shard = 1, .list.key_count_max = 1, .deadline_ns = UINT64_MAX};
     uint64_t id;
     assert_int_equal(client_submit(client, START_NS, &op, &id), AREG_OK);
     assert_true(client_next_done(client, &done));

@@ -138,7 +138,7 @@ static void the_reason_is_complete_however_long_the_seeds_are(void **state)
             seeds[i] = addresses[i];
         }
         const struct client_options options = {.inflight_max = 1, .seeds = seeds, .seed_count = 9};
-        const struct client_op op = {.kind = CLIENT_LIST, .key_count_max = 1, .deadline_ns = UINT64_MAX};
+        const struct client_op op = {.kind = CLIENT_LIST, .list.key_count_max = 1, .deadline_ns = UINT64_MAX};
         const enum denial denial = (enum denial)(DENIAL_UNLISTED + name_bytes % 5);
         struct client *client = client_create(&options, START_NS);
         struct client_done done;
@@ -164,7 +164,7 @@ static void one_seeds_verdict_explains_a_deadline_that_passes_without_the_map(vo
     (void)state;
     const char *seeds[] = {"tcp://down:1", "tcp://up:1", "tcp://other:1", "tcp://another:1"};
     const struct client_options options = {.inflight_max = 1, .seeds = seeds, .seed_count = 4};
-    const struct client_op op = {.kind = CLIENT_LIST, .key_count_max = 1, .deadline_ns = START_NS + 100 * MS};
+    const struct client_op op = {.kind = CLIENT_LIST, .list.key_count_max = 1, .deadline_ns = START_NS + 100 * MS};
     for (enum denial denial = DENIAL_UNLISTED; denial <= DENIAL_HOST_UNTRUSTED; denial++) {
         struct client *client = client_create(&options, START_NS);
         struct client_done done;
@@ -243,10 +243,10 @@ static void limited_roles_may_look_but_not_reconfigure(void **state)
         const unsigned next = world_describe(0, "repl:3", "345");
         if (is_pending)
             world_install(next, "01");
-        struct client_op op = {
-            .kind = CLIENT_RECONFIGURE, .wanted = &world.configs[next], .expected = world.configs[0].id};
-        for (op.goal = RECONFIGURE_LOOK; op.goal <= RECONFIGURE_CHANGE; op.goal++) {
-            assert_int_equal(world_do(op, ""), op.goal == RECONFIGURE_LOOK ? AREG_OK : AREG_EACCES);
+        struct client_op op = {.kind = CLIENT_RECONFIGURE,
+                               .change = {.wanted = &world.configs[next], .expected = world.configs[0].id}};
+        for (op.change.goal = RECONFIGURE_LOOK; op.change.goal <= RECONFIGURE_CHANGE; op.change.goal++) {
+            assert_int_equal(world_do(op, ""), op.change.goal == RECONFIGURE_LOOK ? AREG_OK : AREG_EACCES);
         }
         assert_int_equal(world.done.denial, DENIAL_ROLE);
         world_close();

@@ -11,8 +11,8 @@
 #include <cmocka.h>
 
 static const struct client_op get = {.kind = CLIENT_GET};
-static const struct client_op inspect = {.kind = CLIENT_GET, .sees_intents = true};
-static const struct client_op force = {.kind = CLIENT_DEL, .sees_intents = true};
+static const struct client_op inspect = {.kind = CLIENT_GET, .access.sees_intents = true};
+static const struct client_op force = {.kind = CLIENT_DEL, .access.sees_intents = true};
 
 static struct slice old_value;
 static struct slice intent_value; /* too large to be fetched at each look */
@@ -50,20 +50,20 @@ static struct state read_state(void)
 
 static struct state put_old(void)
 {
-    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = old_value}, "k"), AREG_OK);
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = old_value}, "k"), AREG_OK);
     return read_state();
 }
 
 static struct client_op lock_op(struct state state)
 {
     return (struct client_op){.kind = CLIENT_PUT,
-                              .value = intent_value,
-                              .is_conditional = true,
-                              .is_on_version = true,
-                              .expected_tag = state.version,
-                              .has_visible_tag = true,
-                              .visible_tag = state.tag,
-                              .intent = {.timer_ms = 1000, .was_absent = state.is_absent}};
+                              .access = {.value = intent_value,
+                                         .is_conditional = true,
+                                         .is_on_version = true,
+                                         .expected_tag = state.version,
+                                         .has_visible_tag = true,
+                                         .visible_tag = state.tag,
+                                         .intent = {.timer_ms = 1000, .was_absent = state.is_absent}}};
 }
 
 /* Returns the state with the version of the lock. */
@@ -78,9 +78,9 @@ static struct client_op rollback_op(struct state locked)
 {
     struct client_op op = lock_op(locked);
     op.kind = locked.is_absent ? CLIENT_DEL : CLIENT_PUT;
-    op.value = locked.is_absent ? (struct slice){0} : old_value;
-    op.intent = (struct intent_mark){0};
-    op.is_unlocking = true;
+    op.access.value = locked.is_absent ? (struct slice){0} : old_value;
+    op.access.intent = (struct intent_mark){0};
+    op.access.is_unlocking = true;
     return op;
 }
 
@@ -93,8 +93,8 @@ static unsigned install_next(void)
 
 static void move_and_finalize(unsigned next)
 {
-    const struct client_op op = {
-        .kind = CLIENT_MOVE, .source = world.descriptors[next - 1], .target = world.descriptors[next]};
+    const struct client_op op = {.kind = CLIENT_MOVE,
+                                 .move = {.source = world.descriptors[next - 1], .target = world.descriptors[next]}};
     assert_int_equal(world_do(op, "k"), AREG_OK);
     world_finalize(next, "01234");
 }
@@ -130,21 +130,22 @@ static void a_rollback_restores_the_tag_but_not_the_version(void **state)
     assert_true(world_has_read(intent_value) && tag_equal(world.done.version, locked.version));
     assert_int_equal(world.done.intent.timer_ms, 1000);
     struct client_op op = rollback_op(locked);
-    op.ttl_ms = 4000;
+    op.access.ttl_ms = 4000;
     assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_true(tag_equal(read_state().tag, before.tag));
     assert_true(world_has_read(old_value) && world.done.intent.timer_ms == 0);
     assert_in_range(world.done.ttl_left_ms, 3900, 4001);
     assert_int_equal(world_do(lock_op(before), "k"), AREG_ESTALE);
     assert_int_equal(world_do(rollback_op(locked), "k"), AREG_ESTALE);
-    op = (struct client_op){.kind = CLIENT_DEL, .is_conditional = true, .expected_tag = before.tag};
+    op = (struct client_op){.kind = CLIENT_DEL, .access = {.is_conditional = true, .expected_tag = before.tag}};
     assert_int_equal(world_do(op, "k"), AREG_OK);
 }
 
 static void put_for(uint64_t ttl_ms)
 {
-    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = old_value, .ttl_ms = ttl_ms}, "k"),
-                     AREG_OK);
+    assert_int_equal(
+        world_do((struct client_op){.kind = CLIENT_PUT, .access = {.value = old_value, .ttl_ms = ttl_ms}}, "k"),
+        AREG_OK);
 }
 
 /* Each step takes 100 ms, of which the client knows nothing. Returns the time that is left. */
@@ -154,7 +155,7 @@ static uint64_t lock_and_roll_back(void)
     const uint64_t left_ms = world.done.ttl_left_ms;
     world.now_ns += 100 * MS;
     struct client_op op = rollback_op(lock(before));
-    op.ttl_ms = left_ms;
+    op.access.ttl_ms = left_ms;
     world.now_ns += 100 * MS;
     assert_int_equal(world_do(op, "k"), AREG_OK);
     read_state();
@@ -181,11 +182,11 @@ static void a_host_that_has_missed_a_renewal_does_not_go_on_with_the_old_ttl(voi
     (void)state;
     put_for(1000);
     const struct client_op renewal = {.kind = CLIENT_PUT,
-                                      .value = old_value,
-                                      .ttl_ms = 9000,
-                                      .is_renewal = true,
-                                      .is_conditional = true,
-                                      .expected_tag = world.done.tag};
+                                      .access = {.value = old_value,
+                                                 .ttl_ms = 9000,
+                                                 .is_renewal = true,
+                                                 .is_conditional = true,
+                                                 .expected_tag = world.done.tag}};
     world.on_request = puts_miss_host_0;
     assert_int_equal(world_do(renewal, "k"), AREG_OK);
     world.on_request = NULL;
@@ -198,7 +199,7 @@ static void an_intent_shows_what_is_left_of_its_timer(void **state)
     (void)state;
     lock(put_old());
     world.now_ns += 300 * MS;
-    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = old_value}, "other"), AREG_OK);
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = old_value}, "other"), AREG_OK);
     read_state();
     assert_in_range(world.done.ttl_left_ms, 695, 705);
 }
@@ -219,11 +220,11 @@ static void attributes_that_hosts_would_refuse_are_invalid(void **state)
     (void)state;
     const struct client_op valid = lock_op(put_old());
     struct client_op ops[] = {valid, valid, valid, valid};
-    ops[0].is_conditional = false;
-    ops[1].visible_tag.z++;
-    ops[2].intent.timer_ms = INTENT_TIMER_MS_MAX + 1;
+    ops[0].access.is_conditional = false;
+    ops[1].access.visible_tag.z++;
+    ops[2].access.intent.timer_ms = INTENT_TIMER_MS_MAX + 1;
     ops[3].kind = CLIENT_DEL;
-    ops[3].value = (struct slice){0};
+    ops[3].access.value = (struct slice){0};
     for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++) {
         uint64_t id;
         ops[i].key = slice_borrow("k", 1);
@@ -239,7 +240,7 @@ static void full_hosts_refuse_a_lock_but_accept_its_commit(void **state)
         store_set_quota(world_host(i)->store, 1, 0);
     assert_int_equal(world_do(lock_op((struct state){.is_absent = true}), "other"), AREG_EFULL);
     struct client_op commit = lock_op(locked);
-    commit.is_unlocking = true;
+    commit.access.is_unlocking = true;
     assert_int_equal(world_do(commit, "k"), AREG_OK);
 }
 
@@ -283,7 +284,7 @@ static void nobody_completes_an_intent_by_waiting_for_it(void **state)
     }
     for (unsigned sees_intents = 0; sees_intents <= 1; sees_intents++) {
         const struct client_op op = {
-            .kind = CLIENT_GET, .sees_intents = sees_intents, .deadline_ns = world.now_ns + 200 * MS};
+            .kind = CLIENT_GET, .access.sees_intents = sees_intents, .deadline_ns = world.now_ns + 200 * MS};
         assert_int_equal(world_do(op, "k"), AREG_EUNAVAIL);
         assert_int_equal(world_count(0, MESSAGE_SETTLE, -1), 0);
     }
@@ -292,7 +293,7 @@ static void nobody_completes_an_intent_by_waiting_for_it(void **state)
 static void a_rollback_passes_the_waiting_operations_of_its_handle(void **state)
 {
     (void)state;
-    const struct client_op put = {.kind = CLIENT_PUT, .value = old_value};
+    const struct client_op put = {.kind = CLIENT_PUT, .access.value = old_value};
     for (unsigned is_put = 0; is_put <= 1; is_put++) {
         const struct state locked = lock(put_old());
         const uint64_t id = world_submit(is_put ? put : get, "k");
@@ -334,7 +335,7 @@ static void two_writes_after_a_lock_need_no_claim(void **state)
     struct state locked = lock(put_old());
     for (unsigned i = 0; i < 3; i++) {
         struct client_op op = lock_op(locked);
-        op.is_unlocking = true;
+        op.access.is_unlocking = true;
         assert_int_equal(world_do(force, "other"), AREG_OK);
         const struct tag between = world.done.version;
         world_clear_log();
@@ -349,7 +350,7 @@ static void two_writes_after_a_lock_need_no_claim(void **state)
 static struct client_op trailing_op(struct state locked)
 {
     struct client_op op = rollback_op(locked);
-    op.may_trail = true;
+    op.access.may_trail = true;
     return op;
 }
 
@@ -398,7 +399,7 @@ static void a_put_that_is_large_or_needs_a_claim_does_not_trail(void **state)
 {
     (void)state;
     struct client_op op = trailing_op(lock(put_old()));
-    op.value = intent_value;
+    op.access.value = intent_value;
     assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_int_equal(world.done.rounds, 1);
     assert_int_equal(world_do(trailing_op(put_old()), "k"), AREG_OK);
@@ -452,8 +453,8 @@ static void an_absent_key_shows_its_floor_tag_after_a_rollback(void **state)
         assert_int_equal(world_do(rollback_op(lock(before)), "k"), AREG_OK);
         assert_true(tag_equal(read_state().tag, before.tag));
         assert_int_equal(world_do(lock_op(before), "k"), AREG_ESTALE);
-        struct client_op create = {.kind = CLIENT_DEL, .is_conditional = true};
-        create.expected_tag = i == 1 ? before.tag : TAG_ZERO;
+        struct client_op create = {.kind = CLIENT_DEL, .access.is_conditional = true};
+        create.access.expected_tag = i == 1 ? before.tag : TAG_ZERO;
         assert_int_equal(world_do(create, "k"), AREG_OK);
         move_and_finalize(install_next());
     }
@@ -465,13 +466,13 @@ static void a_deleted_key_shows_its_tag_after_a_rollback_until_the_floor_passes_
     assert_int_equal(world_do(force, "k"), AREG_OK);
     const struct state before = read_state();
     struct client_op op = rollback_op(lock(before));
-    op.tag_floor.z = 2 * FLOOR_Z_MIN; /* The version stays above the next floor. */
+    op.access.tag_floor.z = 2 * FLOOR_Z_MIN; /* The version stays above the next floor. */
     assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_true(!tag_is_floor(before.tag) && tag_equal(read_state().tag, before.tag));
     move_and_finalize(install_next());
     const struct state after = read_state();
     assert_true(tag_equal(after.tag, config_floor(&world.configs[1])) && tag_compare(after.version, after.tag) > 0);
-    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .is_conditional = true}, "k"), AREG_OK);
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.is_conditional = true}, "k"), AREG_OK);
 }
 
 static void the_read_for_a_timer_outvotes_an_abandoned_lock_and_keeps_the_tag(void **state)
@@ -480,11 +481,11 @@ static void the_read_for_a_timer_outvotes_an_abandoned_lock_and_keeps_the_tag(vo
     for (unsigned has_value = 0; has_value <= 1; has_value++) {
         const struct state before = has_value ? put_old() : read_state();
         struct client_op op = inspect;
-        op.tag_floor = abandon(lock_op(before), puts_reach_only_host_0);
+        op.access.tag_floor = abandon(lock_op(before), puts_reach_only_host_0);
         assert_int_equal(world_do(op, "k"), has_value ? AREG_OK : AREG_ENOTFOUND);
         assert_true(tag_equal(world.done.tag, before.tag) && (!has_value || world_has_read(old_value)));
         world_settle();
-        assert_true(tag_compare(world_newest(0, 4, "k")->tag, op.tag_floor) > 0);
+        assert_true(tag_compare(world_newest(0, 4, "k")->tag, op.access.tag_floor) > 0);
         assert_true(tag_equal(read_state().tag, before.tag));
     }
 }

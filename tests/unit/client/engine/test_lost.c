@@ -45,7 +45,7 @@ static enum areg_error get(void)
 
 static enum areg_error put(unsigned number)
 {
-    return world_do((struct client_op){.kind = CLIENT_PUT, .value = values[number]}, "k");
+    return world_do((struct client_op){.kind = CLIENT_PUT, .access.value = values[number]}, "k");
 }
 
 static void assert_reads(unsigned number)
@@ -94,7 +94,8 @@ static void open_restored(bool is_decided)
 static enum areg_error move(unsigned target, const struct rescue_order *order)
 {
     const struct client_op op = {
-        .kind = CLIENT_MOVE, .source = world.descriptors[0], .target = world.descriptors[target], .order = order};
+        .kind = CLIENT_MOVE,
+        .move = {.source = world.descriptors[0], .target = world.descriptors[target], .order = order}};
     return world_do(op, "k");
 }
 
@@ -199,7 +200,7 @@ static void a_slow_write_does_not_replace_corrupt_records_below_a_completed_tag(
 {
     (void)state;
     world_open("rs:5,3", "01234");
-    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .value = values[2]}, "k");
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .access.value = values[2]}, "k");
     world_exchange((struct voters){0x18});
     world_hold(0, "0123", "k", tag_of(7), values[1]);
     world_corrupt(0, "012", "k");
@@ -218,7 +219,7 @@ static void copies_of_different_ages_are_lost_until_they_are_written_or_deleted(
         const uint64_t begin_ns = world.now_ns;
         assert_int_equal(get(), AREG_ECORRUPT);
         assert_true(world.now_ns - begin_ns < 200 * MS);
-        const struct client_op create = {.kind = CLIENT_PUT, .value = values[5], .is_conditional = true};
+        const struct client_op create = {.kind = CLIENT_PUT, .access = {.value = values[5], .is_conditional = true}};
         assert_int_equal(world_do(create, "k"), AREG_ECORRUPT);
         assert_int_equal(variant & 2 ? put(5) : world_do((struct client_op){.kind = CLIENT_DEL}, "k"), AREG_OK);
         const struct tag tag = world.done.tag;
@@ -339,8 +340,9 @@ static void a_move_reports_a_lost_value_without_the_dead_host_until_it_is_delete
 
 static uint64_t submit_listing(unsigned target)
 {
-    const struct client_op op = {
-        .kind = CLIENT_LIST, .source = world.descriptors[0], .target = world.descriptors[target], .key_count_max = 1};
+    const struct client_op op = {.kind = CLIENT_LIST,
+                                 .move = {.source = world.descriptors[0], .target = world.descriptors[target]},
+                                 .list.key_count_max = 1};
     return world_submit(op, "");
 }
 
@@ -361,7 +363,7 @@ static void a_listing_asks_all_members_if_one_cannot_read_a_key(void **state)
     for (unsigned is_ldr = 0; is_ldr <= 1; is_ldr++) {
         world_open(is_ldr ? "ldr:3,3" : "repl:3", is_ldr ? "012345" : "012");
         world.hosts[1].is_silent = true;
-        assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = values[0]}, key), AREG_OK);
+        assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = values[0]}, key), AREG_OK);
         world.hosts[1].is_silent = false;
         world.hosts[2].is_silent = true; /* Now that one counts as slow. */
         assert_int_equal(world_do((struct client_op){.kind = CLIENT_GET}, "other"), AREG_ENOTFOUND);
@@ -390,7 +392,7 @@ static void a_key_stays_listed_if_the_put_that_replaced_its_corrupt_record_was_r
     world_hold(0, "01", "k", tag_of(1), values[0]);
     world_corrupt(0, "0", "k");
     world.hosts[1].is_silent = true;
-    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .value = values[1]}, "k");
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .access.value = values[1]}, "k");
     assert_false(world_run(id, world.now_ns + 500 * MS));
     store_set_quota(world_host(0)->store, 1, 0);
     store_set_quota(world_host(2)->store, 1, 0);
@@ -584,10 +586,9 @@ static void force_reads_a_pending_configuration_without_a_quorum_and_its_predece
             world_install(target, "");
             const struct rescue_order order = {
                 .gone = {0x6}, .is_forced = true, .earlier = world.descriptors[0], .earlier_gone = {0x1}};
-            const struct client_op op = {.kind = CLIENT_MOVE,
-                                         .source = world.descriptors[pending],
-                                         .target = world.descriptors[target],
-                                         .order = &order};
+            const struct client_op op = {
+                .kind = CLIENT_MOVE,
+                .move = {.source = world.descriptors[pending], .target = world.descriptors[target], .order = &order}};
             assert_int_equal(world_do(op, "k"), AREG_OK);
             assert_int_equal(world_newest(target, 7, "k")->value_bytes,
                              values[pending_z > (is_decided ? 0 : 200)].bytes);

@@ -17,8 +17,8 @@ static unsigned to_index;
 
 static struct client_op move_op(void)
 {
-    return (struct client_op){
-        .kind = CLIENT_MOVE, .source = world.descriptors[from_index], .target = world.descriptors[to_index]};
+    return (struct client_op){.kind = CLIENT_MOVE,
+                              .move = {.source = world.descriptors[from_index], .target = world.descriptors[to_index]}};
 }
 
 static enum areg_error move(const char *key)
@@ -238,7 +238,9 @@ static void nobody_is_believed_before_it_knows_the_successor(void **state)
         world_hold(0, "012", "k", tag, value);
         struct client_op op = move_op();
         if (is_list)
-            op = (struct client_op){.kind = CLIENT_LIST, .source = op.source, .target = op.target, .key_count_max = 10};
+            op = (struct client_op){.kind = CLIENT_LIST,
+                                    .move = {.source = op.move.source, .target = op.move.target},
+                                    .list.key_count_max = 10};
         assert_int_equal(world_do(op, is_list ? "" : "k"), AREG_OK);
         assert_int_equal(world_sent(0, MESSAGE_WRITE_CONFIG, 0).bits, 7);
         for (unsigned i = 0; i < 3; i++)
@@ -361,7 +363,7 @@ static void what_somebody_has_finished_need_not_be_moved(void **state)
         struct client_op op = move_op();
         if (ending_at == MESSAGE_LIST_KEYS) {
             op.kind = CLIENT_LIST;
-            op.key_count_max = 10;
+            op.list.key_count_max = 10;
         }
         assert_int_equal(world_do(op, op.kind == CLIENT_LIST ? "" : "k"), AREG_ESTALE);
         world_close();
@@ -380,7 +382,9 @@ static void members_that_are_gone_since_it_was_finished_keep_nobody_waiting(void
             world.hosts[i].is_silent = true;
         struct client_op op = move_op();
         if (is_list)
-            op = (struct client_op){.kind = CLIENT_LIST, .source = op.source, .target = op.target, .key_count_max = 10};
+            op = (struct client_op){.kind = CLIENT_LIST,
+                                    .move = {.source = op.move.source, .target = op.move.target},
+                                    .list.key_count_max = 10};
         const uint64_t id = world_submit(op, is_list ? "" : "k");
         assert_true(world_run(id, world.now_ns + 1000 * MS));
         assert_int_equal(world.done.error, AREG_ESTALE);
@@ -421,7 +425,7 @@ static void what_the_workers_own_host_has_crosses_no_network(void **state)
         open_two("rs:5,3", "01234", "rs:5,2", "01234");
         world_hold(0, "01234", "k", tag, value);
         struct client_op op = move_op();
-        op.registration = (struct registration){.host = world.cluster.hosts[host].id, .incarnation = 4711};
+        op.move.registration = (struct registration){.host = world.cluster.hosts[host].id, .incarnation = 4711};
         assert_int_equal(world_do(op, "k"), AREG_OK);
         /* Two of three fragments come from others; four of five go to others. */
         assert_int_equal(world.done.value_bytes, 2 * fragment_bytes(9001, 3) + 4 * fragment_bytes(9001, 2));
@@ -438,11 +442,11 @@ static void a_move_between_strangers_is_refused(void **state)
     const unsigned second = world_describe(first, "repl:3", "567");
     static const unsigned pairs[][2] = {{0, 2}, {1, 0}, {1, 1}, {2, 1}};
     for (unsigned i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
-        struct client_op op = {.kind = CLIENT_MOVE,
-                               .source = world.descriptors[pairs[i][0]],
-                               .target = world.descriptors[pairs[i][1]],
-                               .key = slice_borrow("k", 1),
-                               .deadline_ns = UINT64_MAX};
+        struct client_op op = {
+            .kind = CLIENT_MOVE,
+            .key = slice_borrow("k", 1),
+            .deadline_ns = UINT64_MAX,
+            .move = {.source = world.descriptors[pairs[i][0]], .target = world.descriptors[pairs[i][1]]}};
         uint64_t id;
         assert_int_equal(client_submit(world.client, world.now_ns, &op, &id), AREG_EINVAL);
         assert_int_equal(client_room(world.client), 256);
@@ -467,8 +471,8 @@ static void a_workers_listing_is_of_one_configuration_and_shows_deleted_register
     for (unsigned page = 0; page < 4; page++) {
         struct client_op op = move_op();
         op.kind = CLIENT_LIST;
-        op.key_count_max = 1;
-        op.after = after;
+        op.list.key_count_max = 1;
+        op.list.after = after;
         assert_int_equal(world_do(op, ""), AREG_OK);
         struct bytes_reader reader = bytes_reader_on(world.done.page.at, world.done.page.bytes);
         struct listed_key listed;

@@ -34,16 +34,17 @@ static void close_change(void)
 
 static struct client_op op_of(enum client_op_kind kind)
 {
-    return (struct client_op){.kind = kind, .source = world.descriptors[0], .target = world.descriptors[target]};
+    return (struct client_op){.kind = kind,
+                              .move = {.source = world.descriptors[0], .target = world.descriptors[target]}};
 }
 
 static struct bytes_reader list(uint32_t parts, struct slice after)
 {
     struct client_op op = op_of(CLIENT_LIST);
-    op.key_count_max = KEY_PAGE_COUNT_MAX;
-    op.after = after;
-    op.parts = parts;
-    op.wants_values = true;
+    op.list.key_count_max = KEY_PAGE_COUNT_MAX;
+    op.list.after = after;
+    op.list.parts = parts;
+    op.list.wants_values = true;
     assert_int_equal(world_do(op, ""), AREG_OK);
     slice_unref(&page);
     page = slice_ref(world.done.page);
@@ -64,7 +65,7 @@ static struct listed_key list_first(void)
 static void move(const struct listed_key *listed)
 {
     struct client_op op = op_of(CLIENT_MOVE);
-    op.listed = listed;
+    op.move.listed = listed;
     assert_int_equal(world_do(op, "k"), AREG_OK);
 }
 

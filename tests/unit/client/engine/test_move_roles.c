@@ -16,7 +16,7 @@ static struct slice value;
 
 static enum areg_error put(const char *key)
 {
-    const struct client_op op = {.kind = CLIENT_PUT, .value = value};
+    const struct client_op op = {.kind = CLIENT_PUT, .access.value = value};
     return world_do(op, key);
 }
 
@@ -62,8 +62,8 @@ static void check_move(const struct expected *expected)
     const unsigned to_index = world_describe(0, expected->code_after, expected->hosts_after);
     world_install(to_index, deciders_of(expected));
     world_clear_log();
-    const struct client_op move = {
-        .kind = CLIENT_MOVE, .source = world.descriptors[0], .target = world.descriptors[to_index]};
+    const struct client_op move = {.kind = CLIENT_MOVE,
+                                   .move = {.source = world.descriptors[0], .target = world.descriptors[to_index]}};
     assert_int_equal(world_do(move, "k"), AREG_OK);
     assert_int_equal(world_sent(0, MESSAGE_ADOPT, (int)to_index).bits, bits_of(expected->adopting));
     assert_int_equal(world_sent(0, MESSAGE_PUT_DATA, (int)to_index).bits, bits_of(expected->sent));
@@ -123,9 +123,8 @@ static void a_worker_tells_directories_of_the_successor_and_asks_no_replica_whet
     world_install(to_index, "");
     world_clear_log();
     struct client_op op = {.kind = CLIENT_LIST,
-                           .source = world.descriptors[0],
-                           .target = world.descriptors[to_index],
-                           .key_count_max = 10};
+                           .move = {.source = world.descriptors[0], .target = world.descriptors[to_index]},
+                           .list.key_count_max = 10};
     assert_int_equal(world_do(op, ""), AREG_OK);
     assert_int_equal(world_sent(0, MESSAGE_LIST_KEYS, -1).bits, bits_of("012"));
     assert_int_equal(world_sent(0, MESSAGE_WRITE_CONFIG, -1).bits, bits_of("012"));

@@ -28,11 +28,12 @@ static struct client_op change(const char *code, const char *hosts)
                  world.cluster.hosts[host_index].address);
     }
     return (struct client_op){
-        .kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_CHANGE, .wanted = &wanted, .expected = world.configs[0].id};
+        .kind = CLIENT_RECONFIGURE,
+        .change = {.goal = RECONFIGURE_CHANGE, .wanted = &wanted, .expected = world.configs[0].id}};
 }
 
-static const struct client_op look = {.kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_LOOK};
-static const struct client_op finish = {.kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_FINISH};
+static const struct client_op look = {.kind = CLIENT_RECONFIGURE, .change.goal = RECONFIGURE_LOOK};
+static const struct client_op finish = {.kind = CLIENT_RECONFIGURE, .change.goal = RECONFIGURE_FINISH};
 
 static const char *outcome_is(int current, int pending)
 {
@@ -260,7 +261,7 @@ static void a_change_made_for_another_configuration_is_stale(void **state)
     (void)state;
     world_open("repl:3", "012");
     struct client_op op = change("repl:3", "345");
-    op.expected.bytes[0] ^= 1;
+    op.change.expected.bytes[0] ^= 1;
     assert_int_equal(world_do(op, ""), AREG_ESTALE);
     assert_string_equal(conversation(0), "R");
     assert_outcome(0, -1);
@@ -477,7 +478,7 @@ static void one_that_is_held_proposes_nothing_before_it_is_told_to(void **state)
         static struct reconfigure_progress progress;
         world_open("repl:3", "012");
         struct client_op op = change("repl:3", "345");
-        op.is_held = true;
+        op.change.is_held = true;
         op.deadline_ns = world.now_ns + 3000 * MS;
         const uint64_t id = world_submit(op, "");
         assert_false(world_run(id, world.now_ns + 1000 * MS));
@@ -632,7 +633,7 @@ static void the_pace_is_passed_on(void **state)
     (void)state;
     world_open("repl:3", "012");
     struct client_op op = change("repl:3", "345");
-    op.bytes_per_s = 4711;
+    op.change.bytes_per_s = 4711;
     assert_int_equal(world_do(op, ""), AREG_OK);
     for (unsigned i = 3; i < 6; i++)
         assert_int_equal(world_state(1, i).progress.bytes_per_s, 4711);
@@ -660,7 +661,7 @@ static void one_that_yields_leaves_the_pace_of_a_pending_rescue_as_it_is(void **
     world.on_request = NULL;
     const unsigned from = world.log_count;
     struct client_op op = finish;
-    op.sets_pace = op.yields_to_rescue = true;
+    op.change.sets_pace = op.change.yields_to_rescue = true;
     assert_int_equal(world_do(op, ""), AREG_ESTALE);
     assert_string_equal(conversation(from), "R");
     assert_int_equal(world_do(finish, ""), AREG_OK);

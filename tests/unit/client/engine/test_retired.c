@@ -49,8 +49,8 @@ static void retired_members_send_every_phase_on(void **state)
         retiring_to = last;
         world.on_request = finalize_at;
         const struct client_op op = {.kind = cases[i].kind,
-                                     .value = cases[i].kind == CLIENT_PUT ? value : (struct slice){0},
-                                     .key_count_max = 10};
+                                     .access.value = cases[i].kind == CLIENT_PUT ? value : (struct slice){0},
+                                     .list.key_count_max = 10};
         assert_int_equal(world_do(op, cases[i].kind == CLIENT_LIST ? "" : "k"), AREG_OK);
         assert_int_equal(retiring_to, 0);
         if (cases[i].kind == CLIENT_GET)
@@ -85,7 +85,7 @@ static void a_client_may_be_destroyed_while_it_lists_what_is_retired(void **stat
     world_hold(0, "012", "k", old_tag, value);
     world_hold(after, "345", "k", old_tag, value);
     world.on_request = only_one_lists;
-    const struct client_op op = {.kind = CLIENT_LIST, .key_count_max = 10, .deadline_ns = UINT64_MAX};
+    const struct client_op op = {.kind = CLIENT_LIST, .list.key_count_max = 10, .deadline_ns = UINT64_MAX};
     assert_false(world_run(world_submit(op, ""), world.now_ns + 1));
     world_install(after, "012");
     world_finalize(after, "012345");

@@ -38,7 +38,7 @@ static void fill(const char *hosts)
 static enum areg_error put(size_t value_bytes)
 {
     struct slice value = value_of(value_bytes, value_bytes);
-    const struct client_op op = {.kind = CLIENT_PUT, .value = value, .deadline_ns = world.now_ns + 5000 * MS};
+    const struct client_op op = {.kind = CLIENT_PUT, .access.value = value, .deadline_ns = world.now_ns + 5000 * MS};
     const enum areg_error error = world_do(op, "k");
     slice_unref(&value);
     return error;
@@ -100,8 +100,8 @@ static void a_change_that_lacks_room_takes_smaller_values_and_then_ends(void **s
         const unsigned target = world_describe(0, "rs:4,2", "0167");
         world_install(target, pools[i].hosts);
         fill("0167");
-        const struct client_op move = {
-            .kind = CLIENT_MOVE, .source = world.descriptors[0], .target = world.descriptors[target]};
+        const struct client_op move = {.kind = CLIENT_MOVE,
+                                       .move = {.source = world.descriptors[0], .target = world.descriptors[target]}};
         assert_int_equal(world_do(move, "k"), AREG_EFULL);
         assert_int_equal(put(LARGE), AREG_EFULL);
         assert_int_equal(put(SMALL), AREG_OK);

@@ -11,7 +11,7 @@
 
 static enum areg_error list(void)
 {
-    const struct client_op op = {.kind = CLIENT_LIST, .key_count_max = 100};
+    const struct client_op op = {.kind = CLIENT_LIST, .list.key_count_max = 100};
     return world_do(op, "");
 }
 
@@ -174,7 +174,7 @@ static void without_a_majority_that_knows_it_nothing_goes_on(void **state)
     struct slice value = value_of(1, 100);
     const unsigned after = open_pending("repl:3", "repl:3", "0");
     world.on_request = no_write_config;
-    const struct client_op op = {.kind = CLIENT_PUT, .value = value, .deadline_ns = START_NS + 2000 * MS};
+    const struct client_op op = {.kind = CLIENT_PUT, .access.value = value, .deadline_ns = START_NS + 2000 * MS};
     assert_int_equal(world_do(op, "k"), AREG_EUNAVAIL);
     assert_int_equal(world_count(0, MESSAGE_GET_TAG, (int)after), 0);
     assert_int_equal(world_count(0, MESSAGE_PUT_DATA, -1), 0);
@@ -261,7 +261,7 @@ static void what_is_put_never_counts_where_a_successor_was_shown(void **state)
     arriving_at = "0";
     world.on_request = silent_successor;
     /* All of the first have acknowledged; nobody of the second answers. */
-    const struct client_op op = {.kind = CLIENT_PUT, .value = value, .deadline_ns = START_NS + 3000 * MS};
+    const struct client_op op = {.kind = CLIENT_PUT, .access.value = value, .deadline_ns = START_NS + 3000 * MS};
     assert_int_equal(world_do(op, "k"), AREG_EMAYBE);
     assert_true(world_holds(0, "012", "k", world.done.tag, value));
     assert_int_equal(world_count(0, MESSAGE_CONFIRM, -1), 0);
@@ -291,7 +291,7 @@ static void a_delayed_put_meets_the_successor_that_came_meanwhile(void **state)
     (void)state;
     struct slice value = value_of(3, 500);
     world_open("repl:3", "012");
-    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .value = value}, "k");
+    const uint64_t id = world_submit((struct client_op){.kind = CLIENT_PUT, .access.value = value}, "k");
     world_exchange(voters_all(1));
     assert_int_equal(world.flight_count, 2);
     const unsigned after = world_describe(0, "repl:3", "345");
@@ -365,8 +365,8 @@ static void a_conditional_write_compares_with_the_newest_of_both(void **state)
         world_hold(0, "012", "k", old_tag, value);
         if (is_stale)
             world_hold(after, "345", "k", new_tag, newer);
-        const struct client_op op = {
-            .kind = CLIENT_PUT, .value = newer, .is_conditional = true, .expected_tag = old_tag};
+        const struct client_op op = {.kind = CLIENT_PUT,
+                                     .access = {.value = newer, .is_conditional = true, .expected_tag = old_tag}};
         assert_int_equal(world_do(op, "k"), is_stale ? AREG_ESTALE : AREG_OK);
         assert_int_equal(world.done.tag.z, is_stale ? new_tag.z : old_tag.z + 1);
         /* It is known to a majority before anything is found or put there. */
@@ -389,7 +389,8 @@ static void a_tag_of_an_abandoned_write_is_no_reason_to_refuse_one(void **state)
     world_hold(0, "01234", "k", old_tag, value);
     world_hold(after, "34567", "k", old_tag, value);
     world_hold(after, "3", "k", new_tag, abandoned);
-    const struct client_op op = {.kind = CLIENT_PUT, .value = value, .is_conditional = true, .expected_tag = old_tag};
+    const struct client_op op = {.kind = CLIENT_PUT,
+                                 .access = {.value = value, .is_conditional = true, .expected_tag = old_tag}};
     assert_int_equal(world_do(op, "k"), AREG_OK);
     assert_true(tag_compare(world.done.tag, new_tag) > 0);
     assert_true(world_holds(after, "34567", "k", world.done.tag, value));
@@ -404,7 +405,7 @@ static void what_a_refused_conditional_write_tells_is_in_the_last_first(void **s
     struct slice value = value_of(1, 300);
     const unsigned after = open_pending("rs:3,2", "repl:3", "012");
     world_hold(0, "012", "k", new_tag, value);
-    const struct client_op op = {.kind = CLIENT_DEL, .is_conditional = true, .expected_tag = old_tag};
+    const struct client_op op = {.kind = CLIENT_DEL, .access = {.is_conditional = true, .expected_tag = old_tag}};
     assert_int_equal(world_do(op, "k"), AREG_ESTALE);
     assert_int_equal(world.done.tag.z, new_tag.z);
     assert_true(world_holds(after, "345", "k", new_tag, value));

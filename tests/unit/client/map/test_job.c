@@ -153,11 +153,11 @@ static enum areg_error change(const char *hosts, uint64_t map_serial)
 {
     const struct config wanted = world.configs[world_describe(0, "repl:3", hosts)];
     return world_do((struct client_op){.kind = CLIENT_RECONFIGURE,
-                                       .goal = RECONFIGURE_CHANGE,
-                                       .wanted = &wanted,
-                                       .expected = world.configs[0].id,
-                                       .map_serial = map_serial,
-                                       .deadline_ns = world.now_ns + PATIENCE_NS},
+                                       .deadline_ns = world.now_ns + PATIENCE_NS,
+                                       .change = {.goal = RECONFIGURE_CHANGE,
+                                                  .wanted = &wanted,
+                                                  .expected = world.configs[0].id,
+                                                  .map_serial = map_serial}},
                     "");
 }
 
@@ -415,7 +415,8 @@ static void a_host_of_an_older_release_gets_no_slot(void **state)
 
 static bool sweep_finds_host_3(uint64_t map_serial)
 {
-    const struct client_op op = {.kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_FINISH, .map_serial = map_serial};
+    const struct client_op op = {.kind = CLIENT_RECONFIGURE,
+                                 .change = {.goal = RECONFIGURE_FINISH, .map_serial = map_serial}};
     assert_int_equal(world_do(op, ""), AREG_OK);
     const struct config *found = &world.configs[world_config_of(world.done.current)];
     world_drop();
@@ -587,8 +588,8 @@ static void only_a_rescue_changes_a_restored_shard(void **state)
     assert_int_equal(world_count(0, MESSAGE_PREPARE, -1), 0);
     world_drop();
     const struct rescue rescue = {.may_force = true, .must_force = true};
-    const struct client_op op = {
-        .kind = CLIENT_RECONFIGURE, .goal = RECONFIGURE_FINISH, .map_serial = 2, .rescue = &rescue};
+    const struct client_op op = {.kind = CLIENT_RECONFIGURE,
+                                 .change = {.goal = RECONFIGURE_FINISH, .map_serial = 2, .rescue = &rescue}};
     assert_int_equal(world_do(op, ""), AREG_OK);
 }
 

@@ -41,7 +41,7 @@ static inline bool is_write(const struct client_op *op)
 /** Rule 8. */
 static inline bool registers_must_wait(const struct registers *registers, const struct client_op *op)
 {
-    return registers->cells[op->key.at[0]].intent.timer_ms && !op->sees_intents && !op->is_on_version;
+    return registers->cells[op->key.at[0]].intent.timer_ms && !op->access.sees_intents && !op->access.is_on_version;
 }
 
 /** The value is lent until the next write. */
@@ -51,19 +51,19 @@ static inline struct client_done registers_perform(struct registers *registers, 
     struct cell *cell = &registers->cells[op->key.at[0]];
     enum areg_error error = cell->exists ? AREG_OK : AREG_ENOTFOUND;
     if (is_write(op)) {
-        const bool matches = tag_equal(op->expected_tag, op->is_on_version ? cell->version : cell->tag);
-        error = op->is_conditional && !matches ? AREG_ESTALE : AREG_OK;
+        const bool matches = tag_equal(op->access.expected_tag, op->access.is_on_version ? cell->version : cell->tag);
+        error = op->access.is_conditional && !matches ? AREG_ESTALE : AREG_OK;
     }
     if (is_write(op) && !error) {
         const struct tag version = {cell->version.z + 1, 1};
-        const struct slice value = slice_copy(op->value);
+        const struct slice value = slice_copy(op->access.value);
         slice_unref(&cell->value);
         *cell = (struct cell){.exists = op->kind == CLIENT_PUT,
                               .value = value,
                               .version = version,
-                              .tag = op->has_visible_tag ? op->visible_tag : version,
-                              .ttl_ms = op->ttl_ms,
-                              .intent = op->intent};
+                              .tag = op->access.has_visible_tag ? op->access.visible_tag : version,
+                              .ttl_ms = op->access.ttl_ms,
+                              .intent = op->access.intent};
     }
     return (struct client_done){.error = error,
                                 .tag = cell->tag,
@@ -77,7 +77,7 @@ static inline struct client_done registers_perform(struct registers *registers, 
 
 static inline void registers_put(struct registers *registers, const char *key, struct slice value)
 {
-    registers_perform(registers, &(struct client_op){.kind = CLIENT_PUT, .key = text(key), .value = value});
+    registers_perform(registers, &(struct client_op){.kind = CLIENT_PUT, .key = text(key), .access.value = value});
 }
 
 /** Carry out up to so many steps, one after the other. Returns how many. */

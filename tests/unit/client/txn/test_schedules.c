@@ -99,14 +99,15 @@ static void delay(const struct client_op *step)
 {
     const struct cell *cell = &registers.cells[step->key.at[0]];
     if (!is_write(step) || registers_must_wait(&registers, step) || world.late_count == LATE_COUNT_MAX ||
-        (step->is_conditional && !tag_equal(step->expected_tag, step->is_on_version ? cell->version : cell->tag)))
+        (step->access.is_conditional &&
+         !tag_equal(step->access.expected_tag, step->access.is_on_version ? cell->version : cell->tag)))
         return;
     struct client_op *late = &world.late[world.late_count++];
     *late = *step;
     late->key = name_of(step->key.at[0]);
-    late->value = slice_copy(step->value);
-    late->is_conditional = late->is_on_version = true;
-    late->expected_tag = cell->version;
+    late->access.value = slice_copy(step->access.value);
+    late->access.is_conditional = late->access.is_on_version = true;
+    late->access.expected_tag = cell->version;
 }
 
 static void land_late(void)
@@ -114,7 +115,7 @@ static void land_late(void)
     struct client_op *late = &world.late[random_below(&source, world.late_count)];
     if (!one_in(3))
         registers_perform(&registers, late);
-    slice_unref(&late->value);
+    slice_unref(&late->access.value);
     *late = world.late[--world.late_count];
 }
 
@@ -331,7 +332,7 @@ static const char *run(const struct cast *cast, unsigned *commit_count)
         txn_destroy(actor->txn);
     }
     while (world.late_count > 0)
-        slice_unref(&world.late[--world.late_count].value);
+        slice_unref(&world.late[--world.late_count].access.value);
     registers_clear(&registers, 'w', 'z');
     return world.violation;
 }

@@ -200,7 +200,7 @@ static void each_failure_of_each_step_has_a_true_outcome(void **state)
         struct client_op step;
         unsigned slot = 0;
         assert_true(txn_op_next(op, &step, &slot));
-        assert_int_equal(step.is_unlocking, step.kind == CLIENT_PUT); /* No value grows. */
+        assert_int_equal(step.access.is_unlocking, step.kind == CLIENT_PUT); /* No value grows. */
         txn_op_take(op, slot, &(struct client_done){.error = errors[i % 4], .detail = "why"});
         const struct txn_result result = registers_run(&registers, op);
         if (i / 4 < COMMITTED_STEP_COUNT) {
@@ -269,7 +269,7 @@ static void after_a_conflict_the_smallest_key_is_locked_alone(void **state)
     struct client_op step;
     unsigned slot = 0;
     assert_true(txn_op_next(op, &step, &slot));
-    assert_true(slice_equal(step.key, text("x")) && step.intent.timer_ms == TXN_TIMER_MS_MIN);
+    assert_true(slice_equal(step.key, text("x")) && step.access.intent.timer_ms == TXN_TIMER_MS_MIN);
     assert_false(txn_op_next(op, &step, &slot));
     txn_op_destroy(op);
 }

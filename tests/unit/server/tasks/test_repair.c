@@ -42,7 +42,7 @@ static void the_stat_is_for_the_shard_of_the_repair_whatever_the_cluster_file_gi
 {
     (void)state;
     enum { SHARD_OF_A_LATER_POOL = 4096 };
-    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .value = value}, "k"), AREG_OK);
+    assert_int_equal(world_do((struct client_op){.kind = CLIENT_PUT, .access.value = value}, "k"), AREG_OK);
     assert_int_equal(complete(0), AREG_OK);
     assert_int_not_equal(complete(SHARD_OF_A_LATER_POOL), AREG_OK);
 }
@@ -51,11 +51,11 @@ static void the_stat_does_not_wait_for_a_transaction(void **state)
 {
     (void)state;
     const struct client_op lock = {.kind = CLIENT_PUT,
-                                   .value = value,
-                                   .is_conditional = true,
-                                   .is_on_version = true,
-                                   .has_visible_tag = true,
-                                   .intent = {.timer_ms = 1000, .was_absent = true}};
+                                   .access = {.value = value,
+                                              .is_conditional = true,
+                                              .is_on_version = true,
+                                              .has_visible_tag = true,
+                                              .intent = {.timer_ms = 1000, .was_absent = true}}};
     assert_int_equal(world_do(lock, "k"), AREG_OK);
     assert_int_equal(complete(0), AREG_OK);
 }
