@@ -1,7 +1,7 @@
 /* Changes of many shards before they are carried out. */
 #include "reconfig/run/proposal.h"
 
-#include "tests/unit/reconfig/cli/cluster.h"
+#include "tests/unit/reconfig/run/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -61,7 +61,7 @@ static void carry_out(struct fixture *fixture, struct proposal *proposal, uint64
 static void a_change_is_made_in_every_shard_that_it_concerns(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("plan");
+    struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code;
     assert_true(make(fixture, "replace s2 s6", &proposal, &code));
@@ -78,7 +78,7 @@ static void a_change_is_made_in_every_shard_that_it_concerns(void **state)
 static void shards_where_it_was_made_before_are_left_out(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("plan");
+    struct fixture *fixture = fixture_create();
     fixture->shards.at[2].is_selected = false;
     struct proposal proposal;
     enum exit_code code;
@@ -99,7 +99,7 @@ static void shards_where_it_was_made_before_are_left_out(void **state)
 static void one_shard_that_refuses_it_refuses_all(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("plan");
+    struct fixture *fixture = fixture_create();
     assert_fails(fixture, "recode rs:5,2", EXIT_CODE_REFUSED); /* pool b has three hosts */
     assert_fails(fixture, "remove s7", EXIT_CODE_REFUSED);
     assert_fails(fixture, "add s9", EXIT_CODE_REFUSED);
@@ -109,7 +109,7 @@ static void one_shard_that_refuses_it_refuses_all(void **state)
 static void a_shard_that_is_pending_or_unknown_can_not_be_changed(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("plan");
+    struct fixture *fixture = fixture_create();
     fixture->shards.at[1].has_pending = true;
     fixture->shards.at[1].pending = fixture->shards.at[1].current;
     assert_fails(fixture, "delta 2", EXIT_CODE_CONFLICT);
@@ -128,7 +128,7 @@ static void a_shard_that_is_pending_or_unknown_can_not_be_changed(void **state)
 static void only_hosts_without_any_shard_may_be_discarded(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("plan");
+    struct fixture *fixture = fixture_create();
     fixture->shards.at[2].is_selected = false;
     struct proposal proposal;
     enum exit_code code;
@@ -145,8 +145,7 @@ static void only_hosts_without_any_shard_may_be_discarded(void **state)
 static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("undo");
-    fixture->admin.plans = "/nonexistent";
+    struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code = EXIT_CODE_OK;
     assert_false(undo(fixture, &proposal, &code));
@@ -178,8 +177,7 @@ static void undo_goes_back_in_the_shards_of_the_last_change(void **state)
 static void undo_needs_to_know_what_was_before(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("undo");
-    fixture->admin.plans = "/nonexistent";
+    struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code = EXIT_CODE_OK;
     for (unsigned delta = 1; delta <= 2; delta++) {
@@ -195,7 +193,7 @@ static void undo_needs_to_know_what_was_before(void **state)
 static void a_pool_ignores_words_about_hosts_of_other_pools(void **state)
 {
     (void)state;
-    struct fixture *fixture = fixture_create("plan");
+    struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code;
     assert_true(make(fixture, "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1", &proposal, &code));
@@ -221,7 +219,7 @@ static void a_change_that_one_pool_has_made_can_be_repeated_for_the_others(void 
 {
     (void)state;
     static const char line[] = "replace s2 s8@tcp://h8:1 replace s1 s7@tcp://h7:1";
-    struct fixture *fixture = fixture_create("plan");
+    struct fixture *fixture = fixture_create();
     struct proposal proposal;
     enum exit_code code;
     assert_true(make(fixture, line, &proposal, &code));

@@ -2,25 +2,22 @@
  * A cluster of six hosts for the tests of the admin's program: pool a, two shards of rs:5,3 on s1..s5, and pool b, one
  * shard of repl:3 on s1, s3 and s5; s6 is a host without shards.
  */
-#ifndef TESTS_UNIT_RECONFIG_CLI_CLUSTER_H
-#define TESTS_UNIT_RECONFIG_CLI_CLUSTER_H
+#ifndef TESTS_UNIT_RECONFIG_RUN_CLUSTER_H
+#define TESTS_UNIT_RECONFIG_RUN_CLUSTER_H
 
-#include "reconfig/cli/console.h"
-#include "reconfig/cli/program.h"
+#include "reconfig/run/admin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 struct fixture {
     struct cluster cluster;
-    struct command command;
-    struct call call;
     struct inquiry inquiry;
     struct admin admin;
     struct shards shards;
 };
 
-static inline struct fixture *fixture_create(const char *command_name)
+static inline struct fixture *fixture_create(void)
 {
     struct fixture *fixture = calloc(1, sizeof *fixture);
     struct cluster *cluster = &fixture->cluster;
@@ -45,12 +42,7 @@ static inline struct fixture *fixture_create(const char *command_name)
     char why[CLUSTER_WHY_BYTES];
     if (cluster_settle(cluster, why) != AREG_OK)
         abort();
-    static const struct program program = {.name = "areg-reconfig"};
-    fixture->call.program = &program;
-    fixture->command.name = command_name;
-    fixture->call.command = &fixture->command;
-    fixture->admin.console = &terminal_console;
-    fixture->admin.call = &fixture->call;
+    fixture->admin.console = &silent_console;
     fixture->admin.inquiry = &fixture->inquiry;
     fixture->inquiry.cluster = cluster;
     fixture->shards.count = 3;

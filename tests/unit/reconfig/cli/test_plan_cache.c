@@ -2,7 +2,7 @@
 #include "reconfig/cli/plan_cache.h"
 
 #include "tests/unit/flushes.h"
-#include "tests/unit/reconfig/cli/cluster.h"
+#include "tests/unit/reconfig/run/cluster.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -177,7 +177,7 @@ static void go_on(struct shard *shard)
 static void configurations_are_kept_once(void **state)
 {
     const struct scratch *scratch = *state;
-    struct fixture *fixture = fixture_create("history");
+    struct fixture *fixture = fixture_create();
     fixture->admin.plans = scratch->plans;
     struct shard *shard = &fixture->shards.at[1];
     plan_cache_add_configs(&fixture->admin, &fixture->shards);
@@ -194,7 +194,7 @@ static void configurations_are_kept_once(void **state)
 static void lines_that_are_no_configurations_are_passed_over(void **state)
 {
     const struct scratch *scratch = *state;
-    struct fixture *fixture = fixture_create("history");
+    struct fixture *fixture = fixture_create();
     fixture->admin.plans = scratch->plans;
     char digest[CONFIG_ID_TEXT_BYTES];
     char path[256];

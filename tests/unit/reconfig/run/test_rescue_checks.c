@@ -5,7 +5,7 @@
 #include "reconfig/plan/rescue_plan.h"
 #include "reconfig/run/holds.h"
 #include "reconfig/run/rescue_map.h"
-#include "tests/unit/reconfig/cli/rescued.h"
+#include "tests/unit/reconfig/run/rescued.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,8 +1,7 @@
 /* When the allow-lists that the hosts have sent are enough to base a change on. */
-#include "client/health/view.h"
-
 #include "reconfig/run/checks.h"
-#include "tests/unit/reconfig/cli/cluster.h"
+
+#include "tests/unit/reconfig/run/cluster.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,7 +16,7 @@ enum { MEMBER_COUNT = 5 };
 /* The hosts in `senders` send a list, and prove their own id, or else that of s1. */
 static enum exit_code check(uint32_t senders, bool are_genuine)
 {
-    struct fixture *fixture = fixture_create("allow");
+    struct fixture *fixture = fixture_create();
     struct cluster_view view = {.shards = fixture->shards};
     assert_true(shards_list_hosts(&view.shards, &view.hosts, &view.host_count));
     assert_int_equal(view.host_count, MEMBER_COUNT);

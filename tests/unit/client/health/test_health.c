@@ -2,7 +2,6 @@
 #include "client/health/health.h"
 
 #include "client/health/findings.h"
-#include "reconfig/cli/print/health_text.h"
 #include "tests/unit/seed.h"
 
 #include <setjmp.h>
@@ -398,35 +397,6 @@ static void a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_m
         }
 }
 
-/* Whether status advises to empty s0, which has another cluster file than s1 and s2. */
-static bool advises_to_empty(unsigned register_count)
-{
-    static const struct cluster cluster;
-    char own[] = "{\"genesis\":\"00000000000000000000000000000000\"}";
-    char other[STATUS_TEXT_BYTES];
-    char warnings[1024] = "";
-    struct shard shard = {.is_selected = true, .has_current = true, .current = config_of("repl:3", 0)};
-    struct host_asked hosts[HOST_MAX];
-    snprintf(other, sizeof other, "{\"genesis\":\"%032d\",\"store\":{\"register_count\":%u}}", 1, register_count);
-    shard.current.members[0].incarnation = 7;
-    make_hosts(hosts, 0x07);
-    host_set_status(&hosts[0], other);
-    host_set_status(&hosts[1], own);
-    host_set_status(&hosts[2], own);
-    const struct cluster_view view = {.shards = {.at = &shard, .count = 1}, .hosts = hosts, .host_count = 3};
-    FILE *to = fmemopen(warnings, sizeof warnings, "w");
-    findings_print_warnings(to, &cluster, &view);
-    fclose(to);
-    return strstr(warnings, "move its data directory aside") != NULL;
-}
-
-static void nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster(void **state)
-{
-    (void)state;
-    assert_true(advises_to_empty(0));
-    assert_false(advises_to_empty(1));
-}
-
 static void a_silent_host_with_another_digest_is_of_another_cluster(void **state)
 {
     (void)state;
@@ -464,7 +434,6 @@ int main(void)
         cmocka_unit_test(any_cuts_lower_the_tolerance_but_never_stop_a_shard),
         cmocka_unit_test(a_peer_is_missed_only_after_a_long_silence_between_hosts_that_have_run_for_as_long),
         cmocka_unit_test(a_change_is_paused_or_as_its_worst_worker_and_only_stuck_registers_make_it_unavailable),
-        cmocka_unit_test(nobody_is_told_to_empty_a_host_that_holds_registers_of_another_cluster),
         cmocka_unit_test(a_silent_host_with_another_digest_is_of_another_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,13 +3,12 @@
  * pools "default" (shards 0 and 1: rs:5,3 on 12345) and "media" (objects, one shard: repl:3 on 126). Its own shard is
  * on 12345.
  */
-#ifndef TESTS_UNIT_RECONFIG_CLI_RESCUED_H
-#define TESTS_UNIT_RECONFIG_CLI_RESCUED_H
+#ifndef TESTS_UNIT_RECONFIG_RUN_RESCUED_H
+#define TESTS_UNIT_RECONFIG_RUN_RESCUED_H
 
 #include "core/check.h"
 #include "core/rescue.h"
-#include "reconfig/cli/console.h"
-#include "reconfig/cli/program.h"
+#include "reconfig/run/admin.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +21,6 @@ static struct {
     struct shard shards[RESCUED_SHARD_COUNT];
     struct host_asked hosts[RESCUED_HOST_COUNT];
     char texts[RESCUED_HOST_COUNT][512];
-    struct call call;
     struct port port;
     struct inquiry inquiry;
     struct admin admin;
@@ -148,7 +146,6 @@ static inline uint64_t stopped_clock_ns(const struct port *port)
 static inline void rescued_open(void)
 {
     static const struct port_driver driver = {.now_ns = stopped_clock_ns, .wall_ns = stopped_clock_ns};
-    static const struct program program = {.name = "areg-reconfig"};
     static const uint32_t numbers[RESCUED_SHARD_COUNT] = {0, 1, MAP_SHARD, MEDIA};
     rescued_close(NULL);
     struct map *map = make_map();
@@ -171,10 +168,9 @@ static inline void rescued_open(void)
         shard->current.index = 1;
     }
     report("12345678", "");
-    rescued.call.program = &program;
     rescued.port.driver = &driver;
     rescued.inquiry = (struct inquiry){.port = &rescued.port, .map = map};
-    rescued.admin = (struct admin){.inquiry = &rescued.inquiry, .console = &terminal_console, .call = &rescued.call};
+    rescued.admin = (struct admin){.inquiry = &rescued.inquiry, .console = &silent_console};
 }
 
 /** The same without a map, and so without its shard. */

@@ -2,7 +2,6 @@
 #include "client/health/lack.h"
 
 #include "client/health/findings.h"
-#include "reconfig/cli/print/health_text.h"
 #include "tests/unit/client/health/reported.h"
 
 #include <setjmp.h>
@@ -146,30 +145,6 @@ static void a_fenced_or_waiting_host_counts_as_lost_and_only_a_fenced_one_may_al
     assert_int_equal(stop(0x01), SHORTAGE_MEMBERS);
 }
 
-static const char *warnings(void)
-{
-    static const struct cluster description;
-    static char text[2048];
-    FILE *to = fmemopen(text, sizeof text, "w");
-    findings_print_warnings(to, &description, &cluster.view);
-    fclose(to);
-    return text;
-}
-
-static void warnings_name_cause_and_remedy(void **state)
-{
-    (void)state;
-    reported_init(&cluster, "rs:5,3");
-    set_each(0x01, "", FENCED);
-    set_each(0x02, "\"0\":{\"missing\":2,\"missing_s\":200},\"1\":{\"missing\":3,\"missing_s\":70}", FULL);
-    set_each(0x04, BAD_RECORD, "\"replica\":{\"damaged\":5}");
-    const char *text = warnings();
-    assert_non_null(strstr(text, "warning: s0 is fenced: old\\x1b\n"));
-    assert_non_null(strstr(text, "s1 lacks fragments: 5 missing for 3 min; it rebuilds them when it has room\n"));
-    assert_non_null(strstr(text, "s2 has corrupt records"));
-    assert_null(strstr(text, "has met"));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,7 +155,6 @@ int main(void)
         cmocka_unit_test(values_that_are_lost_already_keep_no_host_from_stopping),
         cmocka_unit_test(a_full_host_may_stop_while_a_quorum_remains),
         cmocka_unit_test(a_fenced_or_waiting_host_counts_as_lost_and_only_a_fenced_one_may_always_stop),
-        cmocka_unit_test(warnings_name_cause_and_remedy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

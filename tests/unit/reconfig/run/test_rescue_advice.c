@@ -2,7 +2,7 @@
 #include "reconfig/run/rescue_advice.h"
 
 #include "reconfig/cli/print/next_step_text.h"
-#include "tests/unit/reconfig/cli/rescued.h"
+#include "tests/unit/reconfig/run/rescued.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
