@@ -4,6 +4,7 @@
 #include "client/call/inside.h"
 
 #include "client/call/coordination/transaction.h"
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/minmax.h"
 
@@ -12,10 +13,12 @@
 enum {
     /* A longer try has met an outage or a slow application. It does not lengthen the pauses. */
     TRY_NS_USUAL_MAX = 20 * MS,
-    BACKOFF_DOUBLINGS_MAX = 3,
-    /* A waiting client looks again after 1 to 2 ms at first, and after 32 to 64 ms in the end. */
-    POLL_DOUBLINGS_MAX = 5,
+    /* A pause after a conflict lasts at most as long as so many tries. */
+    PAUSE_TRY_COUNT_MAX = 8,
 };
+
+/* A waiting client looks again after 1 to 2 ms at first, and after 32 to 64 ms in the end. */
+static const struct backoff poll_backoff = {.first_ns = MS, .max_ns = 32 * MS};
 
 /* ---------------------------------------------------------------- steps */
 
@@ -102,8 +105,9 @@ bool machine_back_off(struct machine *machine, machine_then_fn *then)
         machine_detail(machine, AREG_EUNAVAIL, "other writers kept changing the register until the timeout");
         return false;
     }
-    const uint64_t spread_ns = u64_min(try_ns << u64_min(++machine->conflict_count, BACKOFF_DOUBLINGS_MAX),
-                                       (machine->deadline_ns - now_ns) / 16);
+    const struct backoff backoff = {.first_ns = 2 * try_ns, .max_ns = PAUSE_TRY_COUNT_MAX * try_ns};
+    const uint64_t spread_ns =
+        u64_min(backoff_ns(backoff, machine->conflict_count++), (machine->deadline_ns - now_ns) / 16);
     machine->try_ns = now_ns + random_below(&machine->random, spread_ns + 1);
     machine_sleep(machine, machine->try_ns, then);
     return true;
@@ -117,7 +121,7 @@ bool machine_may_wait(const struct machine *machine)
 
 void machine_poll(struct machine *machine, enum areg_error error, machine_then_fn *then)
 {
-    const uint64_t pause_ns = (uint64_t)MS << u64_min(machine->poll_count++, POLL_DOUBLINGS_MAX);
+    const uint64_t pause_ns = backoff_ns(poll_backoff, machine->poll_count++);
     const uint64_t until_ns = machine->time.now_ns + pause_ns + random_below(&machine->random, pause_ns);
     machine->try_ns = u64_min(until_ns, machine->wait_end_ns);
     machine->deadline_ns = ns_after(machine->try_ns, machine->request.timeout_ms);

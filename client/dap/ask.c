@@ -3,6 +3,7 @@
 #include "client/dap/excuse.h"
 #include "client/dap/list.h"
 #include "client/dap/room.h"
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/plant.h"
@@ -537,12 +538,13 @@ static void receive_refusal(struct ask *ask, uint64_t now_ns, unsigned member_in
     struct ask_member *member = &ask->members[member_index];
     member->status = status;
     ask_spared(ask, now_ns);
-    const uint64_t doublings = u64_min(member->sent_count, 7);
     const uint64_t soon_ns = ASK_BUSY_NS + random_below(ask->random, ASK_BUSY_NS);
+    /* A member may register soon, or stay full or silent for ever. */
+    const struct backoff backoff = {.first_ns = soon_ns, .max_ns = 128 * soon_ns};
     if (status == REPLY_BUSY)
         member->retry_ns = now_ns + soon_ns;
     else if (status == REPLY_UNKNOWN_CONFIG || status == REPLY_FULL)
-        member->retry_ns = now_ns + (soon_ns << doublings); /* it may register soon, or stay full or silent for ever */
+        member->retry_ns = now_ns + backoff_ns(backoff, member->sent_count);
     else
         member->retry_ns = now_ns + ASK_REFUSED_NS;
     /* An earlier request may still arrive. That matters only if the failure promises that nothing is stored. */

@@ -4,6 +4,7 @@
 #include "client/dap/list.h"
 #include "client/dap/excuse.h"
 #include "codec/checksum.h"
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/key_page.h"
@@ -299,7 +300,8 @@ void list_plan_again(struct ask *ask, uint64_t now_ns)
         return;
     }
     if (ask->again_ns == UINT64_MAX) {
-        const uint64_t delay_ns = u64_min(ASK_AGAIN_NS_MIN << u64_min(ask->round_count, 16), ASK_AGAIN_NS_MAX);
+        const struct backoff backoff = {.first_ns = ASK_AGAIN_NS_MIN, .max_ns = ASK_AGAIN_NS_MAX};
+        const uint64_t delay_ns = backoff_ns(backoff, ask->round_count);
         ask->again_ns = now_ns + delay_ns / 2 + random_below(ask->random, delay_ns);
     }
     ask_wake_at(ask, ask->again_ns);

@@ -4,10 +4,10 @@
  */
 #include "client/dap/ask.h"
 
-#include "core/minmax.h"
+#include "core/backoff.h"
 
 /* A worker needs several rounds and a commit, and may move the value twice. */
-enum { SETTLE_ROUND_COUNT = 8, SETTLE_DOUBLINGS_MAX = 4 };
+enum { SETTLE_ROUND_COUNT = 8 };
 
 static struct voters unasked(const struct ask *ask)
 {
@@ -24,7 +24,8 @@ static uint64_t patience_ns_of(const struct ask *ask)
     const unsigned asked_count = ask->config->member_count - voters_count(unasked(ask));
     const unsigned more_count = asked_count > 0 ? asked_count - 1 : 0;
     const uint64_t usual_ns = SETTLE_ROUND_COUNT * ask->hedge_ns + ask->settle.value_bytes * ask->hedge_kib_ns / 512;
-    return ask_limit_patience_ns(ask, usual_ns << u64_min(more_count, SETTLE_DOUBLINGS_MAX));
+    const struct backoff backoff = {.first_ns = usual_ns, .max_ns = 16 * usual_ns};
+    return ask_limit_patience_ns(ask, backoff_ns(backoff, more_count));
 }
 
 static enum areg_error settle_decide(struct ask *ask, uint64_t now_ns)

@@ -16,6 +16,7 @@
 #include "client/engine/follow_up.h"
 #include "client/engine/found.h"
 #include "codec/checksum.h"
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/floor.h"
 #include "core/key.h"
@@ -36,9 +37,12 @@
 enum {
     /* Ballots rise by a random step of up to this, so that no handle wins all ties by its `w`. */
     BALLOT_STEP_MAX = 4,
+    /* Each pause makes that step four times as large, up to so many times. */
+    BALLOT_GROWTH_COUNT_MAX = 5,
     /* A ballot's z modulo this tells rivals how long to wait for its put: see patience_ns_of(). */
     PATIENCE_COUNT = 10,
-    BACKOFF_DOUBLINGS_MAX = 5,
+    /* The random part of a pause lasts at most so many rounds. */
+    PAUSE_ROUND_COUNT_MAX = 64,
     /* Pauses that an operation without a value to write leaves to a writer, before it takes the claim away. */
     POLITE_PAUSE_COUNT = 2,
     /* A get does not fetch a larger intent again. It needs one more round when the intent is gone. */
@@ -142,11 +146,6 @@ static void begin_inheriting(struct client *client, struct operation *operation,
     inherit(client, operation, now_ns);
 }
 
-static unsigned doublings_of(const struct decision *decision)
-{
-    return decision->pause_count < BACKOFF_DOUBLINGS_MAX ? decision->pause_count : BACKOFF_DOUBLINGS_MAX;
-}
-
 /* Without this wait, fast writers would overtake every put of a large value or over a slow link. */
 static uint64_t patience_ns_of(uint64_t z)
 {
@@ -167,7 +166,8 @@ static void raise_ballot(struct client *client, struct operation *operation)
     struct decision *decision = &operation->decision;
     const struct tag floor = PLANTED(PLANT_DROP_LOW_BALLOT) ? TAG_ZERO : config_floor(&decision->view->config);
     const struct tag largest = tag_max(tag_max(decision->promised, decision->newest), tag_max(decision->ballot, floor));
-    const uint64_t step = 1 + random_below(&client->random, (uint64_t)BALLOT_STEP_MAX << 2 * doublings_of(decision));
+    const uint64_t growth_count = u64_min(decision->pause_count, BALLOT_GROWTH_COUNT_MAX);
+    const uint64_t step = 1 + random_below(&client->random, (uint64_t)BALLOT_STEP_MAX << 2 * growth_count);
     if (decision->ballot.w == 0)
         follow_up_choose_w(client, operation);
     decision->ballot.z = (largest.z / PATIENCE_COUNT + step) * PATIENCE_COUNT + patience_for(decision->put_ns);
@@ -201,7 +201,8 @@ static void pause_before(struct client *client, struct operation *operation, enu
     struct decision *decision = &operation->decision;
     const uint64_t left_ns = operation->deadline_ns > now_ns ? operation->deadline_ns - now_ns : 0;
     const uint64_t round_ns = u64_min(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
-    const uint64_t spread_ns = u64_min(2 * round_ns << doublings_of(decision), left_ns / 8);
+    const struct backoff backoff = {.first_ns = 2 * round_ns, .max_ns = PAUSE_ROUND_COUNT_MAX * round_ns};
+    const uint64_t spread_ns = u64_min(backoff_ns(backoff, decision->pause_count), left_ns / 8);
     const uint64_t patience_ns = has_rival(decision) ? u64_min(patience_ns_of(decision->promised.z), left_ns / 2) : 0;
     operation->again_ns = now_ns + 1 + round_ns + patience_ns + random_below(&client->random, 1 + spread_ns);
     decision->pause_count++;

@@ -7,10 +7,10 @@
  */
 #include "client/engine/engine.h"
 
-#include "core/minmax.h"
+#include "core/backoff.h"
 
 /* Each turn through all pools doubles the time that one pool gets. */
-enum { DOUBLING_COUNT_MAX = 6 };
+static const struct backoff pool_backoff = {.first_ns = HINT_NS_AGAIN, .max_ns = 64 * HINT_NS_AGAIN};
 
 static uint32_t polled_shard(const struct client *client)
 {
@@ -41,7 +41,7 @@ static void change_pool_if_stalled(struct client *client, uint64_t now_ns)
 {
     struct map_poll *poll = &client->poll;
     const unsigned pool_count = client->cluster->pool_count;
-    const uint64_t patience_ns = HINT_NS_AGAIN << u64_min(poll->stalled_count / pool_count, DOUBLING_COUNT_MAX);
+    const uint64_t patience_ns = backoff_ns(pool_backoff, poll->stalled_count / pool_count);
     if (poll->id == 0 || pool_count == 1 || now_ns < poll->begun_ns + patience_ns)
         return;
     poll->stalled_count++;

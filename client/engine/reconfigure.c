@@ -18,10 +18,12 @@
  */
 #include "client/engine/reconfiguration.h"
 
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/compaction.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/time_units.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -63,8 +65,7 @@ static const struct {
 };
 
 /* Backoff between attempts at consensus: a few round trips, doubling, with jitter so that one proposer wins. */
-#define PROPOSE_AGAIN_NS_MIN UINT64_C(5000000)
-enum { PROPOSE_DOUBLINGS_MAX = 10 };
+static const struct backoff propose_backoff = {.first_ns = 5 * MS, .max_ns = 5120 * MS};
 
 /* RECONFIGURE_LOOK waits no longer than this for members of a pending configuration: they may be the very hosts that
  * are down. */
@@ -394,9 +395,7 @@ static void propose(struct client *client, struct operation *operation, uint64_t
 static void propose_again(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct reconfiguration *reconfiguration = operation->reconfiguration;
-    const unsigned doublings = reconfiguration->refusal_count < PROPOSE_DOUBLINGS_MAX ? reconfiguration->refusal_count++
-                                                                                      : PROPOSE_DOUBLINGS_MAX;
-    const uint64_t delay_ns = PROPOSE_AGAIN_NS_MIN << doublings;
+    const uint64_t delay_ns = backoff_ns(propose_backoff, reconfiguration->refusal_count++);
     operation->again_ns = now_ns + 1 + random_below(&client->random, delay_ns);
     operation_settle(client, operation);
 }

@@ -4,18 +4,18 @@
  */
 #include "client/engine/watch_inside.h"
 
+#include "core/backoff.h"
 #include "core/floor.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 /* The pause between the reads of a dirty key doubles. */
-#define PAUSE_NS_FIRST UINT64_C(2000000)
-#define PAUSE_NS_MAX UINT64_C(5000000000)
-enum { DOUBLINGS_MAX = 12 };
+static const struct backoff read_backoff = {.first_ns = 2 * MS, .max_ns = 5 * SECOND};
 
 struct watched_key {
     struct watched_key *next; /* in its bucket */
@@ -250,8 +250,8 @@ static void plan(struct watch *watch, struct watched_key *key, uint64_t now_ns)
     if (key->is_unread) {
         set_due(watch, key, now_ns);
     } else if (key->is_doubtful || (key->shard->current && !is_settled(key))) {
-        set_due(watch, key, now_ns + u64_min(PAUSE_NS_FIRST << key->read_count, PAUSE_NS_MAX));
-        key->read_count += key->read_count < DOUBLINGS_MAX;
+        set_due(watch, key, now_ns + backoff_ns(read_backoff, key->read_count));
+        key->read_count += key->read_count < UINT8_MAX;
     } else if (key->is_present || key == watch->only) {
         key->wanted = TAG_ZERO;
         key->wants_value = false;

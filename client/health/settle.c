@@ -1,14 +1,16 @@
 #include "client/health/settle.h"
 
 #include "client/health/findings.h"
+#include "core/backoff.h"
 #include "core/minmax.h"
+#include "core/time_units.h"
 
 #include <stdlib.h>
 
 /* A host reconnects within a second, and has compared a small store with its peers by then. */
 #define SETTLE_NS UINT64_C(3000000000)
-#define LOOK_NS_FIRST UINT64_C(5000000)
-#define LOOK_NS_MAX UINT64_C(50000000)
+#define LOOK_NS_FIRST (5 * MS)
+#define LOOK_NS_MAX (50 * MS)
 
 /* A status query makes a host greet its peers, so a cut counts only if it outlasts several queries. */
 static bool may_pass(const struct cluster_view *view)
@@ -43,12 +45,14 @@ void settle_view(struct inquiry *inquiry, struct cluster_view *view)
 {
     const uint64_t until_ns = inquiry_polling_end_ns(inquiry, SETTLE_NS);
     hosts_take_facts(view->hosts, view->host_count);
-    uint64_t pause_ns = u64_max(LOOK_NS_FIRST, inquiry->pause_ns_min);
+    const struct backoff backoff = {.first_ns = u64_max(LOOK_NS_FIRST, inquiry->pause_ns_min),
+                                    .max_ns = u64_max(LOOK_NS_MAX, inquiry->pause_ns_min)};
+    unsigned pause_count = 0;
     while (may_pass(view) && port_now_ns(inquiry->port) < until_ns && !inquiry_is_interrupted(inquiry)) {
+        const uint64_t pause_ns = backoff_ns(backoff, pause_count++);
         inquiry_pause(inquiry, pause_ns);
         inquiry->wasted_ns += pause_ns;
         ask_again(inquiry, view, inquiry_deadline_ns(inquiry));
         hosts_take_facts(view->hosts, view->host_count);
-        pause_ns = u64_max(pause_ns, u64_min(2 * pause_ns, LOOK_NS_MAX));
     }
 }

@@ -5,8 +5,10 @@
  * Anomalies are found in the values alone, by the same code with and without transactions. A value lists the last
  * requests that wrote it. It also names the other key of its writer, and has times of this process's clock.
  */
+#include "core/backoff.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
+#include "core/time_units.h"
 #include "lab/load/load_client.h"
 
 #include <inttypes.h>
@@ -15,10 +17,10 @@
 
 enum {
     FUNCTION_COUNT = 2,
-    BACKOFF_NS_MIN = 250000,
-    BACKOFF_NS_MAX = 16000000,
     WRITER_MAX = 64, /* in one value */
 };
+
+static const struct backoff conflict_backoff = {.first_ns = 250 * US, .max_ns = 16 * MS};
 
 static const uint64_t MAGIC = UINT64_C(0x736e6f6974636e66); /* the values of the fill have none */
 
@@ -171,7 +173,7 @@ static enum areg_error run_request(struct request *request, uint64_t begin_ns)
 {
     const struct load_shared *shared = request->client->shared;
     const uint64_t deadline_ns = begin_ns + shared->options.timeout_ms * UINT64_C(1000000);
-    for (uint64_t backoff_ns = BACKOFF_NS_MIN;; backoff_ns = u64_min(2 * backoff_ns, BACKOFF_NS_MAX)) {
+    for (unsigned try_count = 0;; try_count++) {
         const enum areg_error error = try_request(request);
         if (error != AREG_ECANCELED && error != AREG_ESTALE &&
             !(error == AREG_EMAYBE && shared->options.is_transacting))
@@ -181,7 +183,8 @@ static enum areg_error run_request(struct request *request, uint64_t begin_ns)
         if (error != AREG_ESTALE)
             continue;
         request->conflict_count++;
-        nanosleep(&(struct timespec){.tv_nsec = (long)random_below(&request->client->random, backoff_ns)}, NULL);
+        const uint64_t pause_ns = random_below(&request->client->random, backoff_ns(conflict_backoff, try_count));
+        nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
     }
 }
 

@@ -73,9 +73,9 @@ struct client_end {
     uint64_t left_ns;        /* when the socket last made progress sending */
     uint64_t lost_ns;        /* unanswered requests posted before this time are lost */
     uint64_t wake_ns;
-    uint64_t kept_bytes;  /* bytes still queued after the last link_drop_before() */
-    uint64_t repeated_ns; /* version 1: when requests were last declared lost */
-    uint64_t repeat_ns;   /* version 1: the retransmission timeout */
+    uint64_t kept_bytes;   /* bytes still queued after the last link_drop_before() */
+    uint64_t repeated_ns;  /* version 1: when requests were last declared lost */
+    unsigned repeat_count; /* version 1: retransmissions in a row */
 };
 
 /*

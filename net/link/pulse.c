@@ -7,7 +7,9 @@
  */
 #include "net/link/inside.h"
 
+#include "core/backoff.h"
 #include "core/minmax.h"
+#include "core/time_units.h"
 
 /* A reply is late after this time, which is also the interval between pings. */
 #define PING_NS UINT64_C(500000000)
@@ -17,12 +19,11 @@
  */
 #define SILENCE_NS UINT64_C(2500000000)
 /* In version 1 requests are sent again after this, doubling up to the maximum. */
-#define REPEAT_NS_MIN UINT64_C(1000000000)
-#define REPEAT_NS_MAX UINT64_C(4000000000)
+static const struct backoff repeat_backoff = {.first_ns = SECOND, .max_ns = 4 * SECOND};
 
 void pulse_init(struct client_end *client)
 {
-    *client = (struct client_end){.wake_ns = UINT64_MAX, .repeat_ns = REPEAT_NS_MIN};
+    *client = (struct client_end){.wake_ns = UINT64_MAX};
 }
 
 void pulse_note_posted(struct peer_link *link, uint64_t now_ns)
@@ -109,12 +110,13 @@ static uint64_t guess_lost(struct client_end *client, uint64_t now_ns, uint64_t 
 {
     /* All retransmitted requests have been answered, so reset the backoff. */
     if (awaited_since_ns > client->repeated_ns + PING_NS)
-        client->repeat_ns = REPEAT_NS_MIN;
-    if (now_ns < u64_max(awaited_since_ns, client->left_ns) + client->repeat_ns)
+        client->repeat_count = 0;
+    const uint64_t repeat_ns = backoff_ns(repeat_backoff, client->repeat_count);
+    if (now_ns < u64_max(awaited_since_ns, client->left_ns) + repeat_ns)
         return 0;
-    const uint64_t lost_ns = now_ns - client->repeat_ns + 1;
+    const uint64_t lost_ns = now_ns - repeat_ns + 1;
     client->repeated_ns = now_ns;
-    client->repeat_ns = u64_min(2 * client->repeat_ns, REPEAT_NS_MAX);
+    client->repeat_count++;
     return lost_ns;
 }
 

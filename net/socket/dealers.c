@@ -1,5 +1,6 @@
 #include "net/socket/dealers.h"
 
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
@@ -20,8 +21,7 @@
 #include <unistd.h>
 
 /* A lost host is tried again at once, and then after a time that doubles. */
-#define RETRY_NS_MIN (20 * MS)
-#define RETRY_NS_MAX (1000 * MS)
+static const struct backoff retry_backoff = {.first_ns = 20 * MS, .max_ns = SECOND};
 /* TCP itself repeats a lost SYN after 1 s and 3 s. */
 #define CONNECT_NS_MAX (3500 * MS)
 /* How often the name of an unreachable host is resolved again: it may point to another machine by now. */
@@ -205,7 +205,7 @@ static void set_due(struct dealers *dealers, struct dealer *peer, uint64_t due_n
  * back connect at once. */
 static void plan_attempt(struct dealers *dealers, struct dealer *peer)
 {
-    const uint64_t wait_ns = u64_min(RETRY_NS_MIN << u64_min(peer->attempt_count, 6), RETRY_NS_MAX);
+    const uint64_t wait_ns = backoff_ns(retry_backoff, peer->attempt_count);
     const uint64_t time_ns = clock_now_ns();
     peer->attempt_count++;
     set_due(dealers, peer, time_ns + wait_ns / 2 + time_ns % (wait_ns / 2));
@@ -285,7 +285,7 @@ static bool expects_keys(const struct dealers *dealers, const struct keyring *ke
 static void lose(struct dealers *dealers, unsigned peer_index)
 {
     struct dealer *peer = &dealers->peers[peer_index];
-    const bool was_useful = peer->is_up && clock_now_ns() >= peer->up_ns + RETRY_NS_MAX;
+    const bool was_useful = peer->is_up && clock_now_ns() >= peer->up_ns + retry_backoff.max_ns;
     peer->denial = peer->stream ? stream_facts(peer->stream)->denial : DENIAL_NONE;
     peer->has_refusal =
         peer->denial == DENIAL_HOST_UNTRUSTED ? !expects_keys(dealers, peer->keyring) : peer->denial != DENIAL_NONE;
@@ -442,7 +442,7 @@ void dealers_retry_soon(struct dealers *dealers, unsigned peer_index)
     CHECK(peer_index < dealers->count);
     struct dealer *peer = &dealers->peers[peer_index];
     if (!peer->stream)
-        set_due(dealers, peer, u64_min(peer->due_ns, clock_now_ns() + RETRY_NS_MIN));
+        set_due(dealers, peer, u64_min(peer->due_ns, clock_now_ns() + retry_backoff.first_ns));
 }
 
 bool dealers_is_absent(const struct dealers *dealers, unsigned peer_index)

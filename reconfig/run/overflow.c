@@ -2,14 +2,14 @@
 
 #include "client/health/balance.h"
 #include "client/health/findings.h"
+#include "core/backoff.h"
 #include "core/compaction.h"
-#include "core/minmax.h"
+#include "core/time_units.h"
 #include "reconfig/run/scrubs.h"
 
 #include <stdlib.h>
 
-#define LOOK_NS_FIRST UINT64_C(5000000)
-#define LOOK_NS_MAX UINT64_C(250000000)
+static const struct backoff look_backoff = {.first_ns = 5 * MS, .max_ns = 250 * MS};
 
 struct audit {
     struct admin *admin;
@@ -122,13 +122,13 @@ static bool repair_doubtful(struct audit *audit)
             audit->repairs[count++] =
                 scrub_run_begin(host, MEMBER_UP, (struct scrub){0}, port_now_ns(audit->admin->inquiry->port));
     }
-    for (uint64_t pause_ns = LOOK_NS_FIRST;; pause_ns = u64_min(2 * pause_ns, LOOK_NS_MAX)) {
+    for (unsigned look_count = 0;; look_count++) {
         bool is_running = false;
         for (unsigned i = 0; i < count; i++)
             is_running |= follow_repair(audit->admin->inquiry, &audit->repairs[i]);
         if (!is_running || inquiry_is_interrupted(audit->admin->inquiry))
             return count > 0;
-        inquiry_pause(audit->admin->inquiry, pause_ns);
+        inquiry_pause(audit->admin->inquiry, backoff_ns(look_backoff, look_count));
     }
 }
 

@@ -4,6 +4,7 @@
  * usually one acts; two at once are safe, like two admins.
  */
 #include "client/map/job.h"
+#include "core/backoff.h"
 #include "core/compaction.h"
 #include "core/error.h"
 #include "core/time_units.h"
@@ -25,8 +26,11 @@
 #define PATIENCE_NS (5 * SECOND)
 #define RETRY_NS SECOND
 
+/* The limit is low, because a member that is down costs an attempt only its greetings. */
+static const struct backoff retry_backoff = {.first_ns = RETRY_NS, .max_ns = 4 * RETRY_NS};
+
 enum {
-    RETRY_DOUBLINGS_MAX = 2, /* A member that is down costs an attempt only its greetings. */
+    STUCK_FAILURE_COUNT = 2, /* After so many failures, a shard no longer counts as busy. */
     SHARED_RUN_COUNT = 24,
     SHORT_COUNT_MIN = 16,    /* tombstones of a shard that are worth a change on a host that is short of space, */
     SHORT_VALUES_FACTOR = 4, /* unless it has so many values for each */
@@ -37,7 +41,7 @@ struct watched {
     const struct config_entry *entry; /* in the snapshot; NULL: the host is no member any more */
     struct config_id id;
     bool is_compacted; /* its configuration is the result of this task */
-    uint8_t failure_count;
+    unsigned failure_count;
     uint32_t joined_index; /* of the latest compaction that the host has joined, and that is not finalized */
     uint64_t seen_ns;      /* when the configuration was new */
     uint64_t due_ns;       /* since when it needs a compaction; 0: it does not */
@@ -225,7 +229,7 @@ static void choose(struct compactor *self, struct store_txn *txn, const struct s
     bool is_busy = false; /* A compaction that keeps failing may lack its quorum, so the others do not wait for it. */
     for (uint32_t i = 0; i < self->shards.count; i++) {
         struct watched *shard = watched_at(self, i);
-        is_busy |= shard->run_id != 0 && shard->failure_count < RETRY_DOUBLINGS_MAX;
+        is_busy |= shard->run_id != 0 && shard->failure_count < STUCK_FAILURE_COUNT;
         if (!shard->entry || shard->run_id != 0 ||
             store_tombstones_get(txn, shard->entry->slot, &shard->tombstone_count) != AREG_OK)
             continue;
@@ -236,7 +240,7 @@ static void choose(struct compactor *self, struct store_txn *txn, const struct s
         const bool is_abandoned = !is_installed && !is_piled && has_begun(shard);
         const bool must_finish = is_installed || is_abandoned;
         const unsigned rank = shard->entry->member_index + is_abandoned;
-        is_busy |= is_installed && shard->failure_count < RETRY_DOUBLINGS_MAX;
+        is_busy |= is_installed && shard->failure_count < STUCK_FAILURE_COUNT;
         if (!must_finish && !is_piled) {
             shard->due_ns = 0;
             continue;
@@ -289,8 +293,7 @@ static void look(struct task *task, const struct task_turn *turn, struct store_t
 
 static void put_off(struct watched *shard, uint64_t now_ns)
 {
-    shard->again_ns = now_ns + (RETRY_NS << shard->failure_count);
-    shard->failure_count += shard->failure_count < RETRY_DOUBLINGS_MAX;
+    shard->again_ns = now_ns + backoff_ns(retry_backoff, shard->failure_count++);
 }
 
 /* False: the map wants something else, and that change will drop the tombstones, too. */

@@ -8,6 +8,7 @@
 #include "server/tasks/places.h"
 #include "server/tasks/survey.h"
 
+#include "core/backoff.h"
 #include "core/check.h"
 
 #include <stdlib.h>
@@ -22,9 +23,10 @@ enum { REST_KEYS_PER_S = 10000, REST_FAILURES_PER_S = 500, REST_BYTES_PER_S = 4 
 #define AGAIN_NS (3 * SECOND)
 /* A write that the host seems to have missed may still be on its way. */
 #define MISSED_NS (5 * SECOND)
-/* The first timeout of a listing. It doubles with each failure. */
-#define LISTING_NS (4 * SECOND)
-enum { LISTING_DOUBLINGS_MAX = 2 };
+/* The timeout of a listing doubles with each failure. */
+static const struct backoff listing_backoff = {.first_ns = 4 * SECOND, .max_ns = 16 * SECOND};
+/* A configuration stays unchecked through so many failed listings. */
+enum { UNCHECKED_FAILURE_COUNT = 2 };
 /* How often the mender looks whether a register that it names as lost or corrupt has been written. */
 #define WATCH_NS SECOND
 /* The interval at which repairs look whether their notes are committed, and the delay after the engine had no room. */
@@ -313,7 +315,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
         ward->is_catching_up &= ward->survey.is_filling;
     }
     /* The other members of a configuration that was never decided may be gone for good. */
-    ward->is_unchecked &= !is_whole && ward->listing_failure_count < LISTING_DOUBLINGS_MAX;
+    ward->is_unchecked &= !is_whole && ward->listing_failure_count < UNCHECKED_FAILURE_COUNT;
     if (!is_whole || total_of(ward->left.counts) > 0)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
@@ -674,7 +676,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     bool has_room = submit_repairs(mender, client, now_ns);
     for (unsigned i = 0; i < mender->active_count && has_room; i++) {
         struct ward *ward = mender->active[i];
-        const uint64_t patience_ns = LISTING_NS << u64_min(ward->listing_failure_count, LISTING_DOUBLINGS_MAX);
+        const uint64_t patience_ns = backoff_ns(listing_backoff, ward->listing_failure_count);
         if (ward->survey.state == SURVEY_DUE && ward->survey.rested_ns > now_ns)
             task_wake_at(&mender->task, ward->survey.rested_ns);
         else if (ward->survey.state == SURVEY_DUE)

@@ -1,5 +1,6 @@
 #include "server/tasks/shard_moves.h"
 
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
@@ -21,7 +22,7 @@
 /* A transfer that stands still for this long makes room for others. Its workers go on. */
 #define STILL_NS (30 * SECOND)
 #define RETRY_NS (SECOND / 10)
-enum { RETRY_DOUBLINGS_MAX = 6 };
+static const struct backoff retry_backoff = {.first_ns = RETRY_NS, .max_ns = 64 * RETRY_NS};
 
 /* A host begins to receive no further shard at one of these limits. Clients pay twice in a shard that is pending. */
 enum { RECEIVED_COUNT_MAX = 16, RECEIVED_BYTES_MAX = 1 << 30 };
@@ -42,7 +43,7 @@ struct shard_work {
     bool goes_first;
     bool is_stuck;   /* its transfer stands still */
     bool only_waits; /* its run has moved everything, and may not finalize yet */
-    uint8_t failure_count;
+    unsigned failure_count;
     uint64_t again_ns;
     char failure[192];    /* why the last attempt has failed; "": it has not */
     struct slice current; /* counted; empty: not known */
@@ -330,8 +331,7 @@ static void begin(struct shard_moves *moves, struct client *client, uint64_t now
 static void put_off(struct shard_moves *moves, struct shard_work *work, uint64_t now_ns, const char *why)
 {
     snprintf(work->failure, sizeof work->failure, "%.*s", (int)sizeof work->failure - 1, why);
-    work->again_ns = now_ns + (RETRY_NS << work->failure_count);
-    work->failure_count += work->failure_count < RETRY_DOUBLINGS_MAX;
+    work->again_ns = now_ns + backoff_ns(retry_backoff, work->failure_count++);
     wake_at(moves, work->again_ns);
 }
 

@@ -8,6 +8,7 @@
  * Small values come with their page of keys, and are moved as a batch: one packet and one commit for each member.
  */
 #include "client/map/job.h"
+#include "core/backoff.h"
 #include "core/check.h"
 #include "core/key.h"
 #include "core/rescue.h"
@@ -27,9 +28,9 @@ enum { SHARED_JOB_COUNT = 96, JOB_COUNT_MAX = SHARED_JOB_COUNT + PLACES_OWN_COUN
 enum { RUNNING_COUNT_MAX = 2 * JOB_COUNT_MAX + TRANSFER_BATCH_MAX };
 #define STILL_NS UINT64_C(5000000000)
 /* A page that fails again waits twice as long each time. */
-enum { RETRY_DOUBLINGS_MAX = 6 };
+static const struct backoff retry_backoff = {.first_ns = TASK_RETRY_NS, .max_ns = 64 * TASK_RETRY_NS};
 /* The same for lost registers. An admin who has just deleted them should not have to wait. */
-enum { LOST_DOUBLINGS_MAX = 2 };
+static const struct backoff lost_backoff = {.first_ns = TASK_RETRY_NS, .max_ns = 4 * TASK_RETRY_NS};
 /* A job with this many lost registers goes no further, so that those of one more page still fit. */
 enum { LOST_COUNT_ENOUGH = KEY_PAGE_COUNT_MAX - PAGE_KEY_COUNT, LOST_BYTES_ENOUGH = KEY_PAGE_BYTES_MAX / 2 };
 /* Progress is also reported within a page, so that admins can tell a slow transfer from one that stands still. */
@@ -505,7 +506,7 @@ static void repeat_page(struct task *task, struct job *job, uint64_t now_ns)
 {
     if (!job->has_canceled) {
         report_stuck(task, job, now_ns, &job->stuck);
-        job->again_ns = now_ns + (TASK_RETRY_NS << u64_min(job->failure_count++, RETRY_DOUBLINGS_MAX));
+        job->again_ns = now_ns + backoff_ns(retry_backoff, job->failure_count++);
     }
     task->wake_ns = 0;
     begin_page(job);
@@ -516,7 +517,7 @@ static void retry_lost(struct task *task, struct job *job, uint64_t now_ns)
 {
     if (job->is_second_try) {
         report_stuck(task, job, now_ns, &job->lost.first);
-        job->again_ns = now_ns + (TASK_RETRY_NS << u64_min(job->failure_count++, LOST_DOUBLINGS_MAX));
+        job->again_ns = now_ns + backoff_ns(lost_backoff, job->failure_count++);
     }
     task->wake_ns = 0;
     slice_unref(&job->page);
