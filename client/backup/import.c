@@ -81,7 +81,7 @@ static bool check_order(struct importer *importer)
 static bool begin_or_resume(struct importer *importer)
 {
     const struct journal_entry last = importer->pool->journal.last;
-    if (importer->is_forced || last.id != importer->reader.id || last.offset == JOURNAL_COMPLETE ||
+    if (importer->is_forced || last.id != importer->reader.id || last.offset == 0 || last.offset == JOURNAL_COMPLETE ||
         last.keeps_existing != importer->keeps_existing)
         return add_to_journal(importer, 0);
     importer->pool->resume_offset = last.offset;

@@ -9,6 +9,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* In a plain pool, each failed try may have left a first entry whose z is larger by one. A completion passes these. */
+enum { COMPLETION_LEAP_Z = 64 };
+
+/** The entry with the largest tag among some. */
+struct newest {
+    struct journal_entry entry;
+    struct tag tag;
+};
+
 static void set_prefix(struct key_copy *own, struct slice prefix)
 {
     key_copy_set(own, slice_borrow(prefix.at, u64_min(prefix.bytes, AREG_LOG_NAME_BYTES_MAX)));
@@ -67,7 +76,9 @@ bool journal_has_written(const struct journal *journal, struct tag tag)
     return at < journal->writer_count && tag.w < journal->writers[at];
 }
 
-static void note_entry(struct journal *journal, const struct listed_key *listed)
+/* `bound` is for first entries and completions, and `progress` for the other entries of the journal's export. */
+static void note_entry(struct journal *journal, const struct listed_key *listed, struct newest *bound,
+                       struct newest *progress)
 {
     if (listed->key.bytes != journal->prefix.bytes + JOURNAL_TEXT_BYTES)
         return;
@@ -78,11 +89,19 @@ static void note_entry(struct journal *journal, const struct listed_key *listed)
         return;
     if (id == journal->id)
         note_writer(journal, listed->tag.w);
-    if (tag_compare(listed->tag, journal->last_tag) <= 0)
-        return;
-    journal->last_tag = listed->tag;
-    journal->last = (struct journal_entry){
+    journal->last_tag = tag_max(journal->last_tag, listed->tag);
+    const struct journal_entry entry = {
         .id = id, .offset = strtoull(text + 16 + 1, NULL, 16), .keeps_existing = text[JOURNAL_TEXT_BYTES - 1] == 'k'};
+    const bool is_bound = entry.offset == 0 || entry.offset == JOURNAL_COMPLETE;
+    struct newest *newest = is_bound ? bound : progress;
+    if ((is_bound || id == journal->id) && tag_compare(listed->tag, newest->tag) > 0)
+        *newest = (struct newest){entry, listed->tag};
+}
+
+static struct journal_entry choose_last(const struct newest *bound, const struct newest *progress)
+{
+    const bool is_open = bound->entry.offset == 0 && (bound->entry.id == 0 || bound->entry.id == progress->entry.id);
+    return is_open && tag_compare(progress->tag, bound->tag) > 0 ? progress->entry : bound->entry;
 }
 
 bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, struct slice prefix)
@@ -94,9 +113,12 @@ bool journal_read(struct backup *backup, struct journal *journal, uint64_t id, s
     if (!backup_list(backup, (struct listing_options){.prefix = key_copy_slice(&journal->prefix)}, &listing))
         return false;
     struct listed_key listed;
+    struct newest bound = {0};
+    struct newest progress = {0};
     enum areg_error error;
     while ((error = listing_next(&listing, &listed)) == AREG_OK)
-        note_entry(journal, &listed);
+        note_entry(journal, &listed, &bound, &progress);
+    journal->last = choose_last(&bound, &progress);
     if (error == AREG_EACCES)
         journal->prefix.bytes = 0;
     return error == AREG_ENOTFOUND || error == AREG_EACCES || listing_fail(&listing, error);
@@ -109,8 +131,8 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
     struct key_copy key = journal->prefix;
     append_text(&key, entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
     __attribute__((cleanup(access_clear))) struct access access = {0};
-    const struct client_op op = {
-        .kind = CLIENT_DEL, .key = key_copy_slice(&key), .access.tag_floor = journal->last_tag};
+    struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .access.tag_floor = journal->last_tag};
+    op.access.tag_floor.z += entry.offset == JOURNAL_COMPLETE ? COMPLETION_LEAP_Z : 0;
     if (!access_run(backup, &access, op))
         return false;
     if (access.error)

@@ -1,7 +1,11 @@
 /*
  * The journal of imports, in the call's pool: which export was imported last, and how far. It is kept there because
  * it describes that pool's data, and must vanish with it. Its entries are tombstones, so no listing shows them, and
- * the one with the largest tag counts (docs/reference/export-format.md, "The journal of imports").
+ * their tags order them (docs/reference/export-format.md, "The journal of imports").
+ *
+ * An import writes a *first* entry (offset 0), entries of its *progress*, and a *completion*. A failed import may leave
+ * an entry on so few hosts that it shows up only after the repeated import has completed, and with a larger tag. So
+ * progress never counts after a completion, and a repeated import writes over a first entry.
  */
 #ifndef CLIENT_BACKUP_JOURNAL_H
 #define CLIENT_BACKUP_JOURNAL_H
@@ -23,7 +27,7 @@ struct journal {
     uint64_t id;            /* of the export that is being imported */
     struct key_copy prefix; /* of its keys; empty: this client cannot keep a journal */
     struct journal_entry last;
-    struct tag last_tag;
+    struct tag last_tag; /* the largest of all entries */
     unsigned writer_count;
     uint64_t
         writers[JOURNAL_WRITER_COUNT_MAX]; /* of each handle that has imported this export: the w of its last entry */

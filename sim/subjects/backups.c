@@ -42,9 +42,6 @@ struct operator_state {
     struct site *site; /* where it works now */
     struct backup_process process;
     bool has_doubtful_skip; /* the last import has skipped something that a repetition may import */
-    /* A failed import may leave an entry of its journal that shows up only later. The next file then needs force. */
-    bool has_failed_import;
-    bool needs_force;
     unsigned link_count;
     struct chain_link chain[CHAIN_COUNT_MAX];
 };
@@ -187,8 +184,7 @@ static void end_command(struct operator_state *state, struct sim_backup *command
     const struct backup *backup = &command->backup;
     const enum areg_error error = backup->error;
     const bool is_usual = error == AREG_ECANCELED || error == AREG_EUNAVAIL || error == AREG_EFULL ||
-                          error == AREG_ECORRUPT ||
-                          (error == AREG_ESTALE && (backup->report.skipped_count > 0 || state->has_failed_import));
+                          error == AREG_ECORRUPT || (error == AREG_ESTALE && backup->report.skipped_count > 0);
     trace_note(sim, "the %s ends with %s %s", name, error_name(error), backup->report.detail);
     if (!is_done && (!is_usual || try_count + 1 == STORMY_TRY_COUNT + CALM_TRY_COUNT))
         broken(sim, is_usual ? "liveness" : "outcome", "an %s fails with %s: %.300s", name, error_name(error),
@@ -252,13 +248,11 @@ static bool try_import(struct operator_state *state, const struct chain_link *li
     const uint64_t begin_ns = sim->now_ns;
     if (try_count < STORMY_TRY_COUNT && random_below(&sim->random, 2))
         input.slow_port = &state->process.port;
-    backup_import(&command.backup, &input.source, state->needs_force ? AREG_IMPORT_FORCE : 0);
+    backup_import(&command.backup, &input.source, 0);
     const bool has_skipped = command.backup.error == AREG_ESTALE && command.backup.report.skipped_count > 0;
     const bool is_done = !command.backup.error || (has_skipped && (is_origin || !state->has_doubtful_skip));
     workload_count(&sim->report->backups.imports, command.backup.error);
     end_command(state, &command, "import", try_count, is_done);
-    state->has_failed_import |= !is_done;
-    state->needs_force = !is_done && (state->needs_force || (command.backup.error == AREG_ESTALE && !has_skipped));
     note_import(state->site, link, begin_ns, is_done ? sim->now_ns : UINT64_MAX);
     return is_done;
 }

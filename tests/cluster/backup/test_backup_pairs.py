@@ -243,6 +243,20 @@ class Imports(Case):
         self.assertIn(b"header is damaged", self.run_areg(self.plain, 5, "import", self.dir / "headless").stderr)
         self.run_areg(self.plain, 1, "import", self.dir / "headless", "--force")
 
+    def test_an_entry_of_a_failed_import_that_shows_up_after_its_repetition_does_not_block_the_chain(self):
+        client = self.connect(self.plain)
+        # Tags can be much higher in the shard of a progress entry. A first entry is written again by the repetition.
+        for offset, write_count in (1, 100), (0, 3):
+            self.prefix = self.b + b"%d" % offset
+            client.put(self.prefix + b"a", b"1")
+            full = self.export("full", client=client)
+            late_entry = self.prefix + b"\0areg-import.%016x.%016x.o" % (self.report.id, offset)
+            second = self.export("second", full, client)
+            client.import_from(full)
+            for _ in range(write_count):
+                client.delete(late_entry)
+            client.import_from(second)
+
     def test_an_import_continues_only_in_the_same_mode_and_skips_only_what_is_still_there(self):
         client = self.connect(self.plain)
         keep = {"keep_existing": True}
