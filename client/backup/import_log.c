@@ -4,7 +4,8 @@
  * that was compared, then delete what this head has trimmed.
  *
  * A part that the cluster's head has not reached yet stops that log's appends, unless the file's head follows. So every
- * reason to skip a log that the file continues must show before the first such part is written.
+ * reason to skip a log that the file continues must show before the first such part is written. Large records come
+ * after the parts. So if one of an earlier export is missing, such a log gets its head anyway, and has a hole.
  *
  * The content of an inner register never changes. So the holes of the cluster's log are filled in any case, also if its
  * head stays. At the end, the log is checked for holes that remain.
@@ -52,6 +53,7 @@ struct log_import {
     struct head wanted;
     struct slice trimmed_head; /* counted; from keep_trim() */
     bool may_lack_record;      /* from note_missing() */
+    bool is_continued;         /* the cluster has, or gets, a part of the file that its head has not reached */
     bool is_queue;             /* the cluster's head is that of a long queue */
     bool is_kept;
     bool is_untouched;   /* the cluster has the head of the export before this one */
@@ -189,6 +191,8 @@ static bool create_inner(struct log_import *log, const struct export_record *rec
 static void note_missing(struct log_import *log, struct inner inner)
 {
     const struct log_header *present = &log->present.decoded.header;
+    if (inner.number == INNER_RECORD && log->is_continued)
+        return;
     if (inner.number == INNER_RECORD && present->trimmed > 0 && !log->is_queue)
         log->may_lack_record = true;
     else if (inner.id != present->log_id || inner.number >= log_part_of(present->trimmed))
@@ -203,6 +207,13 @@ static bool is_taken_part(const struct log_import *log, const struct inner_row *
            row->inner.number < log_part_of(present->trimmed);
 }
 
+static bool is_later_part(const struct log_import *log, struct inner inner)
+{
+    const struct log_header *present = &log->present.decoded.header;
+    return log->present.form == PART_DECODED && inner.number != INNER_RECORD && inner.id == present->log_id &&
+           inner.number >= present->number;
+}
+
 static bool import_inner(struct log_import *log, const struct export_record *record, struct inner inner)
 {
     struct inner_row *row = inner_table_get(log->backup, &log->table, inner);
@@ -213,6 +224,7 @@ static bool import_inner(struct log_import *log, const struct export_record *rec
         return true;
     if (!log->refusal && is_taken_part(log, row))
         log->refusal = is_ahead;
+    log->is_continued |= is_later_part(log, inner);
     if (record->kind != EXPORT_PUT) {
         import_note(log->importer);
         const bool is_missing =

@@ -270,6 +270,49 @@ class Trims(Case):
             target.import_from(second)
         self.assertEqual([int(job.data) for job in iter(new.take, None)], list(range(count - 50, count)))
 
+    def test_a_queue_that_lacks_large_jobs_of_an_earlier_export_gets_its_head_and_goes_on_growing(self):
+        options = {"name": "backup-holes", "sync": "none", "transactional": True}
+        source, target = (self.enterContext(harness.Cluster(1, "repl:1", **options)) for _ in range(2))
+        exporter, importer = self.client(source), self.client(target)
+        full, second = self.dir / "full", self.dir / "second"
+        old, new = (each.queue("jobs", long=True) for each in (exporter, importer))
+        for number in range(8):
+            old.push((b"%d" % number).ljust(50_000))
+        exporter.export_to(full)
+        for number in range(8, 30):
+            old.push(numbered(number))
+        exporter.export_to(second, since=full)
+        importer.import_from(full)
+        for _ in range(6):
+            new.take().finish()
+        for _ in range(2):  # The tombstones are dropped.
+            harness.must(target.reconfig("pool", "compact", "default"))
+        self.assertIn("--keep-existing --force", self.said(target.areg("import", second), 1))
+        for number in range(30, 60):
+            new.push(numbered(number))
+        importer.import_from(full, keep_existing=True, force=True)
+        self.assertEqual([int(job.data) for job in iter(new.take, None)], list(range(60)))
+
+    def test_without_value_keys_the_last_part_of_a_log_never_counts_as_a_trimmed_one(self):
+        options = {"name": "backup-holes", "sync": "none", "transactional": True}
+        source, target = (self.enterContext(harness.Cluster(1, "repl:1", **options)) for _ in range(2))
+        values = self.value_keys()
+        log = self.client(source, values=values).log("log")
+        full, short, long, cut = (self.dir / name for name in ("full", "short", "long", "cut"))
+        fill(log)
+        self.said(source.areg("export", "-o", full), 0)
+        fill(log, COUNT, COUNT + 1)
+        self.said(source.areg("export", "--since", full, "-o", short), 0)
+        fill(log, COUNT + 1, 2 * COUNT)
+        self.said(source.areg("export", "--since", full, "-o", long), 0)
+        head_offset = next(offset for offset, record in frames(long.read_bytes()) if record[:2] == ["put", b"log"])
+        cut.write_bytes(long.read_bytes()[:head_offset])
+        self.said(target.areg("import", full), 0)
+        self.said(target.areg("import", cut), 1)  # The cluster has later parts now, but still the head of `full`.
+        self.assertIn("has later parts", self.said(target.areg("import", short, "--force"), 5))
+        self.said(target.areg("import", long, "--force"), 0)
+        self.assertEqual(records(self.client(target, values=values).log("log")), list(range(2 * COUNT)))
+
     def test_an_import_can_be_repeated_if_the_file_has_a_part_that_its_queue_has_trimmed(self):
         options = {"name": "backup-holes", "sync": "none", "transactional": True}
         source, target = (self.client(self.enterContext(harness.Cluster(1, "repl:1", **options))) for _ in range(2))
