@@ -322,6 +322,11 @@ static const struct plant_info plants[] = {
                                      .needs_backups = true, .has_own_test = true},
     [PLANT_IMPORT_DROPS_TTL] = {"import-drops-ttl", "an import writes a key without its TTL", .needs_backups = true,
                                 .has_own_test = true},
+    [PLANT_IMPORT_LEAVES_HOLES] = {"import-leaves-holes", "an import fills no hole of a log that it keeps",
+                                   .needs_disaster = true, .needs_backups = true, .has_own_test = true},
+    [PLANT_RESCUE_WITHOUT_HOLDS] = {"rescue-without-holds", "a rescue lets hosts go on collecting objects",
+                                    .needs_disaster = true, .needs_map = true, .needs_backups = true,
+                                    .has_own_test = true},
 };
 
 _Static_assert(sizeof plants / sizeof plants[0] == PLANT_COUNT, "every planted bug has a name");

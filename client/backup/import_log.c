@@ -138,7 +138,7 @@ static bool write_inner(struct log_import *log, const struct export_record *reco
 static bool fill_hole(struct log_import *log, const struct export_record *record, struct inner inner)
 {
     const struct log_part *head = &log->present.decoded;
-    if (log->present.form != PART_DECODED)
+    if (log->present.form != PART_DECODED || PLANTED(PLANT_IMPORT_LEAVES_HOLES))
         return true;
     if (inner.number == INNER_RECORD && !log->is_marked) {
         log->is_marked = true;

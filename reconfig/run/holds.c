@@ -1,6 +1,7 @@
 #include "reconfig/run/holds.h"
 
 #include "client/call/object/hold.h"
+#include "core/plant.h"
 
 /* Short, because the map's shard may still be waiting for its own rescue. */
 #define TIMEOUT_NS UINT64_C(3000000000)
@@ -10,7 +11,7 @@ bool holds_are_needed(const struct rescue_checks *checks, const struct pool *poo
 {
     const struct shards *shards = &checks->view->shards;
     const struct shard *own = shards_find(shards, MAP_SHARD);
-    if (!own || (!checks->may_force && checks->on_lost == ON_LOST_KEEP))
+    if (!own || (!checks->may_force && checks->on_lost == ON_LOST_KEEP) || PLANTED(PLANT_RESCUE_WITHOUT_HOLDS))
         return false;
     const bool takes_all = checks->treatments[own - shards->at].uses_force || checks->recreated_count > 0;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard += shard->pool->shard_count)

@@ -33,6 +33,24 @@ bool disaster_is_named(const struct sim *sim, const struct rescue *rescue, uint3
     return false;
 }
 
+void disaster_let_work(struct sim *sim)
+{
+    if (sim->disaster.subject && !sim->is_broken)
+        sim->disaster.subject->work(sim->disaster.subject);
+}
+
+void disaster_prepare(struct sim *sim)
+{
+    if (sim->disaster.subject && !sim->is_broken)
+        sim->disaster.subject->prepare(sim->disaster.subject);
+}
+
+void disaster_replace_lost(struct sim *sim)
+{
+    if (sim->disaster.subject && !sim->is_broken)
+        sim->disaster.subject->replace_lost(sim->disaster.subject);
+}
+
 /* The pending successor that one of these hosts stores; CONFIG_NONE: there is none. */
 static uint32_t find_successor(const struct sim *sim, uint32_t number, uint64_t hosts)
 {
@@ -260,6 +278,7 @@ static uint64_t copy_disks(struct sim *sim)
         hosts |= UINT64_C(1) << host_index;
         workload_allow(sim, sim->options.op_count / 32);
         sim_pass(sim, draw_exponential(sim, gap_ns));
+        disaster_let_work(sim);
     }
     return hosts;
 }
@@ -381,6 +400,7 @@ void disaster_strike(struct sim *sim)
     sim->disaster.has_begun = true;
     sim->disaster.resting_keys = random_next(&sim->random);
     const uint64_t copied = harms & HARM_RESTORE ? copy_disks(sim) : 0;
+    disaster_prepare(sim);
     workload_allow(sim, sim->options.op_count / 8);
     const uint64_t moment = random_below(&sim->random, 4);
     if (moment == 0 && sim->config_count < CONFIG_COUNT_MAX / 2)

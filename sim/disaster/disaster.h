@@ -13,8 +13,16 @@
 struct op_request;
 struct sim;
 
+/** Registers that the simulator does not track (untracked.h), and what their owner does during a disaster. */
+struct disaster_subject {
+    void (*work)(struct disaster_subject *subject);         /* between the copies of two hosts */
+    void (*prepare)(struct disaster_subject *subject);      /* after all copies, if any, and before the strike */
+    void (*replace_lost)(struct disaster_subject *subject); /* when `status` says so */
+};
+
 /** Sets of hosts are bitmaps. */
 struct disaster {
+    struct disaster_subject *subject;      /* or NULL */
     bool has_begun;                        /* copies may have been made; only temporary faults occur from now on */
     uint64_t resting_keys;                 /* clients no longer write these: bitmap of the key's index modulo 64 */
     uint64_t off;                          /* hosts that stay down, with or without their disks */
@@ -42,6 +50,11 @@ struct sim_view {
 };
 /** `hosts` is a bitmap. */
 struct sim_view disaster_view_of(const struct sim *sim, uint64_t hosts);
+
+/** These three call the subject, if the run has one. */
+void disaster_let_work(struct sim *sim);
+void disaster_prepare(struct sim *sim);
+void disaster_replace_lost(struct sim *sim);
 
 /** Run until a reconfiguration has reached this step, or has ended; at most for some seconds. */
 void disaster_await_step(struct sim *sim, uint32_t change_index, enum reconfigure_step step);

@@ -29,7 +29,8 @@ static void every_planted_bug_is_found(void **state)
         [PLANT_IMPORT_TIMEOUT_IS_DONE] = 25, [PLANT_IMPORT_TRUSTS_JOURNAL] = 10, [PLANT_IMPORT_DROPS_TTL] = 3,
     };
     for (enum plant plant = PLANT_NONE; plant < PLANT_COUNT; plant++)
-        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_backups);
+        assert_int_equal(seeds_needed[plant] > 0,
+                         plant_info(plant)->needs_backups && !plant_info(plant)->needs_disaster);
     const struct sim_options options = short_options(SIM_MAP_OFF);
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
