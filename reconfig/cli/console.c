@@ -4,6 +4,8 @@
 #include "core/time_units.h"
 #include "reconfig/cli/plan_cache.h"
 #include "reconfig/cli/print/estimate_print.h"
+#include "reconfig/cli/print/preview_print.h"
+#include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/proposal_print.h"
 #include "reconfig/cli/print/report_print.h"
 #include "reconfig/cli/progress_display.h"
@@ -39,6 +41,14 @@ static enum exit_code fail_unreached(const struct admin *admin)
 
 /* ---------------------------------------------------------------- messages and results */
 
+/* The message goes only to stderr, because the command that runs still prints its own result. */
+static void warn_for_other_command(const struct admin *admin, const char *text)
+{
+    struct call call = *admin->call;
+    call.command = &(struct command){.name = admin->checks_for};
+    call_warn(&call, "%s", text);
+}
+
 static void tell(const struct admin *admin, enum tone tone, enum exit_code code, const char *text)
 {
     switch (tone) {
@@ -54,12 +64,28 @@ static void tell(const struct admin *admin, enum tone tone, enum exit_code code,
         call_warn(admin->call, "%s", text);
         break;
     case TONE_FAILURE:
-        call_fail(admin->call, code, "%s", text);
+        if (admin->checks_for)
+            warn_for_other_command(admin, text);
+        else
+            call_fail(admin->call, code, "%s", text);
         break;
     case TONE_USAGE:
         call_fail_usage(admin->call, "%s", text);
         break;
     }
+}
+
+static void tell_outdated(const struct admin *admin, const char *plan_id, uint32_t planned_index,
+                          const struct config *present)
+{
+    char code[CODE_TEXT_BYTES];
+    char time[TIME_TEXT_BYTES];
+    call_fail(admin->call, EXIT_CODE_CONFLICT,
+              "%s is outdated: it was made for c%u of shard %u, which has c%u now (%s, %u members, by %s at %s); "
+              "make a new plan",
+              plan_id, planned_index, present->shard, present->index, code_print(present->code, code),
+              present->member_count, present->author[0] ? present->author : "unknown",
+              print_time(present->time_ns, time));
 }
 
 static void suggest_pool(const struct admin *admin, const char *name)
@@ -70,6 +96,14 @@ static void suggest_pool(const struct admin *admin, const char *name)
 static bool is_talkative(const struct admin *admin)
 {
     return !admin->call->flags.quiet && !admin->call->flags.json;
+}
+
+static void show_preview(const struct admin *admin, const struct preview *preview)
+{
+    if (admin->call->flags.json)
+        preview_print_json(admin, preview);
+    else
+        preview_print(admin, preview);
 }
 
 static void show_proposal(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
@@ -153,7 +187,9 @@ const struct console terminal_console = {
     .fail_unreached = fail_unreached,
     .name_author = admin_name_author,
     .tell = tell,
+    .tell_outdated = tell_outdated,
     .suggest_pool = suggest_pool,
+    .show_preview = show_preview,
     .show_proposal = show_proposal,
     .show_estimate = show_estimate,
     .show_event = show_event,
@@ -166,6 +202,7 @@ const struct console terminal_console = {
     .explain_signals = signals_exit_with,
     .hold_signals = hold_signals,
     .release_signals = release_signals,
+    .cache_plan = cached_plan_write,
     .cache_configs = plan_cache_add_configs,
     .each_cached_config = plan_cache_each_config,
 };

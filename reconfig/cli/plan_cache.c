@@ -106,7 +106,7 @@ static bool parse_line(char *line, struct cached_plan *plan)
         snprintf(plan->pool, sizeof plan->pool, "%s", rest);
         return name_is_valid(rest, POOL_NAME_BYTES_MAX);
     } else if (strcmp(line, "word") == 0) {
-        if (plan->word_count == ADMIN_WORD_COUNT_MAX)
+        if (plan->word_count == CHANGE_WORD_COUNT_MAX)
             return false;
         plan->words[plan->word_count++] = rest;
     } else if (strcmp(line, "base") == 0) {
@@ -154,11 +154,11 @@ static enum areg_error write_file(const char *path, const char *text, char why[P
     return file_replace_end(file, path, why);
 }
 
-enum areg_error cached_plan_write(const struct admin *admin, const char *id, const struct cached_plan *plan,
+enum areg_error cached_plan_write(const struct admin *admin, const struct cached_plan *plan,
                                   char why[PLAN_CACHE_WHY_BYTES])
 {
     char path[PATH_MAX];
-    if (!plan_path(admin, id, path, why))
+    if (!plan_path(admin, plan->id, path, why))
         return AREG_EIO;
     char *text = malloc(CACHED_PLAN_BYTES_MAX);
     enum areg_error error = text ? cached_plan_print(plan, text, CACHED_PLAN_BYTES_MAX) : AREG_ENOMEM;
@@ -186,6 +186,7 @@ enum areg_error cached_plan_read(const struct admin *admin, const char *id, stru
         free(text);
         return why_fail(why, error, "%.400s: %s", path, error == AREG_EINVAL ? "not a plan" : "out of memory");
     }
+    snprintf(plan->id, sizeof plan->id, "%s", id);
     plan->text = text;
     return AREG_OK;
 }

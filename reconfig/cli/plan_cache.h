@@ -1,6 +1,6 @@
 /*
  * The local cache of areg-reconfig. It holds plans, so that they can be applied by id, and the configurations before
- * and after the changes made from this machine, because hosts of older releases keep no history. Correctness does not
+ * and after the changes made from this machine, because hosts of release 0.0.1 keep no history. Correctness does not
  * depend on it: a plan can be made again, and a configuration is verified by its id.
  *
  *     DIR/p-0123456789     a plan
@@ -13,29 +13,12 @@
 
 #include "client/health/shards.h"
 #include "reconfig/cli/program.h"
-#include "reconfig/plan/change.h"
-#include "reconfig/plan/plan.h"
+#include "reconfig/run/preview.h"
 
-enum { PLAN_CACHE_WHY_BYTES = 512, CACHED_PLAN_BYTES_MAX = 256 << 10 };
+enum { PLAN_CACHE_WHY_BYTES = CONSOLE_WHY_BYTES, CACHED_PLAN_BYTES_MAX = 256 << 10 };
 
-/** A saved plan: the words of the change, and the configurations that it was made for. */
-struct cached_plan {
-    struct config_id cluster;           /* its digest */
-    char pool[POOL_NAME_BYTES_MAX + 1]; /* "": all */
-    bool is_forced;
-    unsigned word_count;
-    const char *words[ADMIN_WORD_COUNT_MAX]; /* point into `text` after cached_plan_read() */
-    unsigned base_count;
-    struct cached_base {
-        uint32_t shard;
-        uint32_t index;
-        struct config_id id;
-    } * bases; /* allocated by cached_plan_parse() */
-    char *text;
-};
-
-/** Save the plan as `id`, atomically. Returns AREG_EIO with a message in `why`. */
-enum areg_error cached_plan_write(const struct admin *admin, const char *id, const struct cached_plan *plan,
+/** Save the plan under its id, atomically. Returns AREG_EIO with a message in `why`. */
+enum areg_error cached_plan_write(const struct admin *admin, const struct cached_plan *plan,
                                   char why[PLAN_CACHE_WHY_BYTES]) MUST_USE;
 /** Read a saved plan; free it with cached_plan_fini(). AREG_ENOTFOUND, AREG_EIO, AREG_EINVAL (damaged), AREG_ENOMEM. */
 enum areg_error cached_plan_read(const struct admin *admin, const char *id, struct cached_plan *plan,

@@ -8,11 +8,11 @@
 
 #include "client/cli/program.h"
 #include "client/lib/handle.h"
+#include "reconfig/plan/change.h"
 #include "reconfig/run/admin.h"
 
 enum {
-    /* Enough for the longest change: three words for each host, two for the code and two for delta. */
-    ADMIN_WORD_COUNT_MAX = 3 * CHANGE_HOST_COUNT_MAX + 4,
+    ADMIN_WORD_COUNT_MAX = CHANGE_WORD_COUNT_MAX,
     TIMEOUT_MS_QUICK = 5000,
     TIMEOUT_MS_LONG = 30000,
 };

@@ -199,7 +199,7 @@ static enum areg_error read_verb(struct reading *reading, const char *word)
 enum areg_error change_parse(const char *const *words, unsigned word_count, struct change *change,
                              char why[CHANGE_WHY_BYTES])
 {
-    memset(change, 0, sizeof *change);
+    *change = (struct change){.words = words, .word_count = word_count};
     why[0] = 0;
     struct reading reading = {.words = words, .left_count = word_count, .change = change, .why = why};
     if (word_count == 0)

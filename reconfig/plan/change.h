@@ -23,6 +23,8 @@ struct host_change {
 
 /** A parsed change. Its parts together describe one new configuration, in any order. */
 struct change {
+    unsigned word_count;
+    const char *const *words; /* borrowed by change_parse(), so that a plan can be saved */
     unsigned host_count;
     struct host_change hosts[CHANGE_HOST_COUNT_MAX];
     unsigned move_count;      /* of "host move". Its addresses are in the base that change_apply() gets. */
@@ -36,7 +38,11 @@ struct change {
     bool is_forced;      /* allow a code that tolerates no failure */
 };
 
-enum { CHANGE_WHY_BYTES = 512 };
+enum {
+    CHANGE_WHY_BYTES = 512,
+    /* Enough for the longest change: three words for each host, two for the code and two for delta. */
+    CHANGE_WORD_COUNT_MAX = 3 * CHANGE_HOST_COUNT_MAX + 4,
+};
 
 /**
  * Read CHANGE words:

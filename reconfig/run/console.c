@@ -28,10 +28,25 @@ static void tell(const struct admin *admin, enum tone tone, enum exit_code code,
     (void)text;
 }
 
+static void tell_outdated(const struct admin *admin, const char *plan_id, uint32_t planned_index,
+                          const struct config *present)
+{
+    (void)admin;
+    (void)plan_id;
+    (void)planned_index;
+    (void)present;
+}
+
 static void suggest_pool(const struct admin *admin, const char *name)
 {
     (void)admin;
     (void)name;
+}
+
+static void show_preview(const struct admin *admin, const struct preview *preview)
+{
+    (void)admin;
+    (void)preview;
 }
 
 static void show_proposal(const struct admin *admin, const struct shards *shards, const struct proposal *proposal)
@@ -102,6 +117,15 @@ static void leave_signals(void)
 {
 }
 
+static enum areg_error cache_plan(const struct admin *admin, const struct cached_plan *plan,
+                                  char why[CONSOLE_WHY_BYTES])
+{
+    (void)admin;
+    (void)plan;
+    snprintf(why, CONSOLE_WHY_BYTES, "there is no cache");
+    return AREG_EIO;
+}
+
 static void cache_configs(const struct admin *admin, const struct shards *shards)
 {
     (void)admin;
@@ -120,7 +144,9 @@ const struct console silent_console = {
     .fail_unreached = fail_unreached,
     .name_author = name_author,
     .tell = tell,
+    .tell_outdated = tell_outdated,
     .suggest_pool = suggest_pool,
+    .show_preview = show_preview,
     .show_proposal = show_proposal,
     .show_estimate = show_estimate,
     .show_event = show_event,
@@ -133,6 +159,7 @@ const struct console silent_console = {
     .explain_signals = explain_signals,
     .hold_signals = leave_signals,
     .release_signals = leave_signals,
+    .cache_plan = cache_plan,
     .cache_configs = cache_configs,
     .each_cached_config = each_cached_config,
 };

@@ -12,11 +12,13 @@
 #include "core/exit_code.h"
 
 struct admin;
+struct cached_plan;
 struct change_estimate;
+struct preview;
 struct proposal;
 struct runs;
 
-enum { CONSOLE_TEXT_BYTES = 16 << 10 };
+enum { CONSOLE_TEXT_BYTES = 16 << 10, CONSOLE_WHY_BYTES = 512 };
 
 enum tone {
     TONE_RESULT,  /* a line of the result as text; a JSON document has the same fact elsewhere */
@@ -59,9 +61,14 @@ struct console {
 
     /* `code` is that of TONE_FAILURE. */
     void (*tell)(const struct admin *admin, enum tone tone, enum exit_code code, const char *text);
+    /* The failure of a cached plan that was made for configuration `planned_index` of the shard of `present`. */
+    void (*tell_outdated)(const struct admin *admin, const char *plan_id, uint32_t planned_index,
+                          const struct config *present);
     /* Commands that later messages suggest are for this pool. */
     void (*suggest_pool)(const struct admin *admin, const char *name);
 
+    /* The result of `plan`. */
+    void (*show_preview)(const struct admin *admin, const struct preview *preview);
     /* A change is about to begin: without a map, and with one. */
     void (*show_proposal)(const struct admin *admin, const struct shards *shards, const struct proposal *proposal);
     void (*show_estimate)(const struct admin *admin, const struct change_estimate *estimate);
@@ -83,7 +90,9 @@ struct console {
     void (*hold_signals)(void);
     void (*release_signals)(void);
 
-    /* The configurations that this machine has seen. Correctness does not depend on them. */
+    /* The plans and configurations that this machine has seen. Correctness does not depend on them. */
+    enum areg_error (*cache_plan)(const struct admin *admin, const struct cached_plan *plan,
+                                  char why[CONSOLE_WHY_BYTES]);
     void (*cache_configs)(const struct admin *admin, const struct shards *shards);
     void (*each_cached_config)(const struct admin *admin, cached_config_fn *each, void *arg);
 };

@@ -10,6 +10,7 @@
 #include "reconfig/run/forecast.h"
 #include "reconfig/run/founding.h"
 #include "reconfig/run/map_access.h"
+#include "reconfig/run/preview.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -199,7 +200,7 @@ static enum exit_code prepare(struct edit *edit)
         return admin_fail(admin, AREG_ENOMEM);
     enum exit_code code = admin_survey(admin, &edit->base, &edit->view);
     CHECK(code || edit->base);
-    if (!code && !edit->show_plan)
+    if (!code && !edit->is_plan)
         code = hosts_check_admin(admin, edit->view.hosts, edit->view.host_count);
     if (!code)
         code = check_pool(edit);
@@ -239,14 +240,16 @@ static void reset(struct edit *edit)
 
 static enum exit_code show_plan(struct edit *edit)
 {
-    struct problems *problems = &edit->problems;
     const enum role role = hosts_role(edit->view.hosts, edit->view.host_count);
-    const bool is_kept = edit->keep && problems->code != EXIT_CODE_REFUSED && edit->keep(edit->admin, &edit->proposal);
-    const bool is_denied = role != ROLE_OPEN && role < ROLE_ADMIN;
-    if (is_denied)
-        problems_add(problems, EXIT_CODE_DENIED, "the change needs an admin's key");
-    edit->show_plan(edit, is_kept);
-    return is_denied ? EXIT_CODE_DENIED : problems->code;
+    struct preview preview = {
+        .shards = &edit->view.shards,
+        .proposal = edit->is_apply ? &edit->proposal : NULL,
+        .estimate = &edit->estimate,
+        .problems = &edit->problems,
+        .denial = role != ROLE_OPEN && role < ROLE_ADMIN ? "the change needs an admin's key" : NULL,
+        .change = edit->change,
+    };
+    return preview_tell(edit->admin, &preview);
 }
 
 static bool has_new_leaver(const struct edit *edit)
@@ -352,7 +355,7 @@ static enum exit_code attempt(struct edit *edit, bool *is_again)
         return admin_fail_with(
             admin, EXIT_CODE_REFUSED,
             "nothing changes: the map already has this change; to wait for it, run: areg-reconfig resume");
-    if (edit->show_plan)
+    if (edit->is_plan)
         return show_plan(edit);
     code = problems_fail(edit->admin, &edit->problems, "nothing was changed");
     if (code)

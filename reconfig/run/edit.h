@@ -13,6 +13,7 @@ struct edit {
     /* Set by the command, which zeroes the rest. */
     struct admin *admin;
     const struct edit_flags *flags;
+    bool is_plan;          /* show the edit and its problems, instead of writing it */
     bool is_apply;         /* it has the checks, the exit codes and the JSON of apply */
     bool needs_effect;     /* an edit that changes nothing is refused */
     bool is_once;          /* an edit by another admin is a conflict; otherwise the edit is made anew */
@@ -20,11 +21,8 @@ struct edit {
     const char *pool_name; /* the one pool that it changes; NULL: any */
     /* Apply the command to `made`. It is called again after the founding, and after a conflict. */
     enum exit_code (*make)(struct edit *edit);
-    /* For `plan`: show the edit and its problems. NULL: write the edit. */
-    void (*show_plan)(const struct edit *edit, bool is_kept);
-    /* For `plan`: save the plan, and return whether it was saved. May be NULL. */
-    bool (*keep)(const struct admin *admin, const struct proposal *proposal);
     const void *arg;
+    const struct change *change; /* that `make` applies, for the cache of plans; may be NULL */
     unsigned newcomer_count;
     struct map_host named[HOST_COUNT_MAX]; /* the newcomers; address and weight are optional */
 

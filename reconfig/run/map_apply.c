@@ -1,48 +1,10 @@
 #include "reconfig/run/map_apply.h"
 
 #include "client/health/findings.h"
-#include "core/map_pools.h"
-#include "core/switch_command.h"
 #include "reconfig/plan/map_change.h"
 #include "reconfig/run/map_history.h"
 
 #include <string.h>
-
-/* Only a transactional pool can be compacted. */
-static enum exit_code check_kinds(const struct admin *admin, const struct shards *shards, const struct change *change)
-{
-    char command[SWITCH_COMMAND_BYTES];
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
-        const struct config *config = &shard->current;
-        if (!change->compacts || change->kind >= POOL_TRANSACTIONAL || !shard->is_selected || !shard->has_current ||
-            shard->shard == MAP_SHARD || config->kind >= POOL_TRANSACTIONAL || shard_is_switching(shard))
-            continue;
-        return admin_fail_with(
-            admin, EXIT_CODE_REFUSED,
-            "pool %s is not transactional, so it keeps its tombstones; to switch it and drop them, run: %s",
-            shard->pool->name, switch_command_print(shard->pool->name, config->code, command));
-    }
-    return EXIT_CODE_OK;
-}
-
-enum exit_code change_check_scope(const struct admin *admin, const struct shards *shards, const struct change *change,
-                                  const struct edit_flags *flags)
-{
-    const bool has_map = admin_has_map(admin);
-    const struct map *map = admin->inquiry->map;
-    unsigned pool_count = 0;
-    for (unsigned i = 0; i < map->pool_count; i++)
-        pool_count += map_pool_is_chosen(&map->pools[i], NULL);
-    if (change->kind >= POOL_DECIDED && !admin->inquiry->pool && pool_count > 1)
-        return admin_fail_usage(
-            admin, "the switch to a %s pool cannot be undone, and the cluster has %u pools: name one with --pool",
-            pool_kind_name(change->kind), pool_count);
-    if (admin->inquiry->pool && admin->inquiry->pool->shard_first == MAP_SHARD)
-        return admin_fail_usage(admin, "the map's own pool follows the hosts; leave out --pool");
-    if (flags->is_detached && !has_map)
-        return admin_fail_usage(admin, "without a map, only this command completes the change: leave out --no-wait");
-    return check_kinds(admin, shards, change);
-}
 
 /* ---------------------------------------------------------------- apply */
 
@@ -59,7 +21,7 @@ static bool only_replaces_lost(const struct edit *edit, const struct change *cha
 /* A pending change may be waiting for the new addresses, or for a lost host, so it prevents neither remedy. */
 static enum exit_code make_change(struct edit *edit)
 {
-    const struct change *change = edit->arg;
+    const struct change *change = edit->change;
     const enum exit_code code = change->move_count > 0 || only_replaces_lost(edit, change)
                                     ? EXIT_CODE_OK
                                     : shards_check_settled(edit->admin, &edit->view.shards);
@@ -78,9 +40,9 @@ enum exit_code map_apply(struct edit *edit, const struct change *change)
         newcomer->id = host->in;
         memcpy(newcomer->address, host->in_address, sizeof newcomer->address);
     }
-    edit->needs_effect = change->move_count == 0 || edit->show_plan;
+    edit->needs_effect = change->move_count == 0 || edit->is_plan;
     edit->make = make_change;
-    edit->arg = change;
+    edit->change = change;
     return edit_run(edit);
 }
 

@@ -5,6 +5,8 @@
 #include "reconfig/run/founding.h"
 #include "reconfig/run/map_access.h"
 
+#include <stdlib.h>
+
 enum exit_code pending_look(struct admin *admin, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
@@ -58,6 +60,54 @@ struct follow pending_follow(struct admin *admin, struct shards *shards)
                            .pool_name = admin->pool_name,
                            .awaits_hosts = !admin->pool_name,
                            .awaits_deletions = !admin->pool_name};
+}
+
+/* ---------------------------------------------------------------- the progress */
+
+static enum exit_code ask_transfers(const struct admin *admin, struct pending_progress *progress)
+{
+    const struct shards *shards = &progress->view.shards;
+    progress->transfers = calloc(pending_count(shards) + 1, sizeof *progress->transfers);
+    if (!progress->transfers)
+        return admin_fail(admin, AREG_ENOMEM);
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        struct pending_transfer *transfer = &progress->transfers[progress->transfer_count];
+        transfer->shard = shard;
+        if (pending_is_in(shard) && workers_ask(admin, shard, &transfer->workers) == AREG_OK)
+            progress->transfer_count++;
+    }
+    return EXIT_CODE_OK;
+}
+
+/* A host's copy of the map will do if the register cannot be read. */
+static enum exit_code find_work_left(struct admin *admin, struct pending_progress *progress)
+{
+    map_unref(map_access(admin, (struct map_job_options){.goal = MAP_READ}).map);
+    inquiry_update_map(admin->inquiry);
+    progress->follow = pending_follow(admin, &progress->view.shards);
+    const enum exit_code code = follow_init(&progress->follow);
+    if (!code)
+        follow_find_obstacles(&progress->follow);
+    return code;
+}
+
+enum exit_code pending_take_progress(struct admin *admin, struct pending_progress *progress)
+{
+    enum exit_code code = pending_look(admin, &progress->view);
+    if (code)
+        return code;
+    progress->has_map = admin_has_map(admin);
+    progress->code = pending_check_unknown(admin, &progress->view.shards);
+    if (progress->wants_transfers || !progress->has_map)
+        code = ask_transfers(admin, progress);
+    return !code && progress->has_map ? find_work_left(admin, progress) : code;
+}
+
+void pending_drop_progress(struct pending_progress *progress)
+{
+    follow_fini(&progress->follow);
+    free(progress->transfers);
+    view_drop(&progress->view);
 }
 
 /* ---------------------------------------------------------------- the pace */
@@ -131,8 +181,8 @@ enum exit_code pending_set_pace_of_map(struct admin *admin, struct pace pace)
     return outcome.error ? admin_fail_write(admin, &outcome) : EXIT_CODE_OK;
 }
 
-enum exit_code pending_change_pace(struct admin *admin, const struct shards *shards, const struct pace *pace,
-                                   struct pace_result *result)
+static enum exit_code change_pace(struct admin *admin, const struct shards *shards, const struct pace *pace,
+                                  struct pace_result *result)
 {
     const bool has_map = admin_has_map(admin);
     *result = (struct pace_result){.has_map = has_map, .shard_count = pending_count(shards)};
@@ -149,5 +199,17 @@ enum exit_code pending_change_pace(struct admin *admin, const struct shards *sha
         return code;
     result->is_tried = true;
     const enum exit_code pace_code = (has_map ? pending_set_pace_of_rescue : pending_set_pace)(admin, shards, pace);
+    result->is_complete = !code && !pace_code;
     return code ? code : pace_code;
+}
+
+enum exit_code pending_change_pace(struct admin *admin, const struct pace *pace, struct pace_result *result)
+{
+    struct cluster_view view;
+    *result = (struct pace_result){0};
+    enum exit_code code = pending_look(admin, &view);
+    if (!code)
+        code = change_pace(admin, &view.shards, pace, result);
+    view_drop(&view);
+    return code;
 }

@@ -15,16 +15,35 @@ unsigned pending_count(const struct shards *shards);
 /** With a map: a follower of all that is left to do, for follow_init(). */
 struct follow pending_follow(struct admin *admin, struct shards *shards);
 
+/** The result of `progress`. The caller sets the first field, and zeroes the others. */
+struct pending_progress {
+    bool wants_transfers; /* also with a map, where `follow` sums them up */
+
+    struct cluster_view view;
+    enum exit_code code; /* a failure if some shards could not be read; the result covers the others */
+    unsigned transfer_count;
+    struct pending_transfer {
+        const struct shard *shard;
+        struct workers workers;
+    } * transfers; /* of the selected shards with a pending change */
+    bool has_map;
+    struct follow follow; /* with a map: all that is left to do, and its obstacles */
+};
+
+/** Call pending_drop_progress() in any case. */
+enum exit_code pending_take_progress(struct admin *admin, struct pending_progress *progress) MUST_USE;
+void pending_drop_progress(struct pending_progress *progress);
+
 struct pace_result {
-    bool is_tried; /* otherwise the command has failed before it asked any worker */
+    bool is_tried;    /* otherwise the command has failed before it asked any worker */
+    bool is_complete; /* all workers have the new pace */
     bool has_map;
     bool is_in_map;       /* the pace also holds for later changes */
     unsigned shard_count; /* with a pending change */
 };
 
 /** `pause` and `throttle`. */
-enum exit_code pending_change_pace(struct admin *admin, const struct shards *shards, const struct pace *pace,
-                                   struct pace_result *result) MUST_USE;
+enum exit_code pending_change_pace(struct admin *admin, const struct pace *pace, struct pace_result *result) MUST_USE;
 /** Tell the workers. Hosts that do not answer are reported, because they keep their old settings when they return. */
 enum exit_code pending_set_pace(const struct admin *admin, const struct shards *shards, const struct pace *pace);
 /** The same for unfinished rescues, whose workers the rebalancer leaves alone. They pass it on to their next shards. */

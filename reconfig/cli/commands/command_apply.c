@@ -1,14 +1,12 @@
 /* areg-reconfig apply and undo: their words, and saved plans. */
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/plan_cache.h"
-#include "reconfig/cli/print/print.h"
 #include "reconfig/run/apply.h"
 
 #include <string.h>
 
 /* What the words of the change point into. */
 struct arguments {
-    const char *plan_id; /* NULL: the change was described on the command line */
     struct cached_plan kept;
     const char *host_words[1 + ADMIN_WORD_COUNT_MAX]; /* "host", and the words of that command */
 };
@@ -33,12 +31,12 @@ static enum exit_code read_words(struct apply *apply, struct arguments *given, s
                              "no such plan on this machine (%s); describe the change instead", why);
         if (error)
             return call_fail(admin->call, EXIT_CODE_ERROR, "%s", why);
-        given->plan_id = words[0];
+        apply->cached = &given->kept;
         flags->is_forced |= given->kept.is_forced;
         words = given->kept.words;
         word_count = given->kept.word_count;
         if (admin->pool_name && strcmp(admin->pool_name, given->kept.pool) != 0)
-            return call_fail_usage(admin->call, "%s was made for %s%s", given->plan_id,
+            return call_fail_usage(admin->call, "%s was made for %s%s", given->kept.id,
                                    given->kept.pool[0] ? "pool " : "all pools", given->kept.pool);
         admin->pool_name = given->kept.pool[0] ? given->kept.pool : NULL;
     }
@@ -49,44 +47,18 @@ static enum exit_code read_words(struct apply *apply, struct arguments *given, s
     return EXIT_CODE_OK;
 }
 
-/* A saved plan is valid only while the shards still have the configurations that it was made for. */
-static enum exit_code check_kept(const struct apply *apply, const struct shards *shards)
-{
-    const struct admin *admin = apply->admin;
-    const struct arguments *given = apply->arg;
-    if (!config_id_equal(given->kept.cluster, admin->inquiry->cluster->digest))
-        return call_fail(admin->call, EXIT_CODE_CONFLICT, "%s was made for another cluster", given->plan_id);
-    for (unsigned i = 0; i < given->kept.base_count; i++) {
-        const struct cached_base *base = &given->kept.bases[i];
-        const struct shard *shard = shards_find(shards, base->shard);
-        char code_text[CODE_TEXT_BYTES];
-        char time_text[TIME_TEXT_BYTES];
-        if (!shard || !shard->has_current || config_id_equal(shard->current.id, base->id))
-            continue;
-        return call_fail(admin->call, EXIT_CODE_CONFLICT,
-                         "%s is outdated: it was made for c%u of shard %u, which has c%u now (%s, %u members, by %s "
-                         "at %s); make a new plan",
-                         given->plan_id, base->index, base->shard, shard->current.index,
-                         code_print(shard->current.code, code_text), shard->current.member_count,
-                         shard->current.author[0] ? shard->current.author : "unknown",
-                         print_time(shard->current.time_ns, time_text));
-    }
-    return EXIT_CODE_OK;
-}
-
 /* ---------------------------------------------------------------- the commands */
 
 enum exit_code apply_run(struct admin *admin, struct edit_flags *flags)
 {
     const struct command *command = admin->call->command;
     struct arguments given = {0};
-    struct apply apply = {.admin = admin, .flags = flags, .is_undo = command == &command_undo, .arg = &given};
+    struct apply apply = {.admin = admin, .flags = flags, .is_undo = command == &command_undo};
     if (!flags->reason)
         flags->reason = apply.is_undo ? "undo" : command == &command_host ? "host move" : "";
     enum exit_code code = edit_flags_check(admin, EDIT_APPLY, flags);
     if (!code && !apply.is_undo)
         code = read_words(&apply, &given, flags);
-    apply.check_saved = given.plan_id ? check_kept : NULL;
     admin->call->hint->values[HINT_POOL] = admin->pool_name; /* It may stem from a plan, or from "pool compact". */
     if (!code)
         code = apply_carry_out(&apply);

@@ -7,7 +7,6 @@
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/print/edit_print.h"
 #include "reconfig/plan/map_change.h"
 #include "reconfig/run/edit.h"
 #include "reconfig/run/founding.h"
@@ -196,8 +195,7 @@ enum exit_code host_words_run(struct admin *admin, const char *const *words, uns
             "unknown command \"host %s\"%s; available: %s; to preview one, run: areg-reconfig plan host ...",
             count > 0 ? words[0] : "", count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
     struct host_words parsed = {.verb = verbs[found], .count = count - 1};
-    struct edit edit = {
-        .admin = admin, .flags = flags, .show_plan = is_plan ? edit_print_plan : NULL, .make = make, .arg = &parsed};
+    struct edit edit = {.admin = admin, .flags = flags, .is_plan = is_plan, .make = make, .arg = &parsed};
     enum exit_code code = edit_flags_check(admin, parsed.verb, flags);
     if (!code && parsed.verb == EDIT_LIST)
         return count > 1 ? call_fail_usage(admin->call, "unexpected argument \"%s\"", words[1]) : list_hosts(admin);

@@ -7,7 +7,6 @@
 #include "core/text/suggest.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/print/edit_print.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
@@ -102,7 +101,7 @@ static enum exit_code read_pool(const struct edit *edit, struct pool_words *word
                                      flags->code);
     if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)
         return call_fail_usage(call, "pool set needs --code, --on or --transactional");
-    if (words->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !edit->show_plan)
+    if (words->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !edit->is_plan)
         return call_fail(call, EXIT_CODE_REFUSED, "this deletes all values of pool %s for good; to do so, add --yes",
                          edit->pool_name);
     return EXIT_CODE_OK;
@@ -224,7 +223,7 @@ static enum exit_code run_as_change(const struct edit *edit, struct edit_flags *
     admin->call->words = word;
     admin->call->word_count = 1;
     flags->is_transactional = false;
-    return edit->show_plan ? plan_change(admin, flags) : apply_run(admin, flags);
+    return edit->is_plan ? plan_change(admin, flags) : apply_run(admin, flags);
 }
 
 /* `*is_done` is false if the switch needs an edit of the map. */
@@ -245,7 +244,7 @@ static enum exit_code switch_without_map(const struct edit *edit, struct edit_fl
     *is_done = code || !(needs_map || admin_has_map(admin));
     if (code || !*is_done)
         return code;
-    if (!is_switched || edit->show_plan)
+    if (!is_switched || edit->is_plan)
         return run_as_change(edit, flags, &SWITCH_WORD);
     call_say(admin->call, "the cluster already has this change");
     report_tell(admin, &(struct report){0});
@@ -270,7 +269,7 @@ enum exit_code pool_words_run(struct admin *admin, const char *const *words, uns
         return code ? code : list_pools(admin);
     struct edit edit = {.admin = admin,
                         .flags = flags,
-                        .show_plan = call->command == &command_plan ? edit_print_plan : NULL,
+                        .is_plan = call->command == &command_plan,
                         .pool_name = words[1],
                         .make = make,
                         .arg = &parsed};
@@ -287,7 +286,7 @@ enum exit_code pool_words_run(struct admin *admin, const char *const *words, uns
         code = switch_without_map(&edit, flags, &is_done);
     if (is_done)
         return code;
-    const bool creates = parsed.verb == EDIT_POOL_CREATE && !edit.show_plan;
+    const bool creates = parsed.verb == EDIT_POOL_CREATE && !edit.is_plan;
     if (creates)
         signals_exit_with("areg-reconfig: pool: interrupted; the pool may be missing or incomplete (no data is lost): "
                           "see areg-reconfig pool list; unless it is ready, repeat the command\n");

@@ -42,7 +42,8 @@ static int remove_scratch(void **state)
 
 static struct cached_plan example(struct cached_base *bases)
 {
-    struct cached_plan plan = {.pool = "a", .is_forced = true, .word_count = 3, .base_count = 2, .bases = bases};
+    struct cached_plan plan = {
+        .id = "p-0123456789", .pool = "a", .is_forced = true, .word_count = 3, .base_count = 2, .bases = bases};
     plan.words[0] = "replace";
     plan.words[1] = "s2";
     plan.words[2] = "s6@tcp://10.0.0.6:7600";
@@ -78,23 +79,24 @@ static void a_plan_is_read_as_it_was_written(void **state)
     const struct cached_plan plan = example(bases);
     struct cached_plan read_plan;
     char why[PLAN_CACHE_WHY_BYTES];
-    assert_int_equal(cached_plan_write(&admin, "p-0123456789", &plan, why), AREG_OK);
+    assert_int_equal(cached_plan_write(&admin, &plan, why), AREG_OK);
     assert_int_equal(cached_plan_read(&admin, "p-0123456789", &read_plan, why), AREG_OK);
     assert_same_plan(&plan, &read_plan);
+    assert_string_equal(read_plan.id, plan.id);
     cached_plan_fini(&read_plan);
     assert_int_equal(cached_plan_read(&admin, "p-9999999999", &read_plan, why), AREG_ENOTFOUND);
     const struct admin nowhere = {.plans = "/proc/none"};
-    assert_int_equal(cached_plan_write(&nowhere, "p-0123456789", &plan, why), AREG_EIO);
+    assert_int_equal(cached_plan_write(&nowhere, &plan, why), AREG_EIO);
 }
 
 static void the_largest_plan_fits_its_file(void **state)
 {
     (void)state;
-    struct cached_plan plan = {.base_count = SHARD_COUNT_MAX, .word_count = ADMIN_WORD_COUNT_MAX};
+    struct cached_plan plan = {.base_count = SHARD_COUNT_MAX, .word_count = CHANGE_WORD_COUNT_MAX};
     char word[HOST_ID_BYTES_MAX + 1 + ADDRESS_BYTES_MAX + 1];
     memset(word, 'x', sizeof word - 1);
     word[sizeof word - 1] = 0;
-    for (unsigned i = 0; i < ADMIN_WORD_COUNT_MAX; i++)
+    for (unsigned i = 0; i < CHANGE_WORD_COUNT_MAX; i++)
         plan.words[i] = word;
     plan.bases = calloc(SHARD_COUNT_MAX, sizeof *plan.bases);
     for (unsigned i = 0; i < SHARD_COUNT_MAX; i++)
@@ -225,7 +227,7 @@ static void a_saved_plan_is_flushed(void **state)
     const struct admin admin = {.plans = mkdtemp(folder)};
     snprintf(path, sizeof path, "%s/p-0123456789", folder);
     flush_count = 0;
-    assert_int_equal(cached_plan_write(&admin, "p-0123456789", &plan, why), AREG_OK);
+    assert_int_equal(cached_plan_write(&admin, &plan, why), AREG_OK);
     assert_true(was_flushed(path));
     assert_int_equal(remove(path), 0);
     assert_int_equal(remove(folder), 0);

@@ -1,0 +1,15 @@
+/* Prints the results of `progress`, `pause` and `throttle` on stdout. */
+#ifndef RECONFIG_CLI_PRINT_PENDING_PRINT_H
+#define RECONFIG_CLI_PRINT_PENDING_PRINT_H
+
+#include "client/cli/program.h"
+#include "reconfig/run/pending.h"
+
+void pending_print(const struct pending_progress *progress, const struct call *call);
+void pending_print_json(const struct pending_progress *progress, const struct call *call);
+
+/** After a command that has set `pace` on all workers. */
+void pace_print(const struct pace_result *result, const struct pace *pace);
+void pace_print_json(const struct pace_result *result);
+
+#endif
