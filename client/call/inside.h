@@ -31,6 +31,8 @@ struct machine_outcome {
 void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then);
 void machine_sleep(struct machine *machine, uint64_t until_ns, machine_then_fn *then);
 void machine_pause(struct machine *machine, machine_then_fn *then);
+/** Pass the outcome of the present step to the machine inside the call, which has handed out its operation. */
+void machine_pass_outcome(struct machine *machine, struct runner *inner, const struct machine_outcome *outcome);
 /** Sleep after a conflict. False, with a detail: too little time is left for another try. */
 bool machine_back_off(struct machine *machine, machine_then_fn *then);
 bool machine_may_wait(const struct machine *machine);

@@ -187,6 +187,18 @@ void machine_take_done(struct machine *machine, struct machine_time time, unsign
     slice_unref(&outcome.value);
 }
 
+void machine_pass_outcome(struct machine *machine, struct runner *inner, const struct machine_outcome *outcome)
+{
+    struct client_done done = {.error = outcome->error,
+                               .tag = outcome->tag,
+                               .value_bytes = (uint32_t)outcome->value.bytes,
+                               .piece_count = outcome->value.bytes > 0,
+                               .pieces = {outcome->value}};
+    if (outcome->error)
+        snprintf(done.detail, sizeof done.detail, "%s", outcome->detail);
+    runner_take_slot(inner, machine->time, outcome->done ? outcome->slot : machine->step.slot, &done);
+}
+
 void machine_take_cluster(struct machine *machine, struct machine_time time, const struct cluster *cluster)
 {
     CHECK(machine->step.kind == MACHINE_GET_CLUSTER);

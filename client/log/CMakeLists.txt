@@ -1,1 +1,1 @@
-areg_folder(PLANTED LIBRARIES areg_core)
+areg_folder(PLANTED LIBRARIES areg_client_runner)

@@ -1,5 +1,5 @@
 /*
- * What all operations on a log share: steps, keys, and reading the head and the sealed parts.
+ * What all operations on a log share: steps, keys, reading the head and the sealed parts, and the shape.
  */
 #include "client/log/machine.h"
 
@@ -35,21 +35,20 @@ void log_ask(struct log_op *op, struct log_step step, log_then_fn *then)
 {
     slice_unref(&op->step.value);
     op->step = step;
-    op->step.log_id = op->head.header.log_id;
     op->then = then;
 }
 
 void log_end(struct log_op *op, enum areg_error error, const char *detail)
 {
-    const struct log_step done = {
-        .kind = LOG_STEP_DONE,
+    op->result = (struct log_result){
         .error = error,
         .detail = detail,
+        .log_id = op->head.header.log_id,
         .position = !error || op->request.kind == LOG_NEXT ? op->cursor : 0,
         .trimmed = error ? 0 : op->head.header.trimmed,
         .head_tag = op->head_tag,
     };
-    log_ask(op, done, NULL);
+    log_ask(op, (struct log_step){.kind = LOG_STEP_DONE}, NULL);
 }
 
 void log_fail(struct log_op *op, enum areg_error error, const char *detail)
@@ -159,17 +158,9 @@ void log_read_head(struct log_op *op)
     log_ask(op, (struct log_step){.kind = LOG_STEP_GET, .key = op->request.name}, after_head);
 }
 
-static void after_pause(struct log_op *op, const struct log_outcome *outcome)
-{
-    if (outcome->error)
-        log_fail(op, outcome->error, NULL);
-    else
-        log_read_head(op);
-}
-
 void log_retry(struct log_op *op)
 {
-    log_ask(op, (struct log_step){.kind = LOG_STEP_PAUSE, .conflict_count = ++op->conflict_count}, after_pause);
+    log_ask(op, (struct log_step){.kind = LOG_STEP_PAUSE}, NULL);
 }
 
 void log_note_missing(struct log_op *op, uint64_t position)
@@ -256,6 +247,106 @@ enum log_seek log_seek_backward(struct log_op *op, struct log_entry *entry)
     return LOG_SEEK_END;
 }
 
+/* ---------------------------------------------------------------- the shape */
+
+static bool is_access(const struct log_step *step)
+{
+    return step->kind == LOG_STEP_GET || step->kind == LOG_STEP_PUT || step->kind == LOG_STEP_DEL;
+}
+
+static bool has_next(const struct log_op *op)
+{
+    return is_access(&op->step) && !runner_is_running(&op->runner, 0);
+}
+
+static bool shape_next(void *own, struct submission *submission)
+{
+    static const enum client_op_kind kinds[] = {
+        [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
+    const struct log_op *op = own;
+    const struct log_step *step = &op->step;
+    if (!has_next(op))
+        return false;
+    submission->slot = 0;
+    submission->op = (struct client_op){.kind = kinds[step->kind],
+                                        .key = step->key,
+                                        .access = {.value = step->value,
+                                                   .needs_decided = true,
+                                                   .is_conditional = step->kind == LOG_STEP_PUT,
+                                                   .expected_tag = step->base}};
+    return true;
+}
+
+static void shape_refused(void *own, struct machine_time time, const struct submission *submission)
+{
+    (void)time;
+    struct log_op *op = own;
+    op->then(op, &(struct log_outcome){.error = submission->error});
+}
+
+static void shape_take(void *own, struct machine_time time, unsigned slot, struct client_done *done)
+{
+    (void)time;
+    (void)slot;
+    struct log_op *op = own;
+    struct log_outcome outcome = {.error = done->error, .tag = done->tag};
+    struct slice joined = {0};
+    if (done->piece_count > 1)
+        outcome.error = client_join(done->pieces, done->piece_count, done->value_bytes, &joined);
+    outcome.value = done->piece_count == 1 ? done->pieces[0] : joined;
+    op->then(op, &outcome);
+    slice_unref(&joined);
+}
+
+static uint64_t shape_wake_ns(const void *op)
+{
+    return has_next(op) || log_op_is_pausing(op) ? 0 : UINT64_MAX;
+}
+
+static bool shape_wake(void *op, struct machine_time time, struct client *engine)
+{
+    (void)time;
+    (void)engine;
+    if (!log_op_is_pausing(op))
+        return false;
+    log_read_head(op);
+    return true;
+}
+
+static bool shape_has_ended(const void *op)
+{
+    return log_op_result(op) != NULL;
+}
+
+static void shape_check(const void *own)
+{
+    const struct log_op *op = own;
+    const struct log_step *step = &op->step;
+    const enum log_op_kind kind = op->request.kind;
+    CHECK(is_access(step) == (op->then != NULL));
+    CHECK(runner_running_count(&op->runner) <= is_access(step));
+    if (step->kind == LOG_STEP_DONE && op->may_have_effect)
+        CHECK(op->result.error == AREG_OK || op->result.error == AREG_EMAYBE);
+    if (step->kind != LOG_STEP_PUT && step->kind != LOG_STEP_DEL)
+        return;
+    const bool is_head = slice_equal(step->key, op->request.name);
+    CHECK(kind == LOG_APPEND || kind == LOG_TRIM);
+    /* The head changes on the tag that was read. Any other register is written once. */
+    if (step->kind == LOG_STEP_PUT)
+        CHECK(tag_equal(step->base, is_head ? op->head_tag : TAG_ZERO));
+    /* A register is deleted only if the head has trimmed it, or can never refer to it. */
+    if (step->kind == LOG_STEP_DEL)
+        CHECK(!is_head && (kind == LOG_TRIM ? op->trim.sweep_goal > 0 : !op->may_have_effect));
+}
+
+static const struct machine_shape shape = {.next = shape_next,
+                                           .refused = shape_refused,
+                                           .take = shape_take,
+                                           .wake_ns = shape_wake_ns,
+                                           .wake = shape_wake,
+                                           .has_ended = shape_has_ended,
+                                           .check = shape_check};
+
 /* ---------------------------------------------------------------- the driver's side */
 
 struct log_op *log_op_create(const struct log_request *request)
@@ -263,6 +354,7 @@ struct log_op *log_op_create(const struct log_request *request)
     struct log_op *op = calloc(1, sizeof *op);
     if (!op)
         return NULL;
+    runner_init(&op->runner, &shape, op);
     op->request = *request;
     op->cursor = request->position;
     const struct slice name = request->name;
@@ -292,44 +384,23 @@ void log_op_destroy(struct log_op *op)
     free(op);
 }
 
-const struct log_step *log_op_step(const struct log_op *op)
+struct runner *log_op_runner(struct log_op *op)
 {
-    return &op->step;
+    return &op->runner;
 }
 
-struct client_op log_op_next(const struct log_op *op)
+const struct log_result *log_op_result(const struct log_op *op)
 {
-    static const enum client_op_kind kinds[] = {
-        [LOG_STEP_GET] = CLIENT_GET, [LOG_STEP_PUT] = CLIENT_PUT, [LOG_STEP_DEL] = CLIENT_DEL};
-    const struct log_step *step = &op->step;
-    CHECK(step->kind == LOG_STEP_GET || step->kind == LOG_STEP_PUT || step->kind == LOG_STEP_DEL);
-    return (struct client_op){
-        .kind = kinds[step->kind],
-        .key = step->key,
-        .access = {.value = step->value, .is_conditional = step->kind == LOG_STEP_PUT, .expected_tag = step->base}};
+    return op->step.kind == LOG_STEP_DONE ? &op->result : NULL;
 }
 
-void log_op_resume(struct log_op *op, const struct log_outcome *outcome)
+bool log_op_is_pausing(const struct log_op *op)
 {
-    CHECK(op->step.kind != LOG_STEP_DONE);
-    op->then(op, outcome);
+    return op->step.kind == LOG_STEP_PAUSE;
 }
 
-void log_op_check(const struct log_op *op)
+void log_op_stop(struct log_op *op, enum areg_error error)
 {
-    const struct log_step *step = &op->step;
-    const enum log_op_kind kind = op->request.kind;
-    CHECK((step->kind == LOG_STEP_DONE) == (op->then == NULL));
-    if (step->kind == LOG_STEP_DONE && op->may_have_effect)
-        CHECK(step->error == AREG_OK || step->error == AREG_EMAYBE);
-    if (step->kind != LOG_STEP_PUT && step->kind != LOG_STEP_DEL)
-        return;
-    const bool is_head = slice_equal(step->key, op->request.name);
-    CHECK(kind == LOG_APPEND || kind == LOG_TRIM);
-    /* The head changes on the tag that was read. Any other register is written once. */
-    if (step->kind == LOG_STEP_PUT)
-        CHECK(tag_equal(step->base, is_head ? op->head_tag : TAG_ZERO));
-    /* A register is deleted only if the head has trimmed it, or can never refer to it. */
-    if (step->kind == LOG_STEP_DEL)
-        CHECK(!is_head && (kind == LOG_TRIM ? op->trim.sweep_goal > 0 : !op->may_have_effect));
+    CHECK(error && (op->step.kind == LOG_STEP_PAUSE || op->step.kind == LOG_STEP_RECORD));
+    log_fail(op, error, NULL);
 }

@@ -1,5 +1,5 @@
 /*
- * One operation on a log, as a pure state machine over decided registers (docs/internals/log.md).
+ * One operation on a log, as a machine (client/runner/shape.h) over decided registers (docs/internals/log.md).
  *
  * The head of a log is one register, and only a conditional write of the head changes the log. For example, an append
  * gets the head, and puts it back with one more record. If another append was faster, it pauses and begins again.
@@ -8,14 +8,13 @@
  *                    ^          +--> RECORD, for each one that is read --> DONE    |
  *                    +------------------------- PAUSE <---------- conflict --------+
  *
- * It always runs inside a call, which carries out log_op_step(), and passes the outcome to log_op_resume(). Operations
- * must set access.needs_decided. The machine has no clock, and retries without limit: from its deadline on, the call
- * answers every step with AREG_EUNAVAIL (or AREG_ECANCELED) instead of carrying it out.
+ * A call runs it inside itself, through log_op_runner(). It has one operation at a time, in slot 0. It has no clock,
+ * and retries without limit: its driver sets the deadline of each operation, and chooses the length of each pause.
  */
 #ifndef CLIENT_LOG_LOG_H
 #define CLIENT_LOG_LOG_H
 
-#include "client/engine/client.h"
+#include "client/runner/runner.h"
 
 #include <areg.h>
 
@@ -45,51 +44,41 @@ struct log_request {
     uint32_t inline_bytes_max; /* 1..LOG_INLINE_BYTES_MAX; 0: that */
 };
 
-enum log_step_kind {
-    LOG_STEP_GET,
-    LOG_STEP_PUT,    /* always conditional */
-    LOG_STEP_DEL,    /* never conditional */
-    LOG_STEP_PAUSE,  /* wait for a random time that grows with `conflict_count` */
-    LOG_STEP_RECORD, /* give a record to the reader */
-    LOG_STEP_DONE,
+/** A record that a read has found. */
+struct log_found {
+    struct areg_record record;
+    struct slice value; /* counted; it holds the record's data */
+    uint64_t log_id;
 };
 
-struct log_step {
-    enum log_step_kind kind;
-    struct slice key;          /* GET, PUT, DEL */
-    struct slice value;        /* PUT, RECORD: counted */
-    struct tag base;           /* PUT */
-    unsigned conflict_count;   /* PAUSE: 1 for the first */
-    struct areg_record record; /* RECORD */
-    uint64_t log_id;           /* RECORD, DONE; 0: there is no log, or its head was not read */
-    /* DONE. */
+struct log_result {
     enum areg_error error;
-    const char *detail;  /* NULL: the detail of the step that failed applies */
+    const char *detail;  /* NULL: the detail of the operation that failed applies */
+    uint64_t log_id;     /* 0: there is no log, or its head was not read */
     uint64_t position;   /* APPEND: of its last record; TAIL: last; NEXT: resume */
     uint64_t trimmed;    /* TAIL */
     struct tag head_tag; /* NEXT: there are no new records while the register `name` has this tag */
 };
 
-/** The outcome of a step; zeroed after a PAUSE or a RECORD to go on. */
-struct log_outcome {
-    enum areg_error error;
-    struct tag tag;     /* GET, with AREG_OK or AREG_ENOTFOUND */
-    struct slice value; /* GET, with AREG_OK: in one piece. Referenced if it is counted, else copied */
-    bool is_enough;     /* RECORD: the reader wants no more */
-};
-
 struct log_op;
 
-/** NULL without memory. The first step of an invalid request is LOG_STEP_DONE. */
+/** NULL without memory. An invalid request has its result at once. */
 struct log_op *log_op_create(const struct log_request *request);
-/** Allowed at any step, and for NULL. */
+/** Allowed at any time, and for NULL. */
 void log_op_destroy(struct log_op *op);
-/** What to do now; lent, with all that it points to, until the next log_op_resume(). */
-const struct log_step *log_op_step(const struct log_op *op);
-/** The engine's operation for the step, which must be a GET, PUT or DEL; lent like the step. */
-struct client_op log_op_next(const struct log_op *op);
-void log_op_resume(struct log_op *op, const struct log_outcome *outcome);
-/** Assert its invariants. */
-void log_op_check(const struct log_op *op);
+
+/** A value in one piece need not be counted. */
+struct runner *log_op_runner(struct log_op *op);
+/** NULL until the end. Lent until log_op_destroy(). */
+const struct log_result *log_op_result(const struct log_op *op);
+
+/** Whether it pauses after a conflict. runner_wake() ends the pause. */
+bool log_op_is_pausing(const struct log_op *op);
+/** The record at which a read waits for its driver; NULL: there is none. Lent until log_op_continue(). */
+const struct log_found *log_op_found(const struct log_op *op);
+/** Go on after that record. */
+void log_op_continue(struct log_op *op);
+/** Fail in a pause or at a record. An append may still hand out deletes of its large records. */
+void log_op_stop(struct log_op *op, enum areg_error error);
 
 #endif

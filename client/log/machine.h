@@ -11,7 +11,29 @@
 #include "client/log/log.h"
 #include "client/log/part.h"
 
-/** Takes the outcome of a step, and sets the next step. */
+enum log_step_kind {
+    LOG_STEP_GET,
+    LOG_STEP_PUT, /* always conditional */
+    LOG_STEP_DEL, /* never conditional */
+    LOG_STEP_PAUSE,
+    LOG_STEP_RECORD, /* show `read.found` */
+    LOG_STEP_DONE,   /* show `result` */
+};
+
+struct log_step {
+    enum log_step_kind kind;
+    struct slice key;   /* GET, PUT, DEL */
+    struct slice value; /* PUT, RECORD: counted */
+    struct tag base;    /* PUT */
+};
+
+struct log_outcome {
+    enum areg_error error;
+    struct tag tag;     /* GET, with AREG_OK or AREG_ENOTFOUND */
+    struct slice value; /* GET, with AREG_OK. Referenced if it is counted, else copied */
+};
+
+/** Takes the outcome of a GET, PUT or DEL, and sets the next step. */
 typedef void log_then_fn(struct log_op *op, const struct log_outcome *outcome);
 
 struct log_append {
@@ -29,6 +51,7 @@ struct log_append {
 struct log_read {
     bool has_delivered;
     struct log_entry entry; /* at the cursor */
+    struct log_found found;
 };
 
 struct log_trim {
@@ -36,12 +59,13 @@ struct log_trim {
 };
 
 struct log_op {
+    struct runner runner;
     struct log_request request;
+    struct log_result result;
     struct log_step step;
     log_then_fn *then;
     char key[AREG_KEY_BYTES_MAX]; /* of the step */
     char detail[LOG_DETAIL_BYTES];
-    unsigned conflict_count;
     bool may_have_effect; /* a failure must be reported as AREG_EMAYBE */
 
     struct log_part head;

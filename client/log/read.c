@@ -4,22 +4,10 @@
  */
 #include "client/log/machine.h"
 
+#include "core/check.h"
+
 #include <inttypes.h>
 #include <stdio.h>
-
-static void after_record(struct log_op *op, const struct log_outcome *outcome)
-{
-    if (outcome->error) {
-        log_fail(op, outcome->error, NULL);
-        return;
-    }
-    op->read.has_delivered = true;
-    op->cursor = op->request.kind == LOG_NEXT ? op->cursor + 1 : op->cursor - 1;
-    if (outcome->is_enough)
-        log_end(op, AREG_OK, NULL);
-    else
-        log_read_advance(op);
-}
 
 /* Takes `value`. */
 static void deliver(struct log_op *op, struct slice value)
@@ -31,7 +19,21 @@ static void deliver(struct log_op *op, struct slice value)
         .data = value.bytes > 0 ? (const void *)value.at : "",
         .data_bytes = value.bytes,
     };
-    log_ask(op, (struct log_step){.kind = LOG_STEP_RECORD, .record = record, .value = value}, after_record);
+    op->read.found = (struct log_found){.record = record, .value = value, .log_id = op->head.header.log_id};
+    log_ask(op, (struct log_step){.kind = LOG_STEP_RECORD, .value = value}, NULL);
+}
+
+const struct log_found *log_op_found(const struct log_op *op)
+{
+    return op->step.kind == LOG_STEP_RECORD ? &op->read.found : NULL;
+}
+
+void log_op_continue(struct log_op *op)
+{
+    CHECK(op->step.kind == LOG_STEP_RECORD);
+    op->read.has_delivered = true;
+    op->cursor = op->request.kind == LOG_NEXT ? op->cursor + 1 : op->cursor - 1;
+    log_read_advance(op);
 }
 
 static void after_large(struct log_op *op, const struct log_outcome *outcome)

@@ -58,27 +58,49 @@ static uint64_t try_submit(struct runner *runner, struct client *engine, struct 
     return 0;
 }
 
+static bool ask_next(struct runner *runner, struct machine_time time, struct submission *submission)
+{
+    /* The machine fills in the large rest. */
+    submission->now_ns = time.now_ns;
+    submission->id = 0;
+    submission->error = AREG_OK;
+    submission->detail = "";
+    runner->postponed_ns = 0;
+    if (!runner->shape->next(runner->machine, submission))
+        return false;
+    CHECK(submission->slot < RUNNER_SLOT_COUNT && !runner_is_running(runner, submission->slot));
+    return true;
+}
+
+static void begin_running(struct runner *runner, const struct submission *submission)
+{
+    runner->running_slots |= UINT64_C(1) << submission->slot;
+    runner->ids[submission->slot] = submission->id;
+    if (runner->shape->submitted)
+        runner->shape->submitted(runner->machine, submission->slot);
+}
+
 bool runner_submit(struct runner *runner, struct client *engine, struct machine_time time)
 {
-    struct submission submission; /* The machine fills in the large rest. */
-    submission.now_ns = time.now_ns;
-    submission.id = 0;
-    submission.error = AREG_OK;
-    submission.detail = "";
-    runner->postponed_ns = 0;
-    if (!runner->shape->next(runner->machine, &submission))
+    struct submission submission;
+    if (!ask_next(runner, time, &submission))
         return false;
-    CHECK(submission.slot < RUNNER_SLOT_COUNT && !runner_is_running(runner, submission.slot));
     runner->postponed_ns = try_submit(runner, engine, &submission);
     if (runner->postponed_ns)
         return false;
-    if (submission.error) {
+    if (submission.error)
         runner->shape->refused(runner->machine, time, &submission);
-    } else {
-        runner->running_slots |= UINT64_C(1) << submission.slot;
-        runner->ids[submission.slot] = submission.id;
-        runner->shape->submitted(runner->machine, submission.slot);
-    }
+    else
+        begin_running(runner, &submission);
+    end_step(runner);
+    return true;
+}
+
+bool runner_hand_out(struct runner *runner, struct machine_time time, struct submission *submission)
+{
+    if (!ask_next(runner, time, submission))
+        return false;
+    begin_running(runner, submission);
     end_step(runner);
     return true;
 }

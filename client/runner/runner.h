@@ -7,7 +7,8 @@
  *     for each outcome with that context:           runner_take()
  *     until the machine shows its result
  *
- * A driver with rules of its own sets `submit`: libareg for turns and admission, the simulator for faults.
+ * A driver with rules of its own sets `submit`: libareg for turns and admission, the simulator for faults. A call that
+ * runs another machine inside itself is the driver of that machine, and uses runner_hand_out().
  */
 #ifndef CLIENT_RUNNER_RUNNER_H
 #define CLIENT_RUNNER_RUNNER_H
@@ -59,6 +60,11 @@ void runner_run(struct runner *runner, struct client *engine, struct machine_tim
 bool runner_submit(struct runner *runner, struct client *engine, struct machine_time time);
 /** End a sleep that is over, or let the machine consult the engine. A sleeping call needs no `engine`. */
 bool runner_wake(struct runner *runner, struct client *engine, struct machine_time time);
+/**
+ * In place of runner_submit(), for a driver that is a machine itself: take the next operation, which then counts as
+ * running. Its slices are lent until runner_take_slot(), which must follow even if the operation is never submitted.
+ */
+bool runner_hand_out(struct runner *runner, struct machine_time time, struct submission *submission);
 /** UINT64_MAX: only after another event. */
 uint64_t runner_wake_ns(const struct runner *runner);
 

@@ -1,5 +1,5 @@
 /*
- * The one shape of all machines: calls, transactions and jobs on the map.
+ * The one shape of all machines: calls, operations of transactions and on logs, and jobs on the map.
  *
  * A machine is logic over several operations of the client engine. It is pure, and never submits an operation itself.
  * It hands out its next operation, takes outcomes, and names the time at which it wants to wake. So libareg, a host and
@@ -38,6 +38,7 @@ struct submission {
 struct machine_shape {
     /** Fill in `op` and `slot`. The machine offers the same operation until its next event. False: it has none. */
     bool (*next)(void *machine, struct submission *submission);
+    /** May be NULL. */
     void (*submitted)(void *machine, unsigned slot);
     void (*refused)(void *machine, struct machine_time time, const struct submission *submission);
     /** `done` is borrowed. The machine may change it, and take over its references. */

@@ -177,14 +177,6 @@ static void hand_out(struct txn_op *op, unsigned slot)
     advance(op);
 }
 
-bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot)
-{
-    if (!offer(op, next, slot))
-        return false;
-    hand_out(op, *slot);
-    return true;
-}
-
 /* ---------------------------------------------------------------- outcomes */
 
 static void shorten_ttl(struct txn_value *value, uint64_t age_ms)
@@ -252,7 +244,7 @@ static enum areg_error note_write(struct txn_item *item, const struct client_don
     return done->error;
 }
 
-void txn_op_take(struct txn_op *op, unsigned slot, const struct client_done *done)
+static void take(struct txn_op *op, unsigned slot, const struct client_done *done)
 {
     CHECK(slot < TXN_SLOT_COUNT && op->slots[slot]);
     struct txn_item *item = op->slots[slot];
@@ -341,8 +333,9 @@ static void check_clean_up(const struct txn_op *op, const struct txn_item *item)
         CHECK(op->primary->intent.state == INTENT_COMMITTED);
 }
 
-void txn_op_check(const struct txn_op *op)
+static void shape_check(const void *own)
 {
+    const struct txn_op *op = own;
     unsigned running_count = 0;
     for (unsigned slot = 0; slot < TXN_SLOT_COUNT; slot++)
         running_count += op->slots[slot] != NULL;
@@ -369,13 +362,13 @@ static void shape_refused(void *op, struct machine_time time, const struct submi
 {
     (void)time;
     hand_out(op, submission->slot);
-    txn_op_take(op, submission->slot, &(struct client_done){.error = submission->error});
+    take(op, submission->slot, &(struct client_done){.error = submission->error});
 }
 
 static void shape_take(void *op, struct machine_time time, unsigned slot, struct client_done *done)
 {
     (void)time;
-    txn_op_take(op, slot, done);
+    take(op, slot, done);
 }
 
 static uint64_t shape_wake_ns(const void *op)
@@ -386,11 +379,6 @@ static uint64_t shape_wake_ns(const void *op)
 static bool shape_has_ended(const void *op)
 {
     return txn_op_result(op) != NULL;
-}
-
-static void shape_check(const void *op)
-{
-    txn_op_check(op);
 }
 
 static const struct machine_shape shape = {.next = shape_next,

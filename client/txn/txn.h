@@ -12,8 +12,8 @@
  *                 |        |         |
  *                 +--------+---------+--> roll back, unless the outcome of the deciding write is unknown
  *
- * A host runs a txn_op through its runner. A call runs it inside itself, with txn_op_next() and txn_op_take(). The
- * machine has no clock, and repeats nothing: its driver sets the deadline of each operation.
+ * A txn_op is a machine (client/runner/shape.h), which a host or a call runs through txn_op_runner(). It has no clock,
+ * and repeats nothing: its driver sets the deadline of each operation.
  */
 #ifndef CLIENT_TXN_TXN_H
 #define CLIENT_TXN_TXN_H
@@ -128,17 +128,8 @@ struct txn_op *txn_op_clean(struct slice key, struct tag version);
 /** Allowed at any time, and for NULL. Hosts clean up what is left. */
 void txn_op_destroy(struct txn_op *op);
 
+/** Its operations have no deadline. For one that was not submitted, `error` is enough of an outcome. */
 struct runner *txn_op_runner(struct txn_op *op);
-/** Assert its invariants. */
-void txn_op_check(const struct txn_op *op);
-
-/**
- * Hand out one more operation, without deadline and context. Its slices are lent until its outcome is taken. False:
- * none before the next outcome. A driver without room may ask later.
- */
-bool txn_op_next(struct txn_op *op, struct client_op *next, unsigned *slot);
-/** Each operation needs an outcome; for one that was not submitted, `error` is enough. `done` is borrowed. */
-void txn_op_take(struct txn_op *op, unsigned slot, const struct client_done *done);
 /** NULL until the end, when no slot is in use. It may be there from the start. */
 const struct txn_result *txn_op_result(const struct txn_op *op);
 

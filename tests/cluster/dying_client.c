@@ -16,7 +16,7 @@
 
 struct running {
     struct txn_op *op;
-    unsigned slot;
+    struct submission next;
     bool is_done;
 };
 
@@ -24,7 +24,7 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
 {
     (void)client;
     struct running *running = arg;
-    txn_op_take(running->op, running->slot, done);
+    runner_take_slot(txn_op_runner(running->op), (struct machine_time){0}, running->next.slot, done);
     running->is_done = true;
 }
 
@@ -42,7 +42,8 @@ static void commit(struct areg_client *client, struct txn_op *op, unsigned long 
 {
     struct running running = {.op = op};
     const struct ticket how = {.outcome = take_outcome, .arg = &running, .is_as_stored = true};
-    for (struct client_op next; txn_op_next(op, &next, &running.slot);) {
+    while (runner_hand_out(txn_op_runner(op), (struct machine_time){0}, &running.next)) {
+        struct client_op next = running.next.op;
         uint64_t id;
         next.deadline_ns = handle_deadline_ns(client, 0);
         CHECK(ticket_begin_register(client, next, how, &id) == AREG_OK);

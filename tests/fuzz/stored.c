@@ -57,12 +57,20 @@ static void run_log(enum log_op_kind kind, struct slice head, struct slice other
     };
     struct log_op *op = log_op_create(&request);
     CHECK(op != NULL);
-    for (unsigned i = 0; i < STEP_COUNT_MAX && log_op_step(op)->kind != LOG_STEP_DONE; i++) {
-        const struct log_step *step = log_op_step(op);
-        struct log_outcome outcome = {.value = slice_equal(step->key, request.name) ? head : others};
-        if (step->kind == LOG_STEP_GET && outcome.value.bytes == 0)
-            outcome.error = AREG_ENOTFOUND;
-        log_op_resume(op, &outcome);
+    for (unsigned i = 0; i < STEP_COUNT_MAX && !log_op_result(op); i++) {
+        const struct machine_time time = {0};
+        struct submission next;
+        if (log_op_found(op)) {
+            log_op_continue(op);
+        } else if (runner_hand_out(log_op_runner(op), time, &next)) {
+            const struct slice value = slice_equal(next.op.key, request.name) ? head : others;
+            struct client_done done = {.piece_count = 1, .pieces = {value}};
+            if (next.op.kind == CLIENT_GET && value.bytes == 0)
+                done.error = AREG_ENOTFOUND;
+            runner_take_slot(log_op_runner(op), time, next.slot, &done);
+        } else {
+            CHECK(runner_wake(log_op_runner(op), NULL, time));
+        }
     }
     log_op_destroy(op);
 }

@@ -14,18 +14,18 @@ static const struct slice key = {.at = (const uint8_t *)"k", .bytes = 1};
 static void run(struct txn_op *op, struct slice own, struct slice others)
 {
     CHECK(op != NULL);
-    struct client_op step;
-    unsigned slot = 0;
-    for (unsigned count = 0; txn_op_next(op, &step, &slot); count++) {
+    const struct machine_time time = {0};
+    struct submission next;
+    for (unsigned count = 0; runner_hand_out(txn_op_runner(op), time, &next); count++) {
         CHECK(count < STEP_COUNT_MAX);
-        const struct slice value = slice_equal(step.key, key) ? own : others;
-        txn_op_take(op, slot,
-                    &(struct client_done){.tag = {1, 1},
-                                          .version = {9, 1},
-                                          .intent = {.timer_ms = step.access.sees_intents},
-                                          .value_bytes = (uint32_t)value.bytes,
-                                          .piece_count = 1,
-                                          .pieces = {value}});
+        const struct slice value = slice_equal(next.op.key, key) ? own : others;
+        runner_take_slot(txn_op_runner(op), time, next.slot,
+                         &(struct client_done){.tag = {1, 1},
+                                               .version = {9, 1},
+                                               .intent = {.timer_ms = next.op.access.sees_intents},
+                                               .value_bytes = (uint32_t)value.bytes,
+                                               .piece_count = 1,
+                                               .pieces = {value}});
     }
     CHECK(txn_op_result(op) != NULL);
     txn_op_destroy(op);

@@ -80,10 +80,11 @@ static bool keep_register(struct backlog *backlog, const struct machine_outcome 
     return true;
 }
 
-static struct log_outcome head_of(const struct backlog *backlog)
+static struct machine_outcome head_of(const struct backlog *backlog)
 {
     const struct slice head = backlog->queue.backlog.head;
-    return (struct log_outcome){.error = head.bytes ? AREG_OK : AREG_ENOTFOUND, .tag = backlog->tag, .value = head};
+    return (struct machine_outcome){
+        .error = head.bytes ? AREG_OK : AREG_ENOTFOUND, .detail = "", .tag = backlog->tag, .value = head};
 }
 
 /* The queue with `more` behind its jobs. No owner: no memory. */
@@ -142,7 +143,7 @@ static bool is_take(const struct machine *machine)
 }
 
 /* AREG_ESTALE makes the call begin again. */
-static struct log_outcome reread_head(struct machine *machine, const struct machine_outcome *outcome)
+static struct machine_outcome reread_head(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct backlog *backlog = machine->queue.backlog;
     const bool had_head = backlog->queue.backlog.head.bytes > 0;
@@ -152,42 +153,68 @@ static struct log_outcome reread_head(struct machine *machine, const struct mach
     if (!backlog->is_gone && !(is_fetch && has_changed))
         return head_of(backlog);
     machine_detail(machine, AREG_ESTALE, "the queue was deleted or changed during this call");
-    return (struct log_outcome){.error = AREG_ESTALE};
+    return (struct machine_outcome){.error = AREG_ESTALE, .detail = ""};
 }
 
-static void after_step(struct machine *machine, const struct machine_outcome *outcome)
+static void note_failure(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (!machine->queue.backlog->has_failed)
+        machine_detail(machine, outcome->error, outcome->detail);
+    machine->queue.backlog->has_failed = true;
+}
+
+static void after_access(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct backlog *backlog = machine->queue.backlog;
-    const struct log_step *step = log_op_step(backlog->op);
-    const bool is_head = slice_equal(step->key, machine->key);
+    const struct client_op *access = &machine->step.op;
+    const bool is_head = slice_equal(access->key, machine->key);
     const bool has_failed = outcome->error && outcome->error != AREG_ENOTFOUND && outcome->error != AREG_ESTALE;
-    struct log_outcome next = {.error = outcome->error, .tag = outcome->tag, .value = outcome->value};
+    struct machine_outcome passed = *outcome;
     slice_unref(&machine->update.next);
-    if (has_failed && !backlog->has_failed)
-        machine_detail(machine, outcome->error, outcome->detail);
-    backlog->has_failed |= has_failed;
-    if (step->kind == LOG_STEP_GET && is_head && !has_failed)
-        next = reread_head(machine, outcome);
-    if (step->kind == LOG_STEP_GET && !is_head)
-        backlog->is_last_part = step->key.at[machine->key.bytes + 1] == 'p';
+    if (has_failed)
+        note_failure(machine, outcome);
+    if (access->kind == CLIENT_GET && is_head && !has_failed)
+        passed = reread_head(machine, outcome);
+    if (access->kind == CLIENT_GET && !is_head)
+        backlog->is_last_part = access->key.at[machine->key.bytes + 1] == 'p';
     /* A listing and a delete take as long as the backlog is. */
-    if (!has_failed && !is_head && step->kind != LOG_STEP_PAUSE &&
-        (is_listing(machine) || machine->request.kind == AREG_CALL_QUEUE_DELETE))
+    if (!has_failed && !is_head && (is_listing(machine) || machine->request.kind == AREG_CALL_QUEUE_DELETE))
         machine_restart_timeout(machine);
-    log_op_resume(backlog->op, &next);
+    machine_pass_outcome(machine, log_op_runner(backlog->op), &passed);
     advance(machine);
 }
 
-/* False: there is no memory. */
-static bool access_register(struct machine *machine, const struct log_step *step)
+static void after_pause(struct machine *machine, const struct machine_outcome *outcome)
 {
-    struct client_op op = log_op_next(machine->queue.backlog->op);
-    if (step->kind == LOG_STEP_PUT && slice_equal(step->key, machine->key)) {
-        op.access.value = machine->update.next = wrap_head(machine, step->value);
-        if (!op.access.value.owner)
-            return false;
+    struct log_op *op = machine->queue.backlog->op;
+    if (outcome->error) {
+        note_failure(machine, outcome);
+        log_op_stop(op, outcome->error);
+    } else {
+        runner_wake(log_op_runner(op), NULL, machine->time);
     }
-    machine_submit(machine, op, after_step);
+    advance(machine);
+}
+
+/* False: the operation has got its outcome at once, and was not submitted. */
+static bool access_register(struct machine *machine, struct client_op op)
+{
+    struct backlog *backlog = machine->queue.backlog;
+    struct runner *runner = log_op_runner(backlog->op);
+    if (backlog->is_fresh) {
+        const struct machine_outcome head = head_of(backlog);
+        backlog->is_fresh = false;
+        machine_pass_outcome(machine, runner, &head);
+        return false;
+    }
+    if (op.kind == CLIENT_PUT && slice_equal(op.key, machine->key)) {
+        op.access.value = machine->update.next = wrap_head(machine, op.access.value);
+        if (!op.access.value.owner) {
+            machine_pass_outcome(machine, runner, &(struct machine_outcome){.error = AREG_ENOMEM, .detail = ""});
+            return false;
+        }
+    }
+    machine_submit(machine, op, after_access);
     return true;
 }
 
@@ -206,7 +233,7 @@ static bool add_record(struct machine *machine, const struct areg_record *record
     return batch_bytes >= (is_listing(machine) ? LIST_BYTES : FETCH_BYTES);
 }
 
-static void end_op(struct machine *machine, const struct log_step *done)
+static void end_op(struct machine *machine, const struct log_result *done)
 {
     const bool is_lost = done->error == AREG_ECORRUPT && machine->queue.backlog->request.kind == LOG_NEXT;
     const char *detail = done->detail ? done->detail : done->error ? machine->detail : "";
@@ -216,34 +243,42 @@ static void end_op(struct machine *machine, const struct log_step *done)
     machine->queue.backlog->done(machine, done->error, detail);
 }
 
-static void advance(struct machine *machine)
+/* Returns whether the call has its next step. */
+static bool take_record(struct machine *machine, const struct areg_record *record)
 {
     struct backlog *backlog = machine->queue.backlog;
+    if (record->tag_count != 1 || record->data_bytes > AREG_JOB_BYTES_MAX) {
+        log_op_stop(backlog->op, AREG_ECORRUPT);
+        return false;
+    }
+    if (!add_record(machine, record)) {
+        log_op_continue(backlog->op);
+        return false;
+    }
+    backlog->done(machine, AREG_OK, "");
+    return true;
+}
+
+static void advance(struct machine *machine)
+{
+    struct log_op *op = machine->queue.backlog->op;
     for (;;) {
-        const struct log_step *step = log_op_step(backlog->op);
-        struct log_outcome outcome = {0};
-        if (step->kind == LOG_STEP_DONE) {
-            end_op(machine, step);
-            return;
-        }
-        if (step->kind == LOG_STEP_RECORD) {
-            if (step->record.tag_count != 1 || step->record.data_bytes > AREG_JOB_BYTES_MAX)
-                outcome.error = AREG_ECORRUPT;
-            else
-                outcome.is_enough = add_record(machine, &step->record);
-        } else if (step->kind == LOG_STEP_PAUSE) {
-            if (machine_back_off(machine, after_step))
+        const struct log_found *found = log_op_found(op);
+        struct submission next;
+        if (found) {
+            if (take_record(machine, &found->record))
                 return;
-            outcome.error = AREG_EUNAVAIL;
-        } else if (backlog->is_fresh) {
-            backlog->is_fresh = false;
-            outcome = head_of(backlog);
-        } else if (access_register(machine, step)) {
-            return;
+        } else if (runner_hand_out(log_op_runner(op), machine->time, &next)) {
+            if (access_register(machine, next.op))
+                return;
+        } else if (log_op_is_pausing(op)) {
+            if (machine_back_off(machine, after_pause))
+                return;
+            log_op_stop(op, AREG_EUNAVAIL);
         } else {
-            outcome.error = AREG_ENOMEM;
+            end_op(machine, log_op_result(op));
+            return;
         }
-        log_op_resume(backlog->op, &outcome);
     }
 }
 
@@ -469,7 +504,7 @@ static void after_listed(struct machine *machine, enum areg_error error, const c
 static void after_probe(struct machine *machine, enum areg_error error, const char *detail)
 {
     const struct backlog *backlog = machine->queue.backlog;
-    const uint64_t lost = backlog->op ? log_op_step(backlog->op)->position : 0;
+    const uint64_t lost = error == AREG_ECORRUPT ? log_op_result(backlog->op)->position : 0;
     if (error == AREG_ECORRUPT && backlog->batch_count == 0)
         run_op(machine, LOG_TRIM, backlog->is_last_part ? log_position(log_part_of(lost) + 1, 1) : lost + 1,
                end_or_repeat);
@@ -545,5 +580,5 @@ void backlog_check_state(const struct machine *machine)
 {
     const struct backlog *backlog = machine->queue.backlog;
     if (backlog && backlog->op)
-        log_op_check(backlog->op);
+        runner_check(log_op_runner(backlog->op));
 }

@@ -1,5 +1,5 @@
 /*
- * The calls on logs: they carry out the steps of client/log/, collect the records, and wait for new ones.
+ * The calls on logs: they run the machine of client/log/, collect the records, and wait for new ones.
  */
 #include "client/call/inside.h"
 
@@ -39,21 +39,21 @@ static void run_op(struct machine *machine);
 
 /* ---------------------------------------------------------------- batches */
 
-static bool add_record(struct machine *machine, const struct log_step *step)
+static bool add_record(struct machine *machine, const struct log_found *found)
 {
     struct log_reader *log = machine->log;
     const size_t count = machine->result.count;
     if (!array_grow((void **)&log->records, count, &log->record_room, sizeof *log->records) ||
         !array_grow((void **)&log->held, count, &log->held_room, sizeof *log->held))
         return false;
-    log->records[count] = step->record;
-    log->held[count].data = step->value.bytes > 0 ? slice_ref(step->value) : (struct slice){0};
-    memcpy(log->held[count].tags, step->record.tags, step->record.tag_count * sizeof *step->record.tags);
-    log->batch_bytes += step->record.data_bytes;
+    log->records[count] = found->record;
+    log->held[count].data = found->value.bytes > 0 ? slice_ref(found->value) : (struct slice){0};
+    memcpy(log->held[count].tags, found->record.tags, found->record.tag_count * sizeof *found->record.tags);
+    log->batch_bytes += found->record.data_bytes;
     log->has_delivered = true;
     machine->result.count++;
-    machine->result.id = step->log_id;
-    machine->result.position = step->record.position + (log->request.kind == LOG_NEXT ? 1 : -UINT64_C(1));
+    machine->result.id = found->log_id;
+    machine->result.position = found->record.position + (log->request.kind == LOG_NEXT ? 1 : -UINT64_C(1));
     return true;
 }
 
@@ -124,7 +124,7 @@ static void look(struct machine *machine, const struct machine_outcome *outcome)
 
 /* ---------------------------------------------------------------- one operation on the log */
 
-static void end_op(struct machine *machine, const struct log_step *done)
+static void end_op(struct machine *machine, const struct log_result *done)
 {
     struct log_reader *log = machine->log;
     char detail[2 * LOG_DETAIL_BYTES];
@@ -143,76 +143,91 @@ static void end_op(struct machine *machine, const struct log_step *done)
     }
 }
 
-/* Reads and trims take as long as the log is, so progress starts their timeout again. */
-static bool is_progress(const struct log_request *request, const struct log_step *step)
+static void note_failure(struct machine *machine, enum areg_error error, const char *detail)
 {
-    if (request->kind == LOG_TRIM)
-        return step->kind != LOG_STEP_PAUSE && !slice_equal(step->key, request->name);
-    return request->kind != LOG_APPEND;
+    machine_detail(machine, error, machine->log->has_failed ? NULL : detail);
+    machine->log->has_failed = true;
 }
 
-static void resume_op(struct machine *machine, const struct machine_outcome *outcome)
+static void stop_op(struct machine *machine, enum areg_error error, const char *detail)
+{
+    note_failure(machine, error, detail);
+    log_op_stop(machine->log->op, error);
+}
+
+/* Reads and trims take as long as the log is, so progress starts their timeout again. */
+static bool is_progress(const struct log_request *request, struct slice key)
+{
+    return request->kind == LOG_TRIM ? !slice_equal(key, request->name) : request->kind != LOG_APPEND;
+}
+
+static void after_access(struct machine *machine, const struct machine_outcome *outcome)
 {
     struct log_reader *log = machine->log;
-    const struct log_step *step = log_op_step(log->op);
+    const struct client_op *access = &machine->step.op;
     if (outcome->error == AREG_ECORRUPT)
         snprintf(log->cause, sizeof log->cause, "%s", outcome->detail);
     if (outcome->error && outcome->error != AREG_ENOTFOUND && outcome->error != AREG_ESTALE) {
-        machine_detail(machine, outcome->error, log->has_failed ? NULL : outcome->detail);
-        log->has_failed = true;
+        note_failure(machine, outcome->error, outcome->detail);
     } else {
-        log->has_failed &= step->kind != LOG_STEP_GET;
-        if (is_progress(&log->request, step))
+        log->has_failed &= access->kind != CLIENT_GET;
+        if (is_progress(&log->request, access->key))
             machine_restart_timeout(machine);
     }
-    log_op_resume(log->op,
-                  &(struct log_outcome){.error = outcome->error, .tag = outcome->tag, .value = outcome->value});
+    machine_pass_outcome(machine, log_op_runner(log->op), outcome);
+    advance(machine);
 }
 
-static void after_step(struct machine *machine, const struct machine_outcome *outcome)
+static void after_pause(struct machine *machine, const struct machine_outcome *outcome)
 {
-    resume_op(machine, outcome);
+    if (outcome->error)
+        stop_op(machine, outcome->error, outcome->detail);
+    else
+        runner_wake(log_op_runner(machine->log->op), NULL, machine->time);
     advance(machine);
+}
+
+static void read_on(struct machine *machine)
+{
+    machine_restart_timeout(machine);
+    log_op_continue(machine->log->op);
 }
 
 static void after_batch(struct machine *machine, const struct machine_outcome *outcome)
 {
     drop_batch(machine);
-    if (outcome->error)
+    if (outcome->error) {
         end_call(machine, outcome->error, outcome->detail);
-    else
-        after_step(machine, &(struct machine_outcome){0});
-}
-
-/* Returns whether the step is over already. */
-static bool begin_step(struct machine *machine, const struct log_step *step)
-{
-    struct machine_outcome outcome = {0};
-    if (step->kind == LOG_STEP_DONE) {
-        end_op(machine, step);
-    } else if (step->kind == LOG_STEP_PAUSE) {
-        if (machine_back_off(machine, after_step))
-            return false;
-        outcome = (struct machine_outcome){.error = AREG_EUNAVAIL, .detail = machine->detail};
-    } else if (step->kind != LOG_STEP_RECORD) {
-        machine_submit(machine, log_op_next(machine->log->op), after_step);
-    } else if (!add_record(machine, step)) {
-        outcome = (struct machine_outcome){.error = AREG_ENOMEM, .detail = ""};
-    } else if (is_batch_full(machine)) {
-        show_batch(machine);
-        machine_pause(machine, after_batch);
-        return false;
+        return;
     }
-    if (step->kind != LOG_STEP_PAUSE && step->kind != LOG_STEP_RECORD)
-        return false;
-    resume_op(machine, &outcome);
-    return true;
+    read_on(machine);
+    advance(machine);
 }
 
 static void advance(struct machine *machine)
 {
-    while (begin_step(machine, log_op_step(machine->log->op)))
-        continue;
+    struct log_op *op = machine->log->op;
+    for (const struct log_found *found; (found = log_op_found(op));) {
+        if (!add_record(machine, found)) {
+            stop_op(machine, AREG_ENOMEM, "");
+        } else if (!is_batch_full(machine)) {
+            read_on(machine);
+        } else {
+            show_batch(machine);
+            machine_pause(machine, after_batch);
+            return;
+        }
+    }
+    if (log_op_is_pausing(op)) {
+        if (machine_back_off(machine, after_pause))
+            return;
+        stop_op(machine, AREG_EUNAVAIL, NULL);
+    }
+    struct submission next;
+    if (runner_hand_out(log_op_runner(op), machine->time, &next))
+        machine_submit(machine, next.op, after_access);
+    else
+        end_op(machine, log_op_result(op));
 }
 
 static void run_op(struct machine *machine)
@@ -276,5 +291,5 @@ void logs_check_state(const struct machine *machine)
 {
     CHECK(runner_running_count(&machine->runner) == (machine->step.kind == MACHINE_AWAIT));
     if (machine->log && machine->log->op)
-        log_op_check(machine->log->op);
+        runner_check(log_op_runner(machine->log->op));
 }

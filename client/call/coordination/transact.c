@@ -35,8 +35,7 @@ struct transact {
     struct txn_op *op;    /* NULL: none runs */
     op_end_fn *then;
     bool has_next; /* `op` has handed out `next`, which is not submitted yet */
-    struct client_op next;
-    unsigned next_slot;
+    struct submission next;
     struct slice slot_keys[TXN_SLOT_COUNT]; /* lent by `op` */
     uint64_t freeing_end_ns;                /* 0: the commit is not freeing its keys */
     uint64_t reply_end_ns;  /* until then, the reply of a commit with an unknown outcome cannot expire */
@@ -93,12 +92,10 @@ static void after_operation(struct machine *machine, const struct machine_outcom
         transact->has_unknown_write |= outcome->error == AREG_EMAYBE && machine->time.now_ns < machine->deadline_ns;
         if (is_about_key(outcome->error))
             name_key(machine, transact->slot_keys[outcome->slot], outcome->error, outcome->done->detail);
-        txn_op_take(transact->op, outcome->slot, outcome->done);
+        runner_take_slot(txn_op_runner(transact->op), machine->time, outcome->slot, outcome->done);
     } else {
-        struct client_done refused = {.kind = transact->next.kind, .error = outcome->error};
-        snprintf(refused.detail, sizeof refused.detail, "%s", outcome->detail);
         transact->has_next = false;
-        txn_op_take(transact->op, transact->next_slot, &refused);
+        machine_pass_outcome(machine, txn_op_runner(transact->op), outcome);
     }
     drive(machine);
 }
@@ -127,17 +124,18 @@ static void drive(struct machine *machine)
     }
     if (!transact->freeing_end_ns && txn_op_is_freeing(transact->op))
         transact->freeing_end_ns = ns_after(machine->time.now_ns, FREEING_MS);
-    transact->has_next = transact->has_next || txn_op_next(transact->op, &transact->next, &transact->next_slot);
+    transact->has_next =
+        transact->has_next || runner_hand_out(txn_op_runner(transact->op), machine->time, &transact->next);
     if (!transact->has_next) {
         machine_sleep(machine, UINT64_MAX, after_operation);
         machine->step.kind = MACHINE_AWAIT;
         return;
     }
-    machine->step.has_locks |= transact->next.access.is_on_version;
-    machine->step.slot = transact->next_slot;
-    transact->slot_keys[transact->next_slot] = transact->next.key;
-    transact->next.deadline_ns = transact->freeing_end_ns;
-    machine_submit(machine, transact->next, after_operation);
+    machine->step.has_locks |= transact->next.op.access.is_on_version;
+    machine->step.slot = transact->next.slot;
+    transact->slot_keys[transact->next.slot] = transact->next.op.key;
+    transact->next.op.deadline_ns = transact->freeing_end_ns;
+    machine_submit(machine, transact->next.op, after_operation);
     machine->submitted = after_submit;
 }
 
@@ -637,5 +635,5 @@ void transact_check_state(const struct machine *machine)
     }
     /* A commit neither pauses nor sleeps while it may have locks. */
     CHECK(step->kind == (transact->has_next ? MACHINE_SUBMIT : MACHINE_AWAIT));
-    txn_op_check(transact->op);
+    runner_check(txn_op_runner(transact->op));
 }

@@ -5,7 +5,7 @@ foreach(name world sequence invariants nemesis costs latency latency_reconfig ld
     target_sources(test_sim_${name} PRIVATE calm.c)
 endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
-target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_step)
+target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_found,--wrap=log_op_result)
 foreach(name plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions
         objects listings backups)
     target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)

@@ -170,20 +170,33 @@ static void every_planted_bug_is_found(void **state)
 
 static enum { LIE_NONE, LIE_SKIPS_RECORDS, LIE_EMPTY_TAIL, LIE_CUTS_RECORDS } lie;
 
-const struct log_step *__real_log_op_step(const struct log_op *op);
-const struct log_step *__wrap_log_op_step(struct log_op *op);
+const struct log_found *__real_log_op_found(const struct log_op *op);
+const struct log_found *__wrap_log_op_found(struct log_op *op);
+const struct log_result *__real_log_op_result(const struct log_op *op);
+const struct log_result *__wrap_log_op_result(const struct log_op *op);
 
-const struct log_step *__wrap_log_op_step(struct log_op *op)
+const struct log_found *__wrap_log_op_found(struct log_op *op)
 {
-    static struct log_step step;
-    if (lie == LIE_SKIPS_RECORDS && __real_log_op_step(op)->kind == LOG_STEP_RECORD)
-        log_op_resume(op, &(struct log_outcome){0});
-    step = *__real_log_op_step(op);
-    if (lie == LIE_EMPTY_TAIL && step.kind == LOG_STEP_DONE && step.trimmed > 0)
-        step.position = 0;
-    if (lie == LIE_CUTS_RECORDS && step.kind == LOG_STEP_RECORD)
-        step.record.data_bytes--;
-    return &step;
+    static struct log_found found;
+    if (lie == LIE_SKIPS_RECORDS && __real_log_op_found(op))
+        log_op_continue(op);
+    if (!__real_log_op_found(op))
+        return NULL;
+    found = *__real_log_op_found(op);
+    if (lie == LIE_CUTS_RECORDS)
+        found.record.data_bytes--;
+    return &found;
+}
+
+const struct log_result *__wrap_log_op_result(const struct log_op *op)
+{
+    static struct log_result result;
+    if (!__real_log_op_result(op))
+        return NULL;
+    result = *__real_log_op_result(op);
+    if (lie == LIE_EMPTY_TAIL && result.trimmed > 0)
+        result.position = 0;
+    return &result;
 }
 
 static void false_results_of_a_log_are_noticed(void **state)

@@ -31,12 +31,22 @@ static void random_runs_with_changes_break_nothing(void **state)
 
 /* ---------------------------------------------------------------- logs */
 
-static void answer(struct log_op *op, enum log_step_kind kind, struct log_outcome outcome)
+static const struct machine_time now = {0};
+
+/* The next operation must have this kind. Returns its value. */
+static struct slice expect(struct log_op *op, enum client_op_kind kind)
 {
-    if (log_op_step(op)->kind == LOG_STEP_PAUSE)
-        log_op_resume(op, &(struct log_outcome){0});
-    assert_int_equal(log_op_step(op)->kind, kind);
-    log_op_resume(op, &outcome);
+    struct submission next;
+    runner_wake(log_op_runner(op), NULL, now);
+    assert_true(runner_hand_out(log_op_runner(op), now, &next));
+    assert_int_equal(next.op.kind, kind);
+    return next.op.access.value;
+}
+
+static void answer(struct log_op *op, enum client_op_kind kind, struct client_done *done)
+{
+    expect(op, kind);
+    runner_take_slot(log_op_runner(op), now, 0, done);
 }
 
 /* The first put of a log reaches one host. After a change the head has another floor tag; then that put takes effect.
@@ -48,13 +58,13 @@ static bool appends_twice(enum plant plant)
         .kind = LOG_APPEND, .name = slice_borrow("log", 3), .records = &record, .record_count = 1, .random_seed = 1};
     plant_set(plant);
     struct log_op *op = log_op_create(&request);
-    answer(op, LOG_STEP_GET, (struct log_outcome){.error = AREG_ENOTFOUND, .tag = {FLOOR_Z_MIN, 0}});
-    struct slice head = slice_ref(log_op_step(op)->value);
-    answer(op, LOG_STEP_PUT, (struct log_outcome){.error = AREG_EMAYBE});
-    answer(op, LOG_STEP_GET, (struct log_outcome){.error = AREG_ENOTFOUND, .tag = {2 * FLOOR_Z_MIN, 0}});
-    answer(op, LOG_STEP_PUT, (struct log_outcome){.error = AREG_ESTALE});
-    answer(op, LOG_STEP_GET, (struct log_outcome){.tag = {FLOOR_Z_MIN + 10, 7}, .value = head});
-    const bool is_done = log_op_step(op)->kind == LOG_STEP_DONE && log_op_step(op)->error == AREG_OK;
+    answer(op, CLIENT_GET, &(struct client_done){.error = AREG_ENOTFOUND, .tag = {FLOOR_Z_MIN, 0}});
+    struct slice head = slice_ref(expect(op, CLIENT_PUT));
+    runner_take_slot(log_op_runner(op), now, 0, &(struct client_done){.error = AREG_EMAYBE});
+    answer(op, CLIENT_GET, &(struct client_done){.error = AREG_ENOTFOUND, .tag = {2 * FLOOR_Z_MIN, 0}});
+    answer(op, CLIENT_PUT, &(struct client_done){.error = AREG_ESTALE});
+    answer(op, CLIENT_GET, &(struct client_done){.tag = {FLOOR_Z_MIN + 10, 7}, .piece_count = 1, .pieces = {head}});
+    const bool is_done = log_op_result(op) && log_op_result(op)->error == AREG_OK;
     log_op_destroy(op);
     slice_unref(&head);
     plant_set(PLANT_NONE);

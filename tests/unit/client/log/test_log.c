@@ -62,18 +62,34 @@ static int clear(void **state)
 
 /* ---------------------------------------------------------------- operations */
 
+enum step { STEP_GET, STEP_PUT, STEP_DEL, STEP_PAUSE, STEP_RECORD, STEP_DONE };
+
 /* A record is a letter, which is also its tag. Capitals are large records. Two records fill a part. */
 struct run {
     struct log_op *op;
-    const struct log_step *step;
+    enum step step;
+    struct submission next; /* of a GET, PUT or DEL */
     struct areg_record records[4];
     uint64_t tags[4];
     char letters[64]; /* that were read */
-    struct log_step done;
+    struct log_result done;
     char detail[LOG_DETAIL_BYTES];
 };
 
 #define AT(part, place) ((uint64_t)(part) << 16 | (place))
+
+static const struct machine_time now = {0};
+
+static void find_step(struct run *run)
+{
+    static const enum step steps[] = {[CLIENT_GET] = STEP_GET, [CLIENT_PUT] = STEP_PUT, [CLIENT_DEL] = STEP_DEL};
+    if (runner_hand_out(log_op_runner(run->op), now, &run->next))
+        run->step = steps[run->next.op.kind];
+    else if (log_op_is_pausing(run->op))
+        run->step = STEP_PAUSE;
+    else
+        run->step = log_op_found(run->op) ? STEP_RECORD : STEP_DONE;
+}
 
 static void begin(struct run *run, struct log_request request, const char *letters)
 {
@@ -89,50 +105,69 @@ static void begin(struct run *run, struct log_request request, const char *lette
     request.part_bytes = 30;
     request.inline_bytes_max = 1;
     run->op = log_op_create(&request);
-    run->step = log_op_step(run->op);
+    find_step(run);
 }
 
-static struct log_outcome carry_out(struct run *run)
+/* A value comes in two pieces, as from a code. */
+static struct client_done read_cell(const struct cell *cell)
 {
-    const struct log_step *step = run->step;
-    if (step->kind == LOG_STEP_RECORD) {
-        assert_memory_equal(step->record.data, step->record.tags, step->record.data_bytes);
-        run->letters[strlen(run->letters)] = (char)step->record.tags[0];
+    const struct slice value = cell->value;
+    if (value.bytes == 0)
+        return (struct client_done){.error = AREG_ENOTFOUND, .tag = cell->tag};
+    return (struct client_done){.tag = cell->tag,
+                                .value_bytes = (uint32_t)value.bytes,
+                                .piece_count = 2,
+                                .pieces = {slice_borrow(value.at, 1), slice_borrow(value.at + 1, value.bytes - 1)}};
+}
+
+static struct client_done carry_out(struct run *run)
+{
+    if (run->step == STEP_RECORD) {
+        const struct areg_record *record = &log_op_found(run->op)->record;
+        assert_memory_equal(record->data, record->tags, record->data_bytes);
+        run->letters[strlen(run->letters)] = (char)record->tags[0];
     }
-    if (step->kind == LOG_STEP_RECORD || step->kind == LOG_STEP_PAUSE)
-        return (struct log_outcome){0};
-    struct cell *cell = cell_of(step->key);
-    if (cell->is_lost && step->kind != LOG_STEP_DEL)
-        return (struct log_outcome){.error = AREG_ECORRUPT};
-    if (step->kind == LOG_STEP_GET)
-        return (struct log_outcome){cell->value.bytes ? AREG_OK : AREG_ENOTFOUND, cell->tag, cell->value, false};
-    if (step->kind == LOG_STEP_PUT && !tag_equal(step->base, cell->tag))
-        return (struct log_outcome){.error = AREG_ESTALE};
-    set_cell(cell, step->value);
-    return (struct log_outcome){0};
+    if (run->step == STEP_RECORD || run->step == STEP_PAUSE)
+        return (struct client_done){0};
+    struct cell *cell = cell_of(run->next.op.key);
+    if (cell->is_lost && run->step != STEP_DEL)
+        return (struct client_done){.error = AREG_ECORRUPT};
+    if (run->step == STEP_GET)
+        return read_cell(cell);
+    if (run->step == STEP_PUT && !tag_equal(run->next.op.access.expected_tag, cell->tag))
+        return (struct client_done){.error = AREG_ESTALE};
+    set_cell(cell, run->next.op.access.value);
+    return (struct client_done){0};
 }
 
-static void resume(struct run *run, struct log_outcome outcome)
+static void resume(struct run *run, struct client_done done)
 {
-    log_op_resume(run->op, &outcome);
-    run->step = log_op_step(run->op);
+    if (run->step != STEP_PAUSE && run->step != STEP_RECORD)
+        runner_take_slot(log_op_runner(run->op), now, run->next.slot, &done);
+    else if (done.error)
+        log_op_stop(run->op, done.error);
+    else if (run->step == STEP_RECORD)
+        log_op_continue(run->op);
+    else
+        assert_true(runner_wake(log_op_runner(run->op), NULL, now));
+    find_step(run);
 }
 
 static void answer(struct run *run, enum areg_error error)
 {
-    resume(run, (struct log_outcome){.error = error});
+    resume(run, (struct client_done){.error = error});
 }
 
-static void run_until(struct run *run, enum log_step_kind kind)
+static void run_until(struct run *run, enum step step)
 {
-    while (run->step->kind != kind)
+    while (run->step != step)
         resume(run, carry_out(run));
 }
 
 static enum areg_error finish(struct run *run)
 {
-    run_until(run, LOG_STEP_DONE);
-    run->done = *run->step;
+    run_until(run, STEP_DONE);
+    run->done = *log_op_result(run->op);
     snprintf(run->detail, sizeof run->detail, "%s", run->done.detail ? run->done.detail : "");
     log_op_destroy(run->op);
     return run->done.error;
@@ -208,7 +243,7 @@ static void a_refused_append_deletes_its_large_records(void **state)
     (void)state;
     struct run slow;
     begin(&slow, (struct log_request){.kind = LOG_APPEND, .is_conditional = true}, "XyZ");
-    run_until(&slow, LOG_STEP_PUT);
+    run_until(&slow, STEP_PUT);
     append_each("a");
     assert_int_equal(finish(&slow), AREG_ESTALE);
     assert_int_equal(cell_count, 3);
@@ -220,10 +255,10 @@ static void a_put_that_lands_after_the_writer_has_looked_counts_once(void **stat
     (void)state;
     struct run slow;
     begin(&slow, (struct log_request){.kind = LOG_APPEND, .is_conditional = true}, "a");
-    run_until(&slow, LOG_STEP_PUT);
-    struct slice late = slice_ref(slow.step->value);
+    run_until(&slow, STEP_PUT);
+    struct slice late = slice_ref(slow.next.op.access.value);
     answer(&slow, AREG_EMAYBE);
-    run_until(&slow, LOG_STEP_PUT);
+    run_until(&slow, STEP_PUT);
     set_cell(&cells[0], late);
     slice_unref(&late);
     append_each("bcde");
@@ -238,11 +273,11 @@ static void a_large_record_is_put_again_after_an_unknown_outcome(void **state)
         const bool has_landed = i & 1, is_full = i & 2;
         struct run run;
         begin(&run, append, "A");
-        run_until(&run, LOG_STEP_PUT);
+        run_until(&run, STEP_PUT);
         if (has_landed)
             carry_out(&run);
         answer(&run, AREG_EMAYBE);
-        run_until(&run, LOG_STEP_PUT);
+        run_until(&run, STEP_PUT);
         if (is_full)
             answer(&run, AREG_EFULL);
         assert_int_equal(finish(&run), is_full ? AREG_EFULL : AREG_OK);
@@ -256,7 +291,7 @@ static void an_outcome_stays_unknown_at_the_deadline_and_after_a_trim(void **sta
     for (int is_trimmed = 0; is_trimmed < 2; is_trimmed++, clear(state)) {
         struct run slow;
         begin(&slow, append, "A");
-        run_until(&slow, LOG_STEP_PUT);
+        run_until(&slow, STEP_PUT);
         resume(&slow, carry_out(&slow));
         carry_out(&slow);
         answer(&slow, AREG_EMAYBE);
@@ -276,7 +311,7 @@ static void a_slow_sealer_does_not_bring_a_trimmed_part_back(void **state)
     struct run slow;
     append_each("ab");
     begin(&slow, append, "x");
-    run_until(&slow, LOG_STEP_PUT);
+    run_until(&slow, STEP_PUT);
     append_each("c");
     trim(AREG_LOG_END);
     assert_int_equal(finish(&slow), AREG_OK);
@@ -295,8 +330,8 @@ static void a_reader_is_stale_only_if_it_has_missed_a_record(void **state)
     begin(&forward, (struct log_request){.kind = LOG_NEXT}, "");
     begin(&fresh, (struct log_request){.kind = LOG_NEXT}, "");
     begin(&backward, (struct log_request){.kind = LOG_PREV, .position = AREG_LOG_END}, "");
-    run_until(&forward, LOG_STEP_RECORD);
-    run_until(&backward, LOG_STEP_RECORD);
+    run_until(&forward, STEP_RECORD);
+    run_until(&backward, STEP_RECORD);
     resume(&fresh, carry_out(&fresh));
     trim(AT(2, 2));
     assert_int_equal(finish(&forward), AREG_ESTALE);
@@ -314,8 +349,8 @@ static void any_trim_completes_one_that_failed_at_any_step(void **state)
         struct run failing;
         append_each("AbCDEF");
         begin(&failing, (struct log_request){.kind = LOG_TRIM, .position = AT(2, 2)}, "");
-        for (unsigned i = 0; failing.step->kind != LOG_STEP_DONE; i++)
-            resume(&failing, i < step_count ? carry_out(&failing) : (struct log_outcome){.error = AREG_EUNAVAIL});
+        for (unsigned i = 0; failing.step != STEP_DONE; i++)
+            resume(&failing, i < step_count ? carry_out(&failing) : (struct client_done){.error = AREG_EUNAVAIL});
         error = finish(&failing);
         trim(0);
         assert_string_equal(letters_of(LOG_NEXT, 0, 0), error == AREG_EUNAVAIL ? "AbCDEF" : "F");
@@ -419,7 +454,7 @@ static void a_log_that_is_begun_again_does_not_use_the_old_parts(void **state)
 
 static void step_unreliably(struct run *run, struct random_source *random)
 {
-    if (run->step->kind != LOG_STEP_PUT || random_below(random, 3) > 0) {
+    if (run->step != STEP_PUT || random_below(random, 3) > 0) {
         resume(run, carry_out(run));
         return;
     }
@@ -439,7 +474,7 @@ static void concurrent_appends_with_unknown_outcomes_count_once(void **state)
             begin(&writers[i], append, (char[]){letters[i], 0});
         for (unsigned i = 0; i < 200; i++) {
             struct run *writer = &writers[random_below(&random, WRITER_COUNT)];
-            if (writer->step->kind != LOG_STEP_DONE)
+            if (writer->step != STEP_DONE)
                 step_unreliably(writer, &random);
         }
         for (unsigned i = 0; i < WRITER_COUNT; i++) {

@@ -170,6 +170,20 @@ static void only_keys_without_a_shard_are_routed_to_the_pool(void **state)
     assert_int_equal(seen.shard, 3);
 }
 
+static void an_operation_that_is_handed_out_runs_until_its_outcome(void **state)
+{
+    (void)state;
+    struct submission submission;
+    for (unsigned slot = 0; slot < OP_COUNT; slot++) {
+        assert_true(runner_hand_out(&toy.runner, now, &submission));
+        assert_true(submission.slot == slot && runner_is_running(&toy.runner, slot));
+    }
+    assert_false(runner_hand_out(&toy.runner, now, &submission));
+    runner_take_slot(&toy.runner, now, 1, &(struct client_done){.error = AREG_EFULL});
+    assert_int_equal(toy.error, AREG_EFULL);
+    assert_false(runner_is_running(&toy.runner, 1));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -178,6 +192,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(at_the_limit_of_its_driver_a_machine_waits_for_an_outcome, begin, end),
         cmocka_unit_test_setup_teardown(a_machine_that_has_ended_gets_no_outcomes, begin, end),
         cmocka_unit_test_setup_teardown(only_keys_without_a_shard_are_routed_to_the_pool, begin, end),
+        cmocka_unit_test_setup_teardown(an_operation_that_is_handed_out_runs_until_its_outcome, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

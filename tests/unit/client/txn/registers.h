@@ -80,15 +80,29 @@ static inline void registers_put(struct registers *registers, const char *key, s
     registers_perform(registers, &(struct client_op){.kind = CLIENT_PUT, .key = text(key), .access.value = value});
 }
 
+static inline bool hand_out(struct txn_op *op, struct client_op *next, unsigned *slot)
+{
+    struct submission submission = {0};
+    const bool has_next = runner_hand_out(txn_op_runner(op), (struct machine_time){0}, &submission);
+    *next = submission.op;
+    *slot = submission.slot;
+    return has_next;
+}
+
+static inline void pass_outcome(struct txn_op *op, unsigned slot, struct client_done *done)
+{
+    runner_take_slot(txn_op_runner(op), (struct machine_time){0}, slot, done);
+}
+
 /** Carry out up to so many steps, one after the other. Returns how many. */
 static inline unsigned registers_step(struct registers *registers, struct txn_op *op, unsigned step_count_max)
 {
     struct client_op next;
     unsigned slot = 0;
     unsigned count = 0;
-    for (; count < step_count_max && txn_op_next(op, &next, &slot); count++) {
-        const struct client_done done = registers_perform(registers, &next);
-        txn_op_take(op, slot, &done);
+    for (; count < step_count_max && hand_out(op, &next, &slot); count++) {
+        struct client_done done = registers_perform(registers, &next);
+        pass_outcome(op, slot, &done);
     }
     return count;
 }

@@ -172,7 +172,7 @@ static struct txn_op *begin_op(struct actor *actor)
 static void take_steps(struct actor *actor)
 {
     struct client_op step;
-    for (unsigned slot = 0; txn_op_next(actor->op, &step, &slot);)
+    for (unsigned slot = 0; hand_out(actor->op, &step, &slot);)
         actor->steps[slot] = step;
     if (txn_op_result(actor->op))
         end_op(actor, txn_op_result(actor->op)->error);
@@ -225,7 +225,7 @@ static void act(struct actor *actor)
         else if (done.error == AREG_EMAYBE)
             delay(step);
         step->key.bytes = 0;
-        txn_op_take(actor->op, slot, &done);
+        pass_outcome(actor->op, slot, &done);
     }
     take_steps(actor);
 }

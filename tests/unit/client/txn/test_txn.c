@@ -155,12 +155,12 @@ static void the_largest_transaction_runs_in_32_slots_and_hosts_complete_it(void 
     while (!txn_op_is_freeing(op)) {
         struct client_op steps[TXN_SLOT_COUNT + 1];
         unsigned count = 0;
-        for (unsigned slot = 0; txn_op_next(op, &steps[count], &slot); count++)
+        for (unsigned slot = 0; hand_out(op, &steps[count], &slot); count++)
             assert_true(slot == count && slot < TXN_SLOT_COUNT);
         assert_true(count == 1 || count >= TXN_SLOT_COUNT - 1);
         for (unsigned slot = 0; slot < count; slot++) {
-            const struct client_done done = registers_perform(&registers, &steps[slot]);
-            txn_op_take(op, slot, &done);
+            struct client_done done = registers_perform(&registers, &steps[slot]);
+            pass_outcome(op, slot, &done);
         }
     }
     txn_op_destroy(op);
@@ -199,9 +199,9 @@ static void each_failure_of_each_step_has_a_true_outcome(void **state)
         struct txn_op *op = commit_both_for(i / 4);
         struct client_op step;
         unsigned slot = 0;
-        assert_true(txn_op_next(op, &step, &slot));
+        assert_true(hand_out(op, &step, &slot));
         assert_int_equal(step.access.is_unlocking, step.kind == CLIENT_PUT); /* No value grows. */
-        txn_op_take(op, slot, &(struct client_done){.error = errors[i % 4], .detail = "why"});
+        pass_outcome(op, slot, &(struct client_done){.error = errors[i % 4], .detail = "why"});
         const struct txn_result result = registers_run(&registers, op);
         if (i / 4 < COMMITTED_STEP_COUNT) {
             assert_int_equal(result.error, errors[i % 4]);
@@ -221,11 +221,11 @@ static void a_cancellation_frees_even_a_lock_of_unknown_outcome(void **state)
         struct txn_op *op = commit_both_for(count);
         struct client_op step;
         unsigned slot = 0;
-        assert_true(txn_op_next(op, &step, &slot));
+        assert_true(hand_out(op, &step, &slot));
         txn_op_stop(op, AREG_ECANCELED);
         const enum areg_error outcome = count == CHECKED_STEP_COUNT ? AREG_EMAYBE : AREG_ECANCELED;
         registers_perform(&registers, &step);
-        txn_op_take(op, slot, &(struct client_done){.error = is_write(&step) ? AREG_EMAYBE : AREG_ECANCELED});
+        pass_outcome(op, slot, &(struct client_done){.error = is_write(&step) ? AREG_EMAYBE : AREG_ECANCELED});
         assert_int_equal(registers_run(&registers, op).error, outcome);
         if (outcome == AREG_EMAYBE)
             assert_true(clean("y").has_applied && clean("x").has_applied);
@@ -268,9 +268,9 @@ static void after_a_conflict_the_smallest_key_is_locked_alone(void **state)
     op = commit_both_for(3);
     struct client_op step;
     unsigned slot = 0;
-    assert_true(txn_op_next(op, &step, &slot));
+    assert_true(hand_out(op, &step, &slot));
     assert_true(slice_equal(step.key, text("x")) && step.access.intent.timer_ms == TXN_TIMER_MS_MIN);
-    assert_false(txn_op_next(op, &step, &slot));
+    assert_false(hand_out(op, &step, &slot));
     txn_op_destroy(op);
 }
 
@@ -324,8 +324,8 @@ static void a_worker_frees_the_keys_that_it_can_reach(void **state)
     registers_step(&registers, op, 1);
     struct client_op step;
     unsigned slot = 0;
-    assert_true(txn_op_next(op, &step, &slot));
-    txn_op_take(op, slot, &(struct client_done){.error = AREG_EUNAVAIL});
+    assert_true(hand_out(op, &step, &slot));
+    pass_outcome(op, slot, &(struct client_done){.error = AREG_EUNAVAIL});
     assert_int_equal(registers_run(&registers, op).error, AREG_EUNAVAIL);
     assert_true(holds('z', "new z") && registers.cells['x'].intent.timer_ms);
     assert_true(clean("x").has_applied && holds('y', "new y"));
