@@ -128,6 +128,7 @@ enum areg_error edit_fenced(struct edit *edit) MUST_USE;
 enum areg_error edit_queue(struct edit *edit) MUST_USE;
 /** Put the jobs into the call's result. They must be part of `edit->value`. */
 enum areg_error queue_show_jobs(struct edit *edit, const struct stored_queue *queue) MUST_USE;
+enum areg_error queue_init(struct machine *machine, const struct areg_call_request *request) MUST_USE;
 void queue_fini(struct machine *machine);
 void logs_begin(struct machine *machine);
 void logs_fini(struct machine *machine);

@@ -148,8 +148,11 @@ static const struct call_family fences = {.pool = POOL_DECIDED, .edit = edit_fen
 static const struct call_family locks = {.pool = POOL_DECIDED, .edit = edit_lock, .check_state = update_check_state};
 static const struct call_family leases = {
     .pool = POOL_TRANSACTIONAL, .edit = edit_expiring, .check_state = update_check_state};
-static const struct call_family queues = {
-    .pool = POOL_DECIDED, .edit = edit_queue, .fini = queue_fini, .check_state = update_check_state};
+static const struct call_family queues = {.pool = POOL_DECIDED,
+                                          .init = queue_init,
+                                          .edit = edit_queue,
+                                          .fini = queue_fini,
+                                          .check_state = update_check_state};
 static const struct call_family logs = {.pool = POOL_DECIDED, .fini = logs_fini, .check_state = logs_check_state};
 /* The operations of client/txn/ ask for a transactional pool themselves. */
 static const struct call_family transactions = {.pool = POOL_DECIDED,

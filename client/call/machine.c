@@ -66,7 +66,7 @@ void machine_end(struct machine *machine, enum areg_error error, const char *det
 {
     machine->result.error = machine_detail(machine, error && machine->may_have_effect ? AREG_EMAYBE : error, detail);
     machine->step.needs_turn = false;
-    slice_unref(&machine->update.next);
+    slice_unref(&machine->sent);
     set_step(machine, MACHINE_DONE, UINT64_MAX, NULL);
 }
 
@@ -363,7 +363,8 @@ void single_op_begin(struct machine *machine)
 static enum areg_error check_data(struct machine *machine)
 {
     const struct areg_call_request *request = &machine->request;
-    if (request->kind == AREG_CALL_QUEUE_PUSH && request->data_bytes > AREG_JOB_BYTES_MAX)
+    const bool is_push = request->kind == AREG_CALL_QUEUE_PUSH || request->kind == AREG_CALL_QUEUE_PUSH_LONG;
+    if (is_push && request->data_bytes > AREG_JOB_BYTES_MAX)
         return machine_detail(machine, AREG_ETOOBIG, "a job can have at most 64 KiB; store the data, and push its key");
     if (request->kind == AREG_CALL_FENCED_PUT && request->data_bytes > AREG_FENCED_BYTES_MAX)
         return machine_detail(machine, AREG_ETOOBIG, "a fenced value can have at most 16 MiB minus 32 bytes");
@@ -398,8 +399,6 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
         machine->runner.pool = (struct shard_range){options->listing.shard_first, options->listing.shard_count};
     const struct call_kind *kind = machine->kind;
     const char *fault = kind->check ? kind->check(request) : NULL;
-    machine->queue.makes_long = request->kind == AREG_CALL_QUEUE_PUSH_LONG;
-    machine->request.kind = machine->queue.makes_long ? AREG_CALL_QUEUE_PUSH : request->kind;
     const enum areg_error error = fault ? machine_detail(machine, AREG_EINVAL, fault) : check_data(machine);
     if (error)
         return error;
@@ -425,7 +424,7 @@ void machine_fini(struct machine *machine)
 {
     if (machine->kind && machine->kind->family->fini)
         machine->kind->family->fini(machine);
-    slice_unref(&machine->update.next);
+    slice_unref(&machine->sent);
     slice_unref(&machine->value);
     slice_unref(&machine->key);
     if (machine->data.owner)

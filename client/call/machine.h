@@ -114,8 +114,7 @@ typedef void machine_then_fn(struct machine *machine, const struct machine_outco
 /** The compare-and-set loop (coordination/update.c). */
 struct update_state {
     struct tag read_tag;
-    struct slice next;       /* counted; the value that is being written */
-    uint32_t next_ttl_ms;    /* its TTL; 0: none */
+    uint32_t next_ttl_ms;    /* of the value that is being written; 0: none */
     enum areg_error verdict; /* the outcome if that write succeeds */
     const char *verdict_detail;
 };
@@ -163,7 +162,8 @@ struct machine {
     struct machine_options options;
     struct slice key;
     struct areg_tag base;
-    uint64_t token; /* of the request, or of the lease that the call has obtained */
+    uint64_t token;    /* of the request, or of the lease that the call has obtained */
+    struct slice sent; /* counted; the value of the present write, if the call has made it */
     machine_then_fn *then;
     void (*submitted)(struct machine *machine); /* of the present SUBMIT; may be NULL */
     struct machine_time time;
@@ -184,7 +184,7 @@ struct machine {
     struct holder_state holder;
     struct queue_state queue;
     struct awaited_change change;
-    machine_then_fn *after_wait;
+    machine_then_fn *after_wait; /* of machine_wait_change() */
     struct watcher *watcher;
     struct log_reader *log;
     struct key_merge *merge;

@@ -170,7 +170,7 @@ static void after_access(struct machine *machine, const struct machine_outcome *
     const bool is_head = slice_equal(access->key, machine->key);
     const bool has_failed = outcome->error && outcome->error != AREG_ENOTFOUND && outcome->error != AREG_ESTALE;
     struct machine_outcome passed = *outcome;
-    slice_unref(&machine->update.next);
+    slice_unref(&machine->sent);
     if (has_failed)
         note_failure(machine, outcome);
     if (access->kind == CLIENT_GET && is_head && !has_failed)
@@ -208,7 +208,7 @@ static bool access_register(struct machine *machine, struct client_op op)
         return false;
     }
     if (op.kind == CLIENT_PUT && slice_equal(op.key, machine->key)) {
-        op.access.value = machine->update.next = wrap_head(machine, op.access.value);
+        op.access.value = machine->sent = wrap_head(machine, op.access.value);
         if (!op.access.value.owner) {
             machine_pass_outcome(machine, runner, &(struct machine_outcome){.error = AREG_ENOMEM, .detail = ""});
             return false;

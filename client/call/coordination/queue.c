@@ -240,6 +240,14 @@ enum areg_error edit_queue(struct edit *edit)
     return error == AREG_ENOTFOUND ? backlog_explain(edit) : error;
 }
 
+enum areg_error queue_init(struct machine *machine, const struct areg_call_request *request)
+{
+    machine->queue.makes_long = request->kind == AREG_CALL_QUEUE_PUSH_LONG;
+    if (machine->queue.makes_long)
+        machine->request.kind = AREG_CALL_QUEUE_PUSH;
+    return AREG_OK;
+}
+
 void queue_fini(struct machine *machine)
 {
     backlog_fini(machine);

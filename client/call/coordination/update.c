@@ -108,7 +108,7 @@ static void end_try(struct machine *machine, enum areg_error error, const char *
 
 static void after_write(struct machine *machine, const struct machine_outcome *outcome)
 {
-    slice_unref(&machine->update.next);
+    slice_unref(&machine->sent);
     machine->result.tag = (struct areg_tag){outcome->tag.z, outcome->tag.w};
     if (!outcome->error) {
         end_try(machine, machine->update.verdict, machine->update.verdict_detail);
@@ -130,7 +130,7 @@ static void write_next(struct machine *machine, enum client_op_kind kind)
     const uint64_t ttl_ms = expiry_has_lease(machine) ? machine->update.next_ttl_ms : machine->request.ttl_ms;
     const struct client_op op = {.kind = kind,
                                  .key = machine->key,
-                                 .access.value = machine->update.next,
+                                 .access.value = machine->sent,
                                  .access.ttl_ms = kind == CLIENT_PUT ? ttl_ms : 0,
                                  .access.is_renewal =
                                      machine->update.next_ttl_ms > 0 && lease_action_of(machine) == LEASE_RENEW,
@@ -150,7 +150,7 @@ static void after_change(struct machine *machine, const struct machine_outcome *
         machine_end(machine, outcome->error, outcome->detail);
         return;
     }
-    machine->update.next = slice_ref(outcome->value);
+    machine->sent = slice_ref(outcome->value);
     write_next(machine, outcome->change == AREG_WRITE ? CLIENT_PUT : CLIENT_DEL);
 }
 
@@ -190,7 +190,7 @@ void update_edit(struct machine *machine, const struct machine_outcome *outcome)
     machine->update.verdict_detail = edit.detail               ? edit.detail
                                      : machine->update.verdict ? error_sentence(machine->update.verdict)
                                                                : "";
-    machine->update.next = edit.next;
+    machine->sent = edit.next;
     if (edit.next.owner || edit.deletes)
         write_next(machine, edit.deletes ? CLIENT_DEL : CLIENT_PUT);
     else if (is_worth_waiting(machine, machine->update.verdict) && machine_may_wait(machine))

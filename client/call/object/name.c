@@ -29,7 +29,7 @@ static void after_write(struct machine *machine, const struct machine_outcome *o
 {
     struct object_call *object = machine->object;
     const enum areg_error error = object_error(machine, outcome);
-    slice_unref(&machine->update.next);
+    slice_unref(&machine->sent);
     object->is_in_doubt = error && (object->is_in_doubt || error == AREG_EMAYBE);
     if (!error)
         object->then(machine, AREG_OK);
@@ -56,7 +56,7 @@ static void write_name(struct machine *machine, enum name_change change)
     if (name->has_manifest || name->item_count > 0) {
         const struct summary summary = name_summary(name);
         op.kind = CLIENT_PUT;
-        op.access.value = machine->update.next = name_encode(name);
+        op.access.value = machine->sent = name_encode(name);
         op.access.summary = slice_borrow(object->summary, summary_encode(&summary, object->summary));
         op.access.ttl_ms = name->timer_ms;
         op.access.is_unlocking = change != NAME_GROWS;

@@ -58,6 +58,9 @@ struct object_call {
     struct manifest manifest; /* to commit; its slices are counted */
     bool is_in_parts;
 
+    /* upload.c */
+    enum areg_error complete_error; /* the outcome, if a second look finds the upload still open */
+
     struct areg_part *parts; /* of `info` */
     size_t part_room;
     void *own; /* the state of the kind of call */

@@ -96,13 +96,13 @@ static void after_open(struct machine *machine, enum areg_error error)
     struct slice body =
         object_body_encode(&(struct object_body){.seal_id = object->id, .table = table, .metadata = object->metadata});
     if (!error)
-        error = table.owner && body.owner ? object_seal(machine, op.key, body, &machine->update.next) : AREG_ENOMEM;
+        error = table.owner && body.owner ? object_seal(machine, op.key, body, &machine->sent) : AREG_ENOMEM;
     struct areg_part whole = {.time_ms = machine->time.wall_ms, .label_bytes = object->info.label_bytes};
     memcpy(whole.label, object->info.label, sizeof whole.label);
     error = error ? error : object_summarize(machine, op.key, whole, &op.access.summary);
     slice_unref(&table);
     slice_unref(&body);
-    op.access.value = machine->update.next;
+    op.access.value = machine->sent;
     object->info.time_ms = machine->time.wall_ms;
     if (error)
         fail_begin(machine, error);
@@ -245,7 +245,7 @@ static void after_second_look(struct machine *machine, enum areg_error error)
     if (!error && name_is_current(&object->read, object->id))
         error = upload_take_completed(machine);
     else if (!error)
-        error = item && item->state == ITEM_OPEN ? machine->update.verdict : upload_refuse(machine);
+        error = item && item->state == ITEM_OPEN ? object->complete_error : upload_refuse(machine);
     object_end(machine, error);
 }
 
@@ -253,7 +253,7 @@ static void after_second_look(struct machine *machine, enum areg_error error)
 
 static void fail_complete(struct machine *machine, enum areg_error error)
 {
-    machine->update.verdict = error;
+    machine->object->complete_error = error;
     if (machine->request.kind == AREG_CALL_UPLOAD_COMPLETE && (error == AREG_ENOTFOUND || error == AREG_EINVAL))
         name_read(machine, after_second_look);
     else
