@@ -184,11 +184,6 @@ def wait_for_progress(history, kinds=("read", "write"), seconds_max=20, client_c
         wait_until(has_progressed, seconds_max, f"an operation that succeeds, of {client_count} clients")
 
 
-def cpu_ns(pid: int) -> int:
-    """Of all threads of a process."""
-    return sum(int(path.read_text().split()[0]) for path in pathlib.Path(f"/proc/{pid}/task").glob("*/schedstat"))
-
-
 def http_get(address: str, path: str, method: str = "GET") -> tuple[int, str]:
     """The status and the body of a request to HOST:PORT."""
     with contextlib.closing(http.client.HTTPConnection(address, timeout=COMMAND_SECONDS_MAX)) as connection:

@@ -1,8 +1,10 @@
-"""Deadlines on real hosts, whose disks are made so slow that they decide every latency."""
+"""
+Deadlines reach the queues of real hosts, whose disks are made so slow that they decide the order of writes.
 
-import itertools
+tests/unit/sim/test_deadlines.c checks the latencies in virtual time, and the benchmark `deadlines` in real time.
+"""
+
 import os
-import statistics
 import time
 import unittest
 from unittest import mock
@@ -15,12 +17,22 @@ SLOW_DISK = {
     "DISK_BYTES_PER_S": "20000000",
 }
 BULK = ["--mix", "w", "--clients", 32, "--keys", 1000, "--value", "300KiB", "--run", "60s"]
+STRAGGLER_COUNT = 4  # Of 32 writes, deadlines pass about 24. Without them, one or two end late by chance.
 
 
-def timed(function):
-    begin = time.monotonic()
-    function()
-    return time.monotonic() - begin
+def spans_of(function, count):
+    """The begin and the end of each call, by the clock of histories."""
+    spans = []
+    for _ in range(count):
+        begin_ns = time.monotonic_ns()
+        function()
+        spans.append((begin_ns, time.monotonic_ns()))
+    return spans
+
+
+def most_passed(writes, spans):
+    """The largest number of writes that began before one of the spans, and ended after it."""
+    return max(sum(write["start_ns"] < begin and end < write["end_ns"] for write in writes) for begin, end in spans)
 
 
 class Deadlines(unittest.TestCase):
@@ -40,15 +52,15 @@ class Deadlines(unittest.TestCase):
             with client.due(0.9):
                 client.transact(lambda txn: txn.put("a", b"1") or txn.put("b", b"2"))
 
-        # Between two long commits, the hosts' queues may be empty for a moment.
-        waits = (timed(lambda: client.put("k", b"v")) for _ in range(1000))
-        without = statistics.median(itertools.islice((wait for wait in waits if wait > 0.1), 3))
-        urgent = min(timed(lambda: put(0.9)) for _ in range(9))
-        self.assertLess(urgent, without / 2)
-        self.assertLess(min(timed(transact) for _ in range(3)), without)
+        # In the order of arrival, a write can end just after a later one, but not after two that follow each other.
+        pairs = spans_of(lambda: put(0.9) or put(0.9), 9)
+        transactions = spans_of(transact, 6)
         put(0.001)
         self.assertEqual(cluster.bench_end(bulk)["write"]["failed"], 0)
         cluster.check(history)
+        writes = harness.read_history(history)
+        self.assertGreater(most_passed(writes, pairs), STRAGGLER_COUNT)
+        self.assertGreater(most_passed(writes, transactions), STRAGGLER_COUNT)
 
 
 if __name__ == "__main__":

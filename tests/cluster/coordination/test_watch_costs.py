@@ -1,5 +1,5 @@
 """
-What watchers cost a host: one that is stopped, and many that are idle.
+Watchers that burden a host: one that is stopped, and many that are idle. The benchmark `watch` has their CPU time.
 
 AREG_TEST_SLOW=1 makes it 1,000,000 writes and 10,000 watches.
 """
@@ -10,12 +10,11 @@ import pathlib
 import re
 import signal
 import sys
-import time
 import unittest
 
 import harness
 from coordination.test_watch import SECONDS
-from harness import IS_SLOW, cpu_ns, next_line
+from harness import IS_SLOW, next_line
 from library import areg
 
 WRITE_COUNT = 1_000_000 if IS_SLOW else 40_000  # more than the ring has room for
@@ -56,16 +55,12 @@ class Costs(unittest.TestCase):
                     seen[event["key"]] = event["tag"]
             harness.wait_until(lambda: harness.scrape(metrics)["areg_watch_overruns_total"] > 0, SECONDS, "an overrun")
 
-    def test_idle_watches_on_64_shards_cost_each_host_less_than_a_tenth_of_a_core(self) -> None:
+    def test_of_many_idle_watches_on_64_shards_only_the_one_with_a_change_wakes(self) -> None:
         async def use(cluster: harness.Cluster) -> None:
-            pids = [host["pid"] for host in cluster.hosts().values()]
             addresses = cluster.metrics_addresses().values()
 
-            async def await_requests(count: float) -> float:
-                """Until each host has had so many; returns the smallest count."""
-                while (least := min(harness.scrape(at)["areg_watch_requests_total"] for at in addresses)) < count:
-                    await asyncio.sleep(0.5)
-                return least
+            def least_request_count() -> float:
+                return min(harness.scrape(address)["areg_watch_requests_total"] for address in addresses)
 
             async with areg.AsyncClient(cluster.seeds, timeout=SECONDS) as client:
                 watches = [client.watch(f"svc/{i}/", prefix=True) for i in range(WATCH_COUNT)]
@@ -73,12 +68,8 @@ class Costs(unittest.TestCase):
                 for watch in watches:
                     self.assertEqual((await watch.__anext__()).kind, "current")
                     changes.append(asyncio.ensure_future(watch.__anext__()))
-                count = await await_requests(2 * WATCH_COUNT)
-                begun_ns, used_ns = time.monotonic_ns(), [cpu_ns(pid) for pid in pids]
-                await await_requests(count + WATCH_COUNT * (3 if IS_SLOW else 1))  # Each watch asks again after 5 s.
-                share = max(cpu_ns(pid) - ns for pid, ns in zip(pids, used_ns)) / (time.monotonic_ns() - begun_ns)
-                print(f"{share:.1%} of a core for {WATCH_COUNT} watches", end=" ", file=sys.stderr)
-                self.assertLess(share, 0.1)
+                while least_request_count() < 3 * WATCH_COUNT:  # Each watch asks again after 5 s.
+                    await asyncio.sleep(0.5)
                 await client.put("svc/7/web", b"up")
                 self.assertEqual((await changes.pop(7)).key, b"svc/7/web")
                 self.assertEqual([change for change in changes if not change.cancel()], [])

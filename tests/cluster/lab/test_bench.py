@@ -21,35 +21,47 @@ import unittest
 
 import harness
 
+ROUNDING = 1 + 1 / 60  # of a percentile, by its histogram
+
 
 def line_count(path):
     with open(path, "rb") as file:
         return sum(block.count(b"\n") for block in iter(lambda: file.read(1 << 20), b""))
 
 
+def is_lateness_own(result, percentile, count):
+    """
+    `count` operations were at least as late as the percentile. With one outstanding, the generator's own delays cannot
+    overlap, so they fit into the run. The waits for the cluster do overlap, and would not fit.
+    """
+    return count * result["generator"][percentile] <= ROUNDING * 1e9 * result["seconds"]
+
+
 class Truth(unittest.TestCase):
     def assert_hosts_count_the_same(self, cluster, group, counter, kind, *load, asked):
-        """Compare the reported throughput with the hosts' counters, timed by our own clock. Each operation goes to
-        `asked` hosts."""
+        """Compare the reported operations with the hosts' counters, and the reported time with our own clock. Each
+        operation goes to `asked` hosts."""
 
         def count():
             return sum(host["status"][group][counter] for host in cluster.status().values()) / asked
 
-        begin = count()
-        samples = [(time.monotonic(), begin)]
+        begin, begin_s = count(), time.monotonic()
+        samples = []
         child = cluster.bench_begin("--closed", "--no-fill", "--keys", 100, "--run", "2s", *load)
         while child.poll() is None:
-            samples.append((time.monotonic(), count()))
+            samples.append((time.monotonic(), count(), time.monotonic()))
+        process_s = time.monotonic() - begin_s
         result = json.loads(harness.must(harness.finish(child, 30)).stdout)
         harness.wait_until(lambda: count() == count(), 10, "nothing is under way any more")
         end = count()
         self.assertAlmostEqual(end - begin, result[kind]["ok"], delta=0.1 * result[kind]["ok"])
-        # From the last sample before the load to the first that counts all but the final operations in flight.
-        begin_s = max(when for when, seen in samples if seen <= begin)
-        end_s = min([when for when, seen in samples if seen > end - result["clients"]] or [samples[-1][0]])
-        at_hosts = (end - begin) / (end_s - begin_s)
-        print(f"{kind}s: {result[kind]['per_second']:.0f}/s here, {at_hosts:.0f}/s at the hosts")
-        self.assertAlmostEqual(at_hosts, result[kind]["per_second"], delta=0.1 * result[kind]["per_second"])
+        # The load lasts at least from the first to the last sample that was certainly taken during it.
+        in_flight = 10 * result["clients"]
+        during = [(asked_s, answered_s) for asked_s, seen, answered_s in samples if begin < seen < end - in_flight]
+        counted_s = during[-1][0] - during[0][1] if during else 0
+        reported_s = result[kind]["ok"] / result[kind]["per_second"]
+        print(f"{kind}s: reported for {reported_s:.2f} s, counted for {counted_s:.2f} s, run in {process_s:.2f} s")
+        self.assertTrue(counted_s <= reported_s <= process_s)
 
     def test_the_throughput_of_a_closed_loop_is_what_the_hosts_count(self):
         with harness.Cluster(hosts=3, code="repl:3", name="throughput", sync="none") as cluster:
@@ -77,13 +89,15 @@ class Omission(unittest.TestCase):
     OPS = 2000
 
     def read_during_a_stall(self, cluster, *load):
-        """The reads of a load during which two of three hosts are paused."""
+        """Pause two of three hosts under load. Returns the report, all reads, and how many began in the pause."""
         history = cluster.dir / f"{load[0]}.jsonl"
         child = cluster.bench_begin("--mix", "c", "--keys", 10, "--clients", 1, "--run", "1h", "--history", history,
                                     *load)  # fmt: skip
         harness.wait_for_progress(history, ["read"])
         cluster.pause("s2", "s3")
+        paused_ns = time.monotonic_ns()
         time.sleep(self.STALL_S)
+        resumed_ns = time.monotonic_ns()
         cluster.resume("s2", "s3")
         harness.wait_until(lambda: line_count(history) > self.OPS, 60, f"{self.OPS} operations")
         result = cluster.bench_end(child)
@@ -93,21 +107,24 @@ class Omission(unittest.TestCase):
         print(f"{load[0]}: of {reads['ops']} reads, p50 {reads['p50_ns'] / 1e6:.1f} ms, "
               f"p99.9 {reads['p999_ns'] / 1e6:.1f} ms, the slowest {reads['max_ns'] / 1e6:.1f} ms")  # fmt: skip
         self.assertGreater(reads["max_ns"], 0.9e9 * self.STALL_S)
-        return result
+        operations = [each for each in harness.read_history(history) if each["op"] == "read"]
+        return result, operations, sum(paused_ns < each["start_ns"] < resumed_ns for each in operations)
 
     def test_a_closed_loop_hides_a_stall_from_all_but_one_of_its_operations(self):
         with harness.Cluster(hosts=3, code="repl:3", name="closed") as cluster:
-            reads = self.read_during_a_stall(cluster, "--closed")["read"]
-            self.assertLess(reads["p999_ns"], 0.5e9 * self.STALL_S)
+            result, reads, stalled_count = self.read_during_a_stall(cluster, "--closed")
+            self.assertLessEqual(stalled_count, 1)
+            latencies = sorted(each["end_ns"] - each["start_ns"] for each in reads)
+            self.assertLessEqual(result["read"]["p999_ns"], ROUNDING * latencies[-2])
 
     def test_an_open_loop_shows_a_stall_to_all_that_were_due(self):
         with harness.Cluster(hosts=3, code="repl:3", name="open") as cluster:
             # One client with one operation outstanding, too; a quarter of two thousand are due while nobody answers.
-            result = self.read_during_a_stall(cluster, "--rate", 500)
+            result, _, _ = self.read_during_a_stall(cluster, "--rate", 500)
             reads = result["read"]
             self.assertGreater(reads["p999_ns"], 0.9e9 * self.STALL_S)
             # The cluster caused the wait, not the generator.
-            self.assertLess(result["generator"]["late_p99_ns"], reads["p999_ns"] / 2)
+            self.assertTrue(is_lateness_own(result, "late_p99_ns", reads["ok"] // 100), result)
 
 
 class Generator(unittest.TestCase):
@@ -129,7 +146,7 @@ class Generator(unittest.TestCase):
         with harness.Cluster(hosts=3, code="rs:3,1", name="slots") as cluster:
             # Far more is due than one outstanding operation can do: nearly all of it waits for its turn.
             result = cluster.bench("--mix", "w", "--rate", 100000, "--clients", 1, "--depth", 1, "--ops", 300)
-            self.assertGreater(result["write"]["p50_ns"], 5 * result["generator"]["late_p50_ns"])
+            self.assertTrue(is_lateness_own(result, "late_p50_ns", result["write"]["ok"] // 2), result)
 
 
 class Operations(unittest.TestCase):
@@ -240,6 +257,13 @@ class Comparison(unittest.TestCase):
         case = "2 puts of 4 MiB at once, slow links"
         self.assertGreater(rows[case, "seconds"][0], 0.2)  # fragments of a third, at 12.5 MB/s for each host
         self.assertGreater(rows[case, "bytes sent for each byte"][0], 4 / 3)  # a quorum has its fragments
+
+    def test_urgent_writes_are_compared_with_one_that_has_no_deadline(self):
+        rows = self.compare("--cases", "deadlines")
+        self.assertEqual([beside.split(":")[0] for _, beside in rows.values()], ["put without"] * 2)
+
+    def test_the_traffic_of_idle_hosts_and_the_cost_of_idle_watches_are_measured(self):
+        self.assertEqual(len(self.compare("--cases", "idle,watch")), 2 + 2)
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import subprocess
 import sys
 import tempfile
 import threading
+import time
 import urllib.request
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -169,6 +170,32 @@ def case_hosts(bench: Comparison) -> None:
             cluster.settle()
         results = bench.in_turns(sides, put_and_get, times=7)  # The ratio of a single round varies by about 0.1.
     bench.add_sides("put and get 4 KiB, one at a time, 24 hosts", "CPU ms", "cpu_ms_op", results, at_most=1.3)
+
+
+def loopback_bytes() -> int:
+    """With the headers of TCP and IP."""
+    return int(Path("/sys/class/net/lo/statistics/tx_bytes").read_text())
+
+
+def idle_traffic(bench: Comparison, host_count: int) -> list[float]:
+    """In kB/s for each host. The first rounds may contain the surveys that follow a start."""
+    seconds, rates = 4 * bench.options.seconds, []
+    with bench.areg("idle", HOSTS=str(host_count), UP=f"--shards {4 * host_count}", SYNC="none").fresh():
+        for _ in range(bench.options.repeat):
+            before = loopback_bytes()
+            time.sleep(seconds)
+            rates.append((loopback_bytes() - before) / seconds / host_count / 1e3)
+    return rates
+
+
+def case_idle(bench: Comparison) -> None:
+    """the traffic of an idle host among 64: beside one among 32; nothing else may use the loopback interface"""
+    count = 5 if bench.options.quick else 32
+    few, many = idle_traffic(bench, count), idle_traffic(bench, 2 * count)
+    bench.add(f"an idle host among {count}", "kB/s", few, at_most=62.5)
+    # In a small cluster, each host talks to all others.
+    goal = {} if bench.options.quick else {"at_most": 1.2}
+    bench.add(f"an idle host among {2 * count}", "kB/s", many, (f"among {count}", few), **goal)
 
 
 # ---------------------------------------------------------------- export and import

@@ -6,10 +6,11 @@ import socket
 import time
 
 from clusters import Cluster, Point, all_fresh, fail
-from comparison import Comparison, size_text
+from comparison import Comparison, column, size_text
 
 SMALL = (256, 100, "-c", 1, "-a", 0)  # size, keys and flags
 SETTLED_SECONDS, SETTLED_BYTES = 0.3, 10000  # Hosts always exchange a few bytes.
+LINK_BYTES_PER_S = 12_500_000
 
 
 def add_small_beside_large(bench: Comparison, clusters: dict[str, Cluster], title: str, small: str, large: str,
@@ -66,7 +67,8 @@ def case_slow(bench: Comparison) -> None:
         point = cluster.measure("fill", size, count, "-c", count)
         return point | {"sent": (received_bytes(cluster) - before) / (count * size)}
 
-    clusters = bench.builds("slow", "areg-slow", LINKS=f"{bench.options.prefix}/bin/areg-links")
+    links = f"{bench.options.prefix}/bin/areg-links"
+    clusters = bench.builds("slow", "areg-slow", LINKS=links, BANDWIDTH=str(LINK_BYTES_PER_S))
     with contextlib.ExitStack() as stack:
         for cluster in clusters.values():
             cluster.settings = cluster.settings | {"PORTS": free_ports(5)}
@@ -74,6 +76,8 @@ def case_slow(bench: Comparison) -> None:
         results = bench.in_turns(clusters, put_all)
         case = f"{count} puts of {size_text(size)} at once, slow links"
         bench.add_sides(case, "seconds", "secs", results)
+        seconds, least = column(results["areg"], "secs"), count * size / 3 / LINK_BYTES_PER_S  # a third for each host
+        bench.add(case, "seconds for the links", seconds, ("their minimum", [least] * len(seconds)), at_most=3)
         bench.add_sides(case, "bytes sent for each byte", "sent", results)
         bench.add_sides("small gets alone, slow links", "p99 ms", "p99_ms", bench.load(clusters, "get", *SMALL))
         for throttle in ("off", "on"):

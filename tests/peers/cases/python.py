@@ -1,17 +1,18 @@
-"""The Python package."""
+"""The Python package, and features that are measured through it."""
 
 import json
+import subprocess
 import sys
 from pathlib import Path
 
-from clusters import HERE, ROOT, Cluster, Point, fail, run
+from clusters import HERE, PEERS_TMP, ROOT, Cluster, Point, fail, run
 from comparison import Comparison, column
 
 
-def run_script(name: str, cluster: Cluster, package: Path, prefix: Path) -> Point:
+def run_script(name: str, cluster: Cluster, package: Path, prefix: Path, *arguments: object) -> Point:
     variables = {"PYTHONPATH": str(package), "AREG_LIBRARY": f"{prefix}/lib/libareg.so.0"}
     variables["AREG_SEEDS"] = cluster.seeds()
-    point: Point = json.loads(run(sys.executable, "-B", HERE / name, variables=variables))
+    point: Point = json.loads(run(sys.executable, "-B", HERE / name, *arguments, variables=variables))
     return point
 
 
@@ -40,8 +41,30 @@ def case_python(bench: Comparison) -> None:
 
 
 def case_watch(bench: Comparison) -> None:
-    """the time from a put's return to its event: beside a get"""
+    """the time from a put's return to its event: beside a get; and the hosts' CPU time for 10,000 idle watches"""
     with bench.areg("watch", UP="--transactional").fresh() as cluster:
         arguments = "watch_delay.py", cluster, ROOT / "python", bench.options.prefix
         rounds = [run_script(*arguments) for _ in range(bench.options.repeat)]
     bench.add("event of a watch", "median ms", column(rounds, "event_ms"), ("get", column(rounds, "get_ms")), at_most=2)
+    count = 100 if bench.options.quick else 10_000
+    with bench.areg("idle-watches", CODE="repl:3", UP="--shards 64", SYNC="none").fresh() as cluster:
+        point = run_script("idle_watches.py", cluster, ROOT / "python", bench.options.prefix, count, *cluster.pids())
+    bench.add(f"{count:,} idle watches, 64 shards", "% of a core on a host", [point["percent"]], at_most=10)
+
+
+def case_deadlines(bench: Comparison) -> None:
+    """a put and a transaction with deadlines, among 32 bulk writers on disks of 20 MB/s: beside a put without one"""
+    layer = PEERS_TMP / "disk_layer.so"
+    run("cc", "-D_GNU_SOURCE", "-shared", "-fPIC", "-o", layer, ROOT / "tests/cluster/disk_layer.c")
+    disk = {"LD_PRELOAD": str(layer), "DISK_BYTES_PER_S": "20000000"}
+    with bench.areg("deadlines", CODE="repl:3", UP="--transactional", SYNC="none", **disk).fresh() as cluster:
+        load = "--mix", "w", "--clients", 32, "--keys", 1000, "--value", "300KiB", "--run", "1h", "--timeout", "30s"
+        with subprocess.Popen(cluster.lab("bench", "--json", *load), stdout=subprocess.DEVNULL) as bulk:
+            try:
+                arguments = "urgent_writes.py", cluster, ROOT / "python", bench.options.prefix
+                rounds = [run_script(*arguments) for _ in range(bench.options.repeat)]
+            finally:
+                bulk.terminate()
+    without = "put without", column(rounds, "without_ms")
+    bench.add("put with a deadline, beside bulk writes", "median ms", column(rounds, "put_ms"), without, at_most=0.5)
+    bench.add("the same for a transaction", "median ms", column(rounds, "transaction_ms"), without, at_most=1)

@@ -250,7 +250,7 @@ static void a_link_carries_no_more_than_it_may_and_not_much_less(void **state)
     const double seconds = (double)(clock_ns() - begin_ns) / 1e9;
     const double least = (double)PAIR_COUNT * PAIR_BYTES / RATE;
     print_message("%.3f s, at least %.3f s\n", seconds, least);
-    assert_true(seconds > 0.97 * least && seconds < 3 * least);
+    assert_true(seconds > 0.97 * least); /* The benchmark `slow` has the upper limit. */
     free(bytes);
     for (unsigned i = 0; i < PAIR_COUNT; i++)
         close_pair(pairs[i]);
