@@ -676,5 +676,11 @@ def start_genesis(stack, cluster, addresses, *flags, listen=None, **options):
         data = cluster.dir / host
         data.mkdir()
         keys = key_flags(cluster.dir, host) if cluster.is_secure else []
-        hosts[host] = stack.enter_context(Aregd(genesis, host, data, address, *flags, *keys))
+        hosts[host] = Aregd(genesis, host, data, address, *flags, *keys)
+        stack.callback(hosts[host].kill)
+        if not listen:
+            hosts[host].start()
+    if listen:  # Behind a proxy, a missing host looks silent. One by one, each host would wait for the next in vain.
+        for aregd, read_fd in [(aregd, aregd.begin()) for aregd in hosts.values()]:
+            aregd.await_ready(read_fd)
     return hosts
