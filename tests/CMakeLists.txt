@@ -22,15 +22,15 @@ include(tiers.cmake)
 # Unit tests are quick. These lists give them their options (see tiers.cmake); a folder stands for all its tests.
 set(unit_tests_BACKGROUND
     codec net.link net.wire client.dap client.engine client.log client.map client.txn server.dap server.tasks
-    reconfig sim lab.scale)
+    server.store.store_faults server.store.store_power reconfig sim lab.experiment lab.scale)
 # Sanitizers make these much slower and add nothing, because the other tests cover the same code.
 set(unit_tests_NO_SANITIZER
     reconfig.plan.advice sim.costs sim.latency sim.latency_reconfig sim.nemesis sim.plant sim.plant_reconfig
     sim.reconfigurer sim.restores)
 # In the suite, the sanitizers see the code of these in sim.campaign and in the scenarios.
 set(unit_tests_LONG_WITH_SANITIZER
-    client.dap.treas_rule lab.scale.scale sim.decisions sim.expiry sim.history.value_order sim.history.version_order
-    sim.objects sim.roles sim.run sim.study sim.transactions)
+    client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale sim.decisions sim.expiry sim.history.value_order
+    sim.history.version_order sim.objects sim.roles sim.run sim.sessions sim.study sim.transactions)
 
 function(unit_test_options test result)
     set(options)
@@ -89,7 +89,7 @@ endforeach()
 # Unit tests with more seeds, rounds or hosts.
 areg_test(unit.server.store.store_damage.long long NO_SANITIZER ENVIRONMENT AREG_TEST_ROUNDS=50000
           COMMAND test_server_store_store_damage)
-foreach(name growth nemesis)
+foreach(name growth nemesis plant)
     areg_test(unit.sim.${name}.long long NO_SANITIZER ENVIRONMENT AREG_TEST_SLOW=1 COMMAND test_sim_${name})
 endforeach()
 

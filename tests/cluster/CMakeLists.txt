@@ -220,6 +220,7 @@ cluster_test(allow_list suite SECURE never)
 cluster_test(handshakes suite SECURE never)
 cluster_more(handshakes soak ALONE BUILD asan)
 cluster_test(security suite ALONE SECURE never)
+cluster_more(security long ALONE ENVIRONMENT AREG_TEST_SLOW=1 CASE Crowd)
 cluster_test(security_admin suite LONG_WITH_SANITIZER SECURE never)
 cluster_test(values suite NO_SANITIZER)
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs random seeds for SECONDS, and fails if any run fails. AREG_SEED sets the first seed. Each mode below gets the
 # same time. Without flags, the seed chooses the kind of run; a third of the transactional runs have transactions.
-#   campaign.sh AREG_LAB SECONDS
+#   campaign.sh AREG_LAB SECONDS [FLAG...]
 set -euo pipefail
 seed=${AREG_SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
 modes=(
@@ -20,6 +20,6 @@ echo "AREG_SEED=$seed"
 status=0
 for mode in "${modes[@]}"; do
     read -ra flags <<<"$mode"
-    "$1" sim -q --seed "$seed" --run "$share" "${flags[@]}" || status=$?
+    "$1" sim -q --seed "$seed" --run "$share" "${flags[@]}" "${@:3}" || status=$?
 done
 exit $status

@@ -1,6 +1,6 @@
 """
 Applications that use only the public library (tests/programs/). Each is built against an installed release build, and
-runs on its own cluster; some also run under valgrind and with the thread sanitizer.
+runs on its own cluster; one also runs under valgrind and with the thread sanitizer, and more do with AREG_TEST_SLOW=1.
 """
 
 import pathlib
@@ -113,14 +113,16 @@ class Programs(unittest.TestCase):
         self.use([self.build(PROGRAMS_DIR / "handles.c"), handle_count], seconds_max=300)
 
     def test_the_thread_sanitizer_finds_nothing(self):
-        for source, *arguments in (["plain.c"], ["handles.c", "300"], ["signals.c"], ["children.c"], ["callbacks.cc"]):
+        more = [["handles.c", "300"], ["signals.c"], ["children.c"], ["callbacks.cc"]] if IS_SLOW else []
+        for source, *arguments in (["plain.c"], *more):
             with self.subTest(source):
                 result = self.use([self.build(PROGRAMS_DIR / source, "-fsanitize=thread"), *arguments])
                 self.assertEqual(result.stderr.decode(), "")
 
     def test_valgrind_finds_nothing(self):
         valgrind = ["valgrind", "--quiet", "--leak-check=full", "--error-exitcode=9"]
-        for source, *arguments in (["plain.c"], ["handles.c", "30"], ["callbacks.cc"]):
+        more = [["handles.c", "30"], ["callbacks.cc"]] if IS_SLOW else []
+        for source, *arguments in (["plain.c"], *more):
             with self.subTest(source):
                 result = self.use([*valgrind, self.build(PROGRAMS_DIR / source), *arguments])
                 self.assertEqual(result.stderr.decode(), "")

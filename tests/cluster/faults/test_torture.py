@@ -1,7 +1,7 @@
 """
 Connections that break in every way, again and again, under load: all that clients may see of it is that time passes.
 
-Every run of the suite has 20 s of it. scripts/test.sh --soak has an hour, in which connections are cut more than
+Every run of the suite has 10 s of it. scripts/test.sh --soak has an hour, in which connections are cut more than
 10,000 times.
 """
 
@@ -121,7 +121,7 @@ class Torture(unittest.TestCase):
 
     def test_no_operation_fails_of_broken_connections_and_every_client_soon_goes_on(self):
         random = harness.seeded_random()
-        until = time.monotonic() + harness.load_seconds(20)
+        until = time.monotonic() + harness.load_seconds(10)
         with ProxiedCluster("torture", flags=HOST_FLAGS) as cluster:
             faults = cluster.dir / "faults"  # when they began, in the time of the histories
             cluster.bench("--mix", "w", *LARGE, "--dist", "in-turn", "--ops", 8)

@@ -133,6 +133,7 @@ class Debian(ClientTest):
         self.library("boto3")
 
 
+@harness.slow
 class DebianTls(Debian):
     has_tls = True
 

@@ -314,7 +314,7 @@ class Crowd(SecurityTest):
             is_small = not is_measured or self.memory_mib() - before_mib < self.LEFT_MIB_MAX
             return is_small and self.handshake_count() == 0
 
-        for kind in 2 * list(kinds):
+        for kind in (2 if harness.IS_SLOW else 1) * list(kinds):
             with self.strangers(*kinds[kind]):
                 cost_mib = self.memory_mib() - before_mib
                 count = self.handshake_count()  # through a new connection, which gets in

@@ -59,6 +59,9 @@ static bool find(enum plant plant, const struct sim_options *options, unsigned s
 unsigned plant_find_all(const struct sim_options *options, const unsigned seeds_needed[PLANT_COUNT])
 {
     unsigned missed_count = 0;
+#ifdef __SANITIZE_ADDRESS__
+    skip(); /* A report of the sanitizer would only count as a find, so the other builds show as much. */
+#endif
     printf("  %-24s %6s  %s\n", "planted", "seeds", "found by");
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++) {
         uint64_t seed;

@@ -7,6 +7,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -41,7 +42,8 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
         most_needed = seeds_needed[plant] > most_needed ? seeds_needed[plant] : most_needed;
     const struct sim_options options = {.seed = search_seed()};
-    plant_assert_none_found(&options, (uint64_t)PLANT_SAFETY * most_needed);
+    const uint64_t safety = secure_getenv("AREG_TEST_SLOW") ? PLANT_SAFETY : 2;
+    plant_assert_none_found(&options, safety * most_needed);
 }
 
 static void planted_bugs_have_names(void **state)
