@@ -3,12 +3,15 @@
 #include "client/engine/moved.h"
 #include "client/health/health.h"
 #include "client/health/lost.h"
+#include "client/map/job.h"
+#include "core/minmax.h"
 #include "core/text/json_writer.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define GREETING_NS UINT64_C(500000000)
+#define REGISTER_NS UINT64_C(2000000000)
 enum { LOST_TEXT_BYTES_FIRST = 1024 };
 
 /* ---------------------------------------------------------------- majorities */
@@ -208,15 +211,8 @@ static enum areg_error find_at_unnamed_seeds(struct inquiry *inquiry, struct clu
     return error;
 }
 
-bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
+static void fetch_copy(struct inquiry *inquiry, const struct host_asked *holder)
 {
-    const struct host_asked *holder = NULL;
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-        if (host_is_there(host) && !host_is_foreign(host, inquiry->map->cluster) &&
-            host->hello.copy_serial > (holder ? holder->hello.copy_serial : inquiry->map->serial))
-            holder = host;
-    if (!holder)
-        return false;
     struct direct direct = {.port = inquiry->port};
     struct map *map = NULL;
     direct_add_host(&direct, holder->address, DIRECT_USUAL);
@@ -226,6 +222,37 @@ bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *vie
         port_adopt_map(inquiry->port, map);
     direct_fini(&direct);
     map_unref(map);
+}
+
+/* The job hands the map to the engine. Without a quorum, the view reports the hosts that are missing. */
+static void read_register(struct inquiry *inquiry)
+{
+    const struct map_job_options options = {.goal = MAP_READ,
+                                            .patience_ns = u64_min(inquiry_polling_ns(inquiry), REGISTER_NS)};
+    struct map_job *job;
+    const enum areg_error error = port_run_map_job(inquiry->port, &options, &job);
+    (void)error;
+    map_job_destroy(job, NULL, 0);
+}
+
+/* `aregd --accept-data` may delete a host's copy, and so leave none at all. The host keeps the map's serial number. */
+bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
+{
+    const struct host_asked *holder = NULL;
+    bool has_had_map = false;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
+        if (!host_is_there(host) || host_is_foreign(host, inquiry->map->cluster))
+            continue;
+        has_had_map |= host->hello.map_serial > 0;
+        if (host->hello.copy_serial > (holder ? holder->hello.copy_serial : inquiry->map->serial))
+            holder = host;
+    }
+    if (holder)
+        fetch_copy(inquiry, holder);
+    else if (has_had_map && inquiry->map->serial == 0)
+        read_register(inquiry);
+    else
+        return false;
     return inquiry_update_map(inquiry);
 }
 

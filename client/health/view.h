@@ -30,7 +30,10 @@ enum view_kind {
 enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view) MUST_USE;
 /** Query the hosts of `view->shards`, in place of earlier replies. A shard without a quorum may get further. */
 enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view) MUST_USE;
-/** Take the newest copy of the map that a host has shown into the inquiry. True: the view is outdated by that. */
+/**
+ * Take the newest copy of the map that a host has shown into the inquiry. If hosts know of a map, but none has a copy,
+ * read the register. True: the view is outdated by that.
+ */
 bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *view);
 /** Ask the workers of stuck changes for their lost registers, after hosts_take_facts(). */
 enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view) MUST_USE;

@@ -56,6 +56,20 @@ struct retirement {
     bool has_kept;
 };
 
+static bool note_register(struct slice key, const struct stored_register *found, void *arg)
+{
+    (void)key;
+    (void)found;
+    *(bool *)arg = true;
+    return false;
+}
+
+static enum areg_error find_register(struct store_txn *txn, uint32_t slot, bool *is_found)
+{
+    *is_found = false;
+    return store_register_scan(txn, slot, (struct slice){0}, (struct slice){0}, note_register, is_found);
+}
+
 /* A pending link shows a part in the change, unless it may have come with the copy. */
 static enum areg_error keep_one(struct store_txn *txn, const struct membership *membership,
                                 struct retirement *retirement)
@@ -63,7 +77,12 @@ static enum areg_error keep_one(struct store_txn *txn, const struct membership *
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];
     struct link link;
     struct config next;
-    const enum areg_error error = store_link_get(txn, membership->slot, &link);
+    /* An empty rival of a c0 has lost a founding. To go back to it, the host would forget the map's shard. */
+    bool is_of_use = true;
+    enum areg_error error = retirement->final->index == 0 ? find_register(txn, membership->slot, &is_of_use) : AREG_OK;
+    if (error != AREG_OK || !is_of_use)
+        return error;
+    error = store_link_get(txn, membership->slot, &link);
     if (error != AREG_OK || link.status == LINK_FINALIZED)
         return error;
     const bool is_new = membership->slot > retirement->last_slot;
@@ -156,14 +175,6 @@ enum areg_error keep_release(struct memberships *memberships, struct store_txn *
     return has_released ? keep_forget(txn, shard) : AREG_OK;
 }
 
-static bool note_register(struct slice key, const struct stored_register *found, void *arg)
-{
-    (void)key;
-    (void)found;
-    *(bool *)arg = true;
-    return false;
-}
-
 enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot, bool is_deleted)
 {
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];
@@ -173,9 +184,7 @@ enum areg_error keep_on_drop(struct store_txn *txn, uint32_t slot, bool is_delet
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
     bool keeps = slot <= last_slot;
-    error = keeps || is_deleted
-                ? AREG_OK
-                : store_register_scan(txn, slot, (struct slice){0}, (struct slice){0}, note_register, &keeps);
+    error = keeps || is_deleted ? AREG_OK : find_register(txn, slot, &keeps);
     if (error == AREG_OK && keeps)
         error = store_link_get(txn, slot, &link);
     return error || !keeps ? error : store_kept_put(txn, slot, copy_descriptor(link.descriptor, room));
