@@ -107,10 +107,12 @@ static bool has_room_without(const struct map *map, const struct host_set *lost,
 bool map_can_spare(const struct map *map, const struct host_set *lost, const struct cluster_view *view)
 {
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        /* An edit also places a pool whose creation is not complete. */
+        const bool needs_hosts = map_pool_is_chosen(pool, NULL) || pool->state == POOL_CREATING;
         unsigned count = 0;
         for (unsigned i = 0; i < map->host_count; i++)
             count += map_pool_may_use(map, pool, i) && !host_set_has(lost, i);
-        if (map_pool_is_chosen(pool, NULL) && count < pool->pool.code.n)
+        if (needs_hosts && count < pool->pool.code.n)
             return false;
     }
     return has_room_without(map, lost, view);

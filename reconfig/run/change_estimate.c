@@ -136,7 +136,10 @@ static void check_obstacle(struct change_estimate *estimate, unsigned position, 
     if (!host_is_obstacle(after, position, view, why) || (estimate->before->serial == 0 && problems->count > 0))
         return; /* founding_check() may have named the host already. */
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++) {
-        if (!change_estimate_has_pool(estimate, pool) || map_pool_slot_count(pool, position) == 0)
+        /* An earlier command has reserved such a pool, and may have died. */
+        const bool is_unfinished =
+            pool->state == POOL_CREATING && map_pool_of_shard(estimate->before, pool->pool.shard_first);
+        if (is_unfinished || !change_estimate_has_pool(estimate, pool) || map_pool_slot_count(pool, position) == 0)
             continue;
         if (pool->state == POOL_CREATING)
             problems_add(problems, EXIT_CODE_UNAVAILABLE, "a new pool needs all its members, but %s", why);

@@ -129,6 +129,74 @@ static struct remedy leave_to_rebalancer(const struct cluster_view *view, const 
     return remedy;
 }
 
+/* The step for the hosts that the map wants as members, and that pass this test. Some may not be members yet. */
+static struct remedy name_wanted_hosts(const struct cluster_view *view, enum successor successor,
+                                       bool (*passes)(const struct map *, const struct host_asked *))
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    struct remedy named = {.step = REMEDY_START_HOSTS};
+    for (unsigned i = 0; map && i < view->shards.count; i++) {
+        struct shard guess;
+        struct config wanted;
+        const struct shard *shard = judged_shard(view, i, &guess);
+        if (!shard || !map_wanted_config(map, shard->shard, &wanted))
+            continue;
+        for (const struct member *member = wanted.members; member < wanted.members + wanted.member_count; member++) {
+            const struct host_asked *host = hosts_find(view->hosts, view->host_count, &member->id);
+            if (host && passes(map, host))
+                remedy_add(&named, &(struct remedy){.host_count = 1, .hosts = {{member->id, successor}}});
+        }
+    }
+    return named;
+}
+
+static bool is_away(const struct map *map, const struct host_asked *host)
+{
+    (void)map;
+    return !host_is_there(host);
+}
+
+static bool is_denying(const struct map *map, const struct host_asked *host)
+{
+    (void)map;
+    return host->denial;
+}
+
+static bool has_new_directory(const struct map *map, const struct host_asked *host)
+{
+    const uint64_t incarnation = map->hosts[map_host_index(map, &host->id)].incarnation;
+    return host_is_there(host) && incarnation != 0 && incarnation != host->hello.incarnation;
+}
+
+/* A rescue or a change moves each shard to the hosts that the map wants, and needs them all. */
+static struct remedy start_wanted_hosts(const struct cluster_view *view)
+{
+    return name_wanted_hosts(view, SUCCESSOR_OTHER, is_away);
+}
+
+/* A host may be lost right after it was added. No shard misses it, but the rebalancer and `apply` wait for it. */
+static struct remedy add_lost_newcomers(const struct cluster_view *view, struct remedy remedy, enum standing if_down)
+{
+    const bool is_held_up = remedy.step == REMEDY_WAIT_FOR_TRANSFER || remedy.step == REMEDY_REPLACE_HOSTS;
+    if ((!is_held_up && remedy.step != REMEDY_START_HOSTS) || shards_have_unfinished_rescue(&view->shards))
+        return remedy;
+    const struct remedy away = start_wanted_hosts(view);
+    if (remedy.step == REMEDY_START_HOSTS) {
+        remedy_add(&remedy, &away);
+        return remedy;
+    }
+    const bool may_be_gone =
+        if_down == STANDING_GONE && !name_wanted_hosts(view, SUCCESSOR_OTHER, is_denying).host_count;
+    if (away.host_count > 0 && !may_be_gone)
+        return away;
+    const struct remedy emptied = name_wanted_hosts(view, SUCCESSOR_ITSELF, has_new_directory);
+    remedy_add(&remedy, &away);
+    remedy_add(&remedy, &emptied);
+    if (remedy.host_count > 0)
+        remedy.step = REMEDY_REPLACE_HOSTS;
+    return remedy;
+}
+
 /* Commands act on all selected shards, so a step waits while its command would fail in another shard. */
 static unsigned rank_of(const struct cluster_view *view, const struct remedy *remedy, bool is_pending)
 {
@@ -158,27 +226,7 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)
             remedy_add(&chosen, &remedy);
     }
-    return chosen;
-}
-
-/* A rescue moves each shard to the hosts that the map wants, and needs them all. Some may not be members yet. */
-static struct remedy start_wanted_hosts(const struct cluster_view *view)
-{
-    const struct map *map = shards_founded_map(&view->shards);
-    struct remedy missing = {.step = REMEDY_START_HOSTS};
-    for (unsigned i = 0; map && i < view->shards.count; i++) {
-        struct shard guess;
-        struct config wanted;
-        const struct shard *shard = judged_shard(view, i, &guess);
-        if (!shard || !map_wanted_config(map, shard->shard, &wanted))
-            continue;
-        for (const struct member *member = wanted.members; member < wanted.members + wanted.member_count; member++) {
-            const struct host_asked *host = hosts_find(view->hosts, view->host_count, &member->id);
-            if (host && !host_is_there(host))
-                remedy_add(&missing, &(struct remedy){.host_count = 1, .hosts = {{member->id, SUCCESSOR_OTHER}}});
-        }
-    }
-    return missing;
+    return add_lost_newcomers(view, chosen, if_down);
 }
 
 /* The rescue of all selected shards; `needs_rescue` is false if none of them allows one. */

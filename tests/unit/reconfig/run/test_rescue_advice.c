@@ -140,6 +140,50 @@ static void a_wanted_host_that_is_down_is_started_before_a_rescue_names_it(void 
     assert_non_null(strstr(printed(NULL), "next: bring back s6"));
 }
 
+static void a_replacement_names_a_lost_host_that_is_no_member_yet(void **state)
+{
+    (void)state;
+    rescued_open();
+    select_pool("default");
+    map_pool_named(rescued.view.shards.map, "default")->shards[0].members[0] = 5;
+    empty("4");
+    stop("6");
+    assert_non_null(strstr(printed(NULL), "next: bring back s6"));
+    assert_string_equal(advised(), "apply replace s4 s4 replace s6 NEW@ADDRESS");
+    rescued.hosts[5].is_up = true;
+    empty("6");
+    assert_string_equal(advised(), "apply replace s4 s4 replace s6 s6");
+}
+
+static void nobody_is_told_to_wait_for_a_transfer_to_a_lost_host(void **state)
+{
+    (void)state;
+    rescued_open();
+    select_pool("default");
+    for (unsigned i = 0; i < 2; i++)
+        map_pool_named(rescued.view.shards.map, "default")->shards[i].members[0] = 5;
+    stop("1");
+    assert_string_equal(advised(), "progress");
+    stop("6");
+    assert_non_null(strstr(printed(NULL), "next: bring back s6"));
+}
+
+static void a_host_is_not_removed_while_a_pool_in_the_making_needs_it(void **state)
+{
+    (void)state;
+    rescued_open();
+    struct map *map = rescued.view.shards.map;
+    map->pools[0].is_on_all = true;
+    stop("4");
+    assert_string_equal(advised(), "host remove s4");
+    struct map_pool *media = &map->pools[map_pool_named(map, "media") - map->pools];
+    media->state = POOL_CREATING;
+    media->is_on_all = true;
+    media->pool.code = code_plain(6, 1);
+    rescued.view.shards.count--;
+    assert_string_equal(advised(), "apply replace s4 NEW@ADDRESS");
+}
+
 static void a_host_that_serves_is_never_named(void **state)
 {
     (void)state;
@@ -236,6 +280,9 @@ int main(void)
         cmocka_unit_test(a_successor_that_is_lost_too_is_replaced),
         cmocka_unit_test(a_lost_host_is_named_if_the_map_wants_it_as_a_member),
         cmocka_unit_test(a_wanted_host_that_is_down_is_started_before_a_rescue_names_it),
+        cmocka_unit_test(a_replacement_names_a_lost_host_that_is_no_member_yet),
+        cmocka_unit_test(nobody_is_told_to_wait_for_a_transfer_to_a_lost_host),
+        cmocka_unit_test(a_host_is_not_removed_while_a_pool_in_the_making_needs_it),
         cmocka_unit_test(a_host_that_serves_is_never_named),
         cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
         cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
