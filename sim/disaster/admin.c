@@ -1,5 +1,6 @@
 #include "sim/disaster/admin.h"
 
+#include "core/map_pools.h"
 #include "core/text/append.h"
 #include "reconfig/run/next_step.h"
 #include "sim/disaster/commands.h"
@@ -60,15 +61,16 @@ static void renew(struct sim *sim, uint32_t host_index)
     host_renew(sim, host_index);
 }
 
-/* The hosts that cannot be new to the cluster. A former member can. */
+/* The hosts that cannot be new to the cluster. Without a map, a former member can. */
 static uint64_t find_taken(const struct person *admin, const struct advised_command *advised)
 {
     const struct sim *sim = admin->sim;
+    const struct map *map = shards_founded_map(&admin->view.shards);
     const struct shard *shard = &admin->view.shards.at[0];
     const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
     uint64_t hosts = 0;
     for (uint32_t i = 0; i < sim->host_count; i++)
-        if (config_member_index(last, &sim->hosts[i].id) >= 0)
+        if ((map ? map_host_index(map, &sim->hosts[i].id) : config_member_index(last, &sim->hosts[i].id)) >= 0)
             hosts |= disaster_bit(i);
     for (const struct advised_host *host = advised->hosts; host < advised->hosts + advised->host_count; host++) {
         hosts |= disaster_bit(host_of_id(sim, &host->id));
@@ -84,8 +86,10 @@ static uint32_t find_newcomer(struct sim *sim, uint32_t host_index, uint64_t tak
     const uint64_t first = random_below(&sim->random, sim->host_count);
     for (uint32_t i = 0; i < sim->host_count; i++) {
         const uint32_t spare = (uint32_t)((first + i) % sim->host_count);
-        if (spares >> spare & 1)
+        if (spares >> spare & 1) {
+            sim->hosts[spare].has_left = false;
             return spare;
+        }
     }
     if (!sim->hosts[host_index].is_lost || !nemesis_may_renew(sim, host_index))
         return PROCESS_NONE;
@@ -113,7 +117,7 @@ static uint32_t prepare_successor(struct sim *sim, const struct advised_host *ho
 
 /* ---------------------------------------------------------------- commands */
 
-/* The only shard needs a code for the members that are left. */
+/* Without a map, the only shard needs a code for the members that are left. */
 static void shrink_code(const struct person *admin, struct change *change)
 {
     const struct shard *shard = &admin->view.shards.at[0];
@@ -126,6 +130,39 @@ static void shrink_code(const struct person *admin, struct change *change)
     reconfigurer_fit_code(&wish);
     change->has_code = true;
     change->code = wish.code;
+}
+
+/* The hosts that a pool of the map has left after this change. */
+static unsigned count_left(const struct map *map, const struct map_pool *pool, const struct change *change)
+{
+    unsigned count = map_pool_host_count(map, pool);
+    for (const struct host_change *host = change->hosts; host < change->hosts + change->host_count; host++) {
+        const int position = map_host_index(map, &host->out);
+        count -= host->kind == HOST_REMOVE && position >= 0 && map_pool_may_use(map, pool, (unsigned)position);
+    }
+    return count;
+}
+
+/* Pools with too few hosts get smaller codes: by `pool set`, or by the one --code of a rescue. */
+static void shrink_pools(const struct person *admin, struct typed_command *typed)
+{
+    const struct map *map = admin->view.shards.map;
+    struct change *change = &typed->change;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        struct wish wish = {.kind = pool->pool.kind, .code = pool->pool.code};
+        wish.count = pool->shards && pool->pool.shard_first != MAP_SHARD ? count_left(map, pool, change) : 0;
+        if (wish.count == 0 || wish.count >= pool->pool.code.n)
+            continue;
+        reconfigurer_fit_code(&wish);
+        if (typed->verb != VERB_RESCUE) {
+            struct sim_edit edit = {.kind = EDIT_SET_CODE, .pool = pool->pool};
+            edit.pool.code = wish.code;
+            (void)editors_run(admin->sim, &edit);
+        } else if (!change->has_code || wish.count < change->code.n) {
+            change->has_code = true;
+            change->code = code_can_decide(wish.code) ? wish.code : code_plain(wish.count, 1);
+        }
+    }
 }
 
 /* A host for which there is no successor is removed. */
@@ -151,15 +188,20 @@ static struct typed_command fill_in(const struct person *admin, const struct adv
         if (!host_id_equal(&change->in, &change->out))
             memcpy(change->in_address, sim->hosts[successor].address, sizeof change->in_address);
     }
-    if (lacks_successor)
+    if (lacks_successor && !sim_has_map(sim))
         shrink_code(admin, &typed.change);
+    else if (lacks_successor)
+        shrink_pools(admin, &typed);
     typed.may_force |= typed.verb == VERB_RESCUE && typed.change.has_code && code_tolerance(typed.change.code) == 0;
     return typed;
 }
 
 static void log_command(struct sim *sim, const struct typed_command *typed)
 {
-    static const char *const verbs[] = {[VERB_RESUME] = "resume", [VERB_REPLACE] = "apply", [VERB_RESCUE] = "rescue"};
+    static const char *const verbs[] = {[VERB_RESUME] = "resume",
+                                        [VERB_REPLACE] = "apply",
+                                        [VERB_RESCUE] = "rescue",
+                                        [VERB_HOST_REMOVE] = "host remove"};
     char words[SIM_WHY_BYTES] = "";
     char code[CODE_TEXT_BYTES];
     for (unsigned i = 0; i < typed->change.host_count; i++) {
@@ -202,7 +244,7 @@ static void run_rescue(struct person *admin, const struct advised_command *advis
 {
     struct sim *sim = admin->sim;
     struct typed_command typed = fill_in(admin, advised);
-    typed.on_lost = on_lost;
+    typed.on_lost = advised->on_lost && strcmp(advised->on_lost, "delete") == 0 ? ON_LOST_DELETE : on_lost;
     sim->report->disasters.rescues++;
     sim->report->disasters.with_on_lost += typed.on_lost != ON_LOST_KEEP;
     if (typed.may_force && typed.change.host_count > 0 && random_below(&sim->random, 4) == 0) {
@@ -288,6 +330,7 @@ static void replace_lost(struct person *admin, const struct advice *advice)
     }
     expiry_replace_lost(sim);
     transactions_free_lost(sim, PROMPT_NS / MS);
+    disaster_replace_lost(sim);
     if (advice->command.verb != VERB_NONE)
         run_advised(admin, &advice->command);
     else
@@ -450,7 +493,7 @@ static enum remedy_step follow_status(struct person *admin)
 bool admin_recover(struct sim *sim)
 {
     struct person admin = {.sim = sim, .prefers_older = random_below(&sim->random, 2), .wait_ns = SECOND};
-    sim_pass(sim, draw_scale(sim, 1 * MS, 3 * SECOND));
+    sim_pass(sim, draw_scale(sim, 1 * MS, sim_has_map(sim) ? 20 * SECOND : 3 * SECOND));
     const enum remedy_step step = follow_status(&admin);
     view_drop(&admin.view);
     if (step == REMEDY_START_OVER)

@@ -3,6 +3,7 @@
 #include "client/health/settle.h"
 #include "client/port/direct.h"
 #include "reconfig/run/apply.h"
+#include "reconfig/run/edit.h"
 #include "reconfig/run/rescue.h"
 #include "reconfig/run/resume.h"
 #include "sim/inside.h"
@@ -40,7 +41,7 @@ struct command {
 static void interrupt(const struct command *command)
 {
     struct sim *sim = command->port.sim;
-    const uint64_t dice = random_below(&sim->random, 3);
+    const uint64_t dice = sim_has_map(sim) ? 0 : random_below(&sim->random, 3);
     const uint64_t hosts = random_next(&sim->random);
     if (dice == 0)
         process_crash(sim, command->port.client_index);
@@ -60,14 +61,15 @@ static void interrupt(const struct command *command)
 static void draw_mishap(struct command *command, const struct sim_change *change)
 {
     struct sim *sim = command->port.sim;
-    workload_allow(sim, sim->options.op_count / 8);
+    if (!sim_has_map(sim))
+        workload_allow(sim, sim->options.op_count / 8);
     if (command->mishap != MISHAP_NONE)
         return;
     command->change = change;
     if (command->typed->may_be_interrupted && random_below(&sim->random, 1 + sim->sequences.count) == 0) {
         command->mishap = MISHAP_INTERRUPTION;
         command->due_ns = sim->now_ns + draw_between(sim, 0, 30 * sim->weather.delay_max_ns + 200 * MS);
-    } else if (change->goal == RECONFIGURE_CHANGE) {
+    } else if (change->goal == RECONFIGURE_CHANGE && !sim_has_map(sim)) {
         command->mishap = MISHAP_TO_HIDE;
     }
 }
@@ -213,6 +215,8 @@ static void check_members(struct sim *sim, const struct typed_command *typed, co
 {
     for (uint32_t i = 0; i < sim->sequences.count; i++) {
         const struct sequence *sequence = sequence_at(sim, i);
+        if (sim_has_map(sim) && !maps_is_ready(sim, sequence->shard))
+            continue;
         const uint32_t number = sequence_base(sequence);
         const struct sim_config *config = sim->configs[number];
         for (unsigned j = 0; j < config->config.member_count; j++) {
@@ -234,7 +238,7 @@ static void check_success(struct sim *sim, const struct typed_command *typed, ui
 {
     if (!typed->pool)
         check_members(sim, typed, "a command has succeeded");
-    if (typed->verb == VERB_RESUME && sim->sequence->base + 1 < known_count)
+    if (typed->verb == VERB_RESUME && !sim_has_map(sim) && sim->sequence->base + 1 < known_count)
         broken(sim, "result", "resume has succeeded, but %s is still pending",
                sequence_describe(sim, sequence_last(sim->sequence)).text);
 }
@@ -252,16 +256,27 @@ static void check_consent(struct sim *sim, const struct typed_command *typed, en
 
 /* ---------------------------------------------------------------- commands that change */
 
+static enum exit_code remove_hosts(struct edit *edit)
+{
+    const struct change *change = edit->arg;
+    bool is_made = true;
+    for (unsigned i = 0; i < change->host_count && is_made; i++)
+        is_made = map_edit_remove_host(&edit->made, &change->hosts[i].out);
+    return edit_verdict(edit, is_made);
+}
+
 static enum exit_code run_procedure(struct admin *admin, const struct typed_command *typed)
 {
+    static const struct edit_flags flags = {.reason = ""};
     if (typed->verb == VERB_RESCUE)
         return rescue_run(admin, &(struct rescue_request){.change = typed->change,
                                                           .may_force = typed->may_force,
                                                           .on_lost = typed->on_lost});
     if (typed->verb == VERB_RESUME)
         return resume_run(admin, (struct pace){.sets_paused = true});
-    return apply_carry_out(
-        &(struct apply){.admin = admin, .flags = &(struct edit_flags){.reason = ""}, .change = typed->change});
+    if (typed->verb == VERB_HOST_REMOVE)
+        return edit_run(&(struct edit){.admin = admin, .flags = &flags, .make = remove_hosts, .arg = &typed->change});
+    return apply_carry_out(&(struct apply){.admin = admin, .flags = &flags, .change = typed->change});
 }
 
 enum exit_code commands_run(struct sim *sim, const struct typed_command *typed)

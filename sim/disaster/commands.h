@@ -14,7 +14,7 @@ struct sim;
 
 /** An advised command, after the admin has filled in the new hosts. */
 struct typed_command {
-    enum advised_verb verb; /* VERB_RESCUE, VERB_RESUME, or VERB_REPLACE for any `apply` */
+    enum advised_verb verb; /* VERB_RESCUE, VERB_RESUME, VERB_HOST_REMOVE, or VERB_REPLACE for any `apply` */
     struct change change;
     const char *pool; /* NULL: all */
     bool may_force;

@@ -1,23 +1,14 @@
 /*
  * The disaster of a run with a map (docs/research/simulator.md, "Disasters"). It strikes at the end of the run, when
- * clients are idle, but the hosts may be rebalancing. The admin takes the steps of `areg-reconfig rescue`.
+ * clients are idle, but the hosts may be rebalancing. admin.c recovers from it.
  */
 #include "core/lineage.h"
-#include "reconfig/plan/map_edit.h"
-#include "server/dap/serial.h"
+#include "sim/disaster/admin.h"
 #include "sim/inside.h"
 #include "sim/subjects/floors.h"
 
-#include <stdlib.h>
-
-#define LOOK_NS (2 * SECOND)
-#define TIMEOUT_NS (10 * SECOND)
-
 /* Keys expire during the rescue or after it, but not during the strike. */
 enum { TTL_MS = 30000 };
-
-/* The first commands may die at any step. One of the later ones must succeed. */
-enum { DOOMED_COUNT_MAX = 2, COMMAND_COUNT_MAX = 8 };
 
 /* ---------------------------------------------------------------- lost hosts */
 
@@ -109,46 +100,26 @@ static bool may_lose(struct sim *sim, uint32_t host_index)
     return true;
 }
 
-static bool is_in_map(const struct sim *sim, uint32_t host_index)
-{
-    return map_host_index(sim->maps.latest, &sim->hosts[host_index].id) >= 0;
-}
-
-/* The host itself with an empty disk, a spare host, or none. */
-static uint32_t draw_successor(struct sim *sim, const struct sim_rescue *rescue, uint32_t host_index)
-{
-    const uint64_t dice = random_below(&sim->random, 3);
-    const uint32_t spare = sim->options.host_count + rescue->named.host_count;
-    if (dice == 0 && nemesis_may_renew(sim, host_index)) {
-        host_renew(sim, host_index);
-        return host_index;
-    }
-    if (dice != 1 || spare >= sim->host_count || !host_is_well(sim, spare) || is_in_map(sim, spare))
-        return PROCESS_NONE;
-    sim->hosts[spare].has_left = false;
-    return spare;
-}
-
-static void lose_hosts(struct sim *sim, struct sim_rescue *rescue)
+static void lose_hosts(struct sim *sim)
 {
     for (uint64_t count = draw_between(sim, 2, 8); count > 0; count--) {
         const uint32_t host_index = (uint32_t)random_below(&sim->random, sim->host_count);
-        if (!is_in_map(sim, host_index) || disaster_is_named(sim, &rescue->named, host_index) ||
+        if (map_host_index(sim->maps.latest, &sim->hosts[host_index].id) < 0 || !host_is_well(sim, host_index) ||
             !may_lose(sim, host_index))
             continue;
         trace_note(sim, "%s loses its disk", host_name(sim, host_index));
         host_crash(sim, host_index);
         sim->hosts[host_index].is_lost = true;
-        rescue->successors[rescue->named.host_count] = draw_successor(sim, rescue, host_index);
-        rescue->named.hosts[rescue->named.host_count++] = sim->hosts[host_index].id;
+        if (random_below(&sim->random, 3) == 0 && nemesis_may_renew(sim, host_index))
+            host_renew(sim, host_index);
+        sim->report->disasters.with_lost_hosts = 1;
     }
-    sim->report->disasters.with_lost_hosts = rescue->named.host_count > 0;
 }
 
 /* ---------------------------------------------------------------- restores */
 
 /* If `are_staggered`, the map is edited between the copies. These edits leave all configurations as they are. */
-static void restore(struct sim *sim, struct sim_rescue *rescue, bool are_staggered)
+static void restore(struct sim *sim, bool are_staggered)
 {
     const uint64_t first = random_below(&sim->random, sim->host_count);
     uint64_t hosts = 0;
@@ -160,197 +131,11 @@ static void restore(struct sim *sim, struct sim_rescue *rescue, bool are_stagger
         hosts |= disaster_bit(host_index);
         if (are_staggered && random_below(&sim->random, 2))
             editors_run(sim, &(struct sim_edit){.kind = sim->maps.latest->is_paused ? EDIT_RESUME : EDIT_PAUSE});
+        disaster_let_work(sim);
     }
+    disaster_prepare(sim);
     disaster_restore(sim, hosts, hosts);
-    rescue->restored_count = sim->config_count;
-    rescue->named.may_force = true;
     sim->report->disasters.with_restore = 1;
-}
-
-/* ---------------------------------------------------------------- the edit */
-
-bool map_disaster_apply(const struct sim *sim, const struct sim_rescue *rescue, struct map_edit *edit)
-{
-    for (unsigned i = 0; i < rescue->recoded_count; i++)
-        if (!map_edit_set_code(edit, rescue->recoded[i].name, rescue->recoded[i].code))
-            return false;
-    for (unsigned i = 0; i < rescue->named.host_count; i++) {
-        const struct host_id *id = &rescue->named.hosts[i];
-        const int position = map_host_index(edit->map, id);
-        if (position < 0)
-            continue;
-        const bool is_replaced = rescue->successors[i] != PROCESS_NONE && edit->map->hosts[position].weight > 0;
-        const struct map_host host =
-            is_replaced ? editor_describe_host(sim, rescue->successors[i], 0) : (struct map_host){0};
-        if (!(is_replaced ? map_edit_replace_host(edit, id, &host) : map_edit_remove_host(edit, id)))
-            return false;
-    }
-    return true;
-}
-
-/* The newest copy of any host. Also finds the largest serial number that a host has seen. */
-static const struct map *ask_hosts(const struct sim *sim, struct sim_rescue *rescue)
-{
-    const struct map *newest = NULL;
-    for (const struct sim_host *host = sim->hosts; host < sim->hosts + sim->host_count; host++) {
-        uint64_t serial;
-        if (!host->snapshot)
-            continue;
-        struct store_txn *txn = host_begin(host, STORE_READ);
-        CHECK(serial_get(txn, &serial) == AREG_OK);
-        store_abort(txn);
-        rescue->serial = u64_max(rescue->serial, serial);
-        if (!newest || host->snapshot->map->serial > newest->serial)
-            newest = host->snapshot->map;
-    }
-    return newest;
-}
-
-/* A pool with too few hosts gets a smaller code, as the command advises. NULL: the edit is refused. */
-static struct map *make_draft(struct sim *sim, struct sim_rescue *rescue)
-{
-    static struct map_edit edit;
-    const struct map *base = ask_hosts(sim, rescue);
-    const struct sim_edit wish = {.kind = EDIT_RESCUE, .rescue = rescue};
-    rescue->recoded_count = 0;
-    while (!editor_draft(sim, sim->options.client_count, &wish, base, &edit)) {
-        if (!edit.short_pool || rescue->recoded_count == POOL_COUNT_MAX) {
-            broken(sim, "remedy", "the rescue is refused: %.300s", edit.why);
-            break;
-        }
-        struct pool *pool = &rescue->recoded[rescue->recoded_count++];
-        *pool = edit.short_pool->pool;
-        pool->code = code_like(pool->code, edit.short_count);
-        map_edit_fini(&edit);
-    }
-    struct map *draft = sim->is_broken ? NULL : map_ref(edit.map);
-    map_edit_fini(&edit);
-    return draft;
-}
-
-/* ---------------------------------------------------------------- one command */
-
-struct command {
-    struct sim_rescue *rescue;
-    struct map *draft;
-    uint64_t death_ns;                /* UINT64_MAX: it does not die */
-    const struct sim_change **latest; /* of each shard, by its position; NULL: the shard needs no rescue */
-    uint32_t shard_count;
-};
-
-static uint32_t last_of(const struct sim_change *change)
-{
-    return change->pending != CONFIG_NONE ? change->pending : change->current;
-}
-
-static bool has_named(const struct sim *sim, const struct sim_rescue *rescue, uint32_t number)
-{
-    return number != CONFIG_NONE && rescue_named(&rescue->named, &sim->configs[number]->config).bits != 0;
-}
-
-/* Returns whether the command is still alive. */
-static bool await_changes(struct sim *sim, const struct command *command, uint32_t open_count)
-{
-    const uint64_t until_ns = u64_min(command->death_ns, sim->now_ns + 6 * TIMEOUT_NS);
-    while (!sim->is_broken && sim->changes.open_count > open_count && sim_step(sim, until_ns))
-        ;
-    return sim->changes.open_count <= open_count && !sim->is_broken;
-}
-
-/* A shard with a named member gets what the draft wants. A restored one is renewed on its hosts. */
-static bool plan(const struct sim *sim, const struct command *command, uint32_t last, struct wish *wish)
-{
-    const struct config *config = &sim->configs[last]->config;
-    struct config wanted;
-    *wish = reconfigurer_wish_of(sim, last);
-    if (last < command->rescue->restored_count)
-        return true;
-    if (command->rescue->named.host_count == 0 || map_is_content_with(command->draft, config))
-        return false;
-    CHECK(map_wanted_config(command->draft, config->shard, &wanted));
-    *wish =
-        (struct wish){.kind = wanted.kind, .code = wanted.code, .delta = wanted.delta, .count = wanted.member_count};
-    for (unsigned i = 0; i < wanted.member_count; i++)
-        wish->hosts[i] = host_of_id(sim, &wanted.members[i].id);
-    return true;
-}
-
-/* Begin one step of a shard, after `before`. Returns the shard's latest change. */
-static const struct sim_change *begin_step(struct sim *sim, const struct command *command, enum reconfigure_goal goal,
-                                           const struct sim_change *before)
-{
-    const struct sim_rescue *rescue = command->rescue;
-    struct rescue order = rescue->named;
-    struct wish wish;
-    order.must_force = before->current < rescue->restored_count;
-    if (!order.must_force && !has_named(sim, rescue, before->current) && !has_named(sim, rescue, before->pending) &&
-        goal == RECONFIGURE_FINISH)
-        return NULL;
-    if (goal == RECONFIGURE_CHANGE && !plan(sim, command, last_of(before), &wish))
-        return before;
-    const struct change_request request = {.goal = goal,
-                                           .wish = &wish,
-                                           .reason = order.may_force ? RESCUE_REASON_FORCED : RESCUE_REASON,
-                                           .expected = last_of(before),
-                                           .timeout_ns = TIMEOUT_NS,
-                                           .rescue = &order,
-                                           .map_serial = rescue->serial};
-    const uint32_t change_index = reconfigurer_submit(sim, sim->options.client_count, &request);
-    return sim->changes.items[change_index];
-}
-
-/* Take one step in all shards at once. Returns whether it has succeeded. */
-static bool run_step(struct sim *sim, struct command *command, enum reconfigure_goal goal)
-{
-    for (uint32_t i = 0; i < command->shard_count && await_changes(sim, command, SIM_DEPTH_MAX); i++)
-        if (command->latest[i])
-            command->latest[i] = begin_step(sim, command, goal, command->latest[i]);
-    bool is_ok = await_changes(sim, command, 0);
-    for (uint32_t i = 0; i < command->shard_count; i++) {
-        const enum areg_error error = command->latest[i] ? command->latest[i]->error : AREG_OK;
-        command->rescue->named.may_force |= error == AREG_EINVAL;
-        is_ok = is_ok && error == AREG_OK;
-    }
-    return is_ok;
-}
-
-/* A look finds the latest configurations also without a quorum, so its error does not count. */
-static bool look(struct sim *sim, struct command *command)
-{
-    for (uint32_t i = 0; i < command->shard_count && await_changes(sim, command, SIM_DEPTH_MAX); i++) {
-        const struct sequence *sequence = sequence_at(sim, i);
-        const struct map_pool *pool = map_pool_of_shard(command->draft, sequence->shard);
-        const struct change_request request = {
-            .goal = RECONFIGURE_LOOK, .expected = sequence->numbers[0], .timeout_ns = LOOK_NS};
-        if (!pool || pool->state != POOL_READY)
-            continue;
-        const uint32_t change_index = reconfigurer_submit(sim, sim->options.client_count, &request);
-        command->latest[i] = sim->changes.items[change_index];
-    }
-    bool is_ok = await_changes(sim, command, 0);
-    for (uint32_t i = 0; i < command->shard_count; i++)
-        is_ok = is_ok && (!command->latest[i] || command->latest[i]->current != CONFIG_NONE);
-    return is_ok;
-}
-
-static bool run_command(struct sim *sim, struct sim_rescue *rescue, bool is_doomed)
-{
-    struct command command = {.rescue = rescue, .death_ns = UINT64_MAX, .shard_count = sim->sequences.count};
-    command.draft = make_draft(sim, rescue);
-    command.latest = calloc(command.shard_count, sizeof(struct sim_change *));
-    CHECK(command.latest != NULL);
-    trace_note(sim, "rescue%s", rescue->named.may_force ? " --force" : "");
-    sim->report->disasters.rescues++;
-    sim->report->disasters.forced += rescue->named.may_force;
-    bool is_ok = command.draft && look(sim, &command);
-    if (is_doomed)
-        command.death_ns = sim->now_ns + draw_between(sim, 0, 40 * sim->weather.delay_max_ns + 100 * MS);
-    is_ok = is_ok && run_step(sim, &command, RECONFIGURE_FINISH) && run_step(sim, &command, RECONFIGURE_CHANGE);
-    is_ok =
-        is_ok && !is_doomed && editors_run(sim, &(struct sim_edit){.kind = EDIT_RESCUE, .rescue = rescue}) == AREG_OK;
-    map_unref(command.draft);
-    free(command.latest);
-    return is_ok;
 }
 
 /* ---------------------------------------------------------------- the outcome */
@@ -368,7 +153,7 @@ static bool has_survived(const struct sim *sim, const struct sim_op *read, struc
     return false;
 }
 
-static void check_register(struct sim *sim, const struct sim_rescue *rescue, uint32_t key_index, struct tag completed)
+static void check_register(struct sim *sim, uint32_t key_index, struct tag completed)
 {
     const struct sim_key *key = &sim->keys[key_index];
     pools_turn_to(sim, 0, key_index);
@@ -376,7 +161,7 @@ static void check_register(struct sim *sim, const struct sim_rescue *rescue, uin
     if (!has_survived(sim, read, completed))
         broken(sim, "survival", "%s: " TAG_FORMAT " had k fragments, but a read ends with %s under " TAG_FORMAT,
                key->text, TAG_ARGUMENTS(completed), error_name(read->error), TAG_ARGUMENTS(read->tag));
-    if (rescue->restored_count > 0 && sim->configs[key->sequence->numbers[0]]->config.kind >= POOL_DECIDED &&
+    if (sim->losses.restored != 0 && sim->configs[key->sequence->numbers[0]]->config.kind >= POOL_DECIDED &&
         read->tag.z < RESCUE_LEAP_Z)
         broken(sim, "force", "the version of %s has not risen after the restore", key->text);
     if (sim_do(sim, 0, CLIENT_PUT, key_index)->error != AREG_OK)
@@ -391,44 +176,38 @@ static void begin_edit(struct sim *sim)
     sim_pass(sim, draw_between(sim, 0, 80 * sim->weather.delay_max_ns + 60 * MS));
 }
 
-static void strike(struct sim *sim, struct sim_rescue *rescue)
+void map_disaster_strike(struct sim *sim)
 {
     const uint64_t dice = random_below(&sim->random, 6);
+    if (dice >= 2)
+        disaster_prepare(sim);
     if (dice > 0)
         begin_edit(sim);
     transactions_leave_intents(sim);
     sim->losses.has_struck = true;
     sim->report->disasters.runs = 1;
     if (dice < 2)
-        restore(sim, rescue, dice == 0);
+        restore(sim, dice == 0);
     else
-        lose_hosts(sim, rescue);
+        lose_hosts(sim);
 }
 
 void map_disaster_run(struct sim *sim)
 {
-    static struct sim_rescue rescue;
-    rescue = (struct sim_rescue){0};
     repairs_await(sim);
     expiry_put_all(sim, TTL_MS);
     if (sim->is_broken)
         return;
-    strike(sim, &rescue);
-    const uint64_t doomed_count = draw_between(sim, 0, DOOMED_COUNT_MAX);
-    bool is_done = false;
-    for (unsigned i = 0; i < COMMAND_COUNT_MAX && !is_done && !sim->is_broken; i++) {
-        process_crash_all(sim, 0);
-        sim_pass(sim, draw_scale(sim, 10 * MS, 20 * SECOND));
-        is_done = run_command(sim, &rescue, i < doomed_count);
-    }
-    if (!is_done)
-        broken(sim, "remedy", "%d rescues have failed without other faults", COMMAND_COUNT_MAX);
+    map_disaster_strike(sim);
+    process_crash_all(sim, 0);
+    if (!admin_recover(sim))
+        broken(sim, "remedy", "status says to give up some shards, although each has enough survivors");
     process_crash_all(sim, 0);
     editors_settle(sim);
     for (uint32_t i = 0; i < sim->key_count && !sim->is_broken; i++)
         if (maps_is_ready(sim, sim->keys[i].sequence->shard) && !tag_is_zero(sim->keys[i].completed) &&
             !sim->keys[i].has_intents)
-            check_register(sim, &rescue, i, sim->keys[i].completed);
+            check_register(sim, i, sim->keys[i].completed);
     pools_turn_to(sim, 0, 0);
     transactions_await(sim);
     expiry_await(sim);

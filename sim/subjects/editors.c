@@ -28,7 +28,7 @@ static const char *const edit_names[] = {
     [EDIT_REPLACE_HOST] = "replace",    [EDIT_SET_WEIGHT] = "set weight",   [EDIT_SET_RACK] = "set rack",
     [EDIT_CREATE_POOL] = "pool create", [EDIT_DELETE_POOL] = "pool delete", [EDIT_SET_CODE] = "set code",
     [EDIT_SET_DELTA] = "set delta",     [EDIT_SET_DECIDED] = "set decided", [EDIT_PAUSE] = "pause",
-    [EDIT_RESUME] = "resume",           [EDIT_MOVE_HOSTS] = "host move",    [EDIT_RESCUE] = "rescue",
+    [EDIT_RESUME] = "resume",           [EDIT_MOVE_HOSTS] = "host move",
 };
 
 static struct sim_editor *editor_of(struct sim *sim, uint32_t client_index)
@@ -44,7 +44,7 @@ static struct map_job *job_of(const struct sim *sim, uint32_t client_index)
 
 /* ---------------------------------------------------------------- edits */
 
-struct map_host editor_describe_host(const struct sim *sim, uint32_t host_index, uint32_t weight)
+static struct map_host editor_describe_host(const struct sim *sim, uint32_t host_index, uint32_t weight)
 {
     const struct sim_host *host = &sim->hosts[host_index];
     struct map_host described = {.id = host->id, .weight = weight, .incarnation = host->incarnation};
@@ -99,8 +99,6 @@ static bool apply(const struct sim *sim, const struct sim_edit *wish, struct map
         return map_edit_set_delta(edit, wish->pool.name, wish->pool.delta);
     case EDIT_SET_DECIDED:
         return map_edit_set_kind(edit, wish->pool.name, sim_decided_kind(&sim->options));
-    case EDIT_RESCUE:
-        return map_disaster_apply(sim, wish->rescue, edit);
     case EDIT_PAUSE:
     case EDIT_RESUME:
         edit->map->is_paused = wish->kind == EDIT_PAUSE;
@@ -148,8 +146,9 @@ static void end(struct sim *sim, uint32_t client_index, enum areg_error error, c
                detail);
 }
 
-bool editor_draft(const struct sim *sim, uint32_t client_index, const struct sim_edit *wish, const struct map *base,
-                  struct map_edit *edit)
+/* False: the edit is refused. Call map_edit_fini() in any case. */
+static bool editor_draft(const struct sim *sim, uint32_t client_index, const struct sim_edit *wish,
+                         const struct map *base, struct map_edit *edit)
 {
     if (!map_edit_begin(edit, base))
         return false;
@@ -251,10 +250,7 @@ void editor_begin(struct sim *sim, uint32_t client_index, const struct sim_edit 
     *editor = (struct sim_editor){.edit = *edit, .patience_ns = patience_ns};
     trace_note(sim, "%s: %s (%s, %s)", process_name(sim, client_index, name), edit_names[edit->kind],
                host_name(sim, edit->host_index), edit->pool.name);
-    begin_job(sim, editor,
-              (struct map_job_options){.goal = MAP_READ,
-                                       .serial = edit->rescue ? edit->rescue->serial : 0,
-                                       .is_forced = edit->rescue && edit->rescue->named.may_force});
+    begin_job(sim, editor, (struct map_job_options){.goal = MAP_READ});
     process_drain(sim, client_index);
 }
 

@@ -4,7 +4,7 @@
  *   maps.c          the maps that have taken effect, as the disks show them, and P1, P3, P4 and P5
  *   editors.c       the admins who found and edit the map
  *   pools.c         the clients' use of pools by name
- *   map_disaster.c  lost hosts or a restore, and the rescue
+ *   map_disaster.c  lost hosts or a restore
  */
 #ifndef SIM_SUBJECTS_MAPS_H
 #define SIM_SUBJECTS_MAPS_H
@@ -14,11 +14,9 @@
 #include "sim/sim.h"
 
 struct sim_caller;
-struct map_edit;
 struct op_request;
 struct sim;
 struct sim_op;
-struct sim_rescue;
 
 /** A map that a process has sent to the map's register. */
 struct sent_map {
@@ -107,17 +105,15 @@ enum edit_kind {
     EDIT_SET_DECIDED,
     EDIT_PAUSE,
     EDIT_RESUME,
-    EDIT_RESCUE, /* the last step of a rescue */
 };
 
 /** One command of areg-reconfig. */
 struct sim_edit {
     enum edit_kind kind;
     uint32_t host_index;
-    uint32_t other_index;            /* REPLACE_HOST: the new one */
-    uint32_t number;                 /* a weight, or a rack */
-    struct pool pool;                /* its name, and what is set */
-    const struct sim_rescue *rescue; /* RESCUE: borrowed until the command ends */
+    uint32_t other_index; /* REPLACE_HOST: the new one */
+    uint32_t number;      /* a weight, or a rack */
+    struct pool pool;     /* its name, and what is set */
 };
 
 /** A reconfigurer that works with the map. */
@@ -134,10 +130,6 @@ struct sim_editor {
 
 /** The first `options.editor_count` reconfigurers are editors. The others know no map. */
 bool editor_is(const struct sim *sim, uint32_t client_index);
-struct map_host editor_describe_host(const struct sim *sim, uint32_t host_index, uint32_t weight);
-/** Make an edit without writing it. False: it is refused. Call map_edit_fini() in any case. */
-bool editor_draft(const struct sim *sim, uint32_t client_index, const struct sim_edit *wish, const struct map *base,
-                  struct map_edit *edit);
 /** Begin a command, which founds the map if necessary. The editor must be idle. */
 void editor_begin(struct sim *sim, uint32_t client_index, const struct sim_edit *edit, uint64_t patience_ns);
 /** Begin a random command, if the editor is idle. */
@@ -191,19 +183,9 @@ void pools_use_all(struct sim *sim);
 
 /* ---------------------------------------------------------------- map_disaster.c */
 
-/** The words of a rescue, and what the command has found. */
-struct sim_rescue {
-    struct rescue named;
-    uint32_t successors[2 * MEMBER_COUNT_MAX]; /* of the named hosts; PROCESS_NONE: the host is removed */
-    unsigned recoded_count;
-    struct pool recoded[POOL_COUNT_MAX]; /* names and new codes */
-    uint64_t serial;                     /* the largest that any host has seen */
-    uint32_t restored_count; /* configurations with smaller numbers are from before the restore; 0: there was none */
-};
-
+/** Restore all hosts, or take the disks of some, often during an edit. Every register keeps k fragments. */
+void map_disaster_strike(struct sim *sim);
 /** At the end of a run: strike, rescue, and check that the hosts complete their work and all values have survived. */
 void map_disaster_run(struct sim *sim);
-/** Make the rescue's changes in an edit. False: one is refused. */
-bool map_disaster_apply(const struct sim *sim, const struct sim_rescue *rescue, struct map_edit *edit);
 
 #endif

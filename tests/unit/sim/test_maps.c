@@ -4,6 +4,7 @@
  */
 #include "calm.h"
 #include "core/grant_limits.h"
+#include "sim/disaster/commands.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -436,6 +437,87 @@ static void a_key_for_one_pool_reaches_only_that_pool(void **state)
     calm_fini(&play.calm);
 }
 
+/* Restore all hosts. The admin's first `rescue --force` must also renew the map's shard, or the check "result" fails.
+ */
+static void restore_and_recover(struct play *play)
+{
+    struct sim *sim = play->sim;
+    const uint64_t all_hosts = (UINT64_C(1) << sim->host_count) - 1;
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        heartbeats_copy_disk(sim, i);
+    disaster_restore(sim, all_hosts, all_hosts);
+    process_crash_all(sim, 0);
+    assert_int_equal(commands_run(sim, &(struct typed_command){.verb = VERB_RESCUE, .may_force = true}), EXIT_CODE_OK);
+    assert_int_equal(sequence_find_shard(sim, MAP_SHARD)->base, 1);
+    calm_fini(&play->calm);
+}
+
+static void a_restore_does_not_go_back_to_a_founding_that_has_lost(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3", .has_fences = true});
+    hold(&play, 0, (struct rule){BOB, MESSAGE_PREPARE, ALL_HOSTS, REQUESTS});
+    hold(&play, 1, (struct rule){ALICE, MESSAGE_FINALIZE, ALL_HOSTS, REQUESTS});
+    begin(&play, BOB, founding);
+    begin(&play, ALICE, founding);
+    process_crash_all(play.sim, 0);
+    release(&play, 0, true);
+    release(&play, 1, true);
+    for (uint32_t i = 0; i < play.sim->host_count; i++) {
+        calm_crash_host(&play.calm, i);
+        calm_start_host(&play.calm, i);
+    }
+    editor_begin(play.sim, ALICE, &founding, 30 * SECOND);
+    sim_pass(play.sim, SECOND);
+    assert_true(maps_is_founded(play.sim));
+    for (uint32_t i = 0; i < play.sim->host_count; i++)
+        for (uint32_t j = 0; j < play.sim->hosts[i].snapshot->joined_count; j++)
+            assert_false(play.sim->hosts[i].snapshot->joined[j].awaits_release);
+    restore_and_recover(&play);
+}
+
+static void a_rescue_finds_a_map_of_which_no_host_has_a_copy(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3", .has_fences = true});
+    run(&play, creation("a", 3));
+    sim_pass(play.sim, SECOND);
+    for (uint32_t i = 0; i < play.sim->host_count; i++) {
+        calm_crash_host(&play.calm, i);
+        struct store_txn *txn = host_begin(&play.sim->hosts[i], STORE_WRITE);
+        assert_int_equal(store_meta_delete(txn, REPLICA_MAP_NAME), AREG_OK); /* as keep_accept() may */
+        assert_int_equal(store_commit(txn), AREG_OK);
+    }
+    restore_and_recover(&play);
+}
+
+static void an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3", .spare_count = 2, .has_fences = true});
+    run(&play, fourth_host);
+    run(&play, (struct sim_edit){.kind = EDIT_ADD_HOST, .host_index = 4, .number = 1});
+    editors_await_hosts(play.sim);
+    struct sim_edit unfinished = creation("a", 4);
+    unfinished.pool.shard_count = 3;
+    hold(&play, 0, (struct rule){BOB, MESSAGE_JOIN, ALL_HOSTS, REQUESTS});
+    begin(&play, BOB, unfinished);
+    process_crash(play.sim, BOB);
+    release(&play, 0, true);
+    calm_crash_host(&play.calm, 3);
+    calm_crash_host(&play.calm, 4);
+    const struct host_id lost = play.sim->hosts[4].id;
+    const struct typed_command removal = {.verb = VERB_HOST_REMOVE,
+                                          .change = {.host_count = 1, .hosts = {{.kind = HOST_REMOVE, .out = lost}}}};
+    (void)commands_run(play.sim, &removal); /* The moves wait for the other host. */
+    const int position = map_host_index(play.sim->maps.latest, &lost);
+    assert_true(position < 0 || play.sim->maps.latest->hosts[position].is_leaving);
+    calm_fini(&play.calm);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -446,6 +528,9 @@ int main(void)
         cmocka_unit_test(a_transfer_waits_some_time_for_a_member_to_restart),
         cmocka_unit_test(a_transfer_without_a_quorum_holds_up_no_other),
         cmocka_unit_test(a_key_for_one_pool_reaches_only_that_pool),
+        cmocka_unit_test(a_restore_does_not_go_back_to_a_founding_that_has_lost),
+        cmocka_unit_test(a_rescue_finds_a_map_of_which_no_host_has_a_copy),
+        cmocka_unit_test(an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -71,6 +71,24 @@ static void bugs_in_the_advice_of_status_are_found(void **state)
     expect_found(PLANT_ADVICE_IGNORES_RESTORE, "rs:5,3", 8);
 }
 
+static void bugs_in_the_checks_and_the_advice_are_also_found_with_a_map(void **state)
+{
+    (void)state;
+    static const unsigned needed[PLANT_COUNT] = {[PLANT_RESCUE_WITHOUT_CONSENT] = 12,
+                                                 [PLANT_RESCUE_WITHOUT_RENEWAL] = 3,
+                                                 [PLANT_ADVICE_WITHOUT_FORCE] = 3,
+                                                 [PLANT_ADVICE_IGNORES_RESTORE] = 3};
+    const struct sim_options options = {.seed = search_seed(),
+                                        .map = SIM_MAP_ON,
+                                        .has_map_disaster = true,
+                                        .has_faults = true,
+                                        .code = code_plain(3, 1),
+                                        .shard_count = 1,
+                                        .client_count = 1,
+                                        .op_count = 5};
+    assert_int_equal(plant_find_all(&options, needed), 0);
+}
+
 static void nothing_is_found_where_nothing_is_planted(void **state)
 {
     (void)state;
@@ -87,6 +105,7 @@ int main(void)
         cmocka_unit_test(a_rescue_that_reads_an_open_survivor_is_found),
         cmocka_unit_test(bugs_in_the_checks_of_a_rescue_are_found),
         cmocka_unit_test(bugs_in_the_advice_of_status_are_found),
+        cmocka_unit_test(bugs_in_the_checks_and_the_advice_are_also_found_with_a_map),
         cmocka_unit_test(nothing_is_found_where_nothing_is_planted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
