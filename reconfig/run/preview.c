@@ -6,6 +6,11 @@
 
 static bool cache(const struct admin *admin, const struct change *change, const struct proposal *proposal)
 {
+    /* The id is made from the shards' plans, so all edits of the map that change no shard have the same one. */
+    if (proposal->plan_count == 0) {
+        admin_say(admin, "the plan is not saved, because it changes no shard: use apply with the same words");
+        return false;
+    }
     struct cached_plan plan = {
         .cluster = admin->inquiry->cluster->digest,
         .is_forced = proposal->is_forced,
@@ -30,7 +35,7 @@ static bool cache(const struct admin *admin, const struct change *change, const 
     return is_cached;
 }
 
-/* Only an unsafe plan is not cached: hosts that are down may come back, and an admin may apply a reader's plan. */
+/* A plan with problems is cached unless it is unsafe: hosts may come back, and an admin may apply a reader's plan. */
 enum exit_code preview_tell(const struct admin *admin, struct preview *preview)
 {
     struct problems *problems = preview->problems;

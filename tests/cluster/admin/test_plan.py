@@ -40,6 +40,15 @@ class Plan(unittest.TestCase):
             harness.wait_until(lambda: cluster.reconfig("plan", "delta", 1, "--timeout", 500).returncode, 20, "the cut")
             self.assert_unavailable(cluster, b"s1 cannot reach s2", "delta", 1)
 
+    def test_a_plan_that_changes_no_shard_advises_its_words_instead_of_its_id(self) -> None:
+        with harness.Cluster(3, "repl:3", "plan", sync="none") as cluster:
+            harness.must(cluster.reconfig("host", "add", *cluster.add_hosts("s4")))
+            harness.must(cluster.reconfig("host", "set", "s4", "--weight", 0))
+            plan = harness.must(cluster.reconfig("plan", "remove", "s4"))
+            self.assertNotIn(b"carry it out with", plan.stdout)
+            self.assertIn(b"use apply with the same words", plan.stderr)
+            self.assertIn(b"decommissioned: s4", harness.must(cluster.reconfig("apply", "remove", "s4")).stdout)
+
 
 if __name__ == "__main__":
     harness.main()
