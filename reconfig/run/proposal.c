@@ -363,7 +363,8 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
         return true;
     if (host->text)
         problems_add(problems, EXIT_CODE_REFUSED,
-                     "%s runs an older release, which cannot serve a %s pool: upgrade it first", host->id.text, kind);
+                     "%s runs an older release (before %s), which cannot serve a %s pool: upgrade it first",
+                     host->id.text, is_transactional ? "0.2.0" : "0.1.0", kind);
     else
         problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s did not report whether it can serve a %s pool: try again",
                      host->id.text, kind);

@@ -72,8 +72,11 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
 #define PROPOSAL_LOCAL_FORMAT                                                                                          \
     "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that machine, "    \
     "give its address or name in the network"
-#define PROPOSAL_NO_MAP_FORMAT "%s runs an older release, which has no map: upgrade it, and keep its directory"
-#define PROPOSAL_OLDER_FORMAT "%s runs an older release, which has no rescue: upgrade it, and keep its directory"
+/* Only the words "runs an older release" let a script tell these refusals from others with the same exit code. */
+#define PROPOSAL_NO_MAP_FORMAT                                                                                         \
+    "%s runs an older release (before 0.2.0), which has no map: upgrade it, and keep its directory"
+#define PROPOSAL_OLDER_FORMAT                                                                                          \
+    "%s runs an older release (before 0.2.0), which has no rescue: upgrade it, and keep its directory"
 
 /** Query the hosts and fill in `problems`. Only a failure of the query itself is an error. */
 enum exit_code proposal_check(struct admin *admin, const struct shards *shards, struct proposal *proposal,

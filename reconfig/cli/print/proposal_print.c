@@ -79,7 +79,8 @@ static void print_switch(const struct plan *plan, FILE *to)
     if (plan->base.kind == POOL_PLAIN)
         fprintf(to, "  %-10s flush the disks twice, instead of once; values and their tags stay as they are\n",
                 "writes");
-    fprintf(to, "  %-10s of older releases get AREG_EUNAVAIL in this pool, and go on in all others\n", "clients");
+    fprintf(to, "  %-10s of releases before %s get AREG_EUNAVAIL in this pool, and go on in all others\n", "clients",
+            plan->wanted.kind >= POOL_TRANSACTIONAL ? "0.2.0" : "0.1.0");
     fprintf(to, "  %-10s the switch cannot be undone, and the members cannot return to release %s\n", "warning",
             plan->wanted.kind >= POOL_TRANSACTIONAL ? "0.1.0" : "0.0.1");
 }

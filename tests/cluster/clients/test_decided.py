@@ -173,7 +173,7 @@ class Admin(Case):
 
             self.assert_fails(cluster.reconfig("apply", "decided"), USAGE, "--pool")
             plan = harness.must(in_meta("plan", "decided")).stdout.decode()
-            self.assertIn("older releases get AREG_EUNAVAIL", plan)
+            self.assertIn("releases before 0.1.0 get AREG_EUNAVAIL", plan)
             self.assertIn("cannot be undone", plan)
             harness.must(cluster.reconfig("apply", plan.split()[-1]))
             self.assertEqual(flags("status", "shards"), [False, True])
