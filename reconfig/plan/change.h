@@ -1,6 +1,7 @@
 /*
  * Parses a change such as "replace s2 s6@tcp://10.0.0.6:7600" or "recode rs:9,5", and applies it to a shard's last
  * finalized configuration to get the new one. It does not check that hosts are up, or estimate the transfer.
+ * Clusters with and without a map both plan with it; map_change.h explains where they differ.
  */
 #ifndef RECONFIG_PLAN_CHANGE_H
 #define RECONFIG_PLAN_CHANGE_H

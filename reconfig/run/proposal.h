@@ -1,6 +1,9 @@
 /*
  * A proposal is a change of one or more shards before it is carried out. This module plans each shard, and checks that
  * the required hosts are up and have enough space.
+ *
+ * Without a map, the plans come from the shards' configurations; with one, from an edit of the map.
+ * reconfig/plan/map_change.h explains why both ways exist.
  */
 #ifndef RECONFIG_RUN_PROPOSAL_H
 #define RECONFIG_RUN_PROPOSAL_H

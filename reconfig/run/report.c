@@ -24,9 +24,9 @@ static void tell_events(const struct admin *admin, struct run *run)
     run->is_decided = true;
 }
 
-static bool show_turn(struct runs *runs, void *arg)
+static bool show_turn(struct runs *runs)
 {
-    const struct admin *admin = arg;
+    const struct admin *admin = runs->admin;
     /* With a map, commands show a line for each pool instead. */
     for (unsigned i = 0; i < runs->count && runs->map_serial == 0; i++) {
         struct run *run = &runs->at[i];
@@ -45,11 +45,9 @@ void runs_carry_out(struct runs *runs, double register_count)
     struct admin *admin = runs->admin;
     admin->console->open_progress(admin, register_count);
     runs->watch = show_turn;
-    runs->arg = admin;
     runs_run(runs);
     admin->console->close_progress(admin);
     runs->watch = NULL;
-    runs->arg = NULL;
 }
 
 /* ---------------------------------------------------------------- lost registers */

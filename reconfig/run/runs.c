@@ -491,7 +491,7 @@ void runs_run(struct runs *runs)
             begin_run(runs, run);
             active_count += run->state == RUN_UNDER_WAY;
         }
-        if (runs->watch && !runs->watch(runs, runs->arg))
+        if (runs->watch && !runs->watch(runs))
             interrupt(runs, begun_count);
         if (active_count == 0 && (begun_count == runs->count || runs->was_interrupted))
             return;

@@ -57,8 +57,7 @@ struct runs {
     bool is_trial;        /* end each run when its hosts have shown that they reach each other, and propose nothing */
     bool completes_all;   /* the command also answers for the changes that had ended before it began */
     /* Called periodically; returning false interrupts all runs. May be NULL. */
-    bool (*watch)(struct runs *runs, void *arg);
-    void *arg;
+    bool (*watch)(struct runs *runs);
     /* Hosts have refused a run for its map. Returns the later one under which it begins again, or 0. May be NULL. */
     uint64_t (*readmit)(const struct run *run, void *arg);
     void *readmit_arg;
