@@ -3,13 +3,11 @@
  * the workload.
  */
 #include "core/cli/table.h"
-#include "core/text/append.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/print/print.h"
-#include "reconfig/run/checks.h"
+#include "reconfig/run/consultation.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -18,127 +16,6 @@
 #define WINDOW_NS UINT64_C(5000000000)
 #define WINDOW_NS_MAX UINT64_C(3600000000000)
 #define RATE_MAX UINT64_C(1000000000)
-
-struct advise_flags {
-    uint64_t reads_per_s;
-    uint64_t writes_per_s;
-    uint64_t value_bytes;
-    uint64_t key_count;
-    uint64_t host_count;
-    uint64_t tolerance;
-    uint64_t window_ns;
-    struct advice_flags shared;
-};
-
-/** The inputs and the result of one run of advise. */
-struct consultation {
-    struct admin *admin;
-    struct advise_flags flags;
-    bool has_cluster;
-    struct config current; /* configuration of the pool's first shard, if `has_cluster` */
-    double moved_bytes;    /* total size of the values that a change moves; 0: unknown */
-    struct measured measured;
-    struct workload workload;
-    struct machines machines;
-    struct advise_wish wish;
-    struct advices advices;
-};
-
-/* ---------------------------------------------------------------- the cluster */
-
-static bool needs_rates(const struct advise_flags *flags)
-{
-    return flags->reads_per_s == NOT_GIVEN || flags->writes_per_s == NOT_GIVEN;
-}
-
-/* Take the configuration of the pool's first readable shard as that of all its shards. */
-static enum exit_code find_current(struct consultation *it, const struct shards *shards)
-{
-    const struct admin *admin = it->admin;
-    if (!admin->inquiry->pool && admin->inquiry->cluster->pool_count > 1) {
-        char names[256] = "";
-        for (unsigned i = 0; i < admin->inquiry->cluster->pool_count; i++)
-            text_append(names, sizeof names, " %s", admin->inquiry->cluster->pools[i].name);
-        return call_fail_usage(admin->call, "name a pool; the cluster has%s", names);
-    }
-    for (unsigned i = 0; i < shards->count; i++) {
-        if (shards->at[i].is_selected && shards->at[i].has_current) {
-            it->current = shards->at[i].current;
-            return EXIT_CODE_OK;
-        }
-    }
-    return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "no shard has a quorum, so the current code is unknown");
-}
-
-static enum exit_code consult_shards(struct consultation *it, const struct shards *shards)
-{
-    char window[UNITS_TEXT_BYTES];
-    const bool watches = needs_rates(&it->flags);
-    enum exit_code code = find_current(it, shards);
-    if (code)
-        return code;
-    if (watches)
-        call_say(it->admin->call, "measuring the load for %s; --reads-per-s and --writes-per-s make this unnecessary",
-                 units_print_duration(it->flags.window_ns, window));
-    code = measure(it->admin, shards, it->current.code, watches ? it->flags.window_ns : 0, &it->measured);
-    if (code)
-        return code;
-    if (watches && !it->measured.has_rates)
-        return call_fail(it->admin->call, EXIT_CODE_UNAVAILABLE,
-                         "no host reported its load: give --reads-per-s and --writes-per-s");
-    if (watches && it->admin->inquiry->cluster->pool_count > 1)
-        call_say(it->admin->call, "the measured load is that of all pools together");
-    if (it->admin->inquiry->cluster->pool_count > 1)
-        call_say(it->admin->call, "the size of values is a mean over all pools; to set it, give --value");
-    it->moved_bytes = (double)it->measured.register_count * (double)it->measured.value_bytes;
-    return EXIT_CODE_OK;
-}
-
-static enum exit_code consult_cluster(struct consultation *it)
-{
-    struct shards shards;
-    if (it->admin->call->word_count > 0)
-        it->admin->pool_name = it->admin->call->words[0];
-    enum exit_code code = admin_look(it->admin, &shards);
-    if (!code)
-        code = shards_check_access(it->admin, &shards);
-    if (!code)
-        code = consult_shards(it, &shards);
-    shards_fini(&shards);
-    return code;
-}
-
-/* ---------------------------------------------------------------- workload and requirements */
-
-static enum exit_code check_given(const struct consultation *it)
-{
-    const struct advise_flags *flags = &it->flags;
-    if (it->has_cluster || (!needs_rates(flags) && flags->value_bytes != NOT_GIVEN && flags->host_count != NOT_GIVEN))
-        return EXIT_CODE_OK;
-    return call_fail_usage(it->admin->call,
-                           "which cluster? Give --seeds tcp://HOST:PORT, --config FILE or AREG_SEEDS; or, without a "
-                           "cluster, --hosts, --value, --reads-per-s and --writes-per-s");
-}
-
-static void settle_workload(struct consultation *it)
-{
-    const struct advise_flags *flags = &it->flags;
-    struct workload *workload = &it->workload;
-    *workload = advice_workload(&flags->shared, &it->measured);
-    it->machines = advice_machines(&flags->shared, &it->measured);
-    if (flags->reads_per_s != NOT_GIVEN)
-        workload->reads_per_s = (double)flags->reads_per_s;
-    if (flags->writes_per_s != NOT_GIVEN)
-        workload->writes_per_s = (double)flags->writes_per_s;
-    if (flags->value_bytes != NOT_GIVEN)
-        workload->value_bytes = flags->value_bytes;
-    if (flags->key_count != NOT_GIVEN)
-        workload->register_count = flags->key_count;
-    workload->is_decided = it->has_cluster && it->current.kind >= POOL_DECIDED;
-    it->wish.p99_ns = flags->shared.p99_ns;
-    it->wish.tolerance = (unsigned)flags->tolerance;
-    it->wish.host_count_max = flags->host_count != NOT_GIVEN ? (unsigned)flags->host_count : it->current.member_count;
-}
 
 /* ---------------------------------------------------------------- text */
 
@@ -403,17 +280,26 @@ static enum exit_code refuse(const struct consultation *it)
     return EXIT_CODE_REFUSED;
 }
 
+static bool describe_workload(const struct advise_flags *flags)
+{
+    return flags->reads_per_s != NOT_GIVEN && flags->writes_per_s != NOT_GIVEN && flags->value_bytes != NOT_GIVEN &&
+           flags->host_count != NOT_GIVEN;
+}
+
 static enum exit_code consult(struct consultation *it)
 {
-    it->has_cluster = call_names_cluster(it->admin->call);
-    enum exit_code code = check_given(it);
-    if (!code && it->has_cluster)
-        code = consult_cluster(it);
+    const struct call *call = it->admin->call;
+    it->has_cluster = call_names_cluster(call);
+    if (!it->has_cluster && !describe_workload(&it->flags))
+        return call_fail_usage(call,
+                               "which cluster? Give --seeds tcp://HOST:PORT, --config FILE or AREG_SEEDS; or, without "
+                               "a cluster, --hosts, --value, --reads-per-s and --writes-per-s");
+    if (it->has_cluster && call->word_count > 0)
+        it->admin->pool_name = call->words[0];
+    const enum exit_code code = consultation_run(it);
     if (code)
         return code;
-    settle_workload(it);
-    advise(&it->workload, &it->machines, &it->wish, it->has_cluster ? &it->current : NULL, &it->advices);
-    if (it->admin->call->flags.json)
+    if (call->flags.json)
         print_json(it);
     else
         print_advices(it);

@@ -1,398 +1,84 @@
-/* areg-reconfig autopilot: keeps measuring one pool, and changes its code as reconfig/plan/autopilot.h decides. */
-#include "client/health/balance.h"
-#include "client/health/findings.h"
-#include "core/compaction.h"
-#include "core/map_pools.h"
-#include "core/minmax.h"
+/* areg-reconfig autopilot: its flags, and a line for each of its decisions. */
 #include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "reconfig/cli/advice_flags.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/signals.h"
-#include "reconfig/plan/autopilot.h"
-#include "reconfig/run/apply.h"
-#include "reconfig/run/checks.h"
-#include "reconfig/run/map_access.h"
-#include "reconfig/run/past.h"
+#include "reconfig/run/autopilot.h"
 
 #include <fcntl.h>
-#include <string.h>
 #include <unistd.h>
 
 #define MINUTE_NS UINT64_C(60000000000)
 #define HOUR_NS (60 * MINUTE_NS)
-#define INTERRUPTED "interrupted during a change (no data is lost); to complete it, start the autopilot again"
 
-/* One run of the command. */
-struct flight {
-    struct admin *admin;
-    struct advice_flags advice;
-    struct edit_flags edit;
-    uint64_t every_ns;
-    uint64_t tolerance;
-    uint64_t host_count;
-    bool is_dry;
-    bool counts_shared;
-    char pool_name[POOL_NAME_BYTES_MAX + 1];
-
-    struct autopilot pilot;
-    struct autopilot_facts facts;
-    bool has_rates;       /* the facts show the load of clients, without that of a transfer */
-    bool has_open_change; /* the change to `open_code` has begun, and its end was not seen */
-    struct code open_code;
-
-    /* The last change of the pool's code, according to the history. */
-    uint64_t history_sum;     /* sum_indexes() when the history was read; UINT64_MAX: never */
-    struct config recoded;    /* without any, it has only the present code, and index 0 */
-    uint64_t recoded_seen_ns; /* when it had the age below, by the monotonic clock */
-    uint64_t recoded_age_ns;
+/* Stdout is for the events. So during a change it leads to stderr, which gets the change's report as text. */
+struct event_output {
+    int fd; /* a copy of the real stdout */
+    bool is_json;
 };
 
-/* Print one line, and tell a signal what it would leave behind. `code` is zeroed while no shard can be read. */
-static void tell(const struct flight *it, const char *action, struct code code, const char *reason)
+static void print_event(const struct autopilot_run *it, const struct autopilot_event *event)
 {
     const struct workload *load = &it->facts.workload;
     char time[TIME_TEXT_BYTES];
     char text[CODE_TEXT_BYTES] = "unknown";
-    if (it->has_open_change)
-        signals_exit_with("areg-reconfig: autopilot: " INTERRUPTED "\n");
-    else
-        signals_exit_as(EXIT_CODE_OK, "areg-reconfig: autopilot: stopped; it has no change in progress\n");
     print_time(clock_wall_ns(), time);
-    if (code.n > 0)
-        code_print(code, text);
+    if (event->code.n > 0)
+        code_print(event->code, text);
     if (it->admin->call->flags.json) {
         struct json_writer json = json_begin_document(stdout);
         json_string(&json, "time", time);
         json_string(&json, "pool", it->pool_name);
-        json_string(&json, "action", action);
+        json_string(&json, "action", event->action);
         json_string(&json, "code", text);
         if (it->has_rates) {
             json_float(&json, "reads_per_s", load->reads_per_s, 6);
             json_float(&json, "writes_per_s", load->writes_per_s, 6);
             json_uint(&json, "value_bytes", load->value_bytes);
         }
-        json_text(&json, "reason", reason);
+        json_text(&json, "reason", event->reason);
         json_end_document(&json);
     } else {
         printf("%s  ", time);
         if (it->has_rates)
             printf("%.0f reads/s, %.0f writes/s  ", load->reads_per_s, load->writes_per_s);
-        printf("%s %s: %s\n", action, text, reason);
+        printf("%s %s: %s\n", event->action, text, event->reason);
     }
     fflush(stdout);
 }
 
-/* ---------------------------------------------------------------- the facts */
-
-/* It grows with every change of the pool's shards. */
-static uint64_t sum_indexes(const struct shards *shards)
+static bool show_event(const struct autopilot_run *it, const struct autopilot_event *event)
 {
-    uint64_t sum = 0;
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        sum += shard->is_selected ? 2 * (uint64_t)shard->current.index + shard->has_pending : 0;
-    return sum;
-}
-
-static const struct config *first_config(const struct flight *it, const struct shards *shards)
-{
-    return &shards_find(shards, it->admin->inquiry->pool->shard_first)->current;
-}
-
-static bool is_by_autopilot(const struct config *config)
-{
-    return strncmp(config->reason, AUTOPILOT_REASON, strlen(AUTOPILOT_REASON)) == 0;
-}
-
-/*
- * A history that is cut short may hide the change, and then its oldest configuration stands in. That one moves on with
- * each compaction, so after the start it counts only if its code is new.
- */
-static bool find_recode(const struct flight *it, const struct past *past, const struct shard *shard,
-                        struct config *made)
-{
-    if (shard->has_pending && !code_equal(shard->pending.code, shard->current.code)) {
-        *made = shard->pending;
-        return true;
-    }
-    if (past_last_recode(past, it->admin, shard, made))
-        return true;
-    return made->index > (config_is_compaction(made) ? 1 : 0) && !code_equal(made->code, it->recoded.code);
-}
-
-/*
- * The author's clock may be wrong. So its time counts only for a change before our start, and never as later than the
- * start. A later change counts from when we see it.
- */
-static enum exit_code read_history(struct flight *it, const struct shards *shards)
-{
-    const bool is_first = it->history_sum == UINT64_MAX;
-    struct config newest = {.code = first_config(it, shards)->code};
-    struct config made;
-    struct past past;
-    const enum exit_code code = past_gather(&past, it->admin, shards);
-    for (const struct shard *shard = shards->at; !code && shard < shards->at + shards->count; shard++)
-        if (shard->is_selected && find_recode(it, &past, shard, &made) && made.time_ns >= newest.time_ns)
-            newest = made;
-    past_fini(&past);
-    it->history_sum = sum_indexes(shards);
-    if (!is_first && newest.time_ns <= it->recoded.time_ns && code_equal(newest.code, it->recoded.code))
-        return code;
-    const uint64_t now_ns = clock_wall_ns();
-    it->recoded = newest;
-    it->recoded_seen_ns = clock_now_ns();
-    it->recoded_age_ns = is_first ? now_ns - u64_min(newest.time_ns, now_ns) : 0;
-    /* The default follows an admin's choice, but not our own: a faster code may also tolerate more. */
-    if (it->tolerance == NOT_GIVEN && (is_first || !is_by_autopilot(&newest)))
-        it->pilot.wish.tolerance = code_tolerance(newest.code);
-    return code;
-}
-
-/* Hosts of the pool that are no members now may become members, so they must be up, too. */
-static bool is_healthy(const struct flight *it, const struct cluster_view *view)
-{
-    const struct map *map = shards_founded_map(&view->shards);
-    char why[OBSTACLE_TEXT_BYTES];
-    for (unsigned i = 0; map && i < map->host_count; i++)
-        if (map_pool_may_use(map, map_pool_named(map, it->pool_name), i) && host_is_obstacle(map, i, view, why))
-            return false;
-    return view->shards.unknown_count == 0 && findings_worst_health(view) == HEALTH_GOOD;
-}
-
-/* Without a map, only a command completes a change. The autopilot does so only for the changes of autopilots. */
-static enum autopilot_state find_state(const struct flight *it, const struct cluster_view *view)
-{
-    const struct map *map = shards_founded_map(&view->shards);
-    bool is_settled = !map || (map_is_founded(map) && !map->is_paused);
-    bool is_abandoned = !map && is_by_autopilot(&it->recoded);
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        if (!shard->is_selected)
-            continue;
-        is_settled &= !shard->has_pending && code_equal(shard->current.code, it->facts.current.code) &&
-                      (!map || map_is_content_with(map, &shard->current));
-        if (!shard->has_pending)
-            continue;
-        const enum change_state change = shard_health(shard, view->hosts, view->host_count, NULL, 0).change;
-        is_abandoned &= is_by_autopilot(&shard->pending) && change <= CHANGE_UNKNOWN;
-        if (change == CHANGE_MOVING && is_by_autopilot(&shard->pending) &&
-            !code_equal(shard->pending.code, shard->current.code))
-            return AUTOPILOT_MOVING;
-    }
-    return is_settled ? AUTOPILOT_SETTLED : is_abandoned ? AUTOPILOT_ABANDONED : AUTOPILOT_CHANGING;
-}
-
-/* Without a map, the pool's hosts are its members, so n stays. */
-static void limit_hosts(struct flight *it, const struct map *map)
-{
-    const unsigned count =
-        map ? map_pool_host_count(map, map_pool_named(map, it->pool_name)) : it->facts.current.code.n;
-    it->pilot.wish.host_count_min = map ? 1 : count;
-    it->pilot.wish.host_count_max = map ? (unsigned)u64_min(u64_max(count, 1), it->host_count) : count;
-}
-
-static enum exit_code check_pool(const struct flight *it, const struct shards *shards)
-{
-    struct map *map = port_map(it->admin->inquiry->port);
-    const bool is_dropped = map && map_has_dropped(map, it->admin->inquiry->pool->shard_first);
-    map_unref(map);
-    if (is_dropped)
-        return call_fail(it->admin->call, EXIT_CODE_NOT_FOUND,
-                         "pool %s has been deleted; for the other pools, run: areg-reconfig pool list", it->pool_name);
-    return shards_check_access(it->admin, shards);
-}
-
-/* Measure for one period, and then take the view. Call view_drop() in any case. */
-static enum exit_code find_facts(struct flight *it, struct cluster_view *view)
-{
-    struct admin *admin = it->admin;
-    struct autopilot_facts *facts = &it->facts;
-    struct measured measured = {0};
-    struct shards before;
-    inquiry_renew(admin->inquiry);
-    enum exit_code code = admin_look(admin, &before);
-    if (!code && before.unknown_count == 0)
-        code = measure(admin, &before, first_config(it, &before)->code, it->every_ns, &measured);
-    else if (!code)
-        inquiry_pause(admin->inquiry, it->every_ns);
-    const uint64_t sum_before = sum_indexes(&before);
-    shards_fini(&before);
-    if (!code)
-        code = admin_take_view(admin, VIEW_MEMBERS, view);
-    if (!code)
-        code = check_pool(it, &view->shards);
-    if (!code && view->shards.unknown_count == 0 && sum_indexes(&view->shards) != it->history_sum)
-        code = read_history(it, &view->shards);
-    if (code)
-        return code;
-    hosts_take_facts(view->hosts, view->host_count);
-    *facts = (struct autopilot_facts){
-        .current = *first_config(it, &view->shards),
-        .unfinished = it->recoded.code,
-        .since_change_ns =
-            it->recoded.index > 0 ? it->recoded_age_ns + clock_now_ns() - it->recoded_seen_ns : UINT64_MAX,
-        .window_ns = it->every_ns,
-        .workload = advice_workload(&it->advice, &measured),
-        .machines = advice_machines(&it->advice, &measured),
-    };
-    facts->workload.is_decided = facts->current.kind >= POOL_DECIDED;
-    facts->state = find_state(it, view);
-    if (facts->state != AUTOPILOT_MOVING && sum_indexes(&view->shards) != sum_before)
-        facts->state = AUTOPILOT_CHANGING;
-    it->has_rates = measured.has_rates && facts->state == AUTOPILOT_SETTLED;
-    if (!is_healthy(it, view))
-        facts->state = AUTOPILOT_DEGRADED;
-    if (facts->state == AUTOPILOT_SETTLED && measured.is_shared && !it->counts_shared)
-        facts->state = AUTOPILOT_SHARED;
-    limit_hosts(it, shards_founded_map(&view->shards));
-    return EXIT_CODE_OK;
-}
-
-/* ---------------------------------------------------------------- changing */
-
-/* Stdout is for the decisions, so the report of the change goes to stderr, as text. */
-static enum exit_code apply_aside(struct flight *it, struct shards *shards, const struct autopilot_decision *decision)
-{
+    const struct event_output *output = it->arg;
     struct common_flags *flags = &it->admin->call->flags;
-    const bool is_json = flags->json;
-    char reason[REASON_BYTES_MAX + 1];
-    snprintf(reason, sizeof reason, AUTOPILOT_REASON "%s", decision->reason);
-    struct edit_flags edit = it->edit;
-    edit.reason = reason;
-    const int stdout_fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
-    if (stdout_fd < 0)
-        return admin_fail(it->admin, AREG_EIO);
-    dup2(STDERR_FILENO, STDOUT_FILENO);
-    flags->json = false;
-    inquiry_renew(it->admin->inquiry);
-    const enum exit_code code = apply_code(it->admin, shards, decision->code, &edit);
-    flags->json = is_json;
+    if (it->has_open_change)
+        signals_exit_with("areg-reconfig: autopilot: " AUTOPILOT_INTERRUPTED "\n");
+    else
+        signals_exit_as(EXIT_CODE_OK, "areg-reconfig: autopilot: stopped; it has no change in progress\n");
     fflush(stdout);
-    dup2(stdout_fd, STDOUT_FILENO);
-    close(stdout_fd);
-    return code;
-}
-
-static void close_change(struct flight *it)
-{
-    it->has_open_change = false;
-    tell(it, "changed", it->open_code, "every shard has this code");
-}
-
-/* Only a signal or a denied key ends the command. After other failures, the next measurement shows what is left. */
-static enum exit_code change(struct flight *it, struct shards *shards, const struct autopilot_decision *decision)
-{
-    it->has_open_change = true;
-    it->open_code = decision->code;
-    tell(it, decision->action == AUTOPILOT_CHANGE ? "change" : "resume", decision->code, decision->reason);
-    const enum exit_code code = apply_aside(it, shards, decision);
-    /* A host that has found no room was named, and the next measurement waits for it. */
-    if (code == EXIT_CODE_OK || (code >= EXIT_CODE_DEGRADED && code <= EXIT_CODE_STOPPED)) {
-        close_change(it);
-        return EXIT_CODE_OK;
+    dup2(output->fd, STDOUT_FILENO);
+    flags->json = output->is_json;
+    print_event(it, event);
+    if (event->begins_change) {
+        dup2(STDERR_FILENO, STDOUT_FILENO);
+        flags->json = false;
     }
-    /* Without a map, some shards may have changed before another one has failed. */
-    it->has_open_change = code == EXIT_CODE_UNKNOWN_OUTCOME || sum_indexes(shards) != it->history_sum;
-    const char *reason = signals_were_taken()                ? "interrupted"
-                         : code == EXIT_CODE_UNKNOWN_OUTCOME ? "some shards may still have the old code"
-                                                             : exit_code_name(code);
-    tell(it, it->has_open_change ? "unfinished" : "failed", decision->code, reason);
-    if (signals_were_taken() && it->has_open_change) {
-        call_warn(it->admin->call, shards_founded_map(shards)
-                                       ? "interrupted; hosts complete the change (no data is lost)"
-                                       : INTERRUPTED);
-        return EXIT_CODE_UNKNOWN_OUTCOME;
-    }
-    return signals_were_taken() || code == EXIT_CODE_DENIED ? code : EXIT_CODE_OK;
-}
-
-static enum exit_code act(struct flight *it, struct shards *shards)
-{
-    if (it->has_open_change && (it->facts.state == AUTOPILOT_SETTLED || it->facts.state == AUTOPILOT_SHARED)) {
-        it->has_open_change = false;
-        if (code_equal(it->facts.current.code, it->open_code))
-            close_change(it);
-    }
-    const struct autopilot_decision decision = autopilot_decide(&it->pilot, &it->facts);
-    if (decision.action >= AUTOPILOT_CHANGE && !it->is_dry)
-        return change(it, shards, &decision);
-    const char *name = decision.action == AUTOPILOT_KEEP   ? "keep"
-                       : decision.action == AUTOPILOT_WAIT ? "wait"
-                                                           : "propose";
-    tell(it, name, decision.code, decision.reason);
-    return EXIT_CODE_OK;
-}
-
-/* ---------------------------------------------------------------- the command */
-
-static enum exit_code choose_pool(struct flight *it)
-{
-    struct admin *admin = it->admin;
-    const struct map *map = admin->inquiry->map;
-    unsigned count = 0;
-    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
-        if (map_pool_is_chosen(pool, admin->pool_name)) {
-            admin->inquiry->pool = &pool->pool;
-            count++;
-        }
-    if (count != 1)
-        return call_fail_usage(admin->call, "name one pool with --pool; to see them, run: areg-reconfig pool list");
-    memcpy(it->pool_name, admin->inquiry->pool->name, sizeof it->pool_name);
-    admin->pool_name = it->pool_name;
-    return EXIT_CODE_OK;
-}
-
-static enum exit_code check_limits(struct flight *it, const struct shards *shards)
-{
-    it->facts.current = *first_config(it, shards);
-    limit_hosts(it, shards_founded_map(shards));
-    const unsigned count = it->pilot.wish.host_count_max;
-    if (it->host_count != NOT_GIVEN && it->host_count != count && !shards_founded_map(shards))
-        return call_fail_usage(it->admin->call, "without a map, the pool keeps its %u hosts; leave out --hosts", count);
-    if (it->tolerance != NOT_GIVEN && it->tolerance > (count - 1) / 2)
-        return call_fail_usage(it->admin->call,
-                               "a code for %u hosts tolerates the loss of at most %u; lower --tolerate", count,
-                               (count - 1) / 2);
-    return EXIT_CODE_OK;
-}
-
-static enum exit_code prepare(struct flight *it)
-{
-    struct admin *admin = it->admin;
-    struct shards shards = {0};
-    admin->explains_signal = true;
-    it->pilot.wish = (struct advise_wish){.p99_ns = it->advice.p99_ns, .tolerance = (unsigned)it->tolerance};
-    if (it->advice.p99_ns == 0)
-        return call_fail_usage(admin->call, "give the latency limit, as in --slo-p99 20ms");
-    enum exit_code code = admin_parse_rate(admin, "--rate", it->edit.rate, &it->edit.bytes_per_s);
-    if (!code)
-        code = admin_open(admin);
-    if (!code)
-        code = choose_pool(it);
-    if (!code)
-        code = admin_look(admin, &shards);
-    if (!code && !it->is_dry)
-        code = shards_check_admin(admin, &shards);
-    if (!code)
-        code = check_pool(it, &shards);
-    if (!code && shards.unknown_count == 0)
-        code = check_limits(it, &shards);
-    if (!code && shards.unknown_count == 0)
-        code = read_history(it, &shards);
-    if (!code)
-        tell(it, "start", first_config(it, &shards)->code, "measuring the load");
-    shards_fini(&shards);
-    return code;
+    return !ferror(stdout);
 }
 
 static enum exit_code run_autopilot(struct call *call)
 {
-    struct flight it = {.admin = call->own,
-                        .every_ns = MINUTE_NS,
-                        .tolerance = NOT_GIVEN,
-                        .host_count = NOT_GIVEN,
-                        .pilot.cooldown_ns = HOUR_NS,
-                        .history_sum = UINT64_MAX};
+    struct event_output output;
+    struct autopilot_run it = {.admin = call->own,
+                               .every_ns = MINUTE_NS,
+                               .cooldown_ns = HOUR_NS,
+                               .tolerance = NOT_GIVEN,
+                               .host_count = NOT_GIVEN,
+                               .show = show_event,
+                               .was_interrupted = signals_were_taken,
+                               .arg = &output};
     const struct flag flags[] = {
         {"tolerate", 0, FLAG_COUNT, &it.tolerance, "F",
          "how many failed hosts must be tolerated (default: as many as now)", 1, MEMBER_COUNT_MAX},
@@ -400,7 +86,7 @@ static enum exit_code run_autopilot(struct call *call)
          3, MEMBER_COUNT_MAX},
         {"every", 0, FLAG_DURATION, &it.every_ns, "DURATION", "how long each measurement takes (default: 1m)",
          MINUTE_NS / 600, HOUR_NS},
-        {"cooldown", 0, FLAG_DURATION, &it.pilot.cooldown_ns, "DURATION",
+        {"cooldown", 0, FLAG_DURATION, &it.cooldown_ns, "DURATION",
          "how long to wait after a change of the code (default: 1h)", 0, HOUR_NS * 24 * 365},
         {"rate", 0, FLAG_TEXT, &it.edit.rate, "RATE",
          "limit each host's transfer rate, as in \"20 MiB/s\" (default: no limit, or the map's)", 0, 0},
@@ -412,15 +98,16 @@ static enum exit_code run_autopilot(struct call *call)
     enum exit_code code;
     if (!advice_flags_parse(call, flags, &it.advice, &code))
         return code;
-    code = prepare(&it);
-    while (!code && !signals_were_taken() && !ferror(stdout)) {
-        struct cluster_view view = {0};
-        code = find_facts(&it, &view);
-        if (!code)
-            code = act(&it, &view.shards);
-        view_drop(&view);
-    }
-    it.admin->pool_name = NULL;
+    if (it.advice.p99_ns == 0)
+        return call_fail_usage(call, "give the latency limit, as in --slo-p99 20ms");
+    code = admin_parse_rate(it.admin, "--rate", it.edit.rate, &it.edit.bytes_per_s);
+    if (code)
+        return code;
+    output = (struct event_output){.fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0), .is_json = call->flags.json};
+    if (output.fd < 0)
+        return admin_fail(it.admin, AREG_EIO);
+    code = autopilot_run(&it);
+    close(output.fd);
     return code;
 }
 

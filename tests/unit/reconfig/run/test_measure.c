@@ -1,5 +1,5 @@
 /* Operation rates computed from the hosts' counters. */
-#include "reconfig/cli/measure.h"
+#include "reconfig/run/measure.h"
 
 #include <math.h>
 #include <setjmp.h>

@@ -2,11 +2,11 @@
  * Measures the load on a pool and the speed of its machines, from the hosts' status counters at two moments and from
  * their response times.
  */
-#ifndef RECONFIG_CLI_MEASURE_H
-#define RECONFIG_CLI_MEASURE_H
+#ifndef RECONFIG_RUN_MEASURE_H
+#define RECONFIG_RUN_MEASURE_H
 
 #include "client/health/shards.h"
-#include "reconfig/cli/program.h"
+#include "reconfig/run/admin.h"
 
 /** A field is zero if no host reported it. */
 struct measured {

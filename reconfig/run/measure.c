@@ -1,8 +1,6 @@
-#include "reconfig/cli/measure.h"
+#include "reconfig/run/measure.h"
 
-#include "client/lib/handle.h"
 #include "core/minmax.h"
-#include "core/os/clock.h"
 #include "reconfig/plan/plan.h"
 #include "reconfig/run/sizes.h"
 
@@ -185,7 +183,7 @@ static enum exit_code take_turn(struct measuring *measuring, struct reading *rea
         shards_ask_hosts(inquiry, measuring->shards, inquiry_answer_ns(inquiry), &hosts, &host_count);
     if (error)
         return admin_fail(measuring->admin, error);
-    *reading = (struct reading){.time_ns = clock_now_ns()};
+    *reading = (struct reading){.time_ns = port_now_ns(inquiry->port)};
     for (unsigned i = 0; i < host_count; i++)
         if (shards_select_host(measuring->shards, &hosts[i].id))
             reading->at[reading->count++] = host_counts_of(&hosts[i]);
