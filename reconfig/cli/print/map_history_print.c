@@ -1,9 +1,8 @@
-#include "reconfig/cli/map_history.h"
+#include "reconfig/cli/print/map_history_print.h"
 
 #include "core/text/json_writer.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/run/map_history.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -52,24 +51,17 @@ static void print_json_row(struct json_writer *json, const struct map *before, c
     free(changes);
 }
 
-enum exit_code map_history_print(const struct admin *admin, struct json_writer *json)
+void map_history_print(const struct map_history *history, struct json_writer *json)
 {
-    struct map_history history;
-    map_history_read(admin, &history);
     if (json)
         json_begin_array(json, "maps");
-    for (unsigned i = history.count; i-- > 0;) {
-        const struct map *before = i + 1 < history.count ? history.at[i + 1] : NULL;
+    for (unsigned i = history->count; i-- > 0;) {
+        const struct map *before = i + 1 < history->count ? history->at[i + 1] : NULL;
         if (json)
-            print_json_row(json, before, history.at[i]);
+            print_json_row(json, before, history->at[i]);
         else
-            print_text_row(before, history.at[i]);
+            print_text_row(before, history->at[i]);
     }
     if (json)
         json_end_array(json);
-    map_history_fini(&history);
-    if (history.last.error)
-        call_warn(admin->call, "cannot read the maps: %s; for the next step, run: areg-reconfig status",
-                  history.last.detail);
-    return exit_code_of(history.last.error);
 }

@@ -1,0 +1,11 @@
+/* Prints the kept maps, oldest first, each with the changes that it has brought. */
+#ifndef RECONFIG_CLI_PRINT_MAP_HISTORY_PRINT_H
+#define RECONFIG_CLI_PRINT_MAP_HISTORY_PRINT_H
+
+#include "core/text/json_writer.h"
+#include "reconfig/run/map_history.h"
+
+/** With `json`, the member "maps"; with NULL, lines on stdout. */
+void map_history_print(const struct map_history *history, struct json_writer *json);
+
+#endif

@@ -1,0 +1,42 @@
+/* `history`: the past and present configurations of each shard, and the kept maps. */
+#ifndef RECONFIG_RUN_HISTORY_H
+#define RECONFIG_RUN_HISTORY_H
+
+#include "reconfig/run/map_history.h"
+#include "reconfig/run/past.h"
+
+/** The configurations of one shard, oldest first. */
+struct shard_history {
+    const struct shard *shard;
+    unsigned count;
+    struct config *at;
+};
+
+struct cluster_history {
+    struct shards shards;
+    bool has_configs;
+    struct past past;
+    /* Configurations are large, so only two shards are decoded at a time, by shard_history_list(). */
+    struct shard_history lists[2];
+    bool has_map;
+    struct map_history maps;
+    enum exit_code code; /* of the command: whether all could be read */
+};
+
+/**
+ * Call cluster_history_fini() in any case. An incomplete history is no failure.
+ *
+ * @is_brief  If the cluster has a map, read only the maps.
+ */
+enum exit_code cluster_history_read(struct admin *admin, bool is_brief, struct cluster_history *history) MUST_USE;
+void cluster_history_fini(struct cluster_history *history);
+
+/** Decode the shard at this position into one of `lists`. */
+void shard_history_list(const struct admin *admin, const struct past *all, unsigned index,
+                        struct shard_history *listing);
+/** "pending", "current" or "over". */
+const char *shard_history_state(const struct shard_history *listing, unsigned position);
+/** The number of unknown configurations just before this one. */
+uint32_t shard_history_gap(const struct shard_history *listing, unsigned position);
+
+#endif
