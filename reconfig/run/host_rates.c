@@ -1,4 +1,4 @@
-#include "reconfig/cli/host_rates.h"
+#include "reconfig/run/host_rates.h"
 
 #include <math.h>
 

@@ -1,6 +1,6 @@
 /* The load and the latencies of one host, from two readings of its status. */
-#ifndef RECONFIG_CLI_HOST_RATES_H
-#define RECONFIG_CLI_HOST_RATES_H
+#ifndef RECONFIG_RUN_HOST_RATES_H
+#define RECONFIG_RUN_HOST_RATES_H
 
 #include "client/health/hosts.h"
 #include "core/latency.h"

@@ -1,4 +1,4 @@
-#include "reconfig/cli/top_frame.h"
+#include "reconfig/run/top_frame.h"
 
 #include "client/health/findings.h"
 #include "client/health/settle.h"
@@ -7,7 +7,6 @@
 #include "reconfig/run/workers.h"
 
 #include <string.h>
-#include <time.h>
 
 /* Each pending shard costs a round trip, so of a large pool only a sample is asked. */
 enum { ASKED_SHARD_COUNT_MAX = 16 };
@@ -173,6 +172,6 @@ enum exit_code top_frame_take(struct admin *admin, const struct top_frame *befor
     if (!error && !code)
         error = fill(admin, &view, before, frame);
     view_drop(&view);
-    frame->time_ns = (uint64_t)time(NULL) * UINT64_C(1000000000);
+    frame->time_ns = port_wall_ns(admin->inquiry->port);
     return code || error == AREG_ECANCELED ? code : admin_fail(admin, error);
 }

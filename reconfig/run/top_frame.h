@@ -1,10 +1,10 @@
 /* One frame of areg-reconfig top: the judgement of the cluster, and what its hosts have done since the last frame. */
-#ifndef RECONFIG_CLI_TOP_FRAME_H
-#define RECONFIG_CLI_TOP_FRAME_H
+#ifndef RECONFIG_RUN_TOP_FRAME_H
+#define RECONFIG_RUN_TOP_FRAME_H
 
 #include "client/health/summary.h"
-#include "reconfig/cli/host_rates.h"
-#include "reconfig/cli/program.h"
+#include "reconfig/run/admin.h"
+#include "reconfig/run/host_rates.h"
 
 /** The pending change of a pool. */
 struct top_change {
@@ -41,7 +41,7 @@ struct top_frame {
 };
 
 /**
- * Ask the hosts. Without `before`, there are no rates, and a key without access is an error. After areg_interrupt(),
+ * Ask the hosts. Without `before`, there are no rates, and a key without access is an error. After an interrupt,
  * the frame is incomplete, which is no error.
  */
 enum exit_code top_frame_take(struct admin *admin, const struct top_frame *before, struct top_frame *frame) MUST_USE;
