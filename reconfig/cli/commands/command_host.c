@@ -8,78 +8,31 @@
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/plan/map_change.h"
-#include "reconfig/run/edit.h"
-#include "reconfig/run/founding.h"
+#include "reconfig/run/host_command.h"
 
 #include <inttypes.h>
 #include <string.h>
 
 /* ---------------------------------------------------------------- add, remove, set */
 
-struct host_words {
-    enum edit_verb verb;
-    unsigned count;
-    struct host_id ids[ADMIN_WORD_COUNT_MAX];
-};
-
-static bool set_host(struct edit *edit, const struct host_id *id)
+static enum exit_code read_hosts(const char *const *texts, struct host_command *command)
 {
-    const struct edit_flags *flags = edit->flags;
-    return (!flags->rack || map_edit_set_rack(&edit->made, id, flags->rack)) &&
-           (flags->weight == NOT_GIVEN || map_edit_set_weight(&edit->made, id, (uint32_t)flags->weight));
-}
-
-/* A second host with the id of one that serves is more likely a mistake than a move. */
-static enum exit_code add_host(struct edit *edit, const struct map_host *host)
-{
-    const int position = map_host_index(edit->base, &host->id);
-    const struct map_host *known = position >= 0 ? &edit->base->hosts[position] : NULL;
-    const char *id = host->id.text;
-    if (known && !known->is_leaving && strcmp(known->address, host->address) != 0)
-        return call_fail(edit->admin->call, EXIT_CODE_REFUSED,
-                         "the cluster has %s at %s. If it has moved with its data, run: areg-reconfig host move %s@%s; "
-                         "without its data: areg-reconfig apply replace %s %s@%s",
-                         id, known->address, id, host->address, id, id, host->address);
-    const bool is_same = known && known->weight > 0 && known->incarnation == host->incarnation;
-    return edit_verdict(edit, (is_same || map_edit_add_host(&edit->made, host)) && set_host(edit, &host->id));
-}
-
-static enum exit_code make(struct edit *edit)
-{
-    const struct host_words *words = edit->arg;
-    enum exit_code code = EXIT_CODE_OK;
-    for (unsigned i = 0; i < words->count && !code; i++) {
-        const struct host_id *id = &words->ids[i];
-        if (words->verb == EDIT_HOST_ADD) {
-            code = add_host(edit, &edit->newcomers[i]);
-        } else if (words->verb == EDIT_HOST_SET ? !set_host(edit, id) : !map_edit_remove_host(&edit->made, id)) {
-            code = map_host_index(edit->base, id) < 0 ? EXIT_CODE_NOT_FOUND : EXIT_CODE_REFUSED;
-            call_fail(edit->admin->call, code, "%s", edit->made.why);
-        }
-    }
-    return code;
-}
-
-static enum exit_code read_hosts(struct edit *edit, const char *const *texts, struct host_words *words)
-{
-    const struct call *call = edit->admin->call;
+    const struct call *call = command->admin->call;
     char why[CHANGE_WHY_BYTES];
-    if (words->count == 0)
+    if (command->host_count == 0)
         return call_fail_usage(call, "a host is missing; usage: areg-reconfig %s", command_host.synopsis);
-    if (words->verb == EDIT_HOST_SET && !edit->flags->rack && edit->flags->weight == NOT_GIVEN)
+    if (command->verb == EDIT_HOST_SET && !command->flags->rack && command->flags->weight == NOT_GIVEN)
         return call_fail_usage(call, "host set needs --rack or --weight");
-    if (words->verb == EDIT_HOST_ADD && edit->flags->weight == 0)
+    if (command->verb == EDIT_HOST_ADD && command->flags->weight == 0)
         return call_fail_usage(call, "host add needs a --weight above 0");
-    for (unsigned i = 0; i < words->count; i++) {
-        if (words->verb != EDIT_HOST_ADD && !host_id_parse(texts[i], &words->ids[i]))
+    for (unsigned i = 0; i < command->host_count; i++) {
+        if (command->verb != EDIT_HOST_ADD && !host_id_parse(texts[i], &command->hosts[i].id))
             return call_fail_usage(call, "\"%s\" is not the id of a host, like s2", texts[i]);
-        if (words->verb == EDIT_HOST_ADD && !map_host_parse(texts[i], &edit->named[i], why))
+        if (command->verb == EDIT_HOST_ADD && !map_host_parse(texts[i], &command->hosts[i], why))
             return call_fail_usage(call, "%s", why);
-        if (words->verb == EDIT_HOST_ADD)
-            words->ids[i] = edit->named[edit->newcomer_count++].id;
         for (unsigned j = 0; j < i; j++)
-            if (host_id_equal(&words->ids[i], &words->ids[j]))
-                return call_fail_usage(call, "%s is named twice", words->ids[i].text);
+            if (host_id_equal(&command->hosts[i].id, &command->hosts[j].id))
+                return call_fail_usage(call, "%s is named twice", command->hosts[i].id.text);
     }
     return EXIT_CODE_OK;
 }
@@ -194,14 +147,14 @@ enum exit_code host_words_run(struct admin *admin, const char *const *words, uns
             admin->call,
             "unknown command \"host %s\"%s; available: %s; to preview one, run: areg-reconfig plan host ...",
             count > 0 ? words[0] : "", count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
-    struct host_words parsed = {.verb = verbs[found], .count = count - 1};
-    struct edit edit = {.admin = admin, .flags = flags, .is_plan = is_plan, .make = make, .arg = &parsed};
+    struct host_command parsed = {
+        .admin = admin, .flags = flags, .verb = verbs[found], .is_plan = is_plan, .host_count = count - 1};
     enum exit_code code = edit_flags_check(admin, parsed.verb, flags);
     if (!code && parsed.verb == EDIT_LIST)
         return count > 1 ? call_fail_usage(admin->call, "unexpected argument \"%s\"", words[1]) : list_hosts(admin);
     if (!code)
-        code = read_hosts(&edit, words + 1, &parsed);
-    return code ? code : edit_run(&edit);
+        code = read_hosts(words + 1, &parsed);
+    return code ? code : host_command_run(&parsed);
 }
 
 static enum exit_code run_host(struct call *call)

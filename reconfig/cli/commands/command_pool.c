@@ -9,11 +9,7 @@
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/signals.h"
-#include "reconfig/run/edit.h"
-#include "reconfig/run/founding.h"
-#include "reconfig/run/map_access.h"
-#include "reconfig/run/report.h"
+#include "reconfig/run/pool_command.h"
 #include "reconfig/run/sizes.h"
 
 #include <string.h>
@@ -22,45 +18,13 @@ enum { SHARD_COUNT_DEFAULT = 64 };
 
 /* ---------------------------------------------------------------- create, set, delete */
 
-struct pool_words {
-    enum edit_verb verb;
-    struct pool pool;
-    unsigned host_count; /* of --on; 0: all */
-    struct host_id hosts[HOST_COUNT_MAX];
-};
-
-static enum exit_code make(struct edit *edit)
-{
-    const struct pool_words *words = edit->arg;
-    const char *name = words->pool.name;
-    const struct map_pool *known = map_pool_named(edit->base, name);
-    struct map_edit *made = &edit->made;
-    const bool creates = words->verb == EDIT_POOL_CREATE;
-    if (words->verb == EDIT_POOL_SET && known && known->state == POOL_CREATING)
-        return call_fail(edit->admin->call, EXIT_CODE_CONFLICT, "pool %s is not ready: repeat its pool create", name);
-    bool is_made = true;
-    if (creates)
-        is_made = map_edit_create_pool(made, &words->pool);
-    else if (words->verb == EDIT_POOL_DELETE)
-        is_made = map_edit_delete_pool(made, name);
-    else
-        is_made = (!edit->flags->code || map_edit_set_code(made, name, words->pool.code)) &&
-                  (!edit->flags->is_decided || map_edit_set_kind(made, name, POOL_DECIDED)) &&
-                  (!edit->flags->is_transactional || map_edit_set_kind(made, name, POOL_TRANSACTIONAL));
-    if (is_made && edit->flags->on)
-        is_made = map_edit_set_hosts(made, name, words->hosts, words->host_count);
-    if (is_made || (creates ? !known || known->state == POOL_CREATING : known != NULL))
-        return edit_verdict(edit, is_made);
-    return call_fail(edit->admin->call, creates ? EXIT_CODE_CONFLICT : EXIT_CODE_NOT_FOUND, "%s", made->why);
-}
-
-static bool read_hosts(const char *text, struct pool_words *words)
+static bool read_hosts(const char *text, struct pool_command *command)
 {
     for (const char *at = text; strcmp(text, "all") != 0; at++) {
         char id[HOST_ID_BYTES_MAX + 2];
         const size_t bytes = strcspn(at, ",");
         snprintf(id, sizeof id, "%.*s", (int)bytes, at);
-        if (words->host_count == HOST_COUNT_MAX || !host_id_parse(id, &words->hosts[words->host_count++]))
+        if (command->host_count == HOST_COUNT_MAX || !host_id_parse(id, &command->hosts[command->host_count++]))
             return false;
         at += bytes;
         if (!*at)
@@ -69,41 +33,42 @@ static bool read_hosts(const char *text, struct pool_words *words)
     return true;
 }
 
-static enum exit_code read_pool(const struct edit *edit, struct pool_words *words)
+static enum exit_code read_pool(struct pool_command *command)
 {
-    const struct call *call = edit->admin->call;
-    const struct edit_flags *flags = edit->flags;
-    const bool creates = words->verb == EDIT_POOL_CREATE;
-    if (!name_is_valid(edit->pool_name, POOL_NAME_BYTES_MAX))
+    const char *name = command->name;
+    const struct call *call = command->admin->call;
+    const struct edit_flags *flags = command->flags;
+    const bool creates = command->verb == EDIT_POOL_CREATE;
+    if (!name_is_valid(name, POOL_NAME_BYTES_MAX))
         return call_fail_usage(call, "the name of a pool has up to %d letters, digits, '-', '_' and '.', not \"%s\"",
-                               POOL_NAME_BYTES_MAX, edit->pool_name);
-    snprintf(words->pool.name, sizeof words->pool.name, "%s", edit->pool_name);
-    words->pool.delta = DELTA_DEFAULT;
-    words->pool.kind = flags->is_plain      ? POOL_PLAIN
-                       : flags->is_decided  ? POOL_DECIDED
-                       : flags->has_objects ? POOL_OBJECTS
-                                            : POOL_TRANSACTIONAL;
-    words->pool.shard_count = flags->shard_count == NOT_GIVEN ? SHARD_COUNT_DEFAULT : (uint16_t)flags->shard_count;
-    if (flags->code && code_parse(flags->code, &words->pool.code) != AREG_OK)
+                               POOL_NAME_BYTES_MAX, name);
+    snprintf(command->pool.name, sizeof command->pool.name, "%s", name);
+    command->pool.delta = DELTA_DEFAULT;
+    command->pool.kind = flags->is_plain      ? POOL_PLAIN
+                         : flags->is_decided  ? POOL_DECIDED
+                         : flags->has_objects ? POOL_OBJECTS
+                                              : POOL_TRANSACTIONAL;
+    command->pool.shard_count = flags->shard_count == NOT_GIVEN ? SHARD_COUNT_DEFAULT : (uint16_t)flags->shard_count;
+    if (flags->code && code_parse(flags->code, &command->pool.code) != AREG_OK)
         return call_fail_usage(call, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
                                flags->code);
-    if (flags->on && !read_hosts(flags->on, words))
+    if (flags->on && !read_hosts(flags->on, command))
         return call_fail_usage(call, "--on takes hosts like s1,s2,s3, or all, not \"%s\"", flags->on);
     if (creates && !flags->code)
         return call_fail_usage(call, "pool create needs a --code, such as rs:5,3 or repl:3");
     if (flags->is_plain + flags->is_decided + flags->is_transactional + flags->has_objects > 1)
         return call_fail_usage(
             call, "a pool has one kind: give only one of --plain, --transactional, --objects and --decided");
-    if (creates && words->pool.kind >= POOL_TRANSACTIONAL && !code_can_decide(words->pool.code))
+    if (creates && command->pool.kind >= POOL_TRANSACTIONAL && !code_can_decide(command->pool.code))
         return flags->has_objects
                    ? call_fail_usage(call, "an object pool needs a repl or rs code, not %s", flags->code)
                    : call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain",
                                      flags->code);
-    if (words->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)
+    if (command->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)
         return call_fail_usage(call, "pool set needs --code, --on or --transactional");
-    if (words->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !edit->is_plan)
+    if (command->verb == EDIT_POOL_DELETE && !flags->is_confirmed && !command->is_plan)
         return call_fail(call, EXIT_CODE_REFUSED, "this deletes all values of pool %s for good; to do so, add --yes",
-                         edit->pool_name);
+                         name);
     return EXIT_CODE_OK;
 }
 
@@ -213,44 +178,6 @@ static enum exit_code list_pools(struct admin *admin)
 
 /* ---------------------------------------------------------------- the command */
 
-static const char *const COMPACT_WORD = "compact";
-static const char *const SWITCH_WORD = "transactional";
-
-/* Go on as "apply --pool NAME WORD", or as its plan. That needs no map, and founds none. */
-static enum exit_code run_as_change(const struct edit *edit, struct edit_flags *flags, const char *const *word)
-{
-    struct admin *admin = edit->admin;
-    admin->call->words = word;
-    admin->call->word_count = 1;
-    flags->is_transactional = false;
-    return edit->is_plan ? plan_change(admin, flags) : apply_run(admin, flags);
-}
-
-/* `*is_done` is false if the switch needs an edit of the map. */
-static enum exit_code switch_without_map(const struct edit *edit, struct edit_flags *flags, bool *is_done)
-{
-    struct admin *admin = edit->admin;
-    struct shards shards;
-    bool is_switched = true;
-    bool needs_map = false;
-    admin->pool_name = edit->pool_name;
-    const enum exit_code code = admin_look(admin, &shards);
-    for (const struct shard *shard = shards.at; !code && shard < shards.at + shards.count; shard++)
-        if (shard->is_selected) {
-            is_switched &= shard->has_current && shard->current.kind >= POOL_TRANSACTIONAL;
-            needs_map |= shard->has_current && !code_can_decide(shard->current.code); /* to be refused there */
-        }
-    shards_fini(&shards);
-    *is_done = code || !(needs_map || admin_has_map(admin));
-    if (code || !*is_done)
-        return code;
-    if (!is_switched || edit->is_plan)
-        return run_as_change(edit, flags, &SWITCH_WORD);
-    call_say(admin->call, "the cluster already has this change");
-    report_tell(admin, &(struct report){0});
-    return EXIT_CODE_OK;
-}
-
 enum exit_code pool_words_run(struct admin *admin, const char *const *words, unsigned count, struct edit_flags *flags)
 {
     static const char *const names[] = {"create", "set", "compact", "delete", "list", NULL};
@@ -261,40 +188,16 @@ enum exit_code pool_words_run(struct admin *admin, const char *const *words, uns
     if (found < 0)
         return call_fail_usage(call, "unknown command \"pool %s\"%s; available: %s", count > 0 ? words[0] : "",
                                count > 0 ? text_hint(words[0], names).text : "", text_list(names).text);
-    struct pool_words parsed = {.verb = verbs[found]};
+    struct pool_command parsed = {
+        .admin = admin, .flags = flags, .verb = verbs[found], .is_plan = call->command == &command_plan};
     if (count != (parsed.verb == EDIT_LIST ? 1 : 2))
         return call_fail_usage(call, "usage: areg-reconfig %s", command_pool.synopsis);
     enum exit_code code = edit_flags_check(admin, parsed.verb, flags);
     if (code || parsed.verb == EDIT_LIST)
         return code ? code : list_pools(admin);
-    struct edit edit = {.admin = admin,
-                        .flags = flags,
-                        .is_plan = call->command == &command_plan,
-                        .pool_name = words[1],
-                        .make = make,
-                        .arg = &parsed};
-    code = read_pool(&edit, &parsed);
-    if (code)
-        return code;
-    if (parsed.verb == EDIT_POOL_COMPACT) {
-        admin->pool_name = edit.pool_name;
-        return run_as_change(&edit, flags, &COMPACT_WORD);
-    }
-    bool is_done = false;
-    edit.is_apply = parsed.verb == EDIT_POOL_SET && flags->is_transactional; /* That checks the members' release. */
-    if (edit.is_apply && !flags->code && !flags->on)
-        code = switch_without_map(&edit, flags, &is_done);
-    if (is_done)
-        return code;
-    const bool creates = parsed.verb == EDIT_POOL_CREATE && !edit.is_plan;
-    if (creates)
-        signals_exit_with("areg-reconfig: pool: interrupted; the pool may be missing or incomplete (no data is lost): "
-                          "see areg-reconfig pool list; unless it is ready, repeat the command\n");
-    code = edit_run(&edit);
-    signals_exit_with(NULL);
-    if (!code && creates && !call->flags.json)
-        printf("created: pool %s\n", edit.pool_name);
-    return code;
+    parsed.name = words[1];
+    code = read_pool(&parsed);
+    return code ? code : pool_command_run(&parsed);
 }
 
 static enum exit_code run_pool(struct call *call)
