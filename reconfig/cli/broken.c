@@ -3,6 +3,7 @@
 #include "client/lib/backup/export.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
+#include "core/time_units.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -35,12 +36,15 @@ static void print_finding(const struct areg_problem *problem, void *arg)
     free(completed);
 }
 
-enum exit_code broken_print(const struct admin *admin, struct json_writer *json, uint32_t timeout_ms,
-                            uint64_t *broken_count)
+enum exit_code broken_print(const struct scrubbing *scrubbing, struct json_writer *json, uint64_t *broken_count)
 {
+    *broken_count = 0;
+    if (scrubbing->check_timeout_ns == 0)
+        return EXIT_CODE_OK;
+    const struct admin *admin = scrubbing->admin;
     struct printer printer = {.call = admin->call, .json = json};
     const struct areg_export_options options = {.struct_bytes = sizeof options,
-                                                .timeout_ms = timeout_ms,
+                                                .timeout_ms = (uint32_t)(scrubbing->check_timeout_ns / MS),
                                                 .pool = admin->pool_name,
                                                 .problem = print_finding,
                                                 .arg = &printer};

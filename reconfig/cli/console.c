@@ -2,6 +2,7 @@
 
 #include "client/lib/handle.h"
 #include "core/time_units.h"
+#include "net/socket/keyring.h"
 #include "reconfig/cli/plan_cache.h"
 #include "reconfig/cli/print/estimate_print.h"
 #include "reconfig/cli/print/preview_print.h"
@@ -17,6 +18,14 @@ static int held_signal_fd;
 
 /* ---------------------------------------------------------------- the connection */
 
+static void note_own_key(struct admin *admin)
+{
+    struct key_pair own;
+    keyring_own(admin->client->keyring, &own);
+    admin->own_key = own.public;
+    key_pair_wipe(&own);
+}
+
 static enum exit_code open_handle(struct admin *admin)
 {
     const struct call *call = admin->call;
@@ -25,6 +34,8 @@ static enum exit_code open_handle(struct admin *admin)
         return code;
     admin->takes_one_report = call->flags.json;
     admin->inquiry->port = &admin->client->port;
+    if (admin->client->port.is_secure)
+        note_own_key(admin);
     admin->inquiry->timeout_ns = call->flags.timeout_ms * MS;
     if (call->command->timeout_ms > TIMEOUT_MS_QUICK)
         admin->inquiry->answer_ns_max = TIMEOUT_MS_QUICK * MS;
@@ -175,6 +186,13 @@ static bool show_progress(const struct admin *admin, const struct runs *runs)
     return !signals_take(held_signal_fd);
 }
 
+static bool show_scrubbing(const struct admin *admin, const struct scrubbing *scrubbing)
+{
+    (void)admin;
+    progress_display_show_scrubbing(&display, scrubbing);
+    return !signals_take(held_signal_fd);
+}
+
 static void close_progress(const struct admin *admin)
 {
     (void)admin;
@@ -198,6 +216,7 @@ const struct console terminal_console = {
     .show_report = show_report,
     .open_progress = open_progress,
     .show_progress = show_progress,
+    .show_scrubbing = show_scrubbing,
     .close_progress = close_progress,
     .explain_signals = signals_exit_with,
     .hold_signals = hold_signals,

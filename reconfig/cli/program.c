@@ -1,9 +1,6 @@
 #include "reconfig/cli/program.h"
 
-#include "client/lib/handle.h"
-#include "core/text/suggest.h"
 #include "core/text/units.h"
-#include "net/socket/keyring.h"
 #include "reconfig/run/founding.h"
 
 #include <pwd.h>
@@ -42,35 +39,6 @@ void admin_name_author(char author[HOST_ID_BYTES_MAX + 1])
         host[0] = 0;
     if (snprintf(author, HOST_ID_BYTES_MAX + 1, "%s%s%s", name ? name : "?", host[0] ? "@" : "", host) < 0)
         author[0] = 0;
-}
-
-bool admin_own_key(const struct admin *admin, struct public_key *key)
-{
-    struct key_pair own;
-    if (!admin->client || !admin->inquiry->port->is_secure)
-        return false;
-    keyring_own(admin->client->keyring, &own);
-    *key = own.public;
-    key_pair_wipe(&own);
-    return true;
-}
-
-enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
-{
-    const struct map *map = shards_founded_map(&view->shards);
-    const char *names[HOST_COUNT_MAX + 1] = {0};
-    for (unsigned i = 0; i < view->host_count && i < HOST_COUNT_MAX; i++)
-        names[i] = view->hosts[i].id.text;
-    for (unsigned i = 0; i < admin->call->word_count; i++) {
-        if (shards_have_host(&view->shards, &ids[i]) || (map && map_host_index(map, &ids[i]) >= 0))
-            continue;
-        const char *near = text_suggest(ids[i].text, names);
-        return call_fail(admin->call, EXIT_CODE_NOT_FOUND,
-                         near ? "%s is not a member of any shard (did you mean %s?)"
-                              : "%s is not a member of any shard",
-                         ids[i].text, near);
-    }
-    return EXIT_CODE_OK;
 }
 
 enum exit_code admin_survey_quickly(struct admin *admin, struct map **map, struct cluster_view *view)

@@ -19,16 +19,11 @@ enum {
 
 /** Parse the command's words as host ids. */
 enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX]) MUST_USE;
-/** Check that each of the ids, one for each of the command's words, is a member's. */
-enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view,
-                                  const struct host_id *ids) MUST_USE;
 /** Parse the value of the flag or command `name` as a rate; NULL leaves `*bytes_per_s` as it is. */
 enum exit_code admin_parse_rate(const struct admin *admin, const char *name, const char *text,
                                 uint64_t *bytes_per_s) MUST_USE;
 /** Parse "20 MiB/s" or "20MiB" into bytes per second; "none" and "0" give 0, which means no limit. AREG_EINVAL. */
 enum areg_error rate_parse(const char *text, uint64_t *bytes_per_s) MUST_USE;
-/** The public half of our key; false if the connections are open. */
-bool admin_own_key(const struct admin *admin, struct public_key *key) MUST_USE;
 /** The author of a change: "root@build7", cut to fit a descriptor. */
 void admin_name_author(char author[HOST_ID_BYTES_MAX + 1]);
 /** admin_survey_copies(), with the short timeout unless another one was given. */

@@ -135,3 +135,30 @@ void progress_display_show(struct progress_display *display, const struct runs *
     fflush(stderr);
     display->is_bar_shown = true;
 }
+
+void progress_display_show_scrubbing(struct progress_display *display, const struct scrubbing *scrubbing)
+{
+    if (!display->has_bar || display->call->flags.quiet)
+        return;
+    struct scrub_run sum = {0};
+    uint64_t total_count = 0;
+    unsigned host_count = 0;
+    char bytes[UNITS_TEXT_BYTES];
+    for (const struct scrub_run *run = scrubbing->runs; run < scrubbing->runs + scrubbing->run_count; run++) {
+        if (run->state > SCRUB_FINISHED)
+            continue;
+        host_count++;
+        total_count += run->host->status.register_count.value;
+        sum.register_count += run->register_count;
+        sum.bytes += run->bytes;
+        sum.damaged_count += run->damaged_count;
+        sum.rebuilt_count += run->rebuilt_count;
+    }
+    const double share = (double)sum.register_count / ((double)total_count + 1);
+    fprintf(stderr, "\r\033[K%u of %u hosts done, ", host_count - scrubbing_count_awaited(scrubbing), host_count);
+    if (scrubbing->request.reads_fragments)
+        fprintf(stderr, "%.0f %% read (%s), %" PRIu64 " damaged, ", share < 1 ? 100 * share : 100,
+                units_print_bytes(sum.bytes, bytes), sum.damaged_count);
+    fprintf(stderr, "%" PRIu64 " rebuilt", sum.rebuilt_count);
+    display->is_bar_shown = true;
+}

@@ -5,6 +5,7 @@
 #include "client/cli/program.h"
 #include "reconfig/cli/time_left.h"
 #include "reconfig/run/runs.h"
+#include "reconfig/run/scrubbing.h"
 
 /** Its fields are private. */
 struct progress_display {
@@ -22,6 +23,8 @@ struct progress_display {
 void progress_display_init(struct progress_display *display, const struct call *call, double register_count);
 /** Show the progress, if that is due. */
 void progress_display_show(struct progress_display *display, const struct runs *runs);
+/** Show the progress of a scrub or a repair, but only on a terminal. */
+void progress_display_show_scrubbing(struct progress_display *display, const struct scrubbing *scrubbing);
 /** Take the bar off the screen, before other output. */
 void progress_display_hide(struct progress_display *display);
 

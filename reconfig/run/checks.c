@@ -1,6 +1,7 @@
 #include "reconfig/run/checks.h"
 
 #include "core/text/append.h"
+#include "core/text/suggest.h"
 
 enum exit_code shards_check_access(const struct admin *admin, const struct shards *shards)
 {
@@ -38,6 +39,25 @@ enum exit_code shards_check_admin(const struct admin *admin, const struct shards
     const enum exit_code code = is_asked ? hosts_check_admin(admin, hosts, host_count) : EXIT_CODE_OK;
     hosts_free(hosts, host_count);
     return code;
+}
+
+enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
+                                  unsigned id_count)
+{
+    const struct map *map = shards_founded_map(&view->shards);
+    const char *names[HOST_COUNT_MAX + 1] = {0};
+    for (unsigned i = 0; i < view->host_count && i < HOST_COUNT_MAX; i++)
+        names[i] = view->hosts[i].id.text;
+    for (unsigned i = 0; i < id_count; i++) {
+        if (shards_have_host(&view->shards, &ids[i]) || (map && map_host_index(map, &ids[i]) >= 0))
+            continue;
+        const char *near = text_suggest(ids[i].text, names);
+        return admin_fail_with(admin, EXIT_CODE_NOT_FOUND,
+                               near ? "%s is not a member of any shard (did you mean %s?)"
+                                    : "%s is not a member of any shard",
+                               ids[i].text, near);
+    }
+    return EXIT_CODE_OK;
 }
 
 static enum exit_code fail_minority(const struct admin *admin, const struct cluster_view *view,

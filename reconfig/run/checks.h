@@ -12,6 +12,9 @@ enum exit_code shards_check_admin(const struct admin *admin, const struct shards
 /** The same, by the role that these hosts have granted to our key. If none has, the check passes. */
 enum exit_code hosts_check_admin(const struct admin *admin, const struct host_asked *hosts,
                                  unsigned host_count) MUST_USE;
+/** Check that each of the ids is a member's, or that of a host of the map. */
+enum exit_code view_check_members(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids,
+                                  unsigned id_count) MUST_USE;
 
 /**
  * Check that `view->list` includes every completed change: a majority of every current configuration has sent its list.

@@ -103,6 +103,13 @@ static bool show_progress(const struct admin *admin, const struct runs *runs)
     return true;
 }
 
+static bool show_scrubbing(const struct admin *admin, const struct scrubbing *scrubbing)
+{
+    (void)admin;
+    (void)scrubbing;
+    return true;
+}
+
 static void close_progress(const struct admin *admin)
 {
     (void)admin;
@@ -155,6 +162,7 @@ const struct console silent_console = {
     .show_report = show_report,
     .open_progress = open_progress,
     .show_progress = show_progress,
+    .show_scrubbing = show_scrubbing,
     .close_progress = close_progress,
     .explain_signals = explain_signals,
     .hold_signals = leave_signals,

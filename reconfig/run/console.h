@@ -17,6 +17,7 @@ struct change_estimate;
 struct preview;
 struct proposal;
 struct runs;
+struct scrubbing;
 
 enum { CONSOLE_TEXT_BYTES = 16 << 10, CONSOLE_WHY_BYTES = 512 };
 
@@ -81,8 +82,9 @@ struct console {
 
     /* A transfer of about so many registers begins; 0: unknown. Until close_progress(), Ctrl-C ends no program. */
     void (*open_progress)(const struct admin *admin, double register_count);
-    /* Called periodically. False: the admin wants to stop. */
+    /* One of these two is called periodically. False: the admin wants to stop. */
     bool (*show_progress)(const struct admin *admin, const struct runs *runs);
+    bool (*show_scrubbing)(const struct admin *admin, const struct scrubbing *scrubbing);
     void (*close_progress)(const struct admin *admin);
     /* From now on, a signal that ends the program leaves work behind, as this static text explains. */
     void (*explain_signals)(const char *text);

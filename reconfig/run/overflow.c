@@ -5,7 +5,7 @@
 #include "core/backoff.h"
 #include "core/compaction.h"
 #include "core/time_units.h"
-#include "reconfig/run/scrubs.h"
+#include "reconfig/run/scrub_run.h"
 
 #include <stdlib.h>
 

@@ -6,9 +6,8 @@
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/keys/allow_place.h"
+#include "reconfig/cli/keys/allow_target.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/run/allow_edit.h"
 
 #include <assert.h>
 #include <glob.h>
@@ -292,8 +291,10 @@ static void print_change(const struct allow_record *old, const struct allow_reco
     puts(old && old->is_removed && !changed->is_removed ? " (it had been removed)" : "");
 }
 
-static void print_changes(const struct allow_place *place, const struct allow_list *changes)
+static void print_changes(const struct allow_target *target)
 {
+    const struct allow_place *place = &target->place;
+    const struct allow_list *changes = place->changes;
     const struct call *call = place->admin->call;
     const struct allow_record *first = &changes->records[0];
     if (call->flags.json) {
@@ -303,12 +304,12 @@ static void print_changes(const struct allow_place *place, const struct allow_li
         for (unsigned i = 0; i < changes->record_count; i++)
             print_record_json(&json, &changes->records[i]);
         json_end_array(&json);
-        allow_place_print_json(&json, place);
+        allow_target_print_json(&json, target);
         json_end_document(&json);
     }
     for (unsigned i = 0; i < changes->record_count && !call->flags.json; i++)
         print_change(allow_find(place->view.list, &changes->records[i].key), &changes->records[i]);
-    if (place->path && first->is_removed)
+    if (target->path && first->is_removed)
         call_say(call,
                  "hosts that have read this file still admit the key; to revoke it, run allow del without --file");
     else if (first->is_removed && first->grant.role >= ROLE_ADMIN)
@@ -318,41 +319,26 @@ static void print_changes(const struct allow_place *place, const struct allow_li
 
 /* ---------------------------------------------------------------- the command */
 
-static enum exit_code check_changes(const struct allow_place *place, const struct allow_flags *flags,
-                                    const struct allow_list *changes)
+static enum exit_code list_keys(struct allow_place *place, const struct allow_flags *flags)
 {
-    struct allow_list *after = NULL;
-    struct public_key own;
-    char why[EDIT_WHY_BYTES];
-    const struct key_users users = {.own = admin_own_key(place->admin, &own) ? &own : NULL,
-                                    .hosts = place->view.hosts,
-                                    .host_count = place->view.host_count};
-    enum exit_code code = allow_place_merge(place, changes, &after);
-    if (!code && !flags->is_forced && !allow_edit_is_safe(place->view.list, after, users, why))
-        code = call_fail(place->admin->call, EXIT_CODE_REFUSED, "%s, or use --force; nothing was changed", why);
-    allow_unref(after);
-    return code;
+    const enum exit_code code = allow_place_read(place);
+    return code ? code : print_list(place->admin->call, flags, place->view.list);
 }
 
-static enum exit_code carry_out(struct allow_place *place, const struct allow_flags *flags,
-                                const struct allow_edit *edit)
+static enum exit_code change_keys(struct allow_target *target, const struct allow_flags *flags,
+                                  const struct allow_edit *edit)
 {
-    struct allow_list *changes;
-    char why[EDIT_WHY_BYTES];
-    enum exit_code code = allow_edit_changes(edit, place->view.list, &changes, why);
-    if (code)
-        return call_fail(place->admin->call, code, "%s", why);
-    code = check_changes(place, flags, changes);
+    enum exit_code code = allow_place_edit(&target->place, edit, flags->is_forced);
     if (!code)
-        code = allow_place_store(place, changes);
-    if (code == EXIT_CODE_OK)
-        print_changes(place, changes);
-    for (unsigned i = 0; !code && !place->path && i < flags->pools.count; i++)
-        if (!map_pool_named(place->view.shards.map, flags->pools.at[i]))
-            call_warn(place->admin->call, "warning: there is no pool %s yet; see: areg-reconfig pool list",
+        code = allow_target_save(target);
+    if (code)
+        return code;
+    print_changes(target);
+    for (unsigned i = 0; !target->path && i < flags->pools.count; i++)
+        if (!map_pool_named(target->place.view.shards.map, flags->pools.at[i]))
+            call_warn(target->place.admin->call, "warning: there is no pool %s yet; see: areg-reconfig pool list",
                       flags->pools.at[i]);
-    allow_unref(changes);
-    return code;
+    return EXIT_CODE_OK;
 }
 
 static enum exit_code parse_action(const struct call *call, const struct allow_flags *flags, struct allow_edit *edit)
@@ -398,17 +384,13 @@ static enum exit_code run_allow(struct call *call)
     code = parse_action(call, &given, &edit);
     if (code)
         return code;
-    struct allow_place place = {
-        .admin = call->own, .path = given.file, .may_create = strcmp(call->words[0], "add") == 0};
-    code = allow_place_open(&place, VIEW_ALL_QUICK);
-    /* A stolen key must be removable from the healthy shards while another shard has no majority. */
-    const bool is_urgent = given.is_forced && strcmp(call->words[0], "del") == 0 && place.view.list;
-    if (!code && !is_urgent)
-        code = allow_place_check(&place);
+    struct allow_target target = {
+        .path = given.file, .may_create = strcmp(call->words[0], "add") == 0, .place.admin = call->own};
+    code = allow_target_open(&target);
     if (!code)
-        code = strcmp(call->words[0], "list") == 0 ? print_list(call, &given, place.view.list)
-                                                   : carry_out(&place, &given, &edit);
-    allow_place_close(&place);
+        code = strcmp(call->words[0], "list") == 0 ? list_keys(&target.place, &given)
+                                                   : change_keys(&target, &given, &edit);
+    allow_target_close(&target);
     return code;
 }
 

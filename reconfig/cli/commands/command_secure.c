@@ -1,26 +1,17 @@
 /* areg-reconfig secure and seeds: show who connects without a key, close or reopen the cluster, and print its seeds. */
 #include "core/cli/table.h"
-#include "core/os/clock.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/keys/allow_place.h"
-#include "reconfig/cli/keys/exposure.h"
-#include "reconfig/run/allow_edit.h"
-#include "reconfig/run/checks.h"
+#include "reconfig/cli/keys/allow_target.h"
+#include "reconfig/cli/print/exposure_text.h"
+#include "reconfig/run/closing.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
-
-enum {
-    /* A client that connected this recently is probably still in use, such as a job that runs every hour. */
-    RECENT_MS = 2 * 60 * 60 * 1000,
-    /* The pause between two checks that the hosts act on the list that they have stored. */
-    VERIFY_MS = 20,
-};
 
 struct secure_flags {
     bool closes;
@@ -32,7 +23,7 @@ struct secure_flags {
 
 struct callers {
     unsigned count;
-    struct open_caller *at;
+    struct keyless_caller *at;
 };
 
 /* ---------------------------------------------------------------- printing */
@@ -47,7 +38,7 @@ struct security_row {
 static void fill_row(const struct host_asked *host, struct security_row *row)
 {
     static const char *const states[] = {
-        [SECURITY_UNKNOWN] = "down",  [SECURITY_OLDER] = "no key: it runs an older release",
+        [SECURITY_UNKNOWN] = "down",  [SECURITY_OLDER] = "no key: it runs release 0.0.1",
         [SECURITY_OFF] = "no key",    [SECURITY_OPEN] = "has a key, not closed",
         [SECURITY_CLOSED] = "closed",
     };
@@ -90,7 +81,7 @@ static void print_callers(struct callers callers)
 {
     char idle[UNITS_TEXT_BYTES];
     for (unsigned i = 0; i < callers.count; i++) {
-        const struct open_caller *caller = &callers.at[i];
+        const struct keyless_caller *caller = &callers.at[i];
         if (caller->connection_count > 0)
             printf("without a key: %s, %u connection%s now\n", caller->address, caller->connection_count,
                    caller->connection_count == 1 ? "" : "s");
@@ -105,7 +96,7 @@ static void print_callers_json(struct json_writer *json, struct callers callers)
 {
     json_begin_array(json, "open_callers");
     for (unsigned i = 0; i < callers.count; i++) {
-        const struct open_caller *caller = &callers.at[i];
+        const struct keyless_caller *caller = &callers.at[i];
         json_begin_object(json, NULL);
         json_text(json, "address", caller->address);
         json_uint(json, "connections", caller->connection_count);
@@ -134,7 +125,7 @@ static void print_json(const struct cluster_view *view, struct callers callers)
 static enum exit_code show(const struct admin *admin, const struct cluster_view *view)
 {
     struct callers callers;
-    callers.at = open_callers_collect(view->hosts, view->host_count, &callers.count);
+    callers.at = keyless_callers_collect(view->hosts, view->host_count, &callers.count);
     if (!callers.at)
         return admin_fail(admin, AREG_ENOMEM);
     if (admin->call->flags.json) {
@@ -151,21 +142,10 @@ static enum exit_code show(const struct admin *admin, const struct cluster_view 
     return EXIT_CODE_OK;
 }
 
-/* As admin_take_view(), for a command that only prints something about the members. */
-static enum exit_code find_members(struct admin *admin, struct cluster_view *view)
-{
-    enum exit_code code = admin_take_view(admin, VIEW_MEMBERS, view);
-    if (code || view->host_count > 0)
-        return code;
-    code = shards_check_access(admin, &view->shards);
-    return code ? code
-                : call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "no shard has a quorum, so the members are unknown");
-}
-
 static enum exit_code show_members(struct admin *admin)
 {
     struct cluster_view view;
-    enum exit_code code = find_members(admin, &view);
+    enum exit_code code = admin_find_members(admin, &view);
     if (!code)
         code = show(admin, &view);
     view_drop(&view);
@@ -174,140 +154,50 @@ static enum exit_code show_members(struct admin *admin)
 
 /* ---------------------------------------------------------------- closing and opening */
 
-/* Why closing would lock out the member, or leave it open, as the words that follow its id; NULL: it would not. */
-static const char *find_obstacle(const struct cluster_view *view, const struct host_asked *host, bool is_forced)
-{
-    struct public_key key;
-    const bool has_key = host_is_proved(host) && host_key(host, &key);
-    if (host->denial == DENIAL_HOST_OPEN)
-        return "has no key, or runs an older release: upgrade it if necessary, and start it with security.secret";
-    if (host->denial == DENIAL_HOST_UNTRUSTED || !allow_has_host(view->list, &host->id, has_key ? &key : NULL))
-        return "is not on the allow-list: add its key under its id, with areg-reconfig allow add --role host";
-    if (host->denial)
-        return "does not admit your key: check that the host reaches the others, so that it gets their allow-list";
-    if (!has_key && !is_forced)
-        return "is down, and stays open if it returns without a key: start it, or use --force";
-    return NULL;
-}
-
-static enum exit_code check_obstacles(const struct allow_place *place, const struct secure_flags *flags)
-{
-    const struct call *call = place->admin->call;
-    const struct cluster_view *view = &place->view;
-    unsigned obstacle_count = 0;
-    if (!view->list || view->list->closing.is_closed)
-        return EXIT_CODE_OK;
-    if (!allow_has_admin(view->list) && !flags->is_forced)
-        return call_fail(call, EXIT_CODE_REFUSED,
-                         "the list has no admin's key; first add one, or use --force; nothing was changed");
-    char first[256] = "";
-    for (unsigned i = 0; i < view->host_count; i++) {
-        const struct host_asked *host = &view->hosts[i];
-        const char *obstacle = host->membership_count > 0 ? find_obstacle(view, host, flags->is_forced) : NULL;
-        if (!obstacle)
-            continue;
-        if (obstacle_count++ == 0)
-            snprintf(first, sizeof first, "%s %s", host->id.text, obstacle);
-        else
-            call_warn(call, "%s %s", host->id.text, obstacle);
-    }
-    return obstacle_count > 0 ? call_fail(call, EXIT_CODE_REFUSED, "%s; the cluster stays open", first) : EXIT_CODE_OK;
-}
-
 /* Only a person at a terminal is asked; a script gets what it ordered, as with every other command. */
-static bool confirm(const struct call *call, const struct secure_flags *flags, struct callers callers)
+static bool confirm(const struct call *call, const struct secure_flags *flags)
 {
     char answer[8];
-    bool is_used = false;
-    for (unsigned i = 0; i < callers.count; i++)
-        is_used |= callers.at[i].idle_ms < RECENT_MS;
-    if (!is_used || flags->is_confirmed || call->flags.json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) ||
+    if (flags->is_confirmed || call->flags.json || !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) ||
         !isatty(STDERR_FILENO))
         return true;
     fputs("These clients will be refused until they have keys. Close the cluster? [y/N] ", stderr);
     return fgets(answer, sizeof answer, stdin) && (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0);
 }
 
-/* A member that has stored the change, but whose status does not show `wanted`; NULL: there is none. */
-static const struct host_id *find_unverified(const struct allow_place *place, enum host_security wanted)
+static void print_outcome(const struct allow_target *target, bool is_closed, struct callers callers)
 {
-    const struct cluster_view *view = &place->view;
-    const struct host_id *unverified = NULL;
-    unsigned host_count;
-    struct host_asked *hosts =
-        view_ask_again(place->admin->inquiry, view, inquiry_answer_ns(place->admin->inquiry), &host_count);
-    for (unsigned i = 0; i < view->host_count && !unverified; i++) {
-        const struct host_asked *host = hosts_find(hosts, host_count, &view->hosts[i].id);
-        if (!place->has_stored[i] || view->hosts[i].membership_count == 0)
-            continue;
-        if (!host || host_security(host) != wanted ||
-            (wanted == SECURITY_CLOSED && host->status.security.open_count.value > 0))
-            unverified = &view->hosts[i].id;
-    }
-    hosts_free(hosts, host_count);
-    return unverified;
-}
-
-static enum exit_code verify(const struct allow_place *place, enum host_security wanted)
-{
-    const uint64_t until_ns = inquiry_deadline_ns(place->admin->inquiry);
-    const struct host_id *unverified;
-    while ((unverified = find_unverified(place, wanted)) && clock_now_ns() < until_ns)
-        inquiry_pause(place->admin->inquiry, VERIFY_MS * UINT64_C(1000000));
-    if (!unverified)
-        return EXIT_CODE_OK;
-    return call_fail(place->admin->call, EXIT_CODE_UNKNOWN_OUTCOME,
-                     "the change is stored, but %s does not report that it is %s; check with areg-reconfig secure",
-                     unverified->text, host_security_name(wanted));
-}
-
-static enum exit_code store_closing(struct allow_place *place, bool is_closed)
-{
-    struct allow_list *changes;
-    const struct allow_closing closing = {.is_closed = is_closed, .version = allow_next_version(place->view.list)};
-    const enum areg_error error = allow_create(&changes, NULL, 0, closing);
-    if (error)
-        return call_fail(place->admin->call, EXIT_CODE_ERROR, "%s; nothing was changed", areg_strerror(error));
-    const enum exit_code code = allow_place_store(place, changes);
-    allow_unref(changes);
-    return code || place->path ? code : verify(place, is_closed ? SECURITY_CLOSED : SECURITY_OPEN);
-}
-
-static void print_outcome(const struct allow_place *place, bool is_closed, struct callers callers)
-{
-    if (place->admin->call->flags.json) {
+    if (target->place.admin->call->flags.json) {
         struct json_writer json = json_begin_document(stdout);
         json_bool(&json, "closed", is_closed);
         print_callers_json(&json, callers);
-        allow_place_print_json(&json, place);
+        allow_target_print_json(&json, target);
         json_end_document(&json);
-    } else if (place->path) {
+    } else if (target->path) {
         printf("the file now has closed = %s\n", is_closed ? "true" : "false");
     } else {
         puts(exposure_sentence(is_closed ? EXPOSURE_CLOSED : EXPOSURE_NOT_CLOSED));
     }
 }
 
-static enum exit_code change(struct allow_place *place, const struct secure_flags *flags)
+static enum exit_code change(struct allow_target *target, const struct secure_flags *flags)
 {
-    const struct call *call = place->admin->call;
-    enum exit_code code = flags->closes ? check_obstacles(place, flags) : EXIT_CODE_OK;
-    if (!code)
-        code = allow_place_check(place);
+    const struct call *call = target->place.admin->call;
+    struct closing closing = {.place = &target->place, .closes = flags->closes, .is_forced = flags->is_forced};
+    enum exit_code code = closing_prepare(&closing);
     if (code)
         return code;
-    const bool locks_out = flags->closes && !place->view.list->closing.is_closed;
-    struct callers callers;
-    callers.at = open_callers_collect(place->view.hosts, locks_out ? place->view.host_count : 0, &callers.count);
-    if (!callers.at)
-        return admin_fail(place->admin, AREG_ENOMEM);
+    const struct callers callers = {closing.caller_count, closing.callers};
     if (!call->flags.json)
         print_callers(callers);
-    code = confirm(call, flags, callers) ? store_closing(place, flags->closes)
-                                         : call_fail(call, EXIT_CODE_REFUSED, "not confirmed; the cluster stays open");
-    if (code == EXIT_CODE_OK)
-        print_outcome(place, flags->closes, callers);
-    free(callers.at);
+    code = !closing.has_recent_caller || confirm(call, flags)
+               ? closing_store(&closing)
+               : call_fail(call, EXIT_CODE_REFUSED, "not confirmed; the cluster stays open");
+    if (!code)
+        code = allow_target_save(target);
+    if (!code)
+        print_outcome(target, flags->closes, callers);
+    free(closing.callers);
     return code;
 }
 
@@ -328,11 +218,11 @@ static enum exit_code run_secure(struct call *call)
         return call_fail_usage(call, "give either --close or --open");
     if (!given.closes && !given.opens)
         return show_members(call->own);
-    struct allow_place place = {.admin = call->own, .path = given.file};
-    code = allow_place_open(&place, given.closes && !given.is_forced ? VIEW_ALL_LIST : VIEW_ALL_QUICK);
+    struct allow_target target = {.path = given.file, .place.admin = call->own};
+    code = allow_target_open(&target);
     if (!code)
-        code = change(&place, &given);
-    allow_place_close(&place);
+        code = change(&target, &given);
+    allow_target_close(&target);
     return code;
 }
 
@@ -425,7 +315,7 @@ static enum exit_code run_seeds(struct call *call)
     if (is_setting && call->flags.json)
         return call_fail_usage(call, "give either --export or --json");
     struct cluster_view view;
-    code = find_members(call->own, &view);
+    code = admin_find_members(call->own, &view);
     if (!code)
         print_seeds(call->own, &view, is_setting);
     view_drop(&view);

@@ -1,104 +1,42 @@
 /* areg-reconfig status and ok-to-stop: show the health of the cluster, and how many more hosts may fail. */
 #include "client/health/balance.h"
 #include "client/health/findings.h"
-#include "client/health/health.h"
-#include "client/health/settle.h"
 #include "core/cli/table.h"
-#include "core/minmax.h"
-#include "core/os/clock.h"
 #include "core/text/escape.h"
 #include "core/text/json.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "reconfig/cli/commands/commands.h"
-#include "reconfig/cli/keys/exposure.h"
 #include "reconfig/cli/print/census_text.h"
+#include "reconfig/cli/print/exposure_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/hinted.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "reconfig/cli/print/pool_text.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/tombstones.h"
-#include "reconfig/run/checks.h"
+#include "reconfig/cli/print/tombstone_text.h"
+#include "reconfig/run/cluster_status.h"
+#include "reconfig/run/stop_check.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-
-/* Hosts compare their allow-lists once a second, so a difference that lasts this long does not heal by itself. */
-#define DRIFT_NS UINT64_C(3000000000)
-#define DRIFT_LOOK_NS UINT64_C(200000000)
 
 /* Of more hosts, the table has only those with a problem. */
 enum { SHOWN_HOST_COUNT_MAX = 32 };
 
-/* NULL also until the map is founded. */
-static const struct map_host *find_in_map(const struct cluster_view *view, const struct host_asked *host)
-{
-    const struct map *map = shards_founded_map(&view->shards);
-    const int position = map ? map_host_index(map, &host->id) : -1;
-    return position < 0 ? NULL : &map->hosts[position];
-}
-
 /* ---------------------------------------------------------------- security */
 
-/* The hosts whose allow-lists stay different or unconfirmed. */
-struct drift {
-    unsigned count;
-    struct host_id ids[HOST_COUNT_MAX];
-};
-
-static void note_drift(const struct host_asked *hosts, unsigned host_count, struct drift *drift)
+static void print_security(FILE *to, const struct cluster_status *status)
 {
-    bool is_adrift[DEALER_COUNT_MAX];
-    hosts_find_adrift(hosts, host_count, is_adrift);
-    drift->count = 0;
-    for (unsigned i = 0; i < host_count && drift->count < HOST_COUNT_MAX; i++)
-        if (is_adrift[i])
-            drift->ids[drift->count++] = hosts[i].id;
-}
-
-static void find_drift(const struct admin *admin, const struct cluster_view *view, struct drift *drift)
-{
-    const uint64_t until_ns = inquiry_polling_end_ns(admin->inquiry, DRIFT_NS);
-    note_drift(view->hosts, view->host_count, drift);
-    while (drift->count > 0 && clock_now_ns() < until_ns) {
-        unsigned host_count;
-        inquiry_pause(admin->inquiry, u64_min(DRIFT_LOOK_NS, admin->inquiry->timeout_ns / 8));
-        struct host_asked *hosts = view_ask_again(admin->inquiry, view, inquiry_answer_ns(admin->inquiry), &host_count);
-        if (hosts)
-            note_drift(hosts, host_count, drift);
-        hosts_free(hosts, host_count);
-    }
-}
-
-/* Whether this is the first host key with its name, and no member has that name. */
-static bool is_spare_host(const struct cluster_view *view, unsigned index)
-{
-    const struct allow_record *records = view->list->records;
-    struct host_id id;
-    if (records[index].is_removed || records[index].grant.role != ROLE_HOST || view->shards.unknown_count > 0)
-        return false;
-    for (unsigned i = 0; i < index; i++)
-        if (!records[i].is_removed && records[i].grant.role == ROLE_HOST &&
-            strcmp(records[i].name, records[index].name) == 0)
-            return false;
-    if (!host_id_parse(records[index].name, &id))
-        return false;
-    const struct host_asked *host = hosts_find(view->hosts, view->host_count, &id);
-    return !host || (host->membership_count == 0 && !find_in_map(view, host));
-}
-
-static void print_security(FILE *to, const struct cluster_view *view, const struct drift *drift)
-{
-    fprintf(to, "security: %s\n", exposure_sentence(exposure_of(view->hosts, view->host_count)));
-    for (unsigned i = 0; i < drift->count; i++)
+    const struct cluster_view *view = &status->view;
+    fprintf(to, "security: %s\n", exposure_sentence(status->exposure));
+    for (unsigned i = 0; i < status->adrift_count; i++)
         fprintf(to,
                 "  warning: the allow-list of %s differs from the others or is not confirmed; check that the host "
                 "reaches them\n",
-                drift->ids[i].text);
+                status->adrift[i].text);
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)
-        if (is_spare_host(view, i))
+        if (view_is_spare_host(view, i))
             fprintf(
                 to,
                 "  warning: %s is no member, but its key has full access; if it is retired: areg-reconfig allow del "
@@ -106,17 +44,18 @@ static void print_security(FILE *to, const struct cluster_view *view, const stru
                 view->list->records[i].name, view->list->records[i].name, view->list->records[i].name);
 }
 
-static void print_security_json(struct json_writer *json, const struct cluster_view *view, const struct drift *drift)
+static void print_security_json(struct json_writer *json, const struct cluster_status *status)
 {
+    const struct cluster_view *view = &status->view;
     json_begin_object(json, "security");
-    exposure_print_json(json, exposure_of(view->hosts, view->host_count));
+    exposure_print_json(json, status->exposure);
     json_begin_array(json, "lists_differ");
-    for (unsigned i = 0; i < drift->count; i++)
-        json_string(json, NULL, drift->ids[i].text);
+    for (unsigned i = 0; i < status->adrift_count; i++)
+        json_string(json, NULL, status->adrift[i].text);
     json_end_array(json);
     json_begin_array(json, "listed_non_members");
     for (unsigned i = 0; view->list && i < view->list->record_count; i++)
-        if (is_spare_host(view, i))
+        if (view_is_spare_host(view, i))
             json_string(json, NULL, view->list->records[i].name);
     json_end_array(json);
     json_end_object(json);
@@ -162,7 +101,7 @@ static void fill_row(const struct admin *admin, const struct next_step *next, co
     const struct cluster_view *view = next->view;
     const struct host_findings findings = findings_of_host(view, host);
     const bool is_red = (findings.state != MEMBER_UP || findings.is_full) && stream_is_lively(stdout);
-    const struct map_host *mapped = find_in_map(view, host);
+    const struct map_host *mapped = view_find_in_map(view, host);
     const struct host_slots slots = host_slots_of(view, host);
     const bool is_leaving = shards_founded_map(&view->shards) && (!mapped || mapped->is_leaving);
     const bool is_catching_up = findings_lack(view, host).is_catching_up;
@@ -187,7 +126,7 @@ static void fill_row(const struct admin *admin, const struct next_step *next, co
 /* The members of the selected shards, and the other hosts of the map unless a pool is selected. */
 static bool is_shown(const struct admin *admin, const struct cluster_view *view, const struct host_asked *host)
 {
-    return findings_of_host(view, host).is_member || (!admin->pool_name && find_in_map(view, host));
+    return findings_of_host(view, host).is_member || (!admin->pool_name && view_find_in_map(view, host));
 }
 
 static void print_hosts(FILE *to, const struct admin *admin, const struct cluster_view *view,
@@ -228,7 +167,7 @@ static void print_hosts(FILE *to, const struct admin *admin, const struct cluste
                 hidden_count == 1 ? " is" : "s are");
 }
 
-static void print_older_hosts(const struct cluster_view *view)
+static void print_hosts_without_map(const struct cluster_view *view)
 {
     unsigned count = 0;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
@@ -247,34 +186,23 @@ static void print_stuck_intent(FILE *to, const struct cluster_view *view)
     fputc('\n', to);
 }
 
-static void print_late_expiry(const struct cluster_view *view)
+static void print_late_expiry(const struct host_asked *latest)
 {
-    enum { LATE_S_MIN = 5 };
-    const struct host_asked *latest = NULL;
-    uint64_t latest_s = LATE_S_MIN;
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        const uint64_t late_s = host->status.expiry_late_s.value;
-        if (late_s >= latest_s) {
-            latest = host;
-            latest_s = late_s;
-        }
-    }
     if (latest)
         printf("warning: expiry is %" PRIu64 " s behind on %s, so expired keys may still be readable. It catches up by "
                "itself, unless a shard has no quorum or the key is lost\n",
-               latest_s, latest->id.text);
+               latest->status.expiry_late_s.value, latest->id.text);
 }
 
-static void print_text_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
+static void print_text_status(const struct admin *admin, const struct cluster_status *status)
 {
+    const struct cluster_view *view = &status->view;
     const struct call *call = admin->call;
-    struct next_step step;
     struct hinted hinted;
-    next_step_take(view, admin->pool_name, &step);
     FILE *to = hinted_open(&hinted, call, stdout);
-    print_hosts(to, admin, view, &step);
+    print_hosts(to, admin, view, &status->next);
     fputc('\n', to);
-    pools_print(to, &step, call->flags.verbose);
+    pools_print(to, &status->next, call->flags.verbose);
     rebalancing_print(to, view);
     fputc('\n', to);
     findings_print_warnings(to, admin->inquiry->cluster, view);
@@ -282,21 +210,19 @@ static void print_text_status(const struct admin *admin, const struct cluster_vi
     capacity_print_warning(to, view);
     print_stuck_intent(to, view);
     bool has_command = hinted_close(&hinted);
-    print_older_hosts(view);
-    print_late_expiry(view);
-    struct census census;
-    census_take(view, &census);
-    census_print(stdout, view, &census, call->flags.verbose);
+    print_hosts_without_map(view);
+    print_late_expiry(status->late_host);
+    census_print(stdout, view, &status->census, call->flags.verbose);
     census_print_scrubs(stdout, view);
-    print_security(hinted_open(&hinted, call, stdout), view, drift);
+    print_security(hinted_open(&hinted, call, stdout), status);
     has_command |= hinted_close(&hinted);
-    has_command |= next_step_show(call, &step);
+    has_command |= next_step_show(call, &status->next);
     if (has_command && view_has_limited_key(view))
         printf("note: your key has the role %s; the commands above need an admin's key (--secret FILE)\n",
                role_name(hosts_role(view->hosts, view->host_count)));
     printf("%s %s: %s\n", admin->inquiry->pool ? "pool" : "cluster",
            admin->inquiry->pool ? admin->inquiry->pool->name : admin->inquiry->cluster->name,
-           health_word(findings_worst_health(view), findings_is_only_full(view)));
+           health_word(status->health, findings_is_only_full(view)));
 }
 
 /* ---------------------------------------------------------------- JSON */
@@ -327,7 +253,7 @@ static void print_facts_json(struct json_writer *json, const struct cluster_view
 static void print_host_json(struct json_writer *json, const struct cluster_view *view, const struct host_asked *host)
 {
     const struct host_findings findings = findings_of_host(view, host);
-    const struct map_host *mapped = find_in_map(view, host);
+    const struct map_host *mapped = view_find_in_map(view, host);
     const struct host_slots slots = host_slots_of(view, host);
     json_begin_object(json, NULL);
     json_string(json, "id", host->id.text);
@@ -382,11 +308,12 @@ static void print_map_json(struct json_writer *json, const struct cluster_view *
     json_end_object(json);
 }
 
-static void print_json_status(const struct admin *admin, const struct cluster_view *view, const struct drift *drift)
+static void print_json_status(const struct admin *admin, const struct cluster_status *status)
 {
+    const struct cluster_view *view = &status->view;
     struct json_writer json = json_begin_document(stdout);
     json_string(&json, "cluster", admin->inquiry->cluster->name);
-    json_string(&json, "health", health_json_name(findings_worst_health(view)));
+    json_string(&json, "health", health_json_name(status->health));
     json_begin_array(&json, "hosts");
     for (unsigned i = 0; i < view->host_count; i++)
         if (is_shown(admin, view, &view->hosts[i]))
@@ -399,34 +326,20 @@ static void print_json_status(const struct admin *admin, const struct cluster_vi
     json_end_array(&json);
     print_map_json(&json, view);
     pools_print_json(&json, view);
-    struct census census;
-    census_take(view, &census);
-    census_print_json(&json, view, &census);
-    print_security_json(&json, view, drift);
-    struct next_step step;
-    next_step_take(view, admin->pool_name, &step);
-    next_step_write_json(&json, "next", admin->call, &step);
+    census_print_json(&json, view, &status->census);
+    print_security_json(&json, status);
+    next_step_write_json(&json, "next", admin->call, &status->next);
     char digest[CONFIG_ID_TEXT_BYTES];
     json_string(&json, "genesis", config_id_print(admin->inquiry->cluster->digest, digest));
     json_end_document(&json);
 }
 
-static enum exit_code show_status(const struct admin *admin, struct cluster_view *view)
+static void show_status(const struct admin *admin, const struct cluster_status *status)
 {
-    struct drift drift;
-    settle_view(admin->inquiry, view);
-    const enum exit_code code = admin_fail(admin, view_ask_lost(admin->inquiry, view));
-    if (code)
-        return code;
-    find_drift(admin, view, &drift);
     admin->call->hint->values[HINT_POOL] = admin->pool_name;
-    if (view_has_limited_key(view))
+    if (view_has_limited_key(&status->view))
         admin->call->hint->values[HINT_SECRET] = NULL; /* The suggested commands would be denied. */
-    if (admin->call->flags.json)
-        print_json_status(admin, view, &drift);
-    else
-        print_text_status(admin, view, &drift);
-    return health_exit_code(findings_worst_health(view));
+    (admin->call->flags.json ? print_json_status : print_text_status)(admin, status);
 }
 
 static enum exit_code run_status(struct call *call)
@@ -437,13 +350,13 @@ static enum exit_code run_status(struct call *call)
         return code;
     if (admin->call->word_count > 0)
         admin->pool_name = admin->call->words[0];
-    struct cluster_view view;
-    code = admin_take_view(admin, VIEW_MEMBERS_LIST, &view);
-    if (!code)
-        code = shards_check_access(admin, &view.shards);
-    if (!code)
-        code = show_status(admin, &view);
-    view_drop(&view);
+    struct cluster_status status;
+    code = cluster_status_take(admin, &status);
+    if (!code) {
+        show_status(admin, &status);
+        code = health_exit_code(status.health);
+    }
+    view_drop(&status.view);
     return code;
 }
 
@@ -472,99 +385,50 @@ const struct command command_status = {
 
 /* ---------------------------------------------------------------- ok-to-stop */
 
-static const char *admin_remark(const struct cluster_view *view)
-{
-    return view_has_limited_key(view) ? " (that needs an admin's key)" : "";
-}
-
-static enum exit_code refuse_stop(const struct admin *admin, const struct cluster_view *view, const struct shard *shard,
-                                  const struct shard_health *health, enum shortage shortage)
+static enum exit_code print_refusal(const struct call *call, const struct stop_check *check)
 {
     char why[2 * MEMBER_COUNT_MAX * (HOST_ID_BYTES_MAX + 1) + 256] = "";
-    if (!shard->has_current)
-        return call_fail(admin->call, EXIT_CODE_UNAVAILABLE, "%s: %s", shard_name(shard).text, shard->detail);
     FILE *text = fmemopen(why, sizeof why, "w");
     if (text) {
-        findings_print_refusal(text, shard, health, shortage);
+        findings_print_refusal(text, check->shard, &check->shard_health, check->shortage);
         fclose(text);
     }
-    return call_fail(admin->call, EXIT_CODE_REFUSED, "no: %s %s%s", shard_name(shard).text, why,
-                     shortage == SHORTAGE_FRAGMENTS ? admin_remark(view) : "");
+    const bool needs_admin = check->shortage == SHORTAGE_FRAGMENTS && view_has_limited_key(&check->view);
+    return call_fail(call, EXIT_CODE_REFUSED, "no: %s %s%s", shard_name(check->shard).text, why,
+                     needs_admin ? " (that needs an admin's key)" : "");
 }
 
-/* The judgement assumes that all lacking members lack the same value, and knows nothing of older hosts' fragments. */
-static void warn_of_doubts(const struct admin *admin, const struct cluster_view *view, const struct host_id *ids)
+static void print_consent(const struct call *call, const struct stop_check *check)
 {
-    unsigned lacking_count = 0;
-    bool is_one_stopped = false;
-    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
-        const bool is_lacking = lack_is_open(findings_lack(view, host));
-        lacking_count += is_lacking;
-        for (unsigned i = 0; i < admin->call->word_count; i++)
-            is_one_stopped |= is_lacking && host_id_equal(&host->id, &ids[i]);
-        if (host->status.damaged_count.value > 0 && !host->status.can_scrub)
-            call_warn(admin->call, "%s has met damaged fragments: their values may need the hosts that you stop",
-                      host->id.text);
-    }
-    if (is_one_stopped && lacking_count > admin->call->word_count)
-        call_warn(admin->call,
-                  "other hosts lack fragments, too: their values may need the hosts that you stop; if "
-                  "you can, first run: areg-reconfig repair%s",
-                  admin_remark(view));
-}
-
-static void print_consent_json(enum health health)
-{
-    struct json_writer json = json_begin_document(stdout);
-    json_bool(&json, "ok", true);
-    json_string(&json, "health", health_json_name(health));
-    json_end_document(&json);
-}
-
-static enum exit_code check_stop(const struct admin *admin, struct cluster_view *view, const struct host_id *ids)
-{
-    const unsigned id_count = admin->call->word_count;
-    settle_view(admin->inquiry, view);
-    enum health worst = findings_worst_health(view); /* A host that stops no longer reports its lost values. */
-    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
-        if (!shard->is_selected)
-            continue;
-        const struct shard_health health = shard_health(shard, view->hosts, view->host_count, ids, id_count);
-        const enum shortage shortage = shard_shortage(shard, view->hosts, view->host_count, ids, id_count);
-        if (shortage)
-            return refuse_stop(admin, view, shard, &health, shortage);
-        worst = health.health > worst ? health.health : worst;
-    }
-    warn_of_doubts(admin, view, ids);
-    if (admin->call->flags.json)
-        print_consent_json(worst);
-    else if (worst == HEALTH_STOPPED)
-        call_print(admin->call, stdout,
+    if (call->flags.json) {
+        struct json_writer json = json_begin_document(stdout);
+        json_bool(&json, "ok", true);
+        json_string(&json, "health", health_json_name(check->health));
+        json_end_document(&json);
+    } else if (check->health == HEALTH_STOPPED) {
+        call_print(call, stdout,
                    "yes: something is %s already (see areg-reconfig status), and no shard loses what it needs\n",
-                   health_word(worst, findings_is_only_full(view)));
-    else
-        printf("yes: all shards stay available; meanwhile the cluster is %s\n", health_name(worst));
-    return EXIT_CODE_OK;
+                   health_word(check->health, findings_is_only_full(&check->view)));
+    } else {
+        printf("yes: all shards stay available; meanwhile the cluster is %s\n", health_name(check->health));
+    }
 }
 
 static enum exit_code run_ok_to_stop(struct call *call)
 {
-    struct admin *admin = call->own;
     enum exit_code code;
     struct host_id ids[ADMIN_WORD_COUNT_MAX];
-    struct cluster_view view = {0};
+    struct stop_check check = {0};
     if (!call_parse(call, NULL, &code))
         return code;
-    code = admin_parse_hosts(admin, ids);
+    code = admin_parse_hosts(call->own, ids);
     if (!code)
-        code = admin_take_view(admin, VIEW_MEMBERS, &view);
-    if (!code)
-        code = shards_check_access(admin, &view.shards);
-    if (!code)
-        code = view_check_members(admin, &view, ids);
-    if (!code)
-        code = check_stop(admin, &view, ids);
-    view_drop(&view);
+        code = stop_check_take(call->own, ids, call->word_count, &check);
+    if (!code && check.shortage)
+        code = print_refusal(call, &check);
+    else if (!code)
+        print_consent(call, &check);
+    view_drop(&check.view);
     return code;
 }
 

@@ -4,7 +4,7 @@
 #include "core/text/escape.h"
 #include "core/text/units.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/tombstones.h"
+#include "reconfig/run/tombstones.h"
 
 #include <inttypes.h>
 

@@ -5,7 +5,7 @@
 #include "client/health/summary.h"
 #include "core/text/escape.h"
 #include "reconfig/cli/print/hinted.h"
-#include "reconfig/cli/tombstones.h"
+#include "reconfig/run/tombstones.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/map_print.h"
 #include "reconfig/cli/print/print.h"
-#include "reconfig/cli/tombstones.h"
+#include "reconfig/cli/print/tombstone_text.h"
 
 #include <inttypes.h>
 #include <string.h>

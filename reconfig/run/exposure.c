@@ -1,9 +1,8 @@
-#include "reconfig/cli/keys/exposure.h"
+#include "reconfig/run/exposure.h"
 
 #include "core/minmax.h"
 #include "core/text/json_reader.h"
-#include "core/text/json_writer.h"
-#include "reconfig/cli/print/print.h"
+#include "core/text/printable.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -37,34 +36,6 @@ enum exposure exposure_of(const struct host_asked *hosts, unsigned host_count)
     return is_seen[SECURITY_CLOSED] ? EXPOSURE_CLOSED : EXPOSURE_UNKNOWN;
 }
 
-static const struct {
-    const char *name;
-    const char *sentence;
-} exposures[] = {
-    [EXPOSURE_UNKNOWN] = {"unknown", "unknown, because no member has reported its state"},
-    [EXPOSURE_NO_KEYS] = {"no_keys", "open to everybody: the hosts have no keys, and nothing is encrypted"},
-    [EXPOSURE_PARTLY_KEYED] = {"partly_keyed", "open to everybody: some hosts have no key; see areg-reconfig secure"},
-    [EXPOSURE_NOT_CLOSED] = {"not_closed",
-                             "open to everybody: clients need no key until you run areg-reconfig secure --close"},
-    [EXPOSURE_PARTLY_CLOSED] = {"partly_closed",
-                                "open to everybody: only some hosts are closed; see areg-reconfig secure"},
-    [EXPOSURE_CLOSED] = {"closed", "closed: only listed keys get in, and all traffic is encrypted"},
-};
-
-const char *exposure_sentence(enum exposure exposure)
-{
-    return exposures[exposure].sentence;
-}
-
-void exposure_print_json(struct json_writer *json, enum exposure exposure)
-{
-    json_string(json, "state", exposures[exposure].name);
-    if (exposure == EXPOSURE_UNKNOWN)
-        json_null(json, "open");
-    else
-        json_bool(json, "open", exposure != EXPOSURE_CLOSED);
-}
-
 /* ---------------------------------------------------------------- lists that differ */
 
 void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool is_adrift[DEALER_COUNT_MAX])
@@ -82,14 +53,14 @@ void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool
     }
 }
 
-/* ---------------------------------------------------------------- open callers */
+/* ---------------------------------------------------------------- callers without a key */
 
-static bool read_caller(const char *text, size_t text_bytes, struct open_caller *caller)
+static bool read_caller(const char *text, size_t text_bytes, struct keyless_caller *caller)
 {
     struct json_reader reader = json_reader_on(text, text_bytes);
     struct json_field field;
     uint64_t number;
-    *caller = (struct open_caller){0};
+    *caller = (struct keyless_caller){0};
     while (json_next(&reader, &field)) {
         if (json_name_is(&field, "address") && json_get_string(&field, caller->address, sizeof caller->address))
             make_printable(caller->address);
@@ -102,7 +73,7 @@ static bool read_caller(const char *text, size_t text_bytes, struct open_caller 
 }
 
 /* The array holds flat objects, and no address has a brace. Returns the number of callers. */
-static unsigned read_callers(const struct host_asked *host, struct open_caller callers[OPEN_CALLER_COUNT_MAX])
+static unsigned read_callers(const struct host_asked *host, struct keyless_caller callers[OPEN_CALLER_COUNT_MAX])
 {
     const struct json_field array = host->status.security.open_callers;
     unsigned count = 0;
@@ -122,12 +93,13 @@ static unsigned read_callers(const struct host_asked *host, struct open_caller c
 
 static int compare_callers(const void *a, const void *b)
 {
-    return strverscmp(((const struct open_caller *)a)->address, ((const struct open_caller *)b)->address);
+    return strverscmp(((const struct keyless_caller *)a)->address, ((const struct keyless_caller *)b)->address);
 }
 
-struct open_caller *open_callers_collect(const struct host_asked *hosts, unsigned host_count, unsigned *caller_count)
+struct keyless_caller *keyless_callers_collect(const struct host_asked *hosts, unsigned host_count,
+                                               unsigned *caller_count)
 {
-    struct open_caller *callers = calloc((size_t)host_count * OPEN_CALLER_COUNT_MAX + 1, sizeof *callers);
+    struct keyless_caller *callers = calloc((size_t)host_count * OPEN_CALLER_COUNT_MAX + 1, sizeof *callers);
     unsigned read_count = 0;
     *caller_count = 0;
     if (!callers)
@@ -136,7 +108,7 @@ struct open_caller *open_callers_collect(const struct host_asked *hosts, unsigne
         read_count += read_callers(&hosts[i], &callers[read_count]);
     qsort(callers, read_count, sizeof *callers, compare_callers);
     for (unsigned i = 0; i < read_count; i++) {
-        struct open_caller *last = *caller_count > 0 ? &callers[*caller_count - 1] : NULL;
+        struct keyless_caller *last = *caller_count > 0 ? &callers[*caller_count - 1] : NULL;
         if (!last || compare_callers(last, &callers[i]) != 0) {
             callers[(*caller_count)++] = callers[i];
             continue;

@@ -1,6 +1,6 @@
 /* When a scrub that an admin waits for has finished, has stalled, or must be asked for again. */
 #include "core/time_units.h"
-#include "reconfig/run/scrubs.h"
+#include "reconfig/run/scrub_run.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,4 +1,4 @@
-#include "reconfig/run/scrubs.h"
+#include "reconfig/run/scrub_run.h"
 
 #include "client/health/lack.h"
 

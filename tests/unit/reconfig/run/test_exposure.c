@@ -1,5 +1,5 @@
 /* What the status of the hosts shows about the security of a cluster. */
-#include "reconfig/cli/keys/exposure.h"
+#include "reconfig/run/exposure.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -80,7 +80,7 @@ static void open_callers_are_summed_up_by_address_and_made_printable(void **stat
         member_with(NULL),
     };
     unsigned count;
-    struct open_caller *callers = open_callers_collect(hosts, 4, &count);
+    struct keyless_caller *callers = keyless_callers_collect(hosts, 4, &count);
     assert_int_equal(count, 3);
     assert_string_equal(callers[0].address, "10.0.0.9");
     assert_int_equal(callers[0].idle_ms, 7000);

@@ -1,10 +1,8 @@
 /* Whether a cluster is open to everybody, and who still connects without a key, according to the hosts' status. */
-#ifndef RECONFIG_CLI_KEYS_EXPOSURE_H
-#define RECONFIG_CLI_KEYS_EXPOSURE_H
+#ifndef RECONFIG_RUN_EXPOSURE_H
+#define RECONFIG_RUN_EXPOSURE_H
 
 #include "client/health/hosts.h"
-#include "core/text/json_writer.h"
-#include "net/server/gate.h"
 
 enum host_security host_security(const struct host_asked *host);
 /** "unknown", "older_release", "off", "open" or "closed". */
@@ -20,15 +18,18 @@ enum exposure {
 };
 /** Of the members among the hosts, as far as their state is known. */
 enum exposure exposure_of(const struct host_asked *hosts, unsigned host_count);
-/** One line for the admin, which begins with "open to everybody", "closed" or "unknown". */
-const char *exposure_sentence(enum exposure exposure);
-/** `"state":"no_keys","open":true`; `open` is null if the state is unknown. */
-void exposure_print_json(struct json_writer *json, enum exposure exposure);
 
 /** Whether the host's allow-list is unconfirmed, or is not the one that most hosts have. */
 void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool is_adrift[DEALER_COUNT_MAX]);
 
+/** An address that has connected without a key. */
+struct keyless_caller {
+    char address[ADDRESS_BYTES_MAX + 1];
+    unsigned connection_count; /* at present */
+    uint64_t idle_ms;          /* since its last connection ended; 0 while it has one */
+};
 /** The addresses with open connections, summed up over all hosts and sorted; for free(). NULL: out of memory. */
-struct open_caller *open_callers_collect(const struct host_asked *hosts, unsigned host_count, unsigned *caller_count);
+struct keyless_caller *keyless_callers_collect(const struct host_asked *hosts, unsigned host_count,
+                                               unsigned *caller_count);
 
 #endif

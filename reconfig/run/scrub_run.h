@@ -1,6 +1,6 @@
 /* Follows one host through a scrub or a repair that an admin has asked for. It sends nothing and reads no clock. */
-#ifndef RECONFIG_RUN_SCRUBS_H
-#define RECONFIG_RUN_SCRUBS_H
+#ifndef RECONFIG_RUN_SCRUB_RUN_H
+#define RECONFIG_RUN_SCRUB_RUN_H
 
 #include "client/health/hosts.h"
 
@@ -15,7 +15,7 @@ enum scrub_state {
     SCRUB_FINISHED,
     SCRUB_STALLED,     /* no progress within the timeout */
     SCRUB_NOT_SERVING, /* down or fenced, for example */
-    SCRUB_UNSUPPORTED, /* an older release */
+    SCRUB_UNSUPPORTED, /* release 0.0.1 */
     SCRUB_DENIED,
 };
 
