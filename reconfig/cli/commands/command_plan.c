@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
+static enum exit_code plan_change(struct admin *admin, struct edit_flags *flags)
 {
     const struct call *call = admin->call;
     const bool is_undo = call->word_count == 1 && strcmp(call->words[0], command_undo.name) == 0;

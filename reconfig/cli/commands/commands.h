@@ -35,7 +35,5 @@ enum exit_code pool_words_run(struct admin *admin, const char *const *words, uns
 enum exit_code apply_run(struct admin *admin, struct edit_flags *flags);
 /** plan rescue, which parses the flags of rescue itself. */
 enum exit_code rescue_plan_run(struct call *call);
-/** Run plan, for the words of a CHANGE. */
-enum exit_code plan_change(struct admin *admin, struct edit_flags *flags) MUST_USE;
 
 #endif
