@@ -46,9 +46,9 @@ static unsigned advise_code(const struct tenants *tenants, const struct tenant *
     struct advices *advices = malloc(sizeof *advices);
     CHECK(advices != NULL);
     advise(&workload, &machines, &wish, NULL, advices);
-    const struct advice *best = NULL;
+    const struct code_advice *best = NULL;
     unsigned best_code = 0;
-    for (const struct advice *advice = advices->at; advice < advices->at + advices->count; advice++) {
+    for (const struct code_advice *advice = advices->at; advice < advices->at + advices->count; advice++) {
         for (unsigned i = 0; i < tenants->code_count && !(best && best->is_fast_enough); i++) {
             if (code_equal(advice->code, tenants->codes[i]) &&
                 (!best || advice->is_fast_enough || is_faster(&advice->forecast, &best->forecast))) {

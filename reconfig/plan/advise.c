@@ -25,7 +25,7 @@ static double moved_to(const struct config *base, struct code code)
 }
 
 static void predict(const struct workload *workload, const struct machines *machines, const struct config *base,
-                    struct advice *advice)
+                    struct code_advice *advice)
 {
     const struct code code = advice->code;
     const double value_bytes = (double)workload->value_bytes;
@@ -54,8 +54,8 @@ static double p99_of(const struct workload *workload, const struct forecast *for
 
 static int compare(const void *a, const void *b)
 {
-    const struct advice *x = a;
-    const struct advice *y = b;
+    const struct code_advice *x = a;
+    const struct code_advice *y = b;
     if (x->stored != y->stored)
         return x->stored < y->stored ? -1 : 1;
     if (x->mean_bytes != y->mean_bytes)
@@ -77,7 +77,7 @@ static void choose(const struct workload *workload, const struct advise_wish *wi
 {
     advices->best = advices->nearest = -1;
     for (int i = 0; i < (int)advices->count; i++) {
-        struct advice *advice = &advices->at[i];
+        struct code_advice *advice = &advices->at[i];
         advice->p99_ns = p99_of(workload, &advice->forecast);
         const double needed_ns = advice->p99_ns * (1 + P99_MARGIN);
         advice->is_fast_enough =
@@ -97,7 +97,7 @@ static void add(const struct advise_wish *wish, struct code code, struct advices
         if (code_equal(advices->at[i].code, code))
             return;
     CHECK(advices->count < ADVICE_COUNT_MAX);
-    advices->at[advices->count++] = (struct advice){.code = code};
+    advices->at[advices->count++] = (struct code_advice){.code = code};
 }
 
 void advise(const struct workload *workload, const struct machines *machines, const struct advise_wish *wish,

@@ -18,7 +18,7 @@ struct advise_wish {
 };
 
 /** The predictions for one code. */
-struct advice {
+struct code_advice {
     struct code code;
     unsigned tolerance;
     double stored;     /* bytes of fragments for each byte of a value */
@@ -37,7 +37,7 @@ struct advices {
     unsigned count;
     int best;    /* index of the recommended code; -1: none is fast enough */
     int nearest; /* index of the code nearest to the requirements; -1: none tolerates enough failures */
-    struct advice at[ADVICE_COUNT_MAX];
+    struct code_advice at[ADVICE_COUNT_MAX];
 };
 
 /**

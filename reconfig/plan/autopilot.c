@@ -27,7 +27,7 @@ struct prediction {
     char text[CODE_TEXT_BYTES + UNITS_TEXT_BYTES + 32];
 };
 
-static struct prediction predicted(const struct advice *advice)
+static struct prediction predicted(const struct code_advice *advice)
 {
     struct prediction prediction;
     char p99[UNITS_TEXT_BYTES];
@@ -45,7 +45,7 @@ static struct autopilot_decision weigh(const struct advise_wish *wish, const str
 {
     const struct code code = facts->current.code;
     struct advices advices;
-    const struct advice *present = NULL;
+    const struct code_advice *present = NULL;
     advise(&facts->workload, &facts->machines, wish, &facts->current, &advices);
     for (unsigned i = 0; i < advices.count; i++)
         if (code_equal(advices.at[i].code, code))
@@ -56,7 +56,7 @@ static struct autopilot_decision weigh(const struct advise_wish *wish, const str
     if (advices.best < 0)
         return decided(AUTOPILOT_KEEP, code, "no code is fast enough; the nearest is %s",
                        predicted(&advices.at[advices.nearest]).text);
-    const struct advice *best = &advices.at[advices.best];
+    const struct code_advice *best = &advices.at[advices.best];
     if (!present)
         return decided(AUTOPILOT_CHANGE, best->code, "the present code does not fit --tolerate or --hosts; %s does",
                        predicted(best).text);

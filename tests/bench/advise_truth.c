@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static double predicted_ns(const struct advice *advice)
+static double predicted_ns(const struct code_advice *advice)
 {
     return fmax(advice->forecast.read_p99_ns, advice->forecast.write_p99_ns);
 }

@@ -52,7 +52,7 @@ static void print_question(const struct consultation *it)
 
 static const char *note_of(const struct consultation *it, int index)
 {
-    const struct advice *advice = &it->advices.at[index];
+    const struct code_advice *advice = &it->advices.at[index];
     const bool is_present = it->has_cluster && code_equal(advice->code, it->current.code);
     if (index == it->advices.best)
         return is_present ? "best, current" : "best";
@@ -95,7 +95,7 @@ static const struct column code_columns[] = {{"code", -8, offsetof(struct code_r
 
 static void print_row(const struct consultation *it, int index)
 {
-    const struct advice *advice = &it->advices.at[index];
+    const struct code_advice *advice = &it->advices.at[index];
     const struct forecast *forecast = &advice->forecast;
     const double latencies_ns[] = {forecast->read_p50_ns, forecast->read_p99_ns, forecast->write_p50_ns,
                                    forecast->write_p99_ns};
@@ -124,9 +124,9 @@ static void print_row(const struct consultation *it, int index)
 static void print_smallest(const struct advices *advices)
 {
     char code[CODE_TEXT_BYTES];
-    const struct advice *best = &advices->at[advices->best];
-    const struct advice *smallest = best;
-    for (const struct advice *advice = advices->at; advice < advices->at + advices->count; advice++)
+    const struct code_advice *best = &advices->at[advices->best];
+    const struct code_advice *smallest = best;
+    for (const struct code_advice *advice = advices->at; advice < advices->at + advices->count; advice++)
         if (advice->is_fast_enough && advice->disk < smallest->disk)
             smallest = advice;
     if (smallest->disk < 0.9 * best->disk)
@@ -147,7 +147,7 @@ static void print_advices(const struct consultation *it)
         return;
     print_smallest(advices);
     char code[CODE_TEXT_BYTES];
-    const struct advice *best = &advices->at[advices->best];
+    const struct code_advice *best = &advices->at[advices->best];
     code_print(best->code, code);
     if (!it->has_cluster)
         printf("\n%s is the cheapest code that meets these requirements\n", code);
@@ -184,7 +184,7 @@ static void print_latency_json(struct json_writer *json, const char *name, const
         json_null(json, name);
 }
 
-static void print_advice_json(struct json_writer *json, const struct consultation *it, const struct advice *advice)
+static void print_advice_json(struct json_writer *json, const struct consultation *it, const struct code_advice *advice)
 {
     char code[CODE_TEXT_BYTES];
     const struct forecast *forecast = &advice->forecast;
@@ -268,7 +268,7 @@ static enum exit_code refuse(const struct consultation *it)
                   it->wish.host_count_max, it->wish.tolerance, 2 * it->wish.tolerance + 1);
         return EXIT_CODE_REFUSED;
     }
-    const struct advice *nearest = &advices->at[advices->nearest];
+    const struct code_advice *nearest = &advices->at[advices->nearest];
     const struct forecast *forecast = &nearest->forecast;
     code_print(nearest->code, code);
     if (forecast->utilisation >= 1)

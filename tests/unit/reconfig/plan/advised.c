@@ -144,7 +144,7 @@ struct truth advised_simulate(const struct case_of_advice *it, struct code code,
     return truth;
 }
 
-static double predicted_ns(const struct advice *advice)
+static double predicted_ns(const struct code_advice *advice)
 {
     return fmax(advice->forecast.read_p99_ns, advice->forecast.write_p99_ns);
 }
@@ -187,7 +187,7 @@ enum advised_verdict advised_assess(const struct case_of_advice *it, const struc
             least_stored = advices->at[i].stored;
     if (advices->best < 0)
         return isfinite(least_stored) ? ADVISED_NOTHING : ADVISED_WELL;
-    const struct advice *best = &advices->at[advices->best];
+    const struct code_advice *best = &advices->at[advices->best];
     if (code_tolerance(best->code) < it->wish.tolerance)
         return ADVISED_UNSAFE;
     if (truths[advices->best].p99_ns > wished_ns * (1 + ADVISED_EDGE))

@@ -42,7 +42,7 @@ static void every_code_that_tolerates_enough_is_there_once_and_no_other(void **s
                     count += (n - k) / 2 >= tolerance;
             assert_int_equal(advices.count, count);
             for (unsigned i = 0; i < advices.count; i++) {
-                const struct advice *advice = &advices.at[i];
+                const struct code_advice *advice = &advices.at[i];
                 assert_true(advice->tolerance >= tolerance && advice->tolerance == code_tolerance(advice->code));
                 assert_true(advice->code.n <= hosts && code_is_possible(advice->code));
                 assert_true((advice->code.k == 1) == (advice->code.dap == DAP_ABD));
@@ -61,8 +61,8 @@ static void the_cheapest_stores_least_then_sends_least_then_has_fewest_members(v
     const struct advise_wish wish = {.host_count_max = 8, .tolerance = 1};
     advise(&light, &plain, &wish, NULL, &advices);
     for (unsigned i = 1; i < advices.count; i++) {
-        const struct advice *a = &advices.at[i - 1];
-        const struct advice *b = &advices.at[i];
+        const struct code_advice *a = &advices.at[i - 1];
+        const struct code_advice *b = &advices.at[i];
         assert_true(a->stored < b->stored || (a->stored == b->stored && a->mean_bytes <= b->mean_bytes));
     }
     assert_true(code_equal(advices.at[advices.best].code, code_of("rs:8,6")));
@@ -76,7 +76,7 @@ static void a_value_is_received_once_and_sent_as_often_as_it_is_stored(void **st
     const struct workload workload = {.reads_per_s = 30, .writes_per_s = 10, .value_bytes = 1 << 20};
     advise(&workload, &plain, &wish, NULL, &advices);
     for (unsigned i = 0; i < advices.count; i++) {
-        const struct advice *advice = &advices.at[i];
+        const struct code_advice *advice = &advices.at[i];
         assert_true(fabs(advice->stored - (double)advice->code.n / advice->code.k) < 1e-9);
         assert_true(fabs(advice->read_bytes / (1 << 20) - 1) < 0.01);
         assert_true(fabs(advice->write_bytes / (1 << 20) - advice->stored) < 0.01);
@@ -160,7 +160,7 @@ static void it_costs_nothing_to_stay_and_as_much_as_a_plan_says_to_go(void **sta
     const struct advise_wish wish = {.host_count_max = 7, .tolerance = 1};
     advise(&light, &plain, &wish, &base, &advices);
     for (unsigned i = 0; i < advices.count; i++) {
-        const struct advice *advice = &advices.at[i];
+        const struct code_advice *advice = &advices.at[i];
         assert_true(advice->moved >= 0);
         assert_true((advice->moved == 0) == (advice->code.k == 3 && advice->code.n <= 5));
     }
@@ -230,7 +230,7 @@ static void advice_for_a_decided_pool_has_only_its_codes_and_counts_the_claim(vo
     const struct workload idle = {.value_bytes = 100, .is_decided = true};
     advise(&idle, &plain, &(struct advise_wish){.host_count_max = 4}, &base, &advices);
     for (unsigned i = 0; i < advices.count; i++) {
-        const struct advice *advice = &advices.at[i];
+        const struct code_advice *advice = &advices.at[i];
         assert_true(code_can_decide(advice->code));
         assert_true(fabs(advice->forecast.write_p50_ns - 10e6) < 1); /* three round trips and two commits */
         assert_true((advice->moved == 0) == code_equal(advice->code, base.code));
