@@ -1,5 +1,5 @@
 /*
- * A new cluster, as areg-reconfig init describes it: the cluster map, and what differs between the hosts' settings.
+ * A new cluster, as areg-reconfig init describes it: the cluster file, and what differs between the hosts' settings.
  * This file reads the admin's words and chooses the defaults; setup_files.h writes the result.
  */
 #ifndef RECONFIG_CLI_KEYS_SETUP_H
