@@ -1,8 +1,8 @@
 #include "core/text/escape.h"
 
 #include "core/text/append.h"
-#include "core/text/json.h"
 #include "core/text/saved.h"
+#include "core/text/utf8.h"
 
 #include <string.h>
 
@@ -14,7 +14,7 @@ bool escape_begins_wide_control(const uint8_t *utf8)
 /* `also` is one more character to escape. Plain text is written in runs, because stderr has no buffer. */
 static void print(FILE *to, const uint8_t *at, size_t bytes, char also)
 {
-    const bool is_text = json_is_utf8(at, bytes);
+    const bool is_text = utf8_is_valid(at, bytes);
     size_t printed_bytes = 0;
     for (size_t i = 0; i < bytes; i++) {
         const bool is_printable = at[i] < 0x80 ? at[i] >= 0x20 && at[i] != 0x7F && at[i] != also
@@ -38,7 +38,7 @@ void escape_print_bytes(FILE *to, const void *data, size_t bytes)
 bool escape_changes(const void *data, size_t bytes)
 {
     const uint8_t *at = data;
-    if (!json_is_utf8(at, bytes))
+    if (!utf8_is_valid(at, bytes))
         return true;
     for (size_t i = 0; i < bytes; i++)
         if (at[i] < 0x20 || at[i] == 0x7F || at[i] == '\\' || escape_begins_wide_control(at + i))
@@ -68,7 +68,7 @@ static void quote(const char *word, void (*put)(const char *piece, void *arg), v
         return;
     }
     /* Only $'...' can hold the bytes that a terminal must not see; not every shell has it. */
-    bool is_text = json_is_utf8(word, bytes);
+    bool is_text = utf8_is_valid(word, bytes);
     for (size_t i = 0; i < bytes && is_text; i++)
         is_text = at[i] >= 0x20 && at[i] != 0x7F && !escape_begins_wide_control(at + i) &&
                   !saved_mark_bytes(word + i, bytes - i);

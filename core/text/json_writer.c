@@ -2,7 +2,7 @@
 
 #include "core/check.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 
 #include <math.h>
 #include <string.h>
@@ -294,7 +294,7 @@ void json_string(struct json_writer *json, const char *name, const char *text)
 void json_bytes(struct json_writer *json, const char *name, const void *data, size_t bytes)
 {
     CHECK(name && is_in_object(json));
-    if (json_is_utf8(data, bytes)) {
+    if (utf8_is_valid(data, bytes)) {
         json_substring(json, name, data, bytes);
         return;
     }

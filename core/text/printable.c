@@ -1,7 +1,7 @@
 #include "core/text/printable.h"
 
 #include "core/text/escape.h"
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 
 #include <stdint.h>
 #include <string.h>
@@ -16,7 +16,7 @@ size_t unprintable_bytes(const char *text, bool is_utf8)
 
 const char *make_printable(char *text)
 {
-    const bool is_utf8 = json_is_utf8(text, strlen(text));
+    const bool is_utf8 = utf8_is_valid(text, strlen(text));
     for (char *at = text; *at; at++)
         memset(at, '?', unprintable_bytes(at, is_utf8));
     return text;

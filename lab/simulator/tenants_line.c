@@ -1,9 +1,9 @@
 /* Reads the lines that an agent sends to areg-lab env. */
 #include "lab/simulator/tenants.h"
 
-#include "core/text/json.h"
 #include "core/text/json_reader.h"
 #include "core/text/suggest.h"
+#include "core/text/utf8.h"
 
 #include <string.h>
 
@@ -43,7 +43,7 @@ static enum areg_error read_actions(const struct tenants *tenants, const struct 
         char name[2 * TENANT_NAME_BYTES_MAX];
         unsigned index;
         snprintf(name, sizeof name, "%.*s", (int)field.name_bytes, field.name);
-        if (!json_is_utf8(name, strlen(name)))
+        if (!utf8_is_valid(name, strlen(name)))
             return why_fail(why, AREG_EINVAL, EXPECTED);
         if (tenants_find(tenants, name, &index, why) != AREG_OK)
             return AREG_EINVAL;

@@ -1,6 +1,6 @@
 #include "net/daemon/exposition.h"
 
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 
 #include <stdbool.h>
 #include <string.h>
@@ -8,7 +8,7 @@
 /* One malformed line would make Prometheus drop the whole page. */
 static void print_escaped(FILE *to, const char *text, bool is_quoted)
 {
-    const bool is_utf8 = json_is_utf8(text, strlen(text));
+    const bool is_utf8 = utf8_is_valid(text, strlen(text));
     for (const unsigned char *at = (const unsigned char *)text; *at; at++) {
         if (*at == '\n')
             fputs("\\n", to);

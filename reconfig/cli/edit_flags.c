@@ -1,6 +1,6 @@
 #include "reconfig/cli/edit_flags.h"
 
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 
 #include <string.h>
 
@@ -81,7 +81,7 @@ enum exit_code edit_flags_check(const struct admin *admin, enum edit_verb verb, 
         return call_fail_usage(call, "--pool does not apply to this command");
     if (flags->reason && strlen(flags->reason) > REASON_BYTES_MAX)
         return call_fail_usage(call, "--message takes up to %d bytes", REASON_BYTES_MAX);
-    if (flags->reason && !json_is_utf8(flags->reason, strlen(flags->reason)))
+    if (flags->reason && !utf8_is_valid(flags->reason, strlen(flags->reason)))
         return call_fail_usage(call, "--message takes UTF-8");
     if (flags->rack && flags->rack[0] && !name_is_valid(flags->rack, HOST_ID_BYTES_MAX))
         return call_fail_usage(call, "--rack takes up to %d letters, digits, '-', '_' and '.'", HOST_ID_BYTES_MAX);

@@ -3,7 +3,7 @@
  * and read again. A refused one gets a message that fits into JSON.
  */
 #include "core/check.h"
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 #include "lab/simulator/tenants.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *at, size_t bytes)
     struct tenants_order order;
     struct tenants_order again;
     if (tenants_parse_line(&tenants, (const char *)at, bytes, &order, why) != AREG_OK) {
-        CHECK(why[0] && json_is_utf8(why, strlen(why)));
+        CHECK(why[0] && utf8_is_valid(why, strlen(why)));
         return 0;
     }
     for (unsigned i = 0; i < tenants.count; i++)

@@ -4,7 +4,7 @@
 #include "client/s3/protocol/draft.h"
 #include "client/s3/protocol/xml.h"
 #include "core/check.h"
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 #include "tests/fuzz/fuzz.h"
 
 static enum s3_error take_any(const char *path, const char *text, void *arg)
@@ -16,7 +16,7 @@ static enum s3_error take_any(const char *path, const char *text, void *arg)
 
 static enum s3_error take_key(const char *path, const char *text, void *key)
 {
-    CHECK(text_is(path, "Key") && (text_is(text, key) || !json_is_utf8(key, strlen(key))));
+    CHECK(text_is(path, "Key") && (text_is(text, key) || !utf8_is_valid(key, strlen(key))));
     return S3_OK;
 }
 

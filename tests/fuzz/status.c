@@ -3,8 +3,8 @@
  * the JSON that is made from it is well-formed.
  */
 #include "client/health/findings.h"
-#include "core/text/json.h"
 #include "core/text/json_writer.h"
+#include "core/text/utf8.h"
 #include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/health_text.h"
 #include "reconfig/cli/print/next_step_text.h"
@@ -43,7 +43,7 @@ static void check_json(const struct cluster_view *view, const struct census *cen
     census_print_json(&json, view, census);
     json_end_document(&json);
     fclose(to);
-    CHECK(json_is_utf8(text, bytes));
+    CHECK(utf8_is_valid(text, bytes));
     CHECK(json_find(text, "data.scrub_age_s", &field));
     free(text);
 }

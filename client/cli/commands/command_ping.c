@@ -5,9 +5,9 @@
 
 #include "core/cli/table.h"
 #include "core/limits.h"
-#include "core/text/json.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
+#include "core/text/utf8.h"
 
 #include <string.h>
 
@@ -28,7 +28,7 @@ struct answers {
 static bool is_object(const char *status)
 {
     const size_t bytes = strlen(status);
-    return bytes >= 2 && status[0] == '{' && status[bytes - 1] == '}' && json_is_utf8(status, bytes);
+    return bytes >= 2 && status[0] == '{' && status[bytes - 1] == '}' && utf8_is_valid(status, bytes);
 }
 
 static void print_host_json(const struct areg_host_status *host, void *arg)

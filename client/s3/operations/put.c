@@ -6,7 +6,7 @@
 #include "client/s3/writer.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 
 /* A longer copy sends its status early, and then a space after each such time, so that the client keeps waiting. */
 #define SILENCE_NS_MAX UINT64_C(5000000000)
@@ -19,7 +19,7 @@ enum s3_error check_put(struct request *request)
     uint32_t number;
     if (strlen(head->key) > S3_KEY_BYTES_MAX)
         return S3_KEY_TOO_LONG;
-    if (!json_is_utf8(head->key, strlen(head->key)))
+    if (!utf8_is_valid(head->key, strlen(head->key)))
         return request_fail(request, S3_BAD_URI, "a key must be UTF-8");
     if (request->operation->body == BODY_DATA && !payload_is_sent(head) && !head_header(head, "content-length"))
         return S3_NO_LENGTH;

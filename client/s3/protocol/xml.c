@@ -1,7 +1,7 @@
 #include "client/s3/protocol/xml.h"
 
 #include "core/minmax.h"
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 
 #include <expat.h>
 #include <inttypes.h>
@@ -110,7 +110,7 @@ bool xml_can_hold(const char *text)
 void xml_print_slice(FILE *to, const char *name, struct slice text)
 {
     static const char *const entities[256] = {['&'] = "&amp;", ['<'] = "&lt;", ['>'] = "&gt;", ['"'] = "&quot;"};
-    const bool is_utf8 = json_is_utf8(text.at, text.bytes);
+    const bool is_utf8 = utf8_is_valid(text.at, text.bytes);
     fprintf(to, "<%s>", name);
     for (size_t i = 0; i < text.bytes; i++) {
         const uint8_t byte = text.at[i];

@@ -2,9 +2,9 @@
 #include "core/cli/allow_file.h"
 #include "core/cli/table.h"
 #include "core/grant_limits.h"
-#include "core/text/json.h"
 #include "core/text/json_writer.h"
 #include "core/text/suggest.h"
+#include "core/text/utf8.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/allow_target.h"
 #include "reconfig/cli/print/print.h"
@@ -145,7 +145,7 @@ static enum exit_code parse_del(const struct call *call, const struct allow_flag
 
 static void print_prefix_json(struct json_writer *json, const char *prefix)
 {
-    if (json_is_utf8(prefix, strlen(prefix))) {
+    if (utf8_is_valid(prefix, strlen(prefix))) {
         json_string(json, NULL, prefix);
         return;
     }

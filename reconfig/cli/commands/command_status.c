@@ -3,9 +3,9 @@
 #include "client/health/findings.h"
 #include "core/cli/table.h"
 #include "core/text/escape.h"
-#include "core/text/json.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
+#include "core/text/utf8.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/exposure_text.h"
@@ -268,7 +268,7 @@ static void print_host_json(struct json_writer *json, const struct cluster_view 
     /* A host's status is copied unparsed into our document, so check that it looks like a JSON object. */
     const size_t bytes = host->text ? strlen(host->text) : 0;
     const bool is_object =
-        bytes >= 2 && host->text[0] == '{' && host->text[bytes - 1] == '}' && json_is_utf8(host->text, bytes);
+        bytes >= 2 && host->text[0] == '{' && host->text[bytes - 1] == '}' && utf8_is_valid(host->text, bytes);
     json_raw(json, "status", is_object ? host->text : NULL);
     json_end_object(json);
 }

@@ -1,8 +1,8 @@
 #include "reconfig/cli/print/census_text.h"
 
 #include "core/text/escape.h"
-#include "core/text/json.h"
 #include "core/text/units.h"
+#include "core/text/utf8.h"
 
 #include <inttypes.h>
 
@@ -148,7 +148,7 @@ static void print_string_json(struct json_writer *json, const char *name, const 
 {
     char text[KEY_JSON_BYTES_MAX];
     size_t bytes;
-    const bool is_valid = unescape(field, text, &bytes) && json_is_utf8(text, bytes);
+    const bool is_valid = unescape(field, text, &bytes) && utf8_is_valid(text, bytes);
     json_substring(json, name, text, is_valid ? bytes : 0);
 }
 

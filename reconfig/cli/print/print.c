@@ -1,7 +1,7 @@
 #include "reconfig/cli/print/print.h"
 
-#include "core/text/json.h"
 #include "core/text/json_writer.h"
+#include "core/text/utf8.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -35,7 +35,7 @@ void print_shard_range(FILE *to, const char *pool, unsigned first, unsigned last
 
 void print_text(FILE *to, const char *text)
 {
-    const bool is_utf8 = json_is_utf8(text, strlen(text));
+    const bool is_utf8 = utf8_is_valid(text, strlen(text));
     while (*text) {
         const size_t bytes = unprintable_bytes(text, is_utf8);
         fputc(bytes ? '?' : *text, to);

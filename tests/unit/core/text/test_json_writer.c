@@ -1,6 +1,6 @@
 /* The JSON writer: structure, numbers, and text of any bytes. */
-#include "core/text/json.h"
 #include "core/text/json_writer.h"
+#include "core/text/utf8.h"
 #include "tests/unit/seed.h"
 
 #include <math.h>
@@ -176,9 +176,9 @@ static void utf8_is_validated_as_the_standard_says(void **state)
                                       "\xFE",
                                       "ok\xFF"};
     for (unsigned i = 0; i < sizeof good / sizeof good[0]; i++)
-        assert_true(json_is_utf8(good[i], strlen(good[i])));
+        assert_true(utf8_is_valid(good[i], strlen(good[i])));
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        assert_false(json_is_utf8(bad[i], strlen(bad[i])));
+        assert_false(utf8_is_valid(bad[i], strlen(bad[i])));
 }
 
 /* A decoder that shares nothing with the encoder. */

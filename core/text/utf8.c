@@ -1,4 +1,4 @@
-#include "core/text/json.h"
+#include "core/text/utf8.h"
 
 #include <stdint.h>
 
@@ -21,7 +21,7 @@ static size_t sequence_bytes(const uint8_t *at, size_t left_bytes)
     return is_overlong || is_surrogate || is_beyond ? 0 : sequence;
 }
 
-bool json_is_utf8(const void *data, size_t bytes)
+bool utf8_is_valid(const void *data, size_t bytes)
 {
     const uint8_t *at = data;
     while (bytes > 0) {
