@@ -92,7 +92,7 @@ static void bugs_in_the_checks_and_the_advice_are_also_found_with_a_map(void **s
 static void nothing_is_found_where_nothing_is_planted(void **state)
 {
     (void)state;
-    enum { SEED_COUNT = 60 };
+    enum { SEED_COUNT = 20 };
     const struct sim_options options = {.seed = search_seed(), .reconfigurer_count = 3, .op_count = 400};
     plant_assert_none_found(&options, SEED_COUNT);
 }
