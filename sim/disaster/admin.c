@@ -244,7 +244,7 @@ static void run_rescue(struct person *admin, const struct advised_command *advis
 {
     struct sim *sim = admin->sim;
     struct typed_command typed = fill_in(admin, advised);
-    typed.on_lost = advised->on_lost && strcmp(advised->on_lost, "delete") == 0 ? ON_LOST_DELETE : on_lost;
+    typed.on_lost = on_lost;
     sim->report->disasters.rescues++;
     sim->report->disasters.with_on_lost += typed.on_lost != ON_LOST_KEEP;
     if (typed.may_force && typed.change.host_count > 0 && random_below(&sim->random, 4) == 0) {
