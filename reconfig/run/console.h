@@ -86,7 +86,7 @@ struct console {
     bool (*show_progress)(const struct admin *admin, const struct runs *runs);
     bool (*show_scrubbing)(const struct admin *admin, const struct scrubbing *scrubbing);
     void (*close_progress)(const struct admin *admin);
-    /* From now on, a signal that ends the program leaves work behind, as this static text explains. */
+    /* From now on, a signal that ends the program leaves work behind, as this static text explains. NULL: no more. */
     void (*explain_signals)(const char *text);
     /* Between these two calls, the steps are too urgent for a signal to end the program. */
     void (*hold_signals)(void);

@@ -132,8 +132,7 @@ enum exit_code pending_set_pace(const struct admin *admin, const struct shards *
     return code;
 }
 
-/* A rescue may complete a change at its own --rate. If the map has the new limit already, no host would replace that.
- */
+/* A rescue may complete a change at its own --rate. Hosts replace that only if the map's limit changes. */
 static bool has_rate_of_rescue(const struct admin *admin, const struct map *map, const struct shard *shard,
                                const struct pace *pace)
 {

@@ -46,7 +46,10 @@ struct pace_result {
 enum exit_code pending_change_pace(struct admin *admin, const struct pace *pace, struct pace_result *result) MUST_USE;
 /** Tell the workers. Hosts that do not answer are reported, because they keep their old settings when they return. */
 enum exit_code pending_set_pace(const struct admin *admin, const struct shards *shards, const struct pace *pace);
-/** The same for unfinished rescues, whose workers the rebalancer leaves alone. They pass it on to their next shards. */
+/**
+ * The same for the workers that the rebalancer leaves alone: those of unfinished rescues, which pass it on to their
+ * next shards, and those that have another limit although the map has the new one already.
+ */
 enum exit_code pending_set_pace_of_rescue(const struct admin *admin, const struct shards *shards,
                                           const struct pace *pace);
 /** Store the pace in the map, from which the rebalancer takes it. This also completes an interrupted founding. */

@@ -59,7 +59,7 @@ enum exit_code apply_run(struct admin *admin, struct edit_flags *flags)
     enum exit_code code = edit_flags_check(admin, EDIT_APPLY, flags);
     if (!code && !apply.is_undo)
         code = read_words(&apply, &given, flags);
-    admin->call->hint->values[HINT_POOL] = admin->pool_name; /* It may stem from a plan, or from "pool compact". */
+    admin->call->hint->values[HINT_POOL] = admin->pool_name; /* It may stem from a saved plan. */
     if (!code)
         code = apply_carry_out(&apply);
     cached_plan_fini(&given.kept);
