@@ -297,9 +297,16 @@ static void end_pause_and_limit(const struct rescuer *rescuer, const struct shar
 static bool has_pace(const struct rescuer *rescuer, const struct shard *shard)
 {
     struct workers workers;
-    return shard->has_pending && (config_is_of_rescue(&shard->pending) || rescuer->pace.sets_rate) &&
-           workers_ask(rescuer->admin, shard, &workers) == AREG_OK && workers.silent_count == 0 &&
-           workers.sum.parts_given != 0 && workers_have_rate(&workers, workers.hosts[0].transfer.bytes_per_s);
+    if (!shard->has_pending || !(config_is_of_rescue(&shard->pending) || rescuer->pace.sets_rate) ||
+        workers_ask(rescuer->admin, shard, &workers) != AREG_OK)
+        return false;
+    uint64_t bytes_per_s = workers.hosts[0].transfer.bytes_per_s;
+    if (workers.silent_count > 0 || workers.sum.parts_given == 0 || !workers_have_rate(&workers, bytes_per_s))
+        return false;
+    if (bytes_per_s > 0 || rescuer->pace.sets_rate || rescuer->finishes.bytes_per_s == 0)
+        return true;
+    /* Either `throttle` has just lifted the limit of all shards, or it had missed this one. */
+    return find_pending_rate(rescuer, &bytes_per_s) && bytes_per_s == 0;
 }
 
 static void set_on_lost(struct rescuer *rescuer, enum on_lost on_lost)
