@@ -191,6 +191,17 @@ static struct host_set find_unreplaced(const struct map *map, const struct advis
     return hosts;
 }
 
+/* Whether names are enough. The rescue needs all new members at once, so a spare host that is down does not count. */
+static bool can_do_without(const struct cluster_view *view, const struct advised_command *command)
+{
+    const struct map *map = view->shards.map;
+    struct host_set lost = find_unreplaced(map, command);
+    for (unsigned i = 0; i < map->host_count; i++)
+        if (!is_named(command, &map->hosts[i].id) && !is_there(view, &map->hosts[i].id))
+            host_set_add(&lost, i);
+    return map_can_spare(map, &lost, view);
+}
+
 static bool would_be_short(const struct map *map, const struct shard *shard, const struct advised_command *command)
 {
     const struct map_pool *pool = map_pool_of_shard(map, shard->shard);
@@ -253,8 +264,7 @@ struct advised_command rescue_advice_make(const struct cluster_view *view, const
     find_heirs(view, SEARCH_ANY_SLOT, &command);
     if (command.host_count > 0)
         find_code(shards, &command);
-    const struct host_set lost = map ? find_unreplaced(map, &command) : (struct host_set){0};
-    const bool are_removed = map && (command.has_code || map_can_spare(map, &lost, view));
+    const bool are_removed = map && (command.has_code || can_do_without(view, &command));
     if (map && !are_removed)
         find_heirs(view, SEARCH_SPARE, &command);
     /* Without a map, a new host is needed only for the shards that still have the lost one. */

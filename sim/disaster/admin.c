@@ -143,11 +143,22 @@ static unsigned count_left(const struct map *map, const struct map_pool *pool, c
     return count;
 }
 
+/* The slots of removed hosts must not go to spare hosts that are lost, too. */
+static void remove_lost_spares(const struct person *admin, struct change *change)
+{
+    const struct map *map = admin->view.shards.map;
+    for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
+        if (disaster_absent(admin->sim) & disaster_bit(host_of_id(admin->sim, &host->id)) && !host->is_leaving &&
+            !change_takes_out(change, &host->id) && change->host_count < CHANGE_HOST_COUNT_MAX)
+            change->hosts[change->host_count++] = (struct host_change){.kind = HOST_REMOVE, .out = host->id};
+}
+
 /* Pools with too few hosts get smaller codes: by `pool set`, or by the one --code of a rescue. */
 static void shrink_pools(const struct person *admin, struct typed_command *typed)
 {
     const struct map *map = admin->view.shards.map;
     struct change *change = &typed->change;
+    remove_lost_spares(admin, change);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
         struct wish wish = {.kind = pool->pool.kind, .code = pool->pool.code};
         wish.count = pool->shards && pool->pool.shard_first != MAP_SHARD ? count_left(map, pool, change) : 0;

@@ -184,6 +184,20 @@ static void a_host_is_not_removed_while_a_pool_in_the_making_needs_it(void **sta
     assert_string_equal(advised(), "apply replace s4 NEW@ADDRESS");
 }
 
+static void a_rescue_does_not_count_on_a_spare_host_that_is_down(void **state)
+{
+    (void)state;
+    rescued_open();
+    struct map *map = rescued.view.shards.map;
+    const struct member spare = member_of('7');
+    map->hosts[map->host_count++] = (struct map_host){.id = spare.id, .weight = 1, .incarnation = spare.incarnation};
+    map->pools[0].is_on_all = true;
+    stop("45");
+    assert_string_equal(advised(), "rescue s4 s5");
+    stop("7");
+    assert_string_equal(advised(), "rescue s4=NEW@ADDRESS s5=NEW@ADDRESS");
+}
+
 static void a_host_that_serves_is_never_named(void **state)
 {
     (void)state;
@@ -283,6 +297,7 @@ int main(void)
         cmocka_unit_test(a_replacement_names_a_lost_host_that_is_no_member_yet),
         cmocka_unit_test(nobody_is_told_to_wait_for_a_transfer_to_a_lost_host),
         cmocka_unit_test(a_host_is_not_removed_while_a_pool_in_the_making_needs_it),
+        cmocka_unit_test(a_rescue_does_not_count_on_a_spare_host_that_is_down),
         cmocka_unit_test(a_host_that_serves_is_never_named),
         cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
         cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
