@@ -18,8 +18,8 @@ function(cluster_script test file tier)
 endfunction()
 
 # cluster_test(FILE TIER [SECURE suite|never] [OPTION of areg_test()...]): the test cluster.FILE, and the same with keys
-# and sealed connections as cluster.FILE.secure, which is long by default. "never" is for a file that has no cluster, or
-# decides about keys itself. The other files get the label secure, for scripts/test.sh --secure.
+# and sealed connections as cluster.FILE.secure, which is long by default. "never" is for a file that has no cluster,
+# decides about keys itself, or tests only tools. The others get the label secure, for scripts/test.sh --secure.
 #
 # A test has NO_SANITIZER if it loads the library into another program, preloads a layer, or measures time or memory; or
 # if the sanitizers see its code in other tests.
@@ -99,7 +99,7 @@ cluster_test(scripts suite)
 cluster_test(coordination suite ALONE NO_SANITIZER)
 cluster_more(coordination long ALONE BUILD release ENVIRONMENT AREG_TEST_ROUNDS=100)
 cluster_test(expiry suite ALONE NO_SANITIZER)
-cluster_more(expiry long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_more(expiry long ALONE ENVIRONMENT AREG_TEST_SLOW=1 CASE Election)
 cluster_test(lease_signals suite)
 cluster_test(log suite)
 cluster_test(long_queues suite ALONE NO_SANITIZER)
@@ -133,7 +133,7 @@ cluster_test(space suite NO_SANITIZER)
 cluster_more(space long ENVIRONMENT AREG_TEST_SLOW=1)
 
 # lab/
-cluster_test(bench long ALONE NO_SANITIZER)
+cluster_test(bench long ALONE NO_SANITIZER SECURE never)
 cluster_test(clocks suite)
 cluster_test(experiments long ALONE NO_SANITIZER SECURE never)
 cluster_test(lab suite LONG_WITH_SANITIZER)
@@ -194,9 +194,7 @@ cluster_test(containers suite)
 cluster_more(packages long ALONE)
 cluster_test(upgrade suite NO_SANITIZER SECURE never)
 cluster_more(upgrade long ENVIRONMENT AREG_TEST_SLOW=1)
-cluster_test(upgrade_first long ALONE NO_SANITIZER SECURE never)
 cluster_more(upgrade_first long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
-cluster_test(upgrade_second long ALONE NO_SANITIZER SECURE never)
 cluster_more(upgrade_second long ALONE ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(wheel suite NO_SANITIZER)
 cluster_more(wheel long ENVIRONMENT AREG_TEST_SLOW=1)

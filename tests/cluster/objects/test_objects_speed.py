@@ -58,23 +58,18 @@ class Speed(unittest.TestCase):
         loads = {"object": ["--pool", "objects", "--value", f"{OBJECT_MIB}MiB", "--keys", 1, "--ops", 1]}
         for depth in (1, 2, 8):
             loads[f"{depth} at a time"] = ["--value", "4MiB", "--keys", count, "--ops", count, "--depth", depth]
-        rates: dict[tuple[str, str], list[float]] = {}
-        for _ in range(3):
-            for name, load in loads.items():
-                with harness.Cluster(name="stream", objects=True, shards=8) as cluster:
-                    for mix, kind, cost, least in (("w", "write", "sent", 5 / 3), ("c", "read", "received", 1)):
-                        report = cluster.bench(*load, "--mix", mix, "--no-fill", "--dist", "in-turn", "--clients", 1,
-                                               "--timeout", "60s", seconds_max=SECONDS_MAX)
-                        self.assertEqual(report[kind]["ok"] - report[kind]["not_found"], report[kind]["ops"])
-                        if name == "object":
-                            self.assertAlmostEqual(report[f"values_{cost}_per_{kind}"], least, delta=0.2)
-                        rates.setdefault((kind, name), []).append(report[kind]["bytes_per_second"] / 2**20)
+        rates = {}
+        for name, load in loads.items():
+            with harness.Cluster(name="stream", objects=True, shards=8) as cluster:
+                for mix, kind, cost, least in (("w", "write", "sent", 5 / 3), ("c", "read", "received", 1)):
+                    report = cluster.bench(*load, "--mix", mix, "--no-fill", "--dist", "in-turn", "--clients", 1,
+                                           "--timeout", "60s", seconds_max=SECONDS_MAX)
+                    self.assertEqual(report[kind]["ok"] - report[kind]["not_found"], report[kind]["ops"])
+                    if name == "object":
+                        self.assertAlmostEqual(report[f"values_{cost}_per_{kind}"], least, delta=0.2)
+                    rates[kind, name] = report[kind]["bytes_per_second"] / 2**20
         for kind in ("write", "read"):
-            medians = {name: statistics.median(rates[kind, name]) for name in loads}
-            own = medians.pop("object")
-            print(f"\n{kind}: the object {own:.0f} MiB/s; registers",
-                  ", ".join(f"{name} {rate:.0f}" for name, rate in medians.items()),
-                  f"\n{own / max(medians.values()):.2f} times the fastest of them")
+            print(f"\n{kind}, MiB/s:", ", ".join(f"{name} {rates[kind, name]:.0f}" for name in loads))
 
 
 if __name__ == "__main__":

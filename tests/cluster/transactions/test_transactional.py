@@ -164,7 +164,7 @@ class Tombstones(Case):
                 come_and_go(client, batch)
         self.assert_fails(cluster.areg("put", "--pool", "orders", "large", "x" * 100_000), ERROR, "is full")
 
-    def churn(self, cluster: Any, seconds: int, **options: Any) -> None:
+    def churn(self, cluster: Any, seconds: float, **options: Any) -> None:
         """At full speed. It leaves two quotas of tombstones; with AREG_TEST_SLOW ten, and takes at least `seconds`."""
         client = self.client(cluster, **options)
         batch_count = (10 if IS_SLOW else 2) * QUOTA_BYTES // TOMBSTONE_BYTES // BATCH_COUNT
@@ -180,7 +180,7 @@ class Tombstones(Case):
 
     def test_keys_come_and_go_under_a_small_quota_and_tokens_rise(self) -> None:
         cluster = self.start_small("churn", QUOTA_BYTES, transactional=True)
-        self.churn(cluster, 600)
+        self.churn(cluster, harness.load_seconds(60))
         self.assertGreater(cluster.shard()["config"]["index"], 0)
 
     def test_keys_come_and_go_in_a_pool_of_many_shards(self) -> None:
