@@ -208,7 +208,7 @@ class Hosts(Faults):
         expected = self.crash("repair", timer_ms=8000)
         self.cluster.start_hosts("s3")
         must(self.cluster.reconfig("repair"))
-        must(self.cluster.reconfig("scrub"))
+        must(self.cluster.reconfig("scrub", *self.cluster.status()))  # Without hosts, it goes on to read every log.
         self.assertGreater(self.cluster.own_status("s3")["expiry"]["timers"], 0)
         self.assertEqual(self.total("completed") + self.total("rolled_back"), 0)
         self.cluster.kill("s1")
