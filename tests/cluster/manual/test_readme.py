@@ -214,7 +214,7 @@ class Readme(unittest.TestCase):
         text = "\n".join(boxes((DOCS_DIR / "research/simulator.md").read_text(), "sh"))
         if not IS_SLOW:
             text = re.sub(r"--ops \d{4,}", "--ops 1000", re.sub(r"--seeds \d+", "--seeds 2", text))
-            text = re.sub(r"--plants --ops \d+", "--plants --seeds 1 --ops 50", text)
+            text = re.sub(r"--plants [^#\n]*", "--plants --seeds 1 --ops 50 ", text)
         lines = text.splitlines()
         (planted,) = [line for line in lines if "--plant " in line]
         (search,) = [line for line in lines if "--plants " in line]
