@@ -166,6 +166,15 @@ enum exit_code rescue_map_draft(struct rescue_map *rescue)
     return code;
 }
 
+/* A copy from before the host joined the configuration has the member's incarnation, but not its data. */
+static bool is_empty_member(const struct rescue_map *rescue, const struct config *config, unsigned member_index,
+                            uint64_t incarnation)
+{
+    const struct member *member = &config->members[member_index];
+    const struct host_asked *host = hosts_find(rescue->view->hosts, rescue->view->host_count, &member->id);
+    return member->incarnation != incarnation || member_state(config, member_index, host) == MEMBER_SILENT;
+}
+
 enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struct config *last, struct plan *plan)
 {
     *plan = (struct plan){.base = *last};
@@ -176,7 +185,7 @@ enum change_verdict rescue_map_plan(const struct rescue_map *rescue, const struc
         struct member *member = &plan->wanted.members[i];
         const int before = config_member_index(last, &member->id);
         if (before >= 0 && change_takes_out(rescue->change, &member->id) &&
-            last->members[before].incarnation != member->incarnation)
+            is_empty_member(rescue, last, (unsigned)before, member->incarnation))
             voters_add(&plan->renewed, i);
         member->incarnation = 0;
     }
