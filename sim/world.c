@@ -322,7 +322,7 @@ static void draw_objects(struct sim_options *options)
     struct random_source random = {.state = options->seed ^ UINT64_C(0x6f626a73)};
     if (options->objects == SIM_OBJECTS_OFF)
         return;
-    CHECK(!options->has_map_disaster && !options->has_ttls && (options->code.n == 0 || code_can_decide(options->code)));
+    CHECK(!options->has_disaster && !options->has_ttls && (options->code.n == 0 || code_can_decide(options->code)));
     options->pool = SIM_POOL_DECIDED;
     options->is_transactional = true;
     options->map = SIM_MAP_ON;

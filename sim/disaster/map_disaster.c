@@ -54,13 +54,14 @@ static bool check_untracked(struct slice key, const struct stored_register *lost
     return loss->is_harmless;
 }
 
-/* The keys of transactions' requests are not tracked, so any write of them on the host may have completed. */
+/* The keys of transactions' requests and of objects are not tracked, so any write of them on the host may have
+ * completed. */
 static bool requests_survive(struct sim *sim, uint32_t number, uint32_t host_index, struct voters survivors)
 {
     const struct sim_config *config = sim->configs[number];
     struct loss loss = {sim, number, survivors, true};
     uint32_t slot;
-    if (!sim->txns || !config->is_finalized || config->config.shard == MAP_SHARD)
+    if ((!sim->txns && !sim->objects) || !config->is_finalized || config->config.shard == MAP_SHARD)
         return true;
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
     if (store_config_find(txn, config->config.id, &slot) == AREG_OK &&
@@ -194,20 +195,27 @@ void map_disaster_strike(struct sim *sim)
 
 void map_disaster_run(struct sim *sim)
 {
+    struct tag completed[SIM_KEY_MAX] = {0}; /* A later read may give a key the version of a rescue. */
     repairs_await(sim);
     expiry_put_all(sim, TTL_MS);
+    objects_replace(sim);
     if (sim->is_broken)
         return;
+    watching_begin_again(sim);
     map_disaster_strike(sim);
     process_crash_all(sim, 0);
+    for (uint32_t i = 0; i < sim->key_count; i++)
+        completed[i] = sim->keys[i].completed;
     if (!admin_recover(sim))
         broken(sim, "remedy", "status says to give up some shards, although each has enough survivors");
+    watching_await(sim, 0);
+    watching_end(sim);
     process_crash_all(sim, 0);
     editors_settle(sim);
+    objects_await(sim);
     for (uint32_t i = 0; i < sim->key_count && !sim->is_broken; i++)
-        if (maps_is_ready(sim, sim->keys[i].sequence->shard) && !tag_is_zero(sim->keys[i].completed) &&
-            !sim->keys[i].has_intents)
-            check_register(sim, i, sim->keys[i].completed);
+        if (maps_is_ready(sim, sim->keys[i].sequence->shard) && !tag_is_zero(completed[i]) && !sim->keys[i].has_intents)
+            check_register(sim, i, completed[i]);
     pools_turn_to(sim, 0, 0);
     transactions_await(sim);
     expiry_await(sim);

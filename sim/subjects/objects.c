@@ -702,13 +702,38 @@ static void await_sweep(struct sim *sim)
                    is_by_client ? "a client" : "the hosts");
 }
 
+static void use_pool(struct sim *sim, const char *name)
+{
+    pools_use(sim, 0, name);
+    sim_await_ends(sim, "finding a pool");
+}
+
+void objects_replace(struct sim *sim)
+{
+    if (!sim->objects || sim->is_broken)
+        return;
+    use_pool(sim, OBJECT_POOL_NAME);
+    run_final(sim, AREG_CALL_OBJECT_WRITE, names[0], 0);
+    use_pool(sim, NULL);
+}
+
+/* Hosts collect nothing until then, if the recovery has given up guarantees. */
+static void end_hold(struct sim *sim, unsigned name_count)
+{
+    for (unsigned i = 0; i < name_count; i++)
+        run_final(sim, AREG_CALL_OBJECT_READ, names[i], 0);
+    sim->objects->was_forced = true;
+    run_final(sim, AREG_CALL_OBJECT_COLLECT, "", AREG_OBJECT_NOW);
+}
+
 void objects_await(struct sim *sim)
 {
     if (!sim->objects || sim->is_broken)
         return;
     const unsigned name_count = ((const struct objects *)sim->objects)->name_count;
-    pools_use(sim, 0, OBJECT_POOL_NAME);
-    sim_await_ends(sim, "finding a pool");
+    use_pool(sim, OBJECT_POOL_NAME);
+    if (sim->losses.lapse != LAPSE_NONE)
+        end_hold(sim, name_count);
     run_final(sim, AREG_CALL_OBJECT_WRITE, names[0], 0);
     if (one_in(sim, 2)) {
         sim->objects->was_forced = true;

@@ -94,9 +94,11 @@ struct object_ledger {
 
 extern const struct call_subject subject_objects;
 
-/** These two do nothing in a run without objects. Before the faults: create the pool. */
+/** These three do nothing in a run without objects. Before the faults: create the pool. */
 void objects_begin(struct sim *sim);
-/** After the faults: check O3, and read everything. */
+/** Before a disaster: write an object, so that hosts have garbage to collect. */
+void objects_replace(struct sim *sim);
+/** After the faults, and after a disaster: check O3, and read everything. */
 void objects_await(struct sim *sim);
 /** Aim faults at the operation that a call is about to submit. Returns by how long to delay it. */
 uint64_t objects_strike(struct sim *sim, struct sim_call *call);

@@ -278,6 +278,16 @@ static bool has_quorum(const struct sim *sim)
     return false;
 }
 
+void watching_begin_again(struct sim *sim)
+{
+    if (sim->options.watchers != SIM_CALLS_ON)
+        return;
+    process_crash(sim, 0);
+    watching_init(sim);
+    process_drain(sim, 0);
+    watching_await(sim, 0);
+}
+
 void watching_outage(struct sim *sim)
 {
     if (!sim->clients[0].watcher || sim->is_broken || random_below(&sim->random, 2))

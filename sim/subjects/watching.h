@@ -55,6 +55,8 @@ void watching_step(struct sim *sim, uint32_t client_index);
 uint64_t watching_wake_ns(const struct sim *sim, uint32_t client_index);
 /** Take the outcome of an operation whose context is the client's watcher. */
 void watching_done(struct sim *sim, uint32_t client_index, struct client_done *done);
+/** Before the disaster of a run with a map, if the options demand watchers: watch again, until it is current. */
+void watching_begin_again(struct sim *sim);
 /** After a disaster, perhaps end the other faults, and check that no watcher stays current without a quorum (W3). */
 void watching_outage(struct sim *sim);
 /** While no key changes: check that all watchers become current, with the values that this client reads (W2, W3). */
