@@ -27,9 +27,11 @@ uint32_t agent_host(const struct sim *sim, uint32_t client_index)
 
 static void load_lane(const struct sim *sim, const struct sim_host *host, enum task_lane lane)
 {
+    /* No compaction drops the journal of imports, so eager ones would never end. */
+    const bool has_compacted_enough = sim->options.has_backups && sim->config_count >= CONFIG_COUNT_MAX / 4;
     const bool may_change = sim->options.faults >> FAULT_RECONFIG & 1;
     const struct task_input input = {.configs = host->snapshot,
-                                     .is_eager = may_change && sim->options.seed % 2,
+                                     .is_eager = may_change && sim->options.seed % 2 && !has_compacted_enough,
                                      .scrub_pace = sim->scrub_pace.bytes_per_s ? sim->scrub_pace : host->scrub_pace};
     const char *failed;
     struct store_txn *txn = host_begin(host, STORE_READ);

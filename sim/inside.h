@@ -41,6 +41,7 @@
  *   admin.c         the admin who recovers from them
  *   commands.c      the real commands that this admin runs, and the check of their results
  *   losses.c        what such faults may cost
+ *   untracked.c     the registers of calls and backups, as a disaster finds them on the disks
  *
  * In study/:
  *

@@ -200,9 +200,9 @@ static void print_command(const struct sim_flags *flags, uint64_t seed, FILE *to
             flags->has_map ? " --map" : "");
 }
 
-static bool may_have_objects(const struct sim_options *options)
+static bool can_decide(const struct sim_options *options)
 {
-    return !options->has_disaster && !options->has_ttls && (options->code.n == 0 || code_can_decide(options->code));
+    return options->code.n == 0 || code_can_decide(options->code);
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -357,6 +357,8 @@ static int seek_plant(const struct sim_flags *flags, const struct sim_options *o
         campaign.sim.op_count = 100;
     }
     campaign.sim.has_backups = plant_info(plant)->needs_backups;
+    campaign.sim.has_map_disaster = campaign.sim.has_disaster && campaign.sim.map == SIM_MAP_ON;
+    campaign.sim.has_disaster &= !campaign.sim.has_map_disaster;
     if (plant_info(plant)->objects)
         campaign.sim = plant_object_options(plant_info(plant)->objects);
     campaign.jobs = 1;
@@ -528,12 +530,14 @@ static int settle_and_run(struct sim_flags *flags)
         options.map = SIM_MAP_ON;
     options.has_disaster |= plant_info(plant)->needs_disaster;
     options.has_backups |= plant_info(plant)->needs_backups;
-    if (options.has_backups && (options.has_disaster || options.objects || flags->history ||
-                                (options.map == SIM_MAP_ON && !may_have_objects(&options))))
+    if (options.has_backups &&
+        (options.objects || flags->history || (options.map == SIM_MAP_ON && !can_decide(&options))))
         return program_fail_usage(
-            "a run with backups has no --disaster, --objects or --history, and with --map needs a repl or rs code");
-    if (options.objects && !may_have_objects(&options))
-        return program_fail_usage("objects need a repl or rs code, and a run without --disaster and --transactional");
+            "a run with backups has no --objects or --history, and with --map needs a repl or rs code");
+    if (options.objects && (options.has_ttls || !can_decide(&options)))
+        return program_fail_usage("objects need a repl or rs code, and a run without --transactional");
+    if (options.objects)
+        options.map = SIM_MAP_ON;
     if (options.has_disaster &&
         flags->host_count > SIM_DISASTER_HOST_MAX - (options.map == SIM_MAP_ON ? SIM_SPARE_MAX : 0))
         return program_fail_usage("a run with a disaster has at most %d hosts, or %d with --map", SIM_DISASTER_HOST_MAX,

@@ -201,18 +201,24 @@ static void note_damage(struct sim *sim, uint32_t host_index, uint32_t number, u
     sim->losses.has_struck = sim->losses.remnants[key_index].is_damaged = true;
 }
 
-bool disaster_damage_fragments(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index)
+bool disaster_rot(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key)
 {
     static struct stored_register found;
     const struct sim_host *host = &sim->hosts[host_index];
-    const struct slice key = slice_borrow(sim->keys[key_index].text, sim->keys[key_index].text_bytes);
     end_commits(sim, host_index);
-    if (!host_register(sim, host_index, number, key_index, &found))
+    if (!host_record(sim, host_index, number, key, &found))
         return false;
     bool is_damaged = false;
     for (uint32_t i = 0; i < found.entry_count; i++)
         is_damaged |= store_memory_rot(host->store, shadow_of(sim, host_index, number)->slot, key,
                                        found.entries[i].entry.tag, random_next(&sim->random)) == AREG_OK;
+    return is_damaged;
+}
+
+bool disaster_damage_fragments(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index)
+{
+    const struct slice key = slice_borrow(sim->keys[key_index].text, sim->keys[key_index].text_bytes);
+    const bool is_damaged = disaster_rot(sim, host_index, number, key);
     if (is_damaged)
         note_damage(sim, host_index, number, key_index, "damaged fragments");
     return is_damaged;

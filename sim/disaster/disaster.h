@@ -71,6 +71,8 @@ void disaster_cut_link(struct sim *sim, uint32_t client_index, uint32_t host_ind
 /** Stop a host for good. */
 void disaster_switch_off(struct sim *sim, uint32_t host_index);
 
+/** Damage all fragments of any key on one member. False: it has none. */
+bool disaster_rot(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key);
 /** Damage all fragments of a register on one member, or its record. False: the host has no such data. */
 bool disaster_damage_fragments(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index);
 bool disaster_corrupt_record(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index);

@@ -9,13 +9,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define QUEUE SITE_PREFIX "queue"
 /* No key expires during a run. */
 #define TTL_MS (UINT64_C(30) * 86400 * 1000)
 #define WALL_BEGIN_NS (UINT64_C(1700000000) * SECOND)
 /* The application is killed if its calls last longer. */
 #define WORK_NS (20 * SECOND)
 enum { LEASE_MS = 30, FINAL_TIMEOUT_MS = 120 * 1000, RECORD_BYTES_MAX = 96 };
+/* The second object of a name is already too large for its manifest, and has pieces. */
+enum { OBJECT_GROWTH_BYTES = 6 };
 
 static const char *const key_names[SITE_KEY_COUNT] = {"b/a", "b/k", "b/log0", "b/m/1", "b/z"};
 /* The inner registers of the second log do not follow its head in a listing (core/key.h). */
@@ -41,6 +42,12 @@ static uint32_t record_bytes_of(uint32_t number)
 static bool has_ttl(const struct site_pool *pool, size_t value_bytes)
 {
     return pool->pool.kind == POOL_TRANSACTIONAL && value_bytes % 3 == 0;
+}
+
+/* And a queue and a lock. */
+static bool has_log(const struct site_pool *pool)
+{
+    return pool->pool.kind != POOL_PLAIN && pool->pool.kind != POOL_OBJECTS;
 }
 
 bool site_is_intact(const struct site_pool *pool, unsigned key_index, struct slice value, uint64_t ttl_ms)
@@ -90,8 +97,10 @@ static struct areg_call_request draw_write(struct site *site, struct site_worker
     struct sim *sim = site->sim;
     worker->key_index = (unsigned)draw_scale(sim, 1, SITE_KEY_COUNT) - 1; /* The last keys are mostly at rest. */
     struct site_key *key = &worker->pool->keys[worker->key_index];
-    const bool is_put = random_below(&sim->random, 4) > 0 && key->last_value < SITE_VALUE_BYTES_MAX;
-    const struct slice value = make_value(worker->key_index, is_put ? ++key->last_value : 0, worker->data);
+    const uint32_t growth = worker->pool->pool.kind == POOL_OBJECTS ? OBJECT_GROWTH_BYTES : 1;
+    const bool is_put = random_below(&sim->random, 4) > 0 && key->last_value + growth <= SITE_VALUE_BYTES_MAX;
+    key->last_value += is_put ? growth : 0;
+    const struct slice value = make_value(worker->key_index, is_put ? key->last_value : 0, worker->data);
     worker->write_index = key->write_count;
     worker->written_bytes = 0;
     site_add_write(key, (struct site_write){(uint32_t)value.bytes, sim->now_ns, UINT64_MAX});
@@ -121,7 +130,7 @@ static struct areg_call_request draw_request(struct site *site, struct site_work
     const uint64_t dice = random_below(&site->sim->random, site->load == SITE_LOAD_DISTURBANCE ? 8 : 20);
     const struct areg_call_request acquire = {
         .kind = AREG_CALL_LOCK_ACQUIRE, .key = SITE_LOCK, .lease_ms = LEASE_MS, .wait_ms = 10 * LEASE_MS};
-    if (pool->pool.kind == POOL_PLAIN || pool->pool.kind == POOL_OBJECTS)
+    if (!has_log(pool))
         return draw_write(site, worker);
     if (site->load == SITE_LOAD_LOCKS)
         return acquire;
@@ -138,9 +147,9 @@ static struct areg_call_request draw_request(struct site *site, struct site_work
     if (dice < 15)
         return acquire;
     if (dice < 17)
-        return (struct areg_call_request){.kind = AREG_CALL_QUEUE_TAKE, .key = QUEUE, .lease_ms = 30 * LEASE_MS};
+        return (struct areg_call_request){.kind = AREG_CALL_QUEUE_TAKE, .key = SITE_QUEUE, .lease_ms = 30 * LEASE_MS};
     return (struct areg_call_request){
-        .kind = AREG_CALL_QUEUE_PUSH_LONG, .key = QUEUE, .data = worker->data, .data_bytes = RECORD_BYTES_MAX / 2};
+        .kind = AREG_CALL_QUEUE_PUSH_LONG, .key = SITE_QUEUE, .data = worker->data, .data_bytes = RECORD_BYTES_MAX / 2};
 }
 
 static void write_more(struct site *site, struct site_worker *worker)
@@ -193,7 +202,7 @@ static void drop_call(struct site *site, struct site_worker *worker)
 static void end_call(struct site *site, struct site_worker *worker)
 {
     const struct areg_call *result = &worker->call->result;
-    const struct areg_call_request finish = {.kind = AREG_CALL_QUEUE_FINISH, .key = QUEUE, .token = result->token};
+    const struct areg_call_request finish = {.kind = AREG_CALL_QUEUE_FINISH, .key = SITE_QUEUE, .token = result->token};
     const bool has_job = !result->error && worker->call->request.kind == AREG_CALL_QUEUE_TAKE;
     if (!result->error)
         note_success(site, worker);
@@ -225,15 +234,20 @@ static bool step_worker(struct site *site, struct site_worker *worker)
 /* ---------------------------------------------------------------- its process */
 
 /* It is the last reconfigurer. */
-static void start_application(struct site *site)
+void site_start(struct site *site)
 {
     struct sim *sim = site->sim;
     const uint32_t client_index = sim->options.client_count + sim->options.reconfigurer_count - 1;
-    backup_process_open(&site->application, sim, client_index, site->wall_offset_ns);
+    if (!site->is_running)
+        backup_process_open(&site->application, sim, client_index, site->wall_offset_ns);
+    site->is_running = true;
 }
 
-static void stop_application(struct site *site)
+void site_stop(struct site *site)
 {
+    if (!site->is_running)
+        return;
+    site->is_running = false;
     for (unsigned i = 0; i < SITE_WORKER_COUNT; i++)
         drop_call(site, &site->workers[i]);
     backup_process_close(&site->application);
@@ -241,8 +255,8 @@ static void stop_application(struct site *site)
 
 static void restart_application(struct site *site)
 {
-    stop_application(site);
-    start_application(site);
+    site_stop(site);
+    site_start(site);
 }
 
 void site_step(void *arg)
@@ -272,10 +286,10 @@ static bool is_working(const struct site *site)
     return site->calls_left > 0;
 }
 
-void site_work(struct site *site, uint32_t call_count)
+static void work_for(struct site *site, uint32_t call_count, uint64_t time_ns)
 {
     struct sim *sim = site->sim;
-    const uint64_t until_ns = sim->now_ns + WORK_NS;
+    const uint64_t until_ns = sim->now_ns + time_ns;
     site->calls_left = call_count;
     while (!sim->is_broken && is_working(site) && sim->now_ns < until_ns) {
         const uint64_t look_ns = sim->now_ns + 5 * MS;
@@ -284,8 +298,20 @@ void site_work(struct site *site, uint32_t call_count)
         site_step(site);
     }
     site->calls_left = 0;
+}
+
+void site_work(struct site *site, uint32_t call_count)
+{
+    work_for(site, call_count, WORK_NS);
     if (is_working(site))
         restart_application(site);
+}
+
+void site_abandon_work(struct site *site)
+{
+    const uint64_t time_ns = draw_between(site->sim, 0, site->think_ns + 12 * site->sim->weather.delay_max_ns);
+    work_for(site, 2 * SITE_WORKER_COUNT, time_ns);
+    site_stop(site);
 }
 
 /* ---------------------------------------------------------------- a site */
@@ -303,16 +329,31 @@ static void create_pool(struct site *site, const char *name, enum pool_kind kind
         site->pools[site->pool_count++].pool = map_pool_named(sim->maps.latest, name)->pool;
 }
 
-static void create_pools(struct site *site)
+void site_rest(struct site *site)
 {
     struct sim *sim = site->sim;
-    const struct weather weather = sim->weather;
+    site->loss_permyriad = sim->weather.loss_permyriad;
+    site->corrupt_permyriad = sim->weather.corrupt_permyriad;
     sim->weather.loss_permyriad = sim->weather.corrupt_permyriad = 0;
     sim->nemesis.is_resting = true;
+}
+
+void site_end_rest(struct site *site)
+{
+    struct sim *sim = site->sim;
+    sim->nemesis.is_resting = false;
+    if (sim->nemesis.is_over)
+        return;
+    sim->weather.loss_permyriad = site->loss_permyriad;
+    sim->weather.corrupt_permyriad = site->corrupt_permyriad;
+}
+
+static void create_pools(struct site *site)
+{
+    site_rest(site);
     create_pool(site, "named", POOL_TRANSACTIONAL);
     create_pool(site, OBJECT_POOL_NAME, POOL_OBJECTS);
-    sim->nemesis.is_resting = false;
-    sim->weather = weather;
+    site_end_rest(site);
 }
 
 void site_init(struct site *site, struct sim *sim, const struct site *origin)
@@ -336,12 +377,12 @@ void site_init(struct site *site, struct sim *sim, const struct site *origin)
             memcpy(pool->positions, origin->pools[i].positions, sizeof pool->positions);
         }
     }
-    start_application(site);
+    site_start(site);
 }
 
 void site_fini(struct site *site)
 {
-    stop_application(site);
+    site_stop(site);
     for (unsigned i = 0; i < site->pool_count; i++)
         for (unsigned j = 0; j < SITE_KEY_COUNT; j++)
             free(site->pools[i].keys[j].writes);
@@ -376,11 +417,13 @@ static struct machine *begin_final(struct site *site, const struct site_pool *po
     return begin_call(site, pool, request);
 }
 
-static void end_final(struct site *site, struct machine *call)
+/* After a disaster, a call may stop at a hole. */
+static void end_final(struct site *site, struct machine *call, bool may_fail)
 {
-    if (call->result.error && call->result.error != AREG_ENOTFOUND)
-        broken(site->sim, "B2", "a call (%s) fails after an import, with %s: %s", trace_call_name(call->request.kind),
-               error_name(call->result.error), call->result.detail);
+    const enum areg_error error = call->result.error;
+    if (error && error != AREG_ENOTFOUND && !(may_fail && (error == AREG_ECORRUPT || error == AREG_ESTALE)))
+        broken(site->sim, "B2", "a call (%s) fails without faults, with %s: %s", trace_call_name(call->request.kind),
+               error_name(error), call->result.detail);
     backup_process_free(&site->application, call);
 }
 
@@ -400,7 +443,9 @@ static struct slice read_object(struct site *site, struct machine *call, uint8_t
     return slice_borrow(to, bytes);
 }
 
-static void check_key(struct site *site, const struct site_pool *pool, unsigned key_index)
+/* Returns the key's value, also that of an object which lacks a piece. `*is_broken` allows this, and then reports it.
+ */
+static uint32_t read_key(struct site *site, const struct site_pool *pool, unsigned key_index, bool *is_broken)
 {
     uint8_t room[SITE_VALUE_BYTES_MAX];
     const enum areg_call_kind kind = pool->pool.kind == POOL_OBJECTS ? AREG_CALL_OBJECT_READ : AREG_CALL_GET;
@@ -408,15 +453,22 @@ static void check_key(struct site *site, const struct site_pool *pool, unsigned 
         begin_final(site, pool, (struct areg_call_request){.kind = kind, .key = key_names[key_index]});
     const struct areg_call *result = &call->result;
     const bool is_object = await(site, call);
-    const struct slice value =
-        is_object ? read_object(site, call, room) : slice_borrow(result->data, result->data_bytes);
+    const uint32_t value_bytes = (uint32_t)(is_object ? result->object->bytes : result->data_bytes);
+    const struct slice value = is_object ? read_object(site, call, room) : slice_borrow(result->data, value_bytes);
     if (!result->error && !site_is_intact(pool, key_index, value, result->ttl_ms))
-        broken(site->sim, "B2", "%s has wrong bytes or a wrong TTL after an import", key_names[key_index]);
-    if ((!result->error || result->error == AREG_ENOTFOUND) &&
-        !site_may_have(&pool->keys[key_index], (uint32_t)value.bytes, site->sim->now_ns))
-        broken(site->sim, "B2", "%s in pool \"%s\" has value %zu (0: none) after an import", key_names[key_index],
-               pool->pool.name, value.bytes);
-    end_final(site, call);
+        broken(site->sim, "B2", "%s has wrong bytes or a wrong TTL", key_names[key_index]);
+    *is_broken &= is_object && result->error;
+    end_final(site, call, *is_broken);
+    return value_bytes;
+}
+
+static void check_key(struct site *site, const struct site_pool *pool, unsigned key_index)
+{
+    bool is_broken = pool->keys[key_index].is_broken;
+    const uint32_t value = read_key(site, pool, key_index, &is_broken);
+    if (!site_may_have(&pool->keys[key_index], value, site->sim->now_ns))
+        broken(site->sim, "B2", "%s in pool \"%s\" has value %u (0: none) after an import", key_names[key_index],
+               pool->pool.name, value);
 }
 
 static void mark_read(const struct site_pool *pool, const struct areg_record *record, bool is_read[])
@@ -428,37 +480,62 @@ static void mark_read(const struct site_pool *pool, const struct areg_record *re
                 slice_equal(slice_borrow(record->data, record->data_bytes), make_value(i, record_bytes_of(i), wanted));
 }
 
-static void check_log(struct site *site, const struct site_pool *pool)
+static uint64_t read_tail(struct site *site, const struct site_pool *pool)
 {
-    bool is_read[SITE_RECORD_COUNT_MAX] = {false};
     struct machine *call =
-        begin_final(site, pool, (struct areg_call_request){.kind = AREG_CALL_LOG_NEXT, .key = site->log_name});
+        begin_final(site, pool, (struct areg_call_request){.kind = AREG_CALL_LOG_TAIL, .key = site->log_name});
+    await(site, call);
+    const uint64_t position = call->result.error ? 0 : call->result.position;
+    end_final(site, call, false);
+    return position;
+}
+
+/* A head that has gone back may need parts that a later one has trimmed. Returns the last position that was read. */
+static uint64_t read_log(struct site *site, const struct site_pool *pool, bool is_read[])
+{
+    const struct areg_call_request request = {
+        .kind = AREG_CALL_LOG_NEXT, .key = site->log_name, .position = site->is_harmed ? pool->marks.log_trimmed : 0};
+    struct machine *call = begin_final(site, pool, request);
+    uint64_t last = 0;
     for (bool has_more = true; has_more;) {
         has_more = await(site, call);
-        for (size_t i = 0; i < call->result.count && call->result.state != AREG_CALL_RUNNING; i++)
+        for (size_t i = 0; i < call->result.count && call->result.state != AREG_CALL_RUNNING; i++) {
             mark_read(pool, &call->result.records[i], is_read);
+            last = call->result.records[i].position;
+        }
         if (has_more)
             backup_process_resume(&site->application, call);
     }
-    end_final(site, call);
+    end_final(site, call, pool->may_log_fail);
+    return last;
+}
+
+static void check_log(struct site *site, const struct site_pool *pool)
+{
+    bool is_read[SITE_RECORD_COUNT_MAX] = {false};
+    read_log(site, pool, is_read);
     for (uint32_t i = 0; i < pool->record_count; i++) {
         const uint64_t position = pool->positions[i];
         if (position > 0 && position >= pool->marks.log_trimmed && position <= pool->marks.log_last && !is_read[i])
             broken(site->sim, "B3", "the log in pool \"%s\" lacks its record at %" PRIu64 " after an import",
                    pool->pool.name, position);
     }
+    if (pool->log_tail > 0 && read_tail(site, pool) < pool->log_tail)
+        broken(site->sim, "B3", "an import has set the log in pool \"%s\" back from %" PRIu64, pool->pool.name,
+               pool->log_tail);
 }
 
 static void check_queue(struct site *site, const struct site_pool *pool)
 {
     uint64_t count = 0;
     struct machine *call =
-        begin_final(site, pool, (struct areg_call_request){.kind = AREG_CALL_QUEUE_LIST, .key = QUEUE});
+        begin_final(site, pool, (struct areg_call_request){.kind = AREG_CALL_QUEUE_LIST, .key = SITE_QUEUE});
     for (; await(site, call); backup_process_resume(&site->application, call))
         count += call->result.count;
     count += call->result.count;
-    end_final(site, call);
-    if (count + pool->marks.finished_count < pool->marks.pushed_count)
+    const bool has_failed = call->result.error && call->result.error != AREG_ENOTFOUND;
+    end_final(site, call, pool->may_queue_fail);
+    if (!has_failed && count + pool->marks.finished_count < pool->marks.pushed_count)
         broken(site->sim, "B2", "the queue in pool \"%s\" has %" PRIu64 " jobs after an import, not %" PRIu64,
                pool->pool.name, count, pool->marks.pushed_count - pool->marks.finished_count);
 }
@@ -472,7 +549,7 @@ static void check_lock(struct site *site, const struct site_pool *pool)
     if (!call->result.error && call->result.token <= pool->marks.token)
         broken(site->sim, "B4", "the lock gives out token %" PRIu64 " after an import, and had given out %" PRIu64,
                call->result.token, pool->marks.token);
-    end_final(site, call);
+    end_final(site, call, false);
 }
 
 void site_check(struct site *site)
@@ -480,10 +557,44 @@ void site_check(struct site *site)
     for (const struct site_pool *pool = site->pools; pool < site->pools + site->pool_count; pool++) {
         for (unsigned i = 0; i < SITE_KEY_COUNT && !site->sim->is_broken; i++)
             check_key(site, pool, i);
-        if (pool->pool.kind == POOL_PLAIN || pool->pool.kind == POOL_OBJECTS || site->sim->is_broken)
+        if (!has_log(pool) || site->sim->is_broken)
             continue;
         check_log(site, pool);
         check_queue(site, pool);
         check_lock(site, pool);
     }
+}
+
+/* ---------------------------------------------------------------- after a disaster */
+
+static void take_stock_of_key(struct site *site, struct site_pool *pool, unsigned key_index)
+{
+    struct site_key *key = &pool->keys[key_index];
+    key->is_broken = site->is_harmed;
+    key->found = read_key(site, pool, key_index, &key->is_broken);
+    if (!site_may_have(key, key->found, site->is_harmed ? 0 : site->sim->now_ns))
+        broken(site->sim, "B5", "%s in pool \"%s\" has value %u (0: none) after the recovery", key_names[key_index],
+               pool->pool.name, key->found);
+}
+
+void site_take_stock(struct site *site)
+{
+    for (struct site_pool *pool = site->pools; pool < site->pools + site->pool_count; pool++) {
+        for (unsigned i = 0; i < SITE_KEY_COUNT && !site->sim->is_broken; i++)
+            take_stock_of_key(site, pool, i);
+        if (!has_log(pool) || site->sim->is_broken)
+            continue;
+        bool is_read[SITE_RECORD_COUNT_MAX] = {false};
+        pool->may_log_fail = site->is_harmed;
+        pool->log_tail = read_tail(site, pool);
+        pool->log_read_last = read_log(site, pool, is_read);
+    }
+}
+
+void site_accept_stock(struct site *site)
+{
+    const uint64_t now_ns = site->sim->now_ns;
+    for (struct site_pool *pool = site->pools; pool < site->pools + site->pool_count; pool++)
+        for (struct site_key *key = pool->keys; key < pool->keys + SITE_KEY_COUNT; key++)
+            site_add_write(key, (struct site_write){key->found, now_ns, now_ns});
 }

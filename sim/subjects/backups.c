@@ -30,6 +30,7 @@ struct pool_image {
     uint32_t values[SITE_KEY_COUNT];
     bool is_written[SITE_KEY_COUNT]; /* by this file */
     bool has_lock;
+    bool has_queue;
     struct site_marks marks; /* without the token */
 };
 
@@ -38,9 +39,20 @@ struct chain_link {
     struct pool_image pools[SITE_POOL_COUNT_MAX];
 };
 
+/** What imports have reported about a log or a queue. */
+struct complaints {
+    bool has_holes;
+    bool is_refused; /* the cluster has later parts than the file */
+    bool is_forked;
+};
+
 struct operator_state {
+    const struct site *origin;
     struct site *site; /* where it works now */
     struct backup_process process;
+    const struct backup *running;
+    struct complaints logs[SITE_POOL_COUNT_MAX];
+    struct complaints queues[SITE_POOL_COUNT_MAX];
     bool has_doubtful_skip; /* the last import has skipped something that a repetition may import */
     unsigned link_count;
     struct chain_link chain[CHAIN_COUNT_MAX];
@@ -75,16 +87,23 @@ static void take_value(const struct site *site, const struct site_pool *pool, co
     name_fini(&name);
 }
 
+static unsigned index_of_pool(const struct site *site, const char *name)
+{
+    unsigned index = 0;
+    while (strcmp(site->pools[index].pool.name, name) != 0)
+        CHECK(++index < site->pool_count);
+    return index;
+}
+
 static void take_record(const struct site *site, struct reader *reader, struct chain_link *link)
 {
     const struct export_record *record = &reader->record;
-    unsigned index = 0;
-    while (strcmp(site->pools[index].pool.name, record->pool.name) != 0)
-        CHECK(++index < site->pool_count);
+    const unsigned index = index_of_pool(site, record->pool.name);
     struct pool_image *image = &link->pools[index];
     struct log_part head = {0};
     take_value(site, &site->pools[index], record, image);
     image->has_lock |= is_text(record->key, SITE_LOCK);
+    image->has_queue |= is_text(record->key, SITE_QUEUE);
     if (is_text(record->key, site->log_name) &&
         part_decode(reader->backup, record->key, &record->value, 1, &head) == PART_DECODED)
         image->marks.log_last = log_part_last(&head);
@@ -142,14 +161,30 @@ static void add_link(struct operator_state *state, struct memory_file file, uint
 
 /* ---------------------------------------------------------------- commands */
 
-/* No fault of these runs loses a register, so a hole is a bug. */
+static void note_complaint(struct operator_state *state, const struct areg_problem *problem)
+{
+    const struct slice key = slice_borrow(problem->key, problem->key_bytes);
+    const bool is_log = is_text(key, state->site->log_name);
+    if (!is_log && !is_text(key, SITE_QUEUE))
+        return;
+    const unsigned index = index_of_pool(state->site, state->running->pool.name);
+    struct complaints *complaints = is_log ? &state->logs[index] : &state->queues[index];
+    complaints->has_holes |= strstr(problem->detail, " of its registers") || strstr(problem->detail, "older head");
+    complaints->is_refused |=
+        strstr(problem->detail, "later parts") || strstr(problem->detail, "later records or trims");
+    complaints->is_forked |= strstr(problem->detail, "other records") != NULL;
+}
+
+/* Only a disaster loses a register. Without one, a hole is a bug. */
 static void take_problem(const struct areg_problem *problem, void *arg)
 {
     struct operator_state *state = arg;
     struct sim *sim = state->site->sim;
     trace_note(sim, "problem: %s", problem->detail);
-    if (strstr(problem->detail, " of its registers") || strstr(problem->detail, "older head") ||
-        strstr(problem->detail, "piece is missing"))
+    if (state->site->is_harmed)
+        note_complaint(state, problem);
+    else if (strstr(problem->detail, " of its registers") || strstr(problem->detail, "older head") ||
+             strstr(problem->detail, "piece is missing"))
         broken(sim, problem->kind == AREG_PROBLEM_SKIPPED ? "B2" : "B1", "%.300s", problem->detail);
     const bool is_ahead = strstr(problem->detail, "later records or trims");
     state->has_doubtful_skip |= problem->kind == AREG_PROBLEM_SKIPPED && !is_ahead;
@@ -187,7 +222,7 @@ static void end_command(struct operator_state *state, struct sim_backup *command
                           error == AREG_ECORRUPT || (error == AREG_ESTALE && backup->report.skipped_count > 0);
     trace_note(sim, "the %s ends with %s %s", name, error_name(error), backup->report.detail);
     if (!is_done && (!is_usual || try_count + 1 == STORMY_TRY_COUNT + CALM_TRY_COUNT))
-        broken(sim, is_usual ? "liveness" : "outcome", "an %s fails with %s: %.300s", name, error_name(error),
+        broken(sim, is_usual ? "liveness" : "command", "an %s fails with %s: %.300s", name, error_name(error),
                backup->report.detail);
     backup_fini(&command->backup);
     backup_process_close(&state->process);
@@ -215,6 +250,7 @@ static bool try_export(struct operator_state *state, unsigned try_count)
     const bool is_full = state->link_count == 0 || random_below(&sim->random, 4) == 0;
     output.sink.salvage = &salvage.source;
     site->calls_left = random_below(&sim->random, 4) ? sim->options.op_count / 4 : 0;
+    state->running = &command.backup;
     backup_export(&command.backup, &(struct export_request){.prefix = slice_borrow(SITE_PREFIX, strlen(SITE_PREFIX)),
                                                             .earlier = is_full ? NULL : &earlier.source,
                                                             .sink = &output.sink});
@@ -230,45 +266,82 @@ static bool try_export(struct operator_state *state, unsigned try_count)
     return is_done;
 }
 
-/* A failed import may have written any of its records. */
-static void note_import(struct site *site, const struct chain_link *link, uint64_t begin_ns, uint64_t end_ns)
+/*
+ * A failed import may have written any of its records, so its `end_ns` is UINT64_MAX. A write that only may have
+ * happened gets the `begin_ns` 0, and so replaces no other.
+ */
+static void note_record(struct site_key *key, struct site_write write, bool keeps_existing)
 {
-    for (unsigned i = 0; i < site->pool_count; i++)
-        for (unsigned j = 0; j < SITE_KEY_COUNT; j++)
-            if (link->pools[i].is_written[j])
-                site_add_write(&site->pools[i].keys[j],
-                               (struct site_write){link->pools[i].values[j], begin_ns, end_ns});
+    const bool is_sure = !keeps_existing || (write.value > 0 && key->found == (key->is_broken ? write.value : 0));
+    if (!is_sure && (write.value == 0 || !site_may_have(key, 0, write.begin_ns)))
+        return;
+    if (is_sure && write.end_ns != UINT64_MAX) {
+        key->found = write.value;
+        key->is_broken = false;
+    }
+    write.begin_ns = is_sure ? write.begin_ns : 0;
+    site_add_write(key, write);
 }
 
-static bool try_import(struct operator_state *state, const struct chain_link *link, unsigned try_count, bool is_origin)
+static void note_import(struct site *site, const struct chain_link *link, struct site_write write, uint64_t flags)
+{
+    for (unsigned i = 0; i < site->pool_count; i++) {
+        for (unsigned j = 0; j < SITE_KEY_COUNT; j++) {
+            write.value = link->pools[i].values[j];
+            if (link->pools[i].is_written[j])
+                note_record(&site->pools[i].keys[j], write, flags & AREG_IMPORT_KEEP_EXISTING);
+        }
+    }
+}
+
+/* Returns whether a repetition would import no more. */
+static bool run_import(struct operator_state *state, const struct chain_link *link, unsigned try_count, uint64_t flags)
 {
     struct sim *sim = state->site->sim;
     struct sim_backup command = begin_command(state, try_count);
     struct memory_source input = memory_source_of(bytes_of(&link->file));
-    const uint64_t begin_ns = sim->now_ns;
     if (try_count < STORMY_TRY_COUNT && random_below(&sim->random, 2))
         input.slow_port = &state->process.port;
-    backup_import(&command.backup, &input.source, 0);
-    const bool has_skipped = command.backup.error == AREG_ESTALE && command.backup.report.skipped_count > 0;
-    const bool is_done = !command.backup.error || (has_skipped && (is_origin || !state->has_doubtful_skip));
-    workload_count(&sim->report->backups.imports, command.backup.error);
+    state->running = &command.backup;
+    backup_import(&command.backup, &input.source, flags);
+    const enum areg_error error = command.backup.error;
+    const bool has_skipped = (error == AREG_ESTALE || (error == AREG_ECORRUPT && state->site->is_harmed)) &&
+                             command.backup.report.skipped_count > 0;
+    const bool is_done = !error || (has_skipped && (state->site == state->origin || !state->has_doubtful_skip));
+    workload_count(&sim->report->backups.imports, error);
     end_command(state, &command, "import", try_count, is_done);
-    note_import(state->site, link, begin_ns, is_done ? sim->now_ns : UINT64_MAX);
     return is_done;
+}
+
+/* Clients may work between two commands, so a repeated import must not trust what it has written before. */
+static void import(struct operator_state *state, const struct chain_link *link, uint64_t flags)
+{
+    struct site *site = state->site;
+    struct sim *sim = site->sim;
+    bool is_done = false;
+    for (unsigned try_count = 0; !is_done && !sim->is_broken; try_count++) {
+        const bool may_work = !sim->losses.has_struck && (try_count > 0 || random_below(&sim->random, 2));
+        site_work(site, may_work ? (uint32_t)draw_between(sim, 1, 8) : 0);
+        const uint64_t begin_ns = sim->now_ns;
+        is_done = run_import(state, link, try_count, flags);
+        note_import(site, link, (struct site_write){0, begin_ns, is_done ? sim->now_ns : UINT64_MAX}, flags);
+    }
 }
 
 /* ---------------------------------------------------------------- a run */
 
-static void back_up(struct operator_state *state)
+void operator_export(struct operator_state *state)
+{
+    struct sim *sim = state->site->sim;
+    site_work(state->site, (uint32_t)draw_between(sim, 0, sim->options.op_count / 2));
+    for (unsigned try_count = 0; !sim->is_broken && !try_export(state, try_count); try_count++)
+        continue;
+}
+
+void operator_work_on(struct operator_state *state)
 {
     struct site *site = state->site;
-    struct sim *sim = site->sim;
-    for (uint64_t left = draw_between(sim, 1, CHAIN_COUNT_MAX); left > 0; left--) {
-        site_work(site, (uint32_t)draw_between(sim, 0, sim->options.op_count / 2));
-        for (unsigned try_count = 0; !sim->is_broken && !try_export(state, try_count); try_count++)
-            continue;
-    }
-    site_work(site, (uint32_t)draw_between(sim, 0, sim->options.op_count / 4));
+    site_work(site, (uint32_t)draw_between(site->sim, 0, site->sim->options.op_count / 4));
     site->load = SITE_LOAD_LOCKS; /* No file knows of these tokens. */
     site_work(site, LATE_TOKEN_COUNT);
 }
@@ -287,27 +360,95 @@ static void expect_marks(struct site *site, const struct site *origin, const str
     }
 }
 
-/* Clients may work between two commands, so a repeated import must not trust what it has written before. */
-static void restore(struct operator_state *state, struct site *site, const struct site *origin)
+static void import_chain(struct operator_state *state)
 {
-    struct sim *sim = site->sim;
+    for (const struct chain_link *link = state->chain; link < state->chain + state->link_count; link++) {
+        import(state, link, 0);
+        expect_marks(state->site, state->origin, link);
+    }
+}
+
+static void restore(struct operator_state *state, struct site *site)
+{
     state->site = site;
     site->load = SITE_LOAD_DISTURBANCE;
-    for (const struct chain_link *link = state->chain; link < state->chain + state->link_count; link++) {
-        bool is_done = false;
-        for (unsigned try_count = 0; !is_done && !sim->is_broken; try_count++) {
-            site_work(site, try_count > 0 || random_below(&sim->random, 2) ? (uint32_t)draw_between(sim, 1, 8) : 0);
-            is_done = try_import(state, link, try_count, site == origin);
-        }
-        expect_marks(site, origin, link);
-    }
+    import_chain(state);
     site_heal(site);
     site_check(site);
 }
 
+/* ---------------------------------------------------------------- after a disaster */
+
+/* The manual's way to fill holes and missing keys, with the newest file first. */
+#define FILL_FLAGS (AREG_IMPORT_KEEP_EXISTING | AREG_IMPORT_FORCE)
+
+void operator_try_to_fill(struct operator_state *state)
+{
+    struct site *site = state->site;
+    for (const struct chain_link *link = state->chain + state->link_count; link-- > state->chain;) {
+        const uint64_t end_ns = run_import(state, link, 0, FILL_FLAGS) ? site->sim->now_ns : UINT64_MAX;
+        for (unsigned i = 0; i < site->pool_count; i++)
+            for (unsigned j = 0; j < SITE_KEY_COUNT; j++)
+                site_add_write(&site->pools[i].keys[j], (struct site_write){link->pools[i].values[j], 0, end_ns});
+    }
+}
+
+/*
+ * The log must have what could be read before the imports, and the records of the files. These are the exceptions:
+ * - A head that the imports have kept or refused to replace ends the log.
+ * - The records in the file's head cannot fill a part that the cluster has sealed since. That hole must be reported.
+ */
+static void expect_log(struct site_pool *pool, uint64_t file_last, struct complaints complaints, bool is_kept)
+{
+    uint64_t last = complaints.is_forked ? 0 : file_last;
+    if (complaints.is_refused || (is_kept && pool->log_tail > 0))
+        last = u64_min(last, pool->log_tail);
+    if (complaints.has_holes && log_part_of(pool->log_tail) > log_part_of(file_last))
+        last = u64_min(last, log_position(log_part_of(file_last), 0));
+    pool->marks.log_last = u64_max(last, pool->log_read_last);
+    pool->may_log_fail = complaints.has_holes || complaints.is_forked || last == 0 || last < pool->marks.log_trimmed;
+}
+
+/* Without the plain imports, a queue and a lock that have gone back stay as they are. */
+static void expect_losses(struct operator_state *state, bool is_overwritten)
+{
+    for (unsigned i = 0; i < state->site->pool_count; i++) {
+        const struct pool_image *image = &state->chain[state->link_count - 1].pools[i];
+        const struct complaints queue = state->queues[i];
+        struct site_pool *pool = &state->site->pools[i];
+        expect_log(pool, image->marks.log_last, state->logs[i], !is_overwritten);
+        pool->may_queue_fail = queue.has_holes || queue.is_forked || !image->has_queue;
+        pool->marks.pushed_count =
+            is_overwritten && !queue.is_refused && !queue.is_forked ? image->marks.pushed_count : 0;
+        pool->marks.token = is_overwritten && image->has_lock ? pool->marks.token : 0;
+    }
+}
+
+/* An admin either sets the data back to the last export, or only fills what is missing. */
+static void restore_after_disaster(struct operator_state *state)
+{
+    struct site *site = state->site;
+    const bool is_overwritten = random_below(&site->sim->random, 2);
+    memset(state->logs, 0, sizeof state->logs);
+    memset(state->queues, 0, sizeof state->queues);
+    if (is_overwritten)
+        import_chain(state);
+    for (unsigned i = state->link_count; i-- > 0 && (site->is_harmed || !is_overwritten);)
+        import(state, &state->chain[i], FILL_FLAGS);
+    if (site->is_harmed)
+        expect_losses(state, is_overwritten);
+    site_check(site);
+}
+
+/* ---------------------------------------------------------------- the sites */
+
 static struct sim_options shape_options(struct sim_options options)
 {
     struct random_source random = {.state = options.seed ^ UINT64_C(0x6261636b7570)};
+    if (options.code.n == 0 && (options.has_disaster || options.has_map_disaster)) { /* Large codes take long. */
+        const unsigned n = 3 + (unsigned)random_below(&random, 3);
+        options.code = code_plain(n, 1 + (unsigned)random_below(&random, n - 2 + (n == 3)));
+    }
     const bool can_decide = options.code.n == 0 || code_can_decide(options.code);
     if (options.map == SIM_MAP_ANY)
         options.map = can_decide && random_below(&random, 3) == 0 ? SIM_MAP_ON : SIM_MAP_OFF;
@@ -315,11 +456,14 @@ static struct sim_options shape_options(struct sim_options options)
     return (struct sim_options){
         .seed = options.seed,
         .has_backups = true,
+        .has_disaster = options.has_disaster,
+        .has_map_disaster = options.has_map_disaster,
         .pool = has_map || (can_decide && random_below(&random, 5) > 0) ? SIM_POOL_DECIDED : SIM_POOL_PLAIN,
         .is_transactional = has_map || random_below(&random, 3) > 0,
         .map = options.map,
         .pool_count = 1,
-        .shard_count = options.shard_count ? options.shard_count : 1 + (unsigned)random_below(&random, 3),
+        .shard_count = options.shard_count ? options.shard_count
+                                           : 1 + (unsigned)random_below(&random, options.has_disaster ? 1 : 3),
         .code = options.code,
         .host_count = options.host_count,
         /* One changes configurations or the map. The others are the operator and the application. */
@@ -336,18 +480,20 @@ static struct sim_options shape_options(struct sim_options options)
 }
 
 /* The spare site has the pools of the origin, but its own code, shards and faults. */
-static void restore_to_spare(struct operator_state *state, struct sim_options options, const struct site *origin)
+static void restore_to_spare(struct operator_state *state, struct sim_options options)
 {
+    const struct site *origin = state->origin;
     struct sim_report *report = calls_allocate(sizeof *report);
     struct sim_report *whole = origin->sim->report;
     struct site *spare = calls_allocate(sizeof *spare);
     options.seed = random_next(&origin->sim->random);
+    options.has_disaster = options.has_map_disaster = false;
     options.shard_count = (unsigned)draw_between(origin->sim, 1, 3);
     trace_note(origin->sim, "the spare site begins");
     struct sim *sim = sim_create(&options, report);
     report->backups = whole->backups;
     site_init(spare, sim, origin);
-    restore(state, spare, origin);
+    restore(state, spare);
     site_fini(spare);
     if (sim->is_broken)
         broken(origin->sim, report->broken, "at the spare site: %.370s", report->why);
@@ -365,14 +511,23 @@ void backups_run(const struct sim_options *options, struct sim_report *report)
     struct sim *sim = sim_create(&shaped, report);
     struct site *origin = calls_allocate(sizeof *origin);
     struct operator_state *state = calls_allocate(sizeof *state);
-    state->site = origin;
+    state->origin = state->site = origin;
     report->backups.runs = 1;
     site_init(origin, sim, NULL);
-    back_up(state);
-    if (!sim->is_broken && random_below(&sim->random, 3) > 0)
-        restore_to_spare(state, shaped, origin);
+    const bool has_disaster = shaped.has_disaster || shaped.has_map_disaster;
+    if (has_disaster)
+        site_rest(origin);
+    for (uint64_t left = draw_between(sim, 1, CHAIN_COUNT_MAX) - has_disaster; left > 0; left--)
+        operator_export(state);
+    if (!has_disaster)
+        operator_work_on(state);
+    const bool stays = has_disaster ? backup_disaster_run(state, origin) : random_below(&sim->random, 3) == 0;
+    if (!sim->is_broken && !stays)
+        restore_to_spare(state, shaped);
+    else if (!sim->is_broken && has_disaster)
+        restore_after_disaster(state);
     else if (!sim->is_broken)
-        restore(state, origin, origin);
+        restore(state, origin);
     site_fini(origin);
     drop_chain(state);
     report->trace_digest = sim->digest;

@@ -6,9 +6,10 @@
  *                      full export   incremental exports
  *     spare:                                                     import the chain   read everything
  *
- *   backups.c         the operator, and the checks of the files
- *   backup_data.c     the application, what it knows about its data, and the checks of a site
- *   backup_process.c  a process that runs calls on a port; the driver of backups, with files in memory
+ *   backups.c          the operator, and the checks of the files
+ *   backup_data.c      the application, what it knows about its data, and the checks of a site
+ *   backup_disaster.c  a disaster at the origin before the imports, and the checks of what survives it
+ *   backup_process.c   a process that runs calls on a port; the driver of backups, with files in memory
  */
 #ifndef SIM_SUBJECTS_BACKUPS_H
 #define SIM_SUBJECTS_BACKUPS_H
@@ -88,6 +89,9 @@ struct site_key {
     struct site_write *writes;
     size_t write_count;
     size_t write_room;
+    /* After a disaster: what site_take_stock() has read, or an import has written since. */
+    uint32_t found;
+    bool is_broken; /* an object that lacks a piece */
 };
 
 enum { SITE_RECORD_COUNT_MAX = 512 };
@@ -107,6 +111,11 @@ struct site_pool {
     struct site_marks marks;
     uint32_t record_count;
     uint64_t positions[SITE_RECORD_COUNT_MAX]; /* by the record's number; 0: unknown */
+    /* After a disaster. */
+    uint64_t log_tail;      /* the head's last position, as site_take_stock() has found it */
+    uint64_t log_read_last; /* the last record that it could read */
+    bool may_log_fail;      /* at a hole after marks.log_last */
+    bool may_queue_fail;
 };
 
 /** One call of the application. */
@@ -140,6 +149,10 @@ struct site {
     uint64_t think_ns;
     uint32_t calls_left;
     enum site_load load;
+    unsigned loss_permyriad; /* of the weather, during a rest */
+    unsigned corrupt_permyriad;
+    bool is_running; /* the application's process is open */
+    bool is_harmed;  /* a disaster may have cost acknowledged writes */
 };
 
 /** Found the pools, and start the application, which is idle. `origin` is NULL, or the site that this one replaces. */
@@ -149,10 +162,23 @@ void site_fini(struct site *site);
 void site_step(void *arg);
 /** Let the application begin this many calls, and wait for their ends. */
 void site_work(struct site *site, uint32_t call_count);
+/** Stop the application in the middle of some calls. */
+void site_abandon_work(struct site *site);
+/** These two do nothing if the application runs already, or is stopped already. */
+void site_start(struct site *site);
+void site_stop(struct site *site);
+/** Begin no faults, and lose no messages, until site_end_rest(). */
+void site_rest(struct site *site);
+void site_end_rest(struct site *site);
 /** End all faults. The process of the operator must be closed. */
 void site_heal(struct site *site);
 /** Without faults: read all data, and check B2 to B4. */
 void site_check(struct site *site);
+
+/** After a disaster: read the keys and logs, and check that their data is the application's (B5). */
+void site_take_stock(struct site *site);
+/** From now on, each key has the value that was found, unless a later write replaces it. */
+void site_accept_stock(struct site *site);
 
 /** The index of the register or object with this name, or -1. */
 int site_key_index(struct slice name);
@@ -163,10 +189,24 @@ bool site_may_have(const struct site_key *key, uint32_t value, uint64_t begin_ns
 bool site_is_intact(const struct site_pool *pool, unsigned key_index, struct slice value, uint64_t ttl_ms);
 
 #define SITE_LOCK SITE_PREFIX "lock"
+#define SITE_QUEUE SITE_PREFIX "queue"
 
 /* ---------------------------------------------------------------- backups.c */
 
+struct operator_state;
+
+/** Let the application work, and then export until that succeeds. */
+void operator_export(struct operator_state *state);
+/** Let the application do work that no file has. */
+void operator_work_on(struct operator_state *state);
+/** During a recovery: run `import --keep-existing --force` once for each file, whatever comes of it. */
+void operator_try_to_fill(struct operator_state *state);
 /** sim_run() for options with `has_backups`. */
 void backups_run(const struct sim_options *options, struct sim_report *report);
+
+/* ---------------------------------------------------------------- backup_disaster.c */
+
+/** Make a last export, strike, and recover. False: a check has failed, or only a new cluster can help. */
+bool backup_disaster_run(struct operator_state *state, struct site *site);
 
 #endif

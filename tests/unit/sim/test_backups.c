@@ -44,6 +44,35 @@ static void nothing_is_found_where_nothing_is_planted(void **state)
     plant_assert_none_found(&with_map, 1);
 }
 
+static struct sim_options disaster_options(enum sim_map_use map)
+{
+    struct sim_options options = short_options(map);
+    options.has_disaster = map == SIM_MAP_OFF;
+    options.has_map_disaster = map == SIM_MAP_ON;
+    options.faults = 0;
+    return options;
+}
+
+static void the_planted_bugs_of_a_recovery_are_found(void **state)
+{
+    (void)state;
+    static const unsigned seeds_without_map[PLANT_COUNT] = {[PLANT_IMPORT_LEAVES_HOLES] = 20};
+    static const unsigned seeds_with_map[PLANT_COUNT] = {[PLANT_RESCUE_WITHOUT_HOLDS] = 25};
+    const struct sim_options without_map = disaster_options(SIM_MAP_OFF);
+    const struct sim_options with_map = disaster_options(SIM_MAP_ON);
+    assert_int_equal(plant_find_all(&without_map, seeds_without_map), 0);
+    assert_int_equal(plant_find_all(&with_map, seeds_with_map), 0);
+}
+
+static void after_a_disaster_the_cluster_has_what_has_survived_or_was_exported(void **state)
+{
+    (void)state;
+    const struct sim_options without_map = disaster_options(SIM_MAP_OFF);
+    const struct sim_options with_map = disaster_options(SIM_MAP_ON);
+    plant_assert_none_found(&without_map, 6);
+    plant_assert_none_found(&with_map, 3);
+}
+
 static void a_run_exports_and_imports_and_can_be_repeated(void **state)
 {
     (void)state;
@@ -62,6 +91,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_planted_bug_is_found),
         cmocka_unit_test(nothing_is_found_where_nothing_is_planted),
+        cmocka_unit_test(the_planted_bugs_of_a_recovery_are_found),
+        cmocka_unit_test(after_a_disaster_the_cluster_has_what_has_survived_or_was_exported),
         cmocka_unit_test(a_run_exports_and_imports_and_can_be_repeated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
