@@ -100,8 +100,8 @@ class Torture(unittest.TestCase):
             self.assertLess(descriptor_count, DESCRIPTOR_COUNT_MAX, name)
 
     def torture(self, cluster, random, seconds, log):
-        until = time.monotonic() + seconds
         load = harness.Load(cluster, KEYS, flags=["--timeout", 1000 * OPERATION_SECONDS_MAX])
+        until = time.monotonic() + seconds
         while time.monotonic() < until:
             reader = cluster.bench_begin("--mix", "c", *LARGE, "--no-fill", "--depth", 32, "--run", "1h")
             time.sleep(random.uniform(0, 0.5))
@@ -121,10 +121,10 @@ class Torture(unittest.TestCase):
 
     def test_no_operation_fails_of_broken_connections_and_every_client_soon_goes_on(self):
         random = harness.seeded_random()
-        until = time.monotonic() + harness.load_seconds(10)
         with ProxiedCluster("torture", flags=HOST_FLAGS) as cluster:
             faults = cluster.dir / "faults"  # when they began, in the time of the histories
             cluster.bench("--mix", "w", *LARGE, "--dist", "in-turn", "--ops", 8)
+            until = time.monotonic() + harness.load_seconds(10)
             with open(faults, "w", encoding="utf-8") as log:
                 while (seconds := until - time.monotonic()) > 0:
                     self.torture(cluster, random, min(seconds, STRETCH_SECONDS), log)

@@ -219,7 +219,7 @@ static void every_message_takes_at_least_the_delay_each_way(void **state)
     close_network(&network);
 }
 
-static void a_link_carries_no_more_than_it_may_and_not_much_less(void **state)
+static void a_link_carries_no_more_than_it_may(void **state)
 {
     (void)state;
     enum { PAIR_COUNT = 4, PAIR_BYTES = MIB, RATE = 20 * MIB };
@@ -415,7 +415,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bytes_arrive_whole_and_in_order_on_many_connections),
         cmocka_unit_test(every_message_takes_at_least_the_delay_each_way),
-        cmocka_unit_test(a_link_carries_no_more_than_it_may_and_not_much_less),
+        cmocka_unit_test(a_link_carries_no_more_than_it_may),
         cmocka_unit_test(a_link_does_not_keep_one_connection_waiting_for_all_that_another_sends),
         cmocka_unit_test(a_slow_receiver_slows_the_sender_down_and_loses_nothing),
         cmocka_unit_test(an_end_passes_after_what_was_sent_before_it),
