@@ -9,8 +9,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* In a plain pool, each failed try may have left a first entry whose z is larger by one. A completion passes these. */
-enum { COMPLETION_LEAP_Z = 64 };
+/*
+ * In a plain pool, each failed try may have left a first entry whose z is larger by one, so a completion leaps over
+ * these. The import of another export leaps over a failed completion, too.
+ */
+enum { COMPLETION_LEAP_Z = 64, OTHER_EXPORT_LEAP_Z = 2 * COMPLETION_LEAP_Z };
 
 /** The entry with the largest tag among some. */
 struct newest {
@@ -132,7 +135,10 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
     append_text(&key, entry.id, entry.offset, entry.keeps_existing ? 'k' : 'o');
     __attribute__((cleanup(access_clear))) struct access access = {0};
     struct client_op op = {.kind = CLIENT_DEL, .key = key_copy_slice(&key), .access.tag_floor = journal->last_tag};
-    op.access.tag_floor.z += entry.offset == JOURNAL_COMPLETE ? COMPLETION_LEAP_Z : 0;
+    if (entry.offset == JOURNAL_COMPLETE)
+        op.access.tag_floor.z += COMPLETION_LEAP_Z;
+    else if (journal->last.id != 0 && entry.id != journal->last.id)
+        op.access.tag_floor.z += OTHER_EXPORT_LEAP_Z;
     if (!access_run(backup, &access, op))
         return false;
     if (access.error)

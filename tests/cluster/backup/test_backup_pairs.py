@@ -257,6 +257,19 @@ class Imports(Case):
                 client.delete(late_entry)
             client.import_from(second)
 
+    def test_a_completion_that_shows_up_late_does_not_hide_an_interrupted_import_of_another_export(self):
+        client = self.connect(self.plain)
+        client.put(self.a, b"1")
+        full = self.export("full", client=client)
+        entry = self.prefix + b"\0areg-import.%016x." % self.report.id
+        second = self.export("second", full, client)
+        (self.dir / "cut").write_bytes(self.export("other", client=client).read_bytes()[:-1])
+        client.delete(entry + b"0000000000000000.o")
+        self.run_areg(self.plain, 1, "import", self.dir / "cut")
+        for _ in range(66):  # Up to the tag of a completion that follows the first entry.
+            client.delete(entry + b"ffffffffffffffff.o")
+        self.assertIn(b"is incomplete", self.run_areg(self.plain, 5, "import", second).stderr)
+
     def test_an_import_continues_only_in_the_same_mode_and_skips_only_what_is_still_there(self):
         client = self.connect(self.plain)
         keep = {"keep_existing": True}
