@@ -4,8 +4,8 @@
  * that was compared, then delete what this head has trimmed.
  *
  * A part that the cluster's head has not reached yet stops that log's appends, unless the file's head follows. So every
- * reason to skip a log that the file continues must show before the first such part is written. Large records come
- * after the parts. So if one of an earlier export is missing, such a log gets its head anyway, and has a hole.
+ * reason to skip a log that the file continues must show before the first such part is written. A missing large
+ * record of an earlier export may show only later. Such a log gets its head anyway, and has a hole.
  *
  * The content of an inner register never changes. So the holes of the cluster's log are filled in any case, also if its
  * head stays. At the end, the log is checked for holes that remain.
@@ -404,7 +404,7 @@ static bool import_head(struct log_import *log, const struct export_record *reco
         log->present.has_value && log->wanted.has_value && slice_equal(log->present.value, record->value);
     if (is_equal && log->refusal == is_ahead) /* The file has a part that its own head has trimmed, too. */
         log->refusal = NULL;
-    if (log->may_lack_record && !log->refusal && lacks_needed_record(log))
+    if (log->may_lack_record && !log->is_continued && !log->refusal && lacks_needed_record(log))
         log->refusal = lacks_parts;
     const char *refusal = judge_parts(log, is_equal);
     if (refusal || (!log->refusal && log->present.has_value && !is_equal))

@@ -424,6 +424,20 @@ static void expect_losses(struct operator_state *state, bool is_overwritten)
     }
 }
 
+static void fill(struct operator_state *state)
+{
+    for (unsigned i = state->link_count; i-- > 0;)
+        import(state, &state->chain[i], FILL_FLAGS);
+}
+
+static bool has_holes(const struct operator_state *state)
+{
+    for (unsigned i = 0; i < state->site->pool_count; i++)
+        if (state->logs[i].has_holes || state->queues[i].has_holes)
+            return true;
+    return false;
+}
+
 /* An admin either sets the data back to the last export, or only fills what is missing. */
 static void restore_after_disaster(struct operator_state *state)
 {
@@ -433,8 +447,10 @@ static void restore_after_disaster(struct operator_state *state)
     memset(state->queues, 0, sizeof state->queues);
     if (is_overwritten)
         import_chain(state);
-    for (unsigned i = state->link_count; i-- > 0 && (site->is_harmed || !is_overwritten);)
-        import(state, &state->chain[i], FILL_FLAGS);
+    if (site->is_harmed || !is_overwritten)
+        fill(state);
+    if (has_holes(state)) /* A file may have a large record before the missing part that refers to it. */
+        fill(state);
     if (site->is_harmed)
         expect_losses(state, is_overwritten);
     site_check(site);
