@@ -307,10 +307,24 @@ bool host_is_restored(const struct host_asked *host, const struct config *config
     return status_lists_shard(&host->status.restored_shards, config->shard);
 }
 
+/* Such a host has retired all earlier configurations. What it still has is a proposal that was never finalized. */
+static bool knows_as_final(const struct host_asked *host, const struct config *config)
+{
+    struct config final;
+    for (unsigned i = 0; i < host->probe_count; i++) {
+        const struct host_probe *probe = &host->probes[i];
+        if (probe->shard == config->shard && probe->next.status == LINK_FINALIZED &&
+            config_decode(probe->next.descriptor, &final) == AREG_OK && config_id_equal(final.id, config->id))
+            return true;
+    }
+    return false;
+}
+
 bool host_keeps_data(const struct host_asked *host, const struct config *current)
 {
     return status_lists_shard(&host->status.kept_shards, current->shard) ||
-           (host_is_restored(host, current) && config_member_index(current, &host->id) < 0);
+           (host_is_restored(host, current) && config_member_index(current, &host->id) < 0 &&
+            !knows_as_final(host, current));
 }
 
 bool host_is_foreign(const struct host_asked *host, struct config_id cluster)

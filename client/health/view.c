@@ -60,6 +60,38 @@ static bool has_unserved_data(const struct cluster_view *view, const struct host
     return false;
 }
 
+static enum direct_verdict hear_hint(struct direct *direct, struct direct_request *asked)
+{
+    (void)direct;
+    struct host_probe *probe = asked->context;
+    probe->has_answered = true;
+    if (asked->reply.next.descriptor.bytes > 0)
+        probe->next = (struct link){asked->reply.next.status, slice_copy(asked->reply.next.descriptor)};
+    return DIRECT_ACCEPT;
+}
+
+/*
+ * A restored host that is no member of a shard without a quorum may have an earlier configuration. Ask which one it
+ * knows as finalized, by a request that it also answers while it waits for other hosts.
+ */
+static enum areg_error probe_restored(struct inquiry *inquiry, const struct shards *shards, struct host_asked *host)
+{
+    const unsigned probe_count = host->probe_count;
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard->error && shard->has_current && host_is_there(host) && host_is_restored(host, &shard->current) &&
+            shard_count_memberships(shard, &host->id) == 0 && !host_probe_add(host, &shard->current))
+            return AREG_ENOMEM;
+    if (host->probe_count == probe_count)
+        return AREG_OK;
+    struct direct direct = {.port = inquiry->port, .on_reply = hear_hint};
+    direct_add_host(&direct, host->address, DIRECT_QUICK);
+    for (struct host_probe *probe = host->probes + probe_count; probe < host->probes + host->probe_count; probe++)
+        direct_add(&direct, 0, &(struct request){.kind = MESSAGE_HINT, .shard = probe->shard}, probe);
+    const enum areg_error error = direct_run(&direct, inquiry_polling_end_ns(inquiry, GREETING_NS));
+    direct_fini(&direct);
+    return error;
+}
+
 /* Of the hosts from `first` on, only restored ones matter that have data of a shard without a quorum. */
 static void drop_other_hosts(struct cluster_view *view, unsigned first)
 {
@@ -96,7 +128,9 @@ static enum areg_error ask(struct inquiry *inquiry, enum view_kind kind, struct 
             view->hosts[i].probe_count = 0;
         }
     }
-    const enum areg_error error = hosts_ask(inquiry, view->hosts, view->host_count, inquiry_answer_ns(inquiry));
+    enum areg_error error = hosts_ask(inquiry, view->hosts, view->host_count, inquiry_answer_ns(inquiry));
+    for (unsigned i = 0; i < view->host_count && kind == VIEW_MEMBERS_LIST && !error; i++)
+        error = probe_restored(inquiry, &view->shards, &view->hosts[i]);
     if (seeks_data)
         drop_other_hosts(view, member_count);
     return error;
