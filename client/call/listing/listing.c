@@ -12,6 +12,8 @@
 
 #include "client/call/listing/byte_order.h"
 #include "core/check.h"
+#include "core/floor.h"
+#include "core/journal_key.h"
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/plant.h"
@@ -219,7 +221,9 @@ static void keep_stat(const struct machine *machine, struct key_stream *stream, 
     if (head->is_tombstone && !machine->options.listing.lists_deleted) {
         stream_advance(stream);
     } else if (head->is_tombstone || !outcome->error) {
-        head->tag = outcome->tag;
+        /* A stat shows the floor for all tombstones below it, but their own tags order the journal of imports. */
+        const bool is_hidden = tag_is_floor(outcome->tag) && !tag_is_zero(outcome->tag) && journal_owns(head->key);
+        head->tag = is_hidden ? head->tag : outcome->tag;
         head->value_bytes = outcome->done->value_bytes;
         head->summary = slice_borrow(memcpy(stream->summary, outcome->done->summary, outcome->done->summary_bytes),
                                      outcome->done->summary_bytes);
