@@ -67,7 +67,10 @@ static bool is_left_to_do(const struct host_change *host, const struct config_fa
     if (position < 0 || host->kind == HOST_REMOVE || !host_id_equal(&host->in, &host->out))
         return position >= 0;
     const bool moves = host->in_address[0] && strcmp(host->in_address, last->config->members[position].address) != 0;
-    return moves || !voters_has(remedy_survivors(last), (unsigned)position);
+    /* A c0 names no incarnations, so a member that is starting may yet learn that it has lost its data. */
+    const bool may_be_empty =
+        last->config->members[position].incarnation == 0 && last->standings[position] == STANDING_STARTING;
+    return moves || may_be_empty || !voters_has(remedy_survivors(last), (unsigned)position);
 }
 
 static void renew(struct plan *plan)
