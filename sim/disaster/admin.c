@@ -374,10 +374,12 @@ static void accept_advised(struct sim *sim, uint64_t hosts, enum acceptance acce
 {
     for (uint32_t i = 0; i < sim->host_count && acceptance == ACCEPT_KEPT; i++) {
         const bool is_spare = i >= sim->options.host_count && sim->hosts[i].config_count == 0;
-        if (is_spare)
+        if (is_spare) {
             renew(sim, i);
-        else if (!(hosts >> i & 1))
+        } else if (!(hosts >> i & 1)) {
             disaster_switch_off(sim, i);
+            sim->losses.abandoned |= disaster_bit(i); /* The changes that only its disk shows are undone. */
+        }
     }
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (hosts >> i & 1)
