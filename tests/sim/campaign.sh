@@ -12,6 +12,7 @@ modes=(
     "--transactions --nemesis all"
     "--objects"
     "--objects --nemesis all"
+    "--backups --ops 60"
     "--transactions --disaster"
     "--transactions --disaster --map"
 )
