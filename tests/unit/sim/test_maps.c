@@ -337,7 +337,7 @@ static void every_planted_bug_of_the_map_has_a_schedule(void **state)
         bool has_schedule = false;
         for (unsigned i = 0; i < SCHEDULE_COUNT; i++)
             has_schedule |= schedules[i].plant == plant;
-        assert_int_equal(has_schedule, plant_info(plant)->needs_map);
+        assert_int_equal(has_schedule, plant_info(plant)->needs_map && !plant_info(plant)->has_own_test);
     }
 }
 
