@@ -54,6 +54,7 @@ struct operator_state {
     struct complaints logs[SITE_POOL_COUNT_MAX];
     struct complaints queues[SITE_POOL_COUNT_MAX];
     bool has_doubtful_skip; /* the last import has skipped something that a repetition may import */
+    bool must_repeat;       /* it has said so, and no client works that could disturb it again */
     unsigned link_count;
     struct chain_link chain[CHAIN_COUNT_MAX];
 };
@@ -186,6 +187,7 @@ static void take_problem(const struct areg_problem *problem, void *arg)
     else if (strstr(problem->detail, " of its registers") || strstr(problem->detail, "older head") ||
              strstr(problem->detail, "piece is missing"))
         broken(sim, problem->kind == AREG_PROBLEM_SKIPPED ? "B2" : "B1", "%.300s", problem->detail);
+    state->must_repeat |= sim->losses.has_struck && strcmp(problem->detail, SKIP_IN_USE) == 0;
     const bool is_ahead = strstr(problem->detail, "later records or trims");
     state->has_doubtful_skip |= problem->kind == AREG_PROBLEM_SKIPPED && !is_ahead;
 }
@@ -200,7 +202,7 @@ static struct sim_backup begin_command(struct operator_state *state, unsigned tr
     backup_process_open(&state->process, sim, site->application.port.client_index - 1, site->wall_offset_ns);
     state->process.port.on_step = site_step;
     state->process.port.arg = site;
-    state->has_doubtful_skip = false;
+    state->has_doubtful_skip = state->must_repeat = false;
     struct sim_backup command = sim_backup_of(&state->process);
     command.backup.problem = take_problem;
     command.backup.arg = state;
@@ -307,7 +309,8 @@ static bool run_import(struct operator_state *state, const struct chain_link *li
     const enum areg_error error = command.backup.error;
     const bool has_skipped = (error == AREG_ESTALE || (error == AREG_ECORRUPT && state->site->is_harmed)) &&
                              command.backup.report.skipped_count > 0;
-    const bool is_done = !error || (has_skipped && (state->site == state->origin || !state->has_doubtful_skip));
+    const bool is_final = state->site == state->origin ? !state->must_repeat : !state->has_doubtful_skip;
+    const bool is_done = !error || (has_skipped && is_final);
     workload_count(&sim->report->backups.imports, error);
     end_command(state, &command, "import", try_count, is_done);
     return is_done;
