@@ -672,7 +672,10 @@ uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *tx
 
 void watch_told(struct sim *sim, uint32_t host_index, uint32_t told)
 {
-    if (told != CONFIG_NONE && !sequence_contains(sim, told) && !losses_is_abandoned(sim, host_index))
+    /* The commit that stores a successor may also drop its pool. Then no disk ever shows the link. */
+    if (told == CONFIG_NONE || (sequence_of(sim, told)->is_dropped && sequence_has_chosen(sim, told)))
+        return;
+    if (!sequence_contains(sim, told) && !losses_is_abandoned(sim, host_index))
         broken(sim, "I3", "host %s replied with %s, which is not in the sequence", host_name(sim, host_index),
                sequence_describe(sim, told).text);
 }
