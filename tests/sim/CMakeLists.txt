@@ -16,4 +16,6 @@ areg_test(sim.regress quick ALONE BACKGROUND LONG_WITH_SANITIZER
                   ${CMAKE_CURRENT_SOURCE_DIR}/regress.seeds)
 
 areg_test(sim.disasters.long long ALONE NO_SANITIZER BUILD release
-          COMMAND ${release_lab} sim -q --disaster --seeds 5000 --ops 200 --clients 3)
+          COMMAND ${release_lab} sim -q --disaster --seeds 2500 --ops 200 --clients 3)
+areg_test(sim.disasters.map.long long ALONE NO_SANITIZER BUILD release
+          COMMAND ${release_lab} sim -q --disaster --map --seeds 2500 --ops 20 --clients 2)
