@@ -4,6 +4,7 @@ import os
 import subprocess
 import sys
 import tempfile
+import unittest.mock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -173,7 +174,7 @@ def write(root, files):
             file.write(text)
 
 
-def judge(tidy, planted, libraries=None, rules=None):
+def judge(tidy, planted, libraries=None, rules=None, is_shallow=False):
     with tempfile.TemporaryDirectory() as root:
         write(root, CLEAN | planted)
         build = os.path.join(root, "build")
@@ -181,7 +182,7 @@ def judge(tidy, planted, libraries=None, rules=None):
             compile_planted(build, *libraries)
         commands = [{"directory": root, "file": "core/it.c", "command": "cc -std=c17 -c core/it.c"}]
         write(build, {"compile_commands.json": json.dumps(commands)})
-        return tidy.judge(tidy.Tree(root, build), rules)
+        return tidy.judge(tidy.Tree(root, build, is_shallow=is_shallow), rules)
 
 
 def judge_changed():
@@ -204,6 +205,23 @@ def judge_changed():
         write(root, {"README.md": "No end", "new.md": "No end"})
         is_right = is_right and reported() == (1, ["README.md", "new.md"])
         return is_right and reported("HEAD~1") == (1, ["README.md", "new.md", "second.md"])
+
+
+def judge_cached(tidy):
+    """Whether a file that passed is skipped in another clone, but not after a change of a header that it reaches."""
+    def lint(divisor):
+        """The files with findings, and those that clang-tidy read."""
+        planted = header("core/b.h", f"#define DIVISOR {divisor}\n") | header("core/a.h", '#include "core/b.h"\n')
+        planted |= source("core/a.c", '#include "core/a.h"\nint f(void)\n{\n    return 1 / DIVISOR;\n}\n')
+        with unittest.mock.patch("subprocess.run", wraps=subprocess.run) as run:
+            found = judge(tidy, planted, rules={"lint"}, is_shallow=True)
+        read = {os.path.basename(call.args[0][-1]) for call in run.call_args_list} - {"--version"}
+        return {violation.path for violation in found}, read
+
+    with tempfile.TemporaryDirectory() as cache, unittest.mock.patch.dict(os.environ, XDG_CACHE_HOME=cache):
+        every = {"a.c", "a.h", "b.h"}
+        expected = [(set(), every), (set(), set()), ({"core/a.c"}, every), ({"core/a.c"}, {"a.c"})]
+        return [lint(1), lint(1), lint(0), lint(0)] == expected
 
 
 def judge_other_llvm(tidy):
@@ -240,5 +258,8 @@ def run(tidy):
     if not judge_changed():
         failed += 1
         print("--changed does not report what changed files alone do wrong")
+    if not judge_cached(tidy):
+        failed += 1
+        print("the cache of clang-tidy skips the wrong files")
     print(f"selftest: {len(cases)} violations planted, {failed} failures")
     return 1 if failed else 0

@@ -3,7 +3,8 @@
 
     tidy.py [--root DIR] [--build DIR]    check the tree; with --build also the libraries in DIR, and run clang-tidy
     tidy.py --changed [REVISION]          check only files that differ from REVISION (default: HEAD) or are new
-    tidy.py --shallow --build DIR         let clang-tidy's analyzer give up earlier in functions with many paths
+    tidy.py --shallow --build DIR         let clang-tidy's analyzer give up earlier in functions with many paths, and
+                                          skip the files that it has passed before (see lint_cache.py)
     tidy.py --selftest                    plant violations, and check that each is reported
 
 The order of the folders is AREG_FOLDERS in CMakeLists.txt; the tables below list who may use which library.
@@ -18,6 +19,8 @@ import re
 import shutil
 import subprocess
 import sys
+
+from lint_cache import LintCache
 
 TOP_ORDER = "core codec net client server reconfig sim lab".split()
 TOP_FOLDERS = {*TOP_ORDER, "configs", "docs", "include", "python", "scripts", "tests"}
@@ -514,11 +517,14 @@ def rule_lint(tree):
         return
     exempt = set(tree.text.get(LINT_EXEMPT, "").split("\n"))
     paths = [path for path in tree.files(C_NAMES) if path not in exempt]
+    # For a file that is not compiled, clang-tidy borrows the flags of another, whose include paths may differ.
+    flags = ["--extra-arg-before=-xc", f"--extra-arg=-I{tree.root}", f"--extra-arg=-I{tree.root}/include"]
+    flags += SHALLOW_FLAGS if tree.is_shallow else []
+    cache = LintCache(tree, flags) if tree.is_shallow else None
+    passed = [path for path in paths if cache and cache.has_passed(path)]
+    paths = [path for path in paths if path not in passed]
 
     def lint(path):
-        # For a file that is not compiled, clang-tidy borrows the flags of another, whose include paths may differ.
-        flags = ["--extra-arg-before=-xc", f"--extra-arg=-I{tree.root}", f"--extra-arg=-I{tree.root}/include"]
-        flags += SHALLOW_FLAGS if tree.is_shallow else []
         command = ["clang-tidy", "--quiet", "-p", tree.build, *flags, os.path.join(tree.root, path)]
         return subprocess.run(command, capture_output=True, text=True, check=False)
 
@@ -532,6 +538,10 @@ def rule_lint(tree):
                     yield path, 0, f"{file}:{line}: {message}"
             if result.returncode != 0 and not findings:
                 yield path, 0, f"clang-tidy failed: {result.stdout}{result.stderr}"
+            elif not findings:
+                passed.append(path)
+    if cache:
+        cache.save(passed)
 
 
 RULES = {name.removeprefix("rule_"): rule for name, rule in globals().items() if name.startswith("rule_")}
@@ -565,8 +575,6 @@ def main():
     parser.add_argument("--selftest", action="store_true")
     options = parser.parse_args()
     if options.selftest:
-        sys.path.insert(0, here)
-        sys.dont_write_bytecode = True
         import selftest  # pylint: disable=import-outside-toplevel
         return selftest.run(sys.modules[__name__])
 
