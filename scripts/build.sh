@@ -14,6 +14,8 @@ exec 9>"build/$preset/build.lock"
 flock 9
 # Take the list of headers from the compiler, instead of running the preprocessor twice.
 export CCACHE_DEPEND=1
+# Let all clones share the cache.
+export CCACHE_BASEDIR=$PWD
 
 started=$SECONDS
 if ! { cmake --preset "$preset" && cmake --build "build/$preset" -j "$jobs" ${1:+--target "$@"}; } >"$log" 2>&1; then

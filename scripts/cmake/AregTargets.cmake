@@ -43,7 +43,8 @@ add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototy
                     -Wcast-qual -Wwrite-strings -Wvla -Wundef -Wimplicit-fallthrough -fno-strict-aliasing)
 # Unlike gcc, clang reports a short initializer inside a designated one, where leaving the rest zero is intended.
 add_compile_options($<$<C_COMPILER_ID:Clang>:-Wno-missing-field-initializers>)
-add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=)
+# Programs name their sources from the root of the tree. In scripts/build.sh, ccache makes the paths begin with ../../.
+add_compile_options(-ffile-prefix-map=${PROJECT_SOURCE_DIR}/= -ffile-prefix-map=../../=)
 if(AREG_CHECK_SLOW)
     add_compile_definitions(AREG_CHECK_SLOW)
 endif()

@@ -100,7 +100,8 @@ def build_release(release, programs=("aregd",)):
     settings += ["-DCMAKE_C_FLAGS_RELEASE=-O1 -DNDEBUG"]  # compiles much faster than -O3
     configure = ["env", f"PKG_CONFIG_PATH={folder}", "cmake", "-S", str(source), "-B", str(folder), *settings]
     harness.must(harness.run(configure, seconds_max=BUILD_SECONDS_MAX))
-    harness.must(harness.run(["cmake", "--build", str(folder), "--target", *programs], seconds_max=BUILD_SECONDS_MAX))
+    build = ["env", "CCACHE_DEPEND=1", f"CCACHE_BASEDIR={folder}", "cmake", "--build", str(folder), "--target"]
+    harness.must(harness.run([*build, *programs], seconds_max=BUILD_SECONDS_MAX))
     # Building the release's own areg-lab would take as long as all of the others together. Ours is an application like
     # any other: with the release's library it is an old client.
     lab = folder / "bin/areg-lab"
