@@ -50,9 +50,9 @@ static bool configs_path(const struct admin *admin, char path[PATH_MAX])
     return kept_path(admin, name, path);
 }
 
-static bool plan_path(const struct admin *admin, const char *id, char path[PATH_MAX], char why[PLAN_CACHE_WHY_BYTES])
+static bool plan_path(const struct admin *admin, const char *id, char path[PATH_MAX], char why[CONSOLE_WHY_BYTES])
 {
-    snprintf(why, PLAN_CACHE_WHY_BYTES, "no home directory; give --plans DIR");
+    snprintf(why, CONSOLE_WHY_BYTES, "no home directory; give --plans DIR");
     return kept_path(admin, id, path);
 }
 
@@ -145,7 +145,7 @@ void cached_plan_fini(struct cached_plan *plan)
 
 /* ---------------------------------------------------------------- plans in files */
 
-static enum areg_error write_file(const char *path, const char *text, char why[PLAN_CACHE_WHY_BYTES])
+static enum areg_error write_file(const char *path, const char *text, char why[CONSOLE_WHY_BYTES])
 {
     make_folders(path);
     FILE *file = file_replace_begin(path);
@@ -155,7 +155,7 @@ static enum areg_error write_file(const char *path, const char *text, char why[P
 }
 
 enum areg_error cached_plan_write(const struct admin *admin, const struct cached_plan *plan,
-                                  char why[PLAN_CACHE_WHY_BYTES])
+                                  char why[CONSOLE_WHY_BYTES])
 {
     char path[PATH_MAX];
     if (!plan_path(admin, plan->id, path, why))
@@ -163,7 +163,7 @@ enum areg_error cached_plan_write(const struct admin *admin, const struct cached
     char *text = malloc(CACHED_PLAN_BYTES_MAX);
     enum areg_error error = text ? cached_plan_print(plan, text, CACHED_PLAN_BYTES_MAX) : AREG_ENOMEM;
     if (error)
-        snprintf(why, PLAN_CACHE_WHY_BYTES, "%s", areg_strerror(error));
+        snprintf(why, CONSOLE_WHY_BYTES, "%s", areg_strerror(error));
     else
         error = write_file(path, text, why);
     free(text);
@@ -171,7 +171,7 @@ enum areg_error cached_plan_write(const struct admin *admin, const struct cached
 }
 
 enum areg_error cached_plan_read(const struct admin *admin, const char *id, struct cached_plan *plan,
-                                 char why[PLAN_CACHE_WHY_BYTES])
+                                 char why[CONSOLE_WHY_BYTES])
 {
     char path[PATH_MAX];
     *plan = (struct cached_plan){0};

@@ -15,14 +15,14 @@
 #include "reconfig/cli/program.h"
 #include "reconfig/run/preview.h"
 
-enum { PLAN_CACHE_WHY_BYTES = CONSOLE_WHY_BYTES, CACHED_PLAN_BYTES_MAX = 256 << 10 };
+enum { CACHED_PLAN_BYTES_MAX = 256 << 10 };
 
 /** Save the plan under its id, atomically. Returns AREG_EIO with a message in `why`. */
 enum areg_error cached_plan_write(const struct admin *admin, const struct cached_plan *plan,
-                                  char why[PLAN_CACHE_WHY_BYTES]) MUST_USE;
+                                  char why[CONSOLE_WHY_BYTES]) MUST_USE;
 /** Read a saved plan; free it with cached_plan_fini(). AREG_ENOTFOUND, AREG_EIO, AREG_EINVAL (damaged), AREG_ENOMEM. */
 enum areg_error cached_plan_read(const struct admin *admin, const char *id, struct cached_plan *plan,
-                                 char why[PLAN_CACHE_WHY_BYTES]) MUST_USE;
+                                 char why[CONSOLE_WHY_BYTES]) MUST_USE;
 void cached_plan_fini(struct cached_plan *plan);
 
 /** Print a plan in its file format. */

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX])
+enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[CHANGE_WORD_COUNT_MAX])
 {
     for (unsigned i = 0; i < admin->call->word_count; i++)
         if (!host_id_parse(admin->call->words[i], &ids[i]))

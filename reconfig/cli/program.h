@@ -12,13 +12,12 @@
 #include "reconfig/run/admin.h"
 
 enum {
-    ADMIN_WORD_COUNT_MAX = CHANGE_WORD_COUNT_MAX,
     TIMEOUT_MS_QUICK = 5000,
     TIMEOUT_MS_LONG = 30000,
 };
 
 /** Parse the command's words as host ids. */
-enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[ADMIN_WORD_COUNT_MAX]) MUST_USE;
+enum exit_code admin_parse_hosts(const struct admin *admin, struct host_id ids[CHANGE_WORD_COUNT_MAX]) MUST_USE;
 /** Parse the value of the flag or command `name` as a rate; NULL leaves `*bytes_per_s` as it is. */
 enum exit_code admin_parse_rate(const struct admin *admin, const char *name, const char *text,
                                 uint64_t *bytes_per_s) MUST_USE;

@@ -418,7 +418,7 @@ const struct command command_allow = {
                 "  areg-reconfig allow del web\n"
                 "  areg-reconfig allow list --export >allow.conf\n",
     .word_count_min = 1,
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_allow,
 };

@@ -8,7 +8,7 @@
 /* What the words of the change point into. */
 struct arguments {
     struct cached_plan kept;
-    const char *host_words[1 + ADMIN_WORD_COUNT_MAX]; /* "host", and the words of that command */
+    const char *host_words[1 + CHANGE_WORD_COUNT_MAX]; /* "host", and the words of that command */
 };
 
 /* ---------------------------------------------------------------- arguments */
@@ -19,7 +19,7 @@ static enum exit_code read_words(struct apply *apply, struct arguments *given, s
     struct admin *admin = apply->admin;
     const char *const *words = admin->call->words;
     unsigned word_count = admin->call->word_count;
-    char why[PLAN_CACHE_WHY_BYTES];
+    char why[CONSOLE_WHY_BYTES];
     if (admin->call->command == &command_host) {
         given->host_words[0] = command_host.name;
         memcpy(given->host_words + 1, words, word_count++ * sizeof words[0]);
@@ -92,7 +92,7 @@ const struct command command_apply = {
                 "  areg-reconfig apply p-4f2a91c0de --rate \"50 MiB/s\"\n"
                 "  areg-reconfig apply --pool meta recode repl:5 add s4 add s5\n",
     .word_count_min = 1,
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_either,
 };

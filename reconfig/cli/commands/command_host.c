@@ -191,7 +191,7 @@ const struct command command_host = {
                 "  areg-reconfig host set s4 --weight 2000 --no-wait\n"
                 "  areg-reconfig host move s1@tcp://h1:7600 s2@tcp://h2:7600 replace s3 s6@tcp://h6:7600\n",
     .word_count_min = 1,
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_host,
 };

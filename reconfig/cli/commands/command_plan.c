@@ -71,7 +71,7 @@ const struct command command_plan = {
                 "  areg-reconfig plan replace s3 s3\n"
                 "  areg-reconfig plan --pool meta transactional\n",
     .word_count_min = 1,
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_plan,
 };

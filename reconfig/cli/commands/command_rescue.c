@@ -107,7 +107,7 @@ const struct command command_rescue = {
     .examples = "  areg-reconfig rescue s3=s6@tcp://10.0.0.6:7600 s4=s7@tcp://10.0.0.7:7600\n"
                 "  areg-reconfig rescue s3=s3 s4=s4 --on-lost older\n"
                 "  areg-reconfig rescue s3 s4 --code repl:3\n",
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_rescue,
 };

@@ -151,7 +151,7 @@ static enum exit_code show(const struct scrubbing *scrubbing)
 
 static enum exit_code run_either(struct call *call)
 {
-    struct host_id ids[ADMIN_WORD_COUNT_MAX];
+    struct host_id ids[CHANGE_WORD_COUNT_MAX];
     struct scrubbing scrubbing = {
         .admin = call->own, .request.reads_fragments = call->command == &command_scrub, .ids = ids};
     const struct flag flags[] = {
@@ -187,7 +187,7 @@ const struct command command_scrub = {
             "rescue (exit code 12). For encrypted logs and queues, that needs the value keys.\n\n" EXIT_CODES_TEXT,
     .examples = "  areg-reconfig scrub\n"
                 "  areg-reconfig scrub s2 --no-wait\n",
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_either,
 };
@@ -200,7 +200,7 @@ const struct command command_repair = {
             "fragments that are missing or known to be damaged. Hosts also do this by themselves. Unlike scrub, it\n"
             "does not look for new damage. The hosts continue after Ctrl-C.\n\n" EXIT_CODES_TEXT,
     .examples = "  areg-reconfig repair s3 && areg-reconfig ok-to-stop s4\n",
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_LONG,
     .run = run_either,
 };

@@ -417,7 +417,7 @@ static void print_consent(const struct call *call, const struct stop_check *chec
 static enum exit_code run_ok_to_stop(struct call *call)
 {
     enum exit_code code;
-    struct host_id ids[ADMIN_WORD_COUNT_MAX];
+    struct host_id ids[CHANGE_WORD_COUNT_MAX];
     struct stop_check check = {0};
     if (!call_parse(call, NULL, &code))
         return code;
@@ -442,7 +442,7 @@ const struct command command_ok_to_stop = {
             "Exit code: 0 yes, 9 no (the shard that would become unavailable is named), 3 a host is not a member.",
     .examples = "  areg-reconfig ok-to-stop s2 && ssh s2 systemctl restart aregd\n",
     .word_count_min = 1,
-    .word_count_max = ADMIN_WORD_COUNT_MAX,
+    .word_count_max = CHANGE_WORD_COUNT_MAX,
     .timeout_ms = TIMEOUT_MS_QUICK,
     .run = run_ok_to_stop,
 };

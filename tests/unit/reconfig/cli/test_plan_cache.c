@@ -78,7 +78,7 @@ static void a_plan_is_read_as_it_was_written(void **state)
     struct cached_base bases[2];
     const struct cached_plan plan = example(bases);
     struct cached_plan read_plan;
-    char why[PLAN_CACHE_WHY_BYTES];
+    char why[CONSOLE_WHY_BYTES];
     assert_int_equal(cached_plan_write(&admin, &plan, why), AREG_OK);
     assert_int_equal(cached_plan_read(&admin, "p-0123456789", &read_plan, why), AREG_OK);
     assert_same_plan(&plan, &read_plan);
@@ -221,7 +221,7 @@ static void a_saved_plan_is_flushed(void **state)
     (void)state;
     char folder[] = "/tmp/areg-kept.XXXXXX";
     char path[64];
-    char why[PLAN_CACHE_WHY_BYTES];
+    char why[CONSOLE_WHY_BYTES];
     struct cached_base bases[2];
     const struct cached_plan plan = example(bases);
     const struct admin admin = {.plans = mkdtemp(folder)};
