@@ -1,6 +1,7 @@
 #include "client/backup/logs.h"
 
 #include "client/call/coordination/stored.h"
+#include "client/log/keys.h"
 #include "client/log/log.h"
 #include "codec/checksum.h"
 #include "core/array.h"
@@ -39,9 +40,9 @@ struct slice inner_key(struct slice name, struct inner inner, struct key_copy *k
 {
     char suffix[SUFFIX_BYTES_MAX];
     if (inner.number == INNER_RECORD)
-        snprintf(suffix, sizeof suffix, "record.%016" PRIx64, inner.id);
+        snprintf(suffix, sizeof suffix, LOG_KEY_RECORD "%016" PRIx64, inner.id);
     else
-        snprintf(suffix, sizeof suffix, "part.%016" PRIx64 ".%" PRIu64, inner.id, inner.number);
+        snprintf(suffix, sizeof suffix, LOG_KEY_PART "%016" PRIx64 ".%" PRIu64, inner.id, inner.number);
     key_copy_set(key, name);
     key->at[key->bytes++] = 0;
     memcpy(key->at + key->bytes, suffix, strlen(suffix));

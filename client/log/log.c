@@ -3,6 +3,7 @@
  */
 #include "client/log/machine.h"
 
+#include "client/log/keys.h"
 #include "core/check.h"
 
 #include <inttypes.h>
@@ -18,14 +19,14 @@ enum { SUFFIX_BYTES_MAX = AREG_KEY_BYTES_MAX - AREG_LOG_NAME_BYTES_MAX - 1 };
 struct slice log_part_key(struct log_op *op, uint64_t number)
 {
     char *suffix = op->key + op->request.name.bytes + 1;
-    snprintf(suffix, SUFFIX_BYTES_MAX, "part.%016" PRIx64 ".%" PRIu64, op->head.header.log_id, number);
+    snprintf(suffix, SUFFIX_BYTES_MAX, LOG_KEY_PART "%016" PRIx64 ".%" PRIu64, op->head.header.log_id, number);
     return slice_borrow(op->key, op->request.name.bytes + 1 + strlen(suffix));
 }
 
 struct slice log_record_key(struct log_op *op, uint64_t id)
 {
     char *suffix = op->key + op->request.name.bytes + 1;
-    snprintf(suffix, SUFFIX_BYTES_MAX, "record.%016" PRIx64, id);
+    snprintf(suffix, SUFFIX_BYTES_MAX, LOG_KEY_RECORD "%016" PRIx64, id);
     return slice_borrow(op->key, op->request.name.bytes + 1 + strlen(suffix));
 }
 

@@ -4,6 +4,7 @@
 #include "client/cli/commands/log.h"
 
 #include "client/cli/commands/batch.h"
+#include "client/log/removal.h"
 #include "core/text/json_writer.h"
 
 #include <inttypes.h>
@@ -221,30 +222,49 @@ static const struct command command_log_trim = {
 
 /* ---------------------------------------------------------------- del */
 
-/* The head goes last, so that no new log of this name begins while its registers would still be deleted. */
+struct remover {
+    struct log_remover calls; /* first */
+    const struct call *call;
+    struct areg_client *client;
+    enum areg_error error;     /* of the last call on the head */
+    enum exit_code batch_code; /* a batch has printed its errors already */
+};
+
+static enum areg_error read_tail(struct log_remover *calls, struct slice name)
+{
+    struct remover *remover = (struct remover *)calls;
+    remover->error = areg_log_tail(remover->client, name.at, name.bytes, NULL, NULL, NULL);
+    return remover->error;
+}
+
+static bool delete_prefix(struct log_remover *calls, struct slice prefix)
+{
+    struct remover *remover = (struct remover *)calls;
+    uint64_t count;
+    remover->batch_code = batch_delete_prefix(remover->call, remover->client, prefix, &count);
+    return remover->batch_code == EXIT_CODE_OK;
+}
+
+static bool delete_key(struct log_remover *calls, struct slice key)
+{
+    struct remover *remover = (struct remover *)calls;
+    remover->error = areg_del(remover->client, key.at, key.bytes, NULL, NULL);
+    return remover->error == AREG_OK;
+}
+
 static enum exit_code delete_log(const struct call *call, struct areg_client *client)
 {
     const char *log = call->words[0];
-    enum areg_error error = areg_log_tail(client, log, strlen(log), NULL, NULL, NULL);
-    if (error && error != AREG_ECORRUPT)
-        return cli_fail_why(call, error, detail_of(client));
-    /* Other keys may begin with the name and a zero byte, too. */
-    static const char *const kinds[] = {"record.", "part."};
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        char prefix[AREG_KEY_BYTES_MAX];
-        const int prefix_bytes = snprintf(prefix, sizeof prefix, "%s%c%s", log, 0, kinds[i]);
-        uint64_t count;
-        const enum exit_code code =
-            batch_delete_prefix(call, client, slice_borrow(prefix, (size_t)prefix_bytes), &count);
-        if (code)
-            return call_fail(call, code, "the log may be partly deleted; repeat the command");
-    }
-    error = areg_del(client, log, strlen(log), NULL, NULL);
-    if (error) {
-        char why[CLI_WHY_BYTES];
-        return call_fail_error(call, error, "the log may be partly deleted; repeat the command: %s",
-                               cli_log_why(client, error, why));
-    }
+    char why[CLI_WHY_BYTES];
+    struct remover remover = {.calls = {read_tail, delete_prefix, delete_key}, .call = call, .client = client};
+    const enum log_removal removal = log_remove(&remover.calls, slice_borrow(log, strlen(log)));
+    if (removal == LOG_UNTOUCHED)
+        return cli_fail_why(call, remover.error, detail_of(client));
+    if (removal == LOG_PARTLY_REMOVED && remover.batch_code)
+        return call_fail(call, remover.batch_code, "the log may be partly deleted; repeat the command");
+    if (removal == LOG_PARTLY_REMOVED)
+        return call_fail_error(call, remover.error, "the log may be partly deleted; repeat the command: %s",
+                               cli_log_why(client, remover.error, why));
     if (call->flags.json) {
         struct json_writer json = json_begin_document(stdout);
         json_text(&json, "log", log);

@@ -4,6 +4,7 @@
 #include "client/cli/commands/cli.h"
 
 #include "client/cli/commands/object.h"
+#include "client/log/keys.h"
 #include "core/key.h"
 #include "core/text/escape.h"
 #include "core/text/json_writer.h"
@@ -27,8 +28,8 @@ struct printer {
 static bool belongs_to_log(const char *zero, const char *end)
 {
     const struct slice rest = slice_borrow(zero + 1, (size_t)(end - zero - 1));
-    return key_has_prefix(rest, slice_borrow("part.", strlen("part."))) ||
-           key_has_prefix(rest, slice_borrow("record.", strlen("record.")));
+    return key_has_prefix(rest, slice_borrow(LOG_KEY_PART, strlen(LOG_KEY_PART))) ||
+           key_has_prefix(rest, slice_borrow(LOG_KEY_RECORD, strlen(LOG_KEY_RECORD)));
 }
 
 /* A script would take a key with a newline for two other keys, and perhaps delete those. */
