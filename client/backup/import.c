@@ -1,5 +1,18 @@
 /*
- * The import reads a file, and writes its registers in their order.
+ * The import reads a file, and writes its registers in their order. docs/internals/backup.md explains its rules for
+ * tokens and logs.
+ *
+ * An import may fail at any point, and an incremental file is right only on top of the file before it. So each pool has
+ * a journal (journal.h), whose last entry shows how far the last import has come:
+ *
+ *     check the order --> FIRST ENTRY --> write records --> mark the shards --> COMPLETION
+ *            |                              ^       |
+ *            | the same file again          |       v
+ *            +----------------------------> PROGRESS (an offset in the file)
+ *
+ * For example, the import of Monday's file dies after noting offset 900. Tuesday's file is now refused, because Monday
+ * has no completion. A repeated import of Monday leaves out a record before offset 900 only if a listing shows that the
+ * register still has the first import's tag: a client may have written it since.
  */
 #include "client/backup/import.h"
 
