@@ -88,7 +88,7 @@ static const struct command command_queue_push = {
     .summary = "add a job and print its id",
     .text = "Add a job with DATA, the content of FILE, or stdin (with -, or without DATA) to the back of QUEUE, and\n"
             "print the job's id. A job has up to 64 KiB.\n\n"
-            "A long queue stays long until it is deleted. Clients of earlier releases refuse it.",
+            "A long queue stays long until it is deleted. Clients before release 0.2.0 refuse it.",
     .examples = "  areg queue push thumbnails cat.jpg\n"
                 "  areg queue push reminders @mail.json --delay 90s\n",
     .is_write = true,
