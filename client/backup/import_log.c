@@ -159,7 +159,7 @@ static bool compare_inner(struct log_import *log, const struct export_record *re
     if (!read_alone(log->backup, &found, CLIENT_GET, record->key))
         return false;
     if (found.error == AREG_ENOTFOUND && tag_is_floor(found.tag) && !log->is_kept && !log->refusal)
-        return write_inner(log, record, row, WRITE_ON_BASE, TAG_ZERO);
+        return write_inner(log, record, row, WRITE_ON_ABSENCE, TAG_ZERO);
     if (found.error == AREG_ENOTFOUND) {
         row->in_cluster = INNER_DELETED;
         return fill_hole(log, record, row->inner);
@@ -184,7 +184,7 @@ static bool create_inner(struct log_import *log, const struct export_record *rec
     if (log->refusal)
         return true;
     row->is_created = true;
-    return write_inner(log, record, row, WRITE_ON_BASE, row->in_cluster == INNER_DELETED ? row->tag : TAG_ZERO);
+    return write_inner(log, record, row, WRITE_ON_ABSENCE, row->in_cluster == INNER_DELETED ? row->tag : TAG_ZERO);
 }
 
 /* The cluster lacks a register of an earlier export. It may have trimmed the register, and dropped the tombstone. */
@@ -392,6 +392,14 @@ static bool keep_trim(struct log_import *log, struct slice *value)
     return !log->backup->error;
 }
 
+/* A head whose value is lost has no tag to compare. */
+static enum write_rule rule_of_head(const struct log_import *log)
+{
+    if (log->access.error == AREG_ENOTFOUND)
+        return WRITE_ON_ABSENCE;
+    return log->access.error ? WRITE_ALWAYS : WRITE_ON_BASE;
+}
+
 static bool import_head(struct log_import *log, const struct export_record *record)
 {
     if (record->kind == EXPORT_SAME || record->kind == EXPORT_LOST) {
@@ -413,10 +421,9 @@ static bool import_head(struct log_import *log, const struct export_record *reco
         log->backup->report.kept_count++;
     if (log->is_kept || is_equal || log->refusal)
         return true;
-    const bool is_lost = log->access.error && log->access.error != AREG_ENOTFOUND;
     struct export_record written = *record;
-    return keep_trim(log, &written.value) &&
-           add_write(log, &written, is_lost ? WRITE_ALWAYS : WRITE_ON_BASE, log->access.tag) && finish_writes(log);
+    return keep_trim(log, &written.value) && add_write(log, &written, rule_of_head(log), log->access.tag) &&
+           finish_writes(log);
 }
 
 /* ---------------------------------------------------------------- holes that remain */

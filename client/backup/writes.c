@@ -2,6 +2,7 @@
 
 #include "client/backup/logs.h"
 #include "core/envelope.h"
+#include "core/floor.h"
 #include "core/minmax.h"
 #include "core/plant.h"
 
@@ -70,7 +71,7 @@ static bool begin_first_step(struct writes *writes, struct write *write)
         return begin_read(writes, write, CLIENT_STAT);
     if (write->rule == WRITE_UNLESS_LOG)
         return begin_read(writes, write, CLIENT_GET);
-    return begin_write(writes, write, write->rule == WRITE_ON_BASE ? &write->base : NULL);
+    return begin_write(writes, write, write->rule == WRITE_ALWAYS ? NULL : &write->base);
 }
 
 /*
@@ -130,6 +131,19 @@ static bool repeat(struct writes *writes, struct write *write)
     return !has_second_step(write) || (begin_second_step(writes, write) && access_wait(writes->backup, &write->access));
 }
 
+/* A compaction gives a key without a value a new floor tag. That conflict is not a client's write. */
+static bool has_met_compaction(const struct write *write)
+{
+    return (write->rule == WRITE_ON_ABSENCE || write->rule == WRITE_UNLESS_READABLE) &&
+           write->access.error == AREG_ESTALE && tag_is_floor(write->access.tag);
+}
+
+/* The base zero matches every floor tag. */
+static bool write_on_any_floor(struct writes *writes, struct write *write)
+{
+    return begin_write(writes, write, &TAG_ZERO) && access_wait(writes->backup, &write->access);
+}
+
 static bool replace_lost(struct writes *writes, struct write *write)
 {
     write->is_kept = false;
@@ -166,6 +180,8 @@ static bool end_write(struct writes *writes, struct write *write)
     if (access->error == AREG_EUNAVAIL && PLANTED(PLANT_IMPORT_TIMEOUT_IS_DONE))
         return true;
     if ((access->error == AREG_EUNAVAIL || access->error == AREG_EMAYBE) && !repeat(writes, write))
+        return false;
+    if (has_met_compaction(write) && !write_on_any_floor(writes, write))
         return false;
     if (access->error == AREG_ECORRUPT && write->rule == WRITE_UNLESS_READABLE && !replace_lost(writes, write))
         return false;

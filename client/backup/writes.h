@@ -12,6 +12,7 @@ enum write_rule {
     WRITE_UNLESS_READABLE, /* keep a value that the cluster can read */
     WRITE_UNLESS_LOG,      /* keep a value that may be a later head of a log */
     WRITE_ON_BASE,         /* a conditional write */
+    WRITE_ON_ABSENCE,      /* the same, where the base is the tag of a key without a value */
 };
 
 struct write {

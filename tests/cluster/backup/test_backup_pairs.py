@@ -321,6 +321,36 @@ class Imports(Case):
             self.assertIn(b"has changed during the import", process.communicate(data[cut:], 30)[1])
         self.assertEqual((process.returncode, [record.data for record in log]), (5, [b"meanwhile"]))
 
+    def import_around_compaction(self, data, cut, awaited_key, *flags):
+        """The import gets the rest of its file only after it has written a key, and a compaction has ended."""
+        command = [harness.program("areg"), "import", *flags, "-"]
+        variables = harness.environment(self.cluster.seeds)
+        with subprocess.Popen(command, 0, stdin=subprocess.PIPE, stderr=subprocess.PIPE, env=variables) as process:
+            process.stdin.write(data[:cut])
+            harness.wait_until(lambda: awaited_key in self.client, 30, "the import has written the key")
+            for _ in range(2):
+                harness.must(self.cluster.reconfig("pool", "compact", "default"))
+            said = process.communicate(data[cut:], 30)[1]
+        self.assertEqual(process.returncode, 0, said)
+
+    def test_a_compaction_during_the_import_of_a_log_is_no_change_of_the_log(self):
+        log = self.client.log(self.a)
+        log.append(bytes(5000))
+        data = self.export("full", client=self.client).read_bytes()
+        del self.client[record := self.client.list_keys(self.a + b"\0")[0].key]
+        del self.client[self.a]
+        self.import_around_compaction(data, [offset for offset, _ in frames(data)][-2], record)
+        self.assertEqual([record.data for record in log], [bytes(5000)])
+
+    def test_keep_existing_brings_back_a_missing_key_during_a_compaction(self):
+        self.client.log(self.a).append(b"first")
+        self.client[self.b] = b"value"
+        data = self.export("full", client=self.client).read_bytes()
+        del self.client[self.a]
+        del self.client[self.b]
+        self.import_around_compaction(data, [offset for offset, _ in frames(data)][-1], self.a, "--keep-existing")
+        self.assertEqual(self.client[self.b], b"value")
+
     def test_an_incremental_export_frees_what_was_trimmed_or_deleted(self):
         copy, last = self.connect(self.plain), None
         log = self.client.log(self.a)
