@@ -9,7 +9,7 @@
  * one whose repairs have failed is asked to repeat them.
  * Both can also end in one of the states after FINISHED.
  */
-enum scrub_state {
+enum scrub_run_state {
     SCRUB_ASKING, /* the host has not accepted `request` yet */
     SCRUB_RUNNING,
     SCRUB_FINISHED,
@@ -21,7 +21,7 @@ enum scrub_state {
 
 struct scrub_run {
     const struct host_asked *host; /* as it was before the run; borrowed */
-    enum scrub_state state;
+    enum scrub_run_state state;
     bool reads_fragments; /* false: only a repair */
     struct scrub request;
     bool has_restarted;

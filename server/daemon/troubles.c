@@ -89,7 +89,7 @@ void troubles_note_mark(struct troubles *troubles, uint64_t now_ns, const struct
 enum { EXAMPLES_TEXT_BYTES = EXAMPLE_COUNT_MAX * (KEY_TEXT_BYTES + 16) };
 
 /* ', such as "a", "b"', or nothing. */
-static const char *print_examples(const struct lacks *lacks, enum lack lack, char to[EXAMPLES_TEXT_BYTES])
+static const char *print_examples(const struct lacks *lacks, enum lack_kind lack, char to[EXAMPLES_TEXT_BYTES])
 {
     struct slice key;
     char text[KEY_TEXT_BYTES];

@@ -73,7 +73,7 @@ struct job {
     struct repair repair;
     struct ward *ward;
     bool is_of_survey;
-    enum lack first_lack; /* where the ward counts it */
+    enum lack_kind first_lack; /* where the ward counts it */
 };
 
 struct mender {
@@ -345,7 +345,7 @@ static uint64_t tag_sum_of(const struct mender *mender, const struct ward *ward,
     return sum;
 }
 
-static void add_lack(struct lacks *lacks, enum lack lack, struct slice key, uint64_t tag_sum)
+static void add_lack(struct lacks *lacks, enum lack_kind lack, struct slice key, uint64_t tag_sum)
 {
     struct examples *examples = &lacks->examples;
     lacks->counts[lack]++;
@@ -361,7 +361,7 @@ static void add_lack(struct lacks *lacks, enum lack lack, struct slice key, uint
     examples->count++;
 }
 
-static void note_failure(struct ward *ward, bool is_of_survey, enum lack lack, struct slice key, uint64_t tag_sum)
+static void note_failure(struct ward *ward, bool is_of_survey, enum lack_kind lack, struct slice key, uint64_t tag_sum)
 {
     if (is_of_survey) {
         add_lack(&ward->failed, lack, key, tag_sum);
@@ -377,7 +377,8 @@ static bool may_repair(const struct mender *mender, const struct ward *ward)
 }
 
 /* may_repair() must hold. */
-static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack lack, bool is_of_survey)
+static void begin_repair(struct mender *mender, struct ward *ward, struct slice key, enum lack_kind lack,
+                         bool is_of_survey)
 {
     activate(mender, ward);
     for (struct job *job = mender->jobs; job < mender->jobs + JOB_COUNT_MAX; job++) {
@@ -536,7 +537,7 @@ static void inspect_ward(struct mender *mender, struct ward *ward, struct store_
     for (; may_read(mender, ward) && *lookup_count < LOOKUP_COUNT_MAX; ++*lookup_count) {
         struct slice key;
         const uint64_t key_count = survey->key_count;
-        const enum lack lack = survey_read(survey, &ward->post, txn, &key);
+        const enum lack_kind lack = survey_read(survey, &ward->post, txn, &key);
         mender->counters.compared_count += survey->key_count - key_count;
         if (lack != LACK_NOTHING)
             begin_repair(mender, ward, key, lack, true);

@@ -33,7 +33,7 @@ const struct stored_entry *register_marked(const struct stored_register *held)
     return NULL;
 }
 
-void repair_init(struct repair *repair, const struct post *post, struct slice key, enum lack lack)
+void repair_init(struct repair *repair, const struct post *post, struct slice key, enum lack_kind lack)
 {
     *repair = (struct repair){.state = REPAIR_DUE, .step = REPAIR_LOOK, .post = post, .key = key, .lack = lack};
 }
@@ -66,7 +66,7 @@ static void go_on(struct repair *repair, enum repair_step step)
     repair->state = REPAIR_DUE;
 }
 
-static void end(struct repair *repair, enum lack lack)
+static void end(struct repair *repair, enum lack_kind lack)
 {
     repair->lack = lack;
     repair->state = REPAIR_ENDED;
@@ -127,7 +127,7 @@ void repair_done(struct repair *repair, const struct client_done *done)
 
 /* ---------------------------------------------------------------- the store */
 
-static enum lack lack_of(const struct repair *repair, const struct stored_register *held)
+static enum lack_kind lack_of(const struct repair *repair, const struct stored_register *held)
 {
     const struct tag tag = repair->mend.entry.tag;
     const struct stored_entry *stored = find_entry(held, tag);
@@ -214,7 +214,7 @@ void repair_inspect(struct repair *repair, struct store_txn *txn, uint64_t now_n
         end(repair, error == AREG_ECORRUPT ? LACK_BAD_RECORD : repair->lack);
         return;
     }
-    const enum lack lack = lack_of(repair, &held);
+    const enum lack_kind lack = lack_of(repair, &held);
     if (!is_storing) {
         repair->lack = lack;
         choose_step(repair, txn, &held);

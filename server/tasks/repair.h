@@ -40,7 +40,7 @@ struct repair {
     const struct post *post; /* borrowed */
     struct slice key;        /* counted */
     struct slice successor;  /* counted; SUCCESSOR: its descriptor */
-    enum lack lack;          /* as far as is known; at the end: what remains */
+    enum lack_kind lack;     /* as far as is known; at the end: what remains */
     bool has_completed;      /* the step COMPLETE is over */
     bool is_unmarking;       /* STORE removes the mark of `entry` */
     uint64_t id;             /* RUNNING: of the engine's operation */
@@ -52,7 +52,7 @@ struct repair {
 };
 
 /** Takes the key's reference. */
-void repair_init(struct repair *repair, const struct post *post, struct slice key, enum lack lack);
+void repair_init(struct repair *repair, const struct post *post, struct slice key, enum lack_kind lack);
 /** Make it FREE again. */
 void repair_fini(struct repair *repair);
 /** The size of the value that it fetches or stores now; 0 in other steps, and before FETCH is submitted. */

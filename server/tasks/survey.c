@@ -91,8 +91,8 @@ static bool is_agreed(const struct survey *survey, const struct post *post, cons
 }
 
 /* What the tags on the pages say of this register. Takes the key off the members' pages. */
-static enum lack compare_tags(struct survey *survey, const struct post *post, const struct listed_key *merged,
-                              const struct stored_register *held)
+static enum lack_kind compare_tags(struct survey *survey, const struct post *post, const struct listed_key *merged,
+                                   const struct stored_register *held)
 {
     struct tag tags[1 + MEMBER_COUNT_MAX] = {listed_stored_tag(merged)};
     unsigned tag_count = 1;
@@ -110,7 +110,7 @@ static enum lack compare_tags(struct survey *survey, const struct post *post, co
     return is_agreed(survey, post, tags, tag_count) ? LACK_NOTHING : LACK_DOUBT;
 }
 
-enum lack survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key)
+enum lack_kind survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key)
 {
     struct listed_key merged;
     struct stored_register held;
@@ -125,8 +125,10 @@ enum lack survey_read(struct survey *survey, const struct post *post, struct sto
         survey->state = SURVEY_FAILED;
         return LACK_NOTHING;
     }
-    const enum lack by_tags = compare_tags(survey, post, &merged, &held);
-    const enum lack lack = error == AREG_ECORRUPT ? LACK_BAD_RECORD : register_marked(&held) ? LACK_DAMAGED : by_tags;
+    const enum lack_kind by_tags = compare_tags(survey, post, &merged, &held);
+    const enum lack_kind lack = error == AREG_ECORRUPT   ? LACK_BAD_RECORD
+                                : register_marked(&held) ? LACK_DAMAGED
+                                                         : by_tags;
     if (lack == LACK_NOTHING)
         return lack;
     if (!survey->is_counting) {

@@ -53,6 +53,6 @@ void survey_done(struct survey *survey, const struct post *post, uint64_t now_ns
  * READING: look up one register, or turn the page. Returns what the host seems to lack of the register, which is
  * nothing in the first walk. The key is lent until the next call.
  */
-enum lack survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key);
+enum lack_kind survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key);
 
 #endif

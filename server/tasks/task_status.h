@@ -35,7 +35,7 @@ struct scrub_state {
 /* ---------------------------------------------------------------- the repair */
 
 /** What a host lacks of a register. Later constants are worse. */
-enum lack {
+enum lack_kind {
     LACK_NOTHING,
     LACK_DOUBT,      /* perhaps nothing, but the members differ so much that the value may be lost; never reported */
     LACK_MISSING,    /* it does not have the value's entry */
@@ -50,7 +50,7 @@ enum { EXAMPLE_COUNT_MAX = 8, REPORTED_SHARD_COUNT_MAX = 16 };
 
 /** Some keys of registers with the same lack. Read them with examples_next(). */
 struct examples {
-    enum lack lack;
+    enum lack_kind lack;
     unsigned count;
     uint64_t tag_sum; /* of the host's newest tags when they were found, to notice writes */
     size_t used_bytes;

@@ -40,7 +40,7 @@ static struct host_asked host_with(struct figures figures)
     return host;
 }
 
-static enum scrub_state hear(struct scrub_run *run, unsigned now_s, struct host_asked reply)
+static enum scrub_run_state hear(struct scrub_run *run, unsigned now_s, struct host_asked reply)
 {
     scrub_run_hear(run, &reply, now_s * SECOND, TIMEOUT_S * SECOND);
     return run->state;
