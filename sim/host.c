@@ -276,6 +276,7 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
         item->is_granted = reply->run == 0;
     else if (reply->status == REPLY_OK && kind == MESSAGE_CLAIM)
         item->promised = reply->data.promised;
+    item->was_dropped = map_has_dropped(sim->hosts[host_index].snapshot->map, item->request.shard);
     item->told = watch_answer(sim, host_index, sim->hosts[host_index].txn, &item->request, reply);
 }
 

@@ -275,7 +275,7 @@ void connection_send_directly(struct sim *sim, uint32_t client_index);
 /** Queue a reply for connection_send_replies(). */
 void connection_answer(struct sim *sim, const struct sim_caller *to, const struct reply *reply);
 void connection_send_replies(struct sim *sim, const struct sim_caller *to);
-/** As link_is_clogged(), link_work_begin() and link_work_end(). */
+/** Whether the link has queued LINK_CLOG_BYTES. The next two are as link_work_begin() and link_work_end(). */
 bool connection_is_clogged(struct sim *sim, const struct sim_caller *caller);
 unsigned connection_begin_work(struct sim *sim, const struct sim_caller *caller, unsigned count);
 void connection_end_work(struct sim *sim, const struct sim_caller *caller, unsigned turn, unsigned count);
@@ -301,6 +301,7 @@ struct host_job_item {
     bool is_granted;     /* PREPARE, ACCEPT, ADOPT */
     struct tag promised; /* CLAIM */
     uint32_t told;       /* the configuration in the reply's `next`, or CONFIG_NONE */
+    bool was_dropped;    /* the host had dropped the request's pool before this commit */
 };
 
 /** Mutating requests of one packet, or a note of the host's own worker, waiting for the writer. */

@@ -672,10 +672,7 @@ uint32_t watch_answer(struct sim *sim, uint32_t host_index, struct store_txn *tx
 
 void watch_told(struct sim *sim, uint32_t host_index, uint32_t told)
 {
-    /* The commit that stores a successor may also drop its pool. Then no disk ever shows the link. */
-    if (told == CONFIG_NONE || (sequence_of(sim, told)->is_dropped && sequence_has_chosen(sim, told)))
-        return;
-    if (!sequence_contains(sim, told) && !losses_is_abandoned(sim, host_index))
+    if (told != CONFIG_NONE && !sequence_contains(sim, told) && !losses_is_abandoned(sim, host_index))
         broken(sim, "I3", "host %s replied with %s, which is not in the sequence", host_name(sim, host_index),
                sequence_describe(sim, told).text);
 }
@@ -730,11 +727,19 @@ static bool is_kept(const struct sim *sim, const struct config_shadow *shadow, u
     }
 }
 
+/* The commit that stores a decided successor may also drop its pool. Then no disk ever shows the link. */
+static bool is_dropped_by_same_commit(const struct sim *sim, uint32_t host_index, const struct host_job_item *item)
+{
+    return item->told != CONFIG_NONE && sequence_has_chosen(sim, item->told) && !item->was_dropped &&
+           map_has_dropped(sim->hosts[host_index].snapshot->map, sequence_of(sim, item->told)->shard);
+}
+
 void watch_config_reply(struct sim *sim, uint32_t host_index, const struct host_job_item *item)
 {
     const struct request *request = &item->request;
     const struct sim_host *host = &sim->hosts[host_index];
-    watch_told(sim, host_index, item->told);
+    if (!is_dropped_by_same_commit(sim, host_index, item))
+        watch_told(sim, host_index, item->told);
     if (item->status != REPLY_OK || request->kind < MESSAGE_READ_CONFIG || losses_is_abandoned(sim, host_index))
         return;
     const uint32_t number = sequence_find(sim, request->config);
