@@ -54,7 +54,7 @@ struct operator_state {
     struct complaints logs[SITE_POOL_COUNT_MAX];
     struct complaints queues[SITE_POOL_COUNT_MAX];
     bool has_doubtful_skip; /* the last import has skipped something that a repetition may import */
-    bool must_repeat;       /* it has said so, and no client works that could disturb it again */
+    bool must_repeat;       /* it has met an abandoned write, and no client works that could disturb it again */
     unsigned link_count;
     struct chain_link chain[CHAIN_COUNT_MAX];
 };
@@ -171,8 +171,9 @@ static void note_complaint(struct operator_state *state, const struct areg_probl
     const unsigned index = index_of_pool(state->site, state->running->pool.name);
     struct complaints *complaints = is_log ? &state->logs[index] : &state->queues[index];
     complaints->has_holes |= strstr(problem->detail, " of its registers") || strstr(problem->detail, "older head");
+    /* A log that is ahead of the file has the file's records, so that complaint excuses nothing. */
     complaints->is_refused |=
-        strstr(problem->detail, "later parts") || strstr(problem->detail, "later records or trims");
+        strstr(problem->detail, "later parts") || (!is_log && strstr(problem->detail, "later records or trims"));
     complaints->is_forked |= strstr(problem->detail, "other records") != NULL;
 }
 
