@@ -8,7 +8,8 @@ if(AREG_SANITIZE)
 else()
     areg_test(sim.campaign quick ALONE COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10)
 endif()
-areg_test(sim.campaign.soak soak ALONE NO_SANITIZER BUILD release COMMAND ${campaign} ${release_lab} 3600)
+areg_test(sim.campaign.soak soak ALONE NO_SANITIZER BUILD release ENVIRONMENT AREG_SLOW_MODES=1
+          COMMAND ${campaign} ${release_lab} 3600)
 
 # Seeds that have found a bug before.
 areg_test(sim.regress quick ALONE BACKGROUND LONG_WITH_SANITIZER
@@ -19,3 +20,11 @@ areg_test(sim.disasters.long long ALONE NO_SANITIZER BUILD release
           COMMAND ${release_lab} sim -q --disaster --seeds 2500 --ops 200 --clients 3)
 areg_test(sim.disasters.map.long long ALONE NO_SANITIZER BUILD release
           COMMAND ${release_lab} sim -q --disaster --map --seeds 2500 --ops 20 --clients 2)
+areg_test(sim.disasters.backups.long long ALONE NO_SANITIZER BUILD release
+          COMMAND ${release_lab} sim -q --backups --disaster --seeds 100 --ops 60)
+areg_test(sim.disasters.backups.map.long long ALONE NO_SANITIZER BUILD release
+          COMMAND ${release_lab} sim -q --backups --disaster --map --seeds 100 --ops 60)
+areg_test(sim.disasters.objects.long long ALONE NO_SANITIZER BUILD release
+          COMMAND ${release_lab} sim -q --objects --disaster --seeds 100 --ops 20 --clients 2)
+areg_test(sim.disasters.watchers.long long ALONE NO_SANITIZER BUILD release
+          COMMAND ${release_lab} sim -q --watchers --disaster --map --seeds 100 --ops 20 --clients 2)

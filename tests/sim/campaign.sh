@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs random seeds for SECONDS, and fails if any run fails. AREG_SEED sets the first seed. Each mode below gets the
 # same time. Without flags, the seed chooses the kind of run; a third of the transactional runs have transactions.
+# AREG_SLOW_MODES=1 adds the modes in which one seed would outlast its share of a short campaign.
 #   campaign.sh AREG_LAB SECONDS [FLAG...]
 set -euo pipefail
 seed=${AREG_SEED:-$(od -An -N4 -tu4 /dev/urandom | tr -d ' ')}
@@ -16,6 +17,14 @@ modes=(
     "--transactions --disaster"
     "--transactions --disaster --map"
 )
+if [[ -n ${AREG_SLOW_MODES:-} ]]; then
+    modes+=(
+        "--backups --disaster --ops 60"
+        "--backups --disaster --map --ops 60"
+        "--objects --disaster"
+        "--watchers --disaster --map"
+    )
+fi
 share=$((${AREG_TEST_SECONDS:-$2} * 1000 / ${#modes[@]}))ms
 echo "AREG_SEED=$seed"
 status=0
