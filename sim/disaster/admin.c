@@ -1,8 +1,9 @@
 #include "sim/disaster/admin.h"
 
+#include "core/backoff.h"
 #include "core/map_pools.h"
 #include "core/text/append.h"
-#include "reconfig/run/next_step.h"
+#include "reconfig/run/cluster_status.h"
 #include "sim/disaster/commands.h"
 #include "sim/inside.h"
 
@@ -10,21 +11,20 @@
 
 /* A read of a lost register must end within this time. */
 #define PROMPT_NS (5 * SECOND)
-/* Enough for a scrub of a few registers, and for the repairs that follow. */
-#define SCRUB_NS (3 * SECOND)
-/* The admin who is told to wait looks again after a second, and then less and less often. */
-#define WAIT_NS_MAX (32 * SECOND)
+
+/* The admin who is told to wait looks again less and less often. */
+static const struct backoff wait_backoff = {.first_ns = SECOND, .max_ns = 32 * SECOND};
 
 /* The admin takes at most so many steps while other faults go on, and so many afterwards. */
 enum { STORMY_STEP_COUNT_MAX = 8, CALM_STEP_COUNT_MAX = 40 };
 
 struct person {
     struct sim *sim;
-    struct cluster_view view; /* of the last `status` */
-    enum on_lost on_lost;     /* for the next rescue, after the last one has listed lost registers */
-    bool prefers_older;       /* to writing lost registers anew, where status offers both */
-    bool is_stormy;           /* other faults go on */
-    uint64_t wait_ns;
+    struct cluster_status status; /* the last one */
+    enum on_lost on_lost;         /* for the next rescue, after the last one has listed lost registers */
+    bool prefers_older;           /* to writing lost registers anew, where status offers both */
+    bool is_stormy;               /* other faults go on */
+    uint64_t wait_count;          /* since the advice has changed */
 };
 
 static const char *const step_names[] = {
@@ -65,8 +65,8 @@ static void renew(struct sim *sim, uint32_t host_index)
 static uint64_t find_taken(const struct person *admin, const struct advised_command *advised)
 {
     const struct sim *sim = admin->sim;
-    const struct map *map = shards_founded_map(&admin->view.shards);
-    const struct shard *shard = &admin->view.shards.at[0];
+    const struct map *map = shards_founded_map(&admin->status.view.shards);
+    const struct shard *shard = &admin->status.view.shards.at[0];
     const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
     uint64_t hosts = 0;
     for (uint32_t i = 0; i < sim->host_count; i++)
@@ -117,10 +117,38 @@ static uint32_t prepare_successor(struct sim *sim, const struct advised_host *ho
 
 /* ---------------------------------------------------------------- commands */
 
+static void log_command(struct sim *sim, const struct typed_command *typed)
+{
+    static const char *const verbs[] = {[VERB_RESUME] = "resume",
+                                        [VERB_REPLACE] = "apply",
+                                        [VERB_RESCUE] = "rescue",
+                                        [VERB_HOST_REMOVE] = "host remove",
+                                        [VERB_POOL_SET] = "pool set"};
+    char words[SIM_WHY_BYTES] = "";
+    char code[CODE_TEXT_BYTES];
+    if (typed->verb == VERB_POOL_SET)
+        text_append(words, sizeof words, " %s", typed->pool);
+    for (unsigned i = 0; i < typed->change.host_count; i++) {
+        const struct host_change *host = &typed->change.hosts[i];
+        text_append(words, sizeof words, " %s%s%s", host->out.text, host->in.text[0] ? "=" : "", host->in.text);
+    }
+    if (typed->change.has_code)
+        text_append(words, sizeof words, " --code %s", code_print(typed->change.code, code));
+    if (typed->on_lost != ON_LOST_KEEP)
+        text_append(words, sizeof words, " --on-lost %s", typed->on_lost == ON_LOST_OLDER ? "older" : "delete");
+    trace_note(sim, "the admin runs: %s%s%s", verbs[typed->verb], words, typed->is_forced ? " --force" : "");
+}
+
+static enum exit_code run(const struct person *admin, const struct typed_command *typed)
+{
+    log_command(admin->sim, typed);
+    return commands_run(admin->sim, typed);
+}
+
 /* Without a map, the only shard needs a code for the members that are left. */
 static void shrink_code(const struct person *admin, struct change *change)
 {
-    const struct shard *shard = &admin->view.shards.at[0];
+    const struct shard *shard = &admin->status.view.shards.at[0];
     const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
     struct wish wish = {.kind = last->kind, .code = last->code, .count = last->member_count};
     for (const struct host_change *host = change->hosts; host < change->hosts + change->host_count; host++)
@@ -143,20 +171,28 @@ static unsigned count_left(const struct map *map, const struct map_pool *pool, c
     return count;
 }
 
+/* Whether `status` has shown the host as down, and the admin knows that it cannot be brought back. */
+static bool is_seen_gone(const struct person *admin, const struct host_id *id)
+{
+    const struct cluster_view *view = &admin->status.view;
+    const struct host_asked *host = hosts_find(view->hosts, view->host_count, id);
+    return host && !host_is_there(host) && disaster_absent(admin->sim) & disaster_bit(host_of_id(admin->sim, id));
+}
+
 /* The slots of removed hosts must not go to spare hosts that are lost, too. */
 static void remove_lost_spares(const struct person *admin, struct change *change)
 {
-    const struct map *map = admin->view.shards.map;
+    const struct map *map = admin->status.view.shards.map;
     for (const struct map_host *host = map->hosts; host < map->hosts + map->host_count; host++)
-        if (disaster_absent(admin->sim) & disaster_bit(host_of_id(admin->sim, &host->id)) && !host->is_leaving &&
-            !change_takes_out(change, &host->id) && change->host_count < CHANGE_HOST_COUNT_MAX)
+        if (is_seen_gone(admin, &host->id) && !host->is_leaving && !change_takes_out(change, &host->id) &&
+            change->host_count < CHANGE_HOST_COUNT_MAX)
             change->hosts[change->host_count++] = (struct host_change){.kind = HOST_REMOVE, .out = host->id};
 }
 
 /* Pools with too few hosts get smaller codes: by `pool set`, or by the one --code of a rescue. */
 static void shrink_pools(const struct person *admin, struct typed_command *typed)
 {
-    const struct map *map = admin->view.shards.map;
+    const struct map *map = admin->status.view.shards.map;
     struct change *change = &typed->change;
     remove_lost_spares(admin, change);
     for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
@@ -166,9 +202,10 @@ static void shrink_pools(const struct person *admin, struct typed_command *typed
             continue;
         reconfigurer_fit_code(&wish);
         if (typed->verb != VERB_RESCUE) {
-            struct sim_edit edit = {.kind = EDIT_SET_CODE, .pool = pool->pool};
-            edit.pool.code = wish.code;
-            (void)editors_run(admin->sim, &edit);
+            run(admin, &(struct typed_command){.verb = VERB_POOL_SET,
+                                               .change = {.has_code = true, .code = wish.code},
+                                               .pool = pool->pool.name,
+                                               .is_forced = code_tolerance(wish.code) == 0});
         } else if (!change->has_code || wish.count < change->code.n) {
             change->has_code = true;
             change->code = code_can_decide(wish.code) ? wish.code : code_plain(wish.count, 1);
@@ -181,9 +218,9 @@ static struct typed_command fill_in(const struct person *admin, const struct adv
 {
     struct sim *sim = admin->sim;
     struct typed_command typed = {.verb = advised->verb,
-                                  .change = {.has_code = advised->has_code, .code = advised->code, .is_forced = true},
+                                  .change = {.has_code = advised->has_code, .code = advised->code},
                                   .pool = advised->pool,
-                                  .may_force = advised->is_forced,
+                                  .is_forced = advised->is_forced,
                                   .may_be_interrupted = admin->is_stormy};
     uint64_t taken = find_taken(admin, advised);
     bool lacks_successor = false;
@@ -203,33 +240,8 @@ static struct typed_command fill_in(const struct person *admin, const struct adv
         shrink_code(admin, &typed.change);
     else if (lacks_successor)
         shrink_pools(admin, &typed);
-    typed.may_force |= typed.verb == VERB_RESCUE && typed.change.has_code && code_tolerance(typed.change.code) == 0;
+    typed.is_forced |= typed.change.has_code && code_tolerance(typed.change.code) == 0;
     return typed;
-}
-
-static void log_command(struct sim *sim, const struct typed_command *typed)
-{
-    static const char *const verbs[] = {[VERB_RESUME] = "resume",
-                                        [VERB_REPLACE] = "apply",
-                                        [VERB_RESCUE] = "rescue",
-                                        [VERB_HOST_REMOVE] = "host remove"};
-    char words[SIM_WHY_BYTES] = "";
-    char code[CODE_TEXT_BYTES];
-    for (unsigned i = 0; i < typed->change.host_count; i++) {
-        const struct host_change *host = &typed->change.hosts[i];
-        text_append(words, sizeof words, " %s%s%s", host->out.text, host->in.text[0] ? "=" : "", host->in.text);
-    }
-    if (typed->change.has_code)
-        text_append(words, sizeof words, " --code %s", code_print(typed->change.code, code));
-    if (typed->on_lost != ON_LOST_KEEP)
-        text_append(words, sizeof words, " --on-lost %s", typed->on_lost == ON_LOST_OLDER ? "older" : "delete");
-    trace_note(sim, "the admin runs: %s%s%s", verbs[typed->verb], words, typed->may_force ? " --force" : "");
-}
-
-static enum exit_code run(const struct person *admin, const struct typed_command *typed)
-{
-    log_command(admin->sim, typed);
-    return commands_run(admin->sim, typed);
 }
 
 static void switch_off_unreachable(struct sim *sim)
@@ -258,13 +270,13 @@ static void run_rescue(struct person *admin, const struct advised_command *advis
     typed.on_lost = on_lost;
     sim->report->disasters.rescues++;
     sim->report->disasters.with_on_lost += typed.on_lost != ON_LOST_KEEP;
-    if (typed.may_force && typed.change.host_count > 0 && random_below(&sim->random, 4) == 0) {
+    if (typed.is_forced && typed.change.host_count > 0 && random_below(&sim->random, 4) == 0) {
         struct typed_command timid = typed; /* A careful admin first tries to do without force. */
-        timid.may_force = false;
+        timid.is_forced = false;
         if (commands_run(sim, &timid) != EXIT_CODE_REFUSED)
             return;
     }
-    const enum exit_code code = typed.may_force ? run_with_force(admin, &typed) : run(admin, &typed);
+    const enum exit_code code = typed.is_forced ? run_with_force(admin, &typed) : run(admin, &typed);
     if (code == EXIT_CODE_OK)
         admin->on_lost = ON_LOST_KEEP;
     else if (code == EXIT_CODE_STOPPED) /* It has listed lost registers. */
@@ -281,19 +293,13 @@ static void run_advised(struct person *admin, const struct advised_command *advi
     run(admin, &typed);
 }
 
-static void run_scrub(struct sim *sim)
-{
-    commands_scrub(sim);
-    sim_pass(sim, SCRUB_NS);
-}
-
 /* ---------------------------------------------------------------- lost registers */
 
 static bool has_gone_member(const struct person *admin)
 {
     const struct sim *sim = admin->sim;
     for (uint32_t i = 0; i < sim->host_count; i++)
-        if (disaster_absent(sim) >> i & 1 && shards_have_host(&admin->view.shards, &sim->hosts[i].id))
+        if (disaster_absent(sim) >> i & 1 && shards_have_host(&admin->status.view.shards, &sim->hosts[i].id))
             return true;
     return false;
 }
@@ -345,7 +351,7 @@ static void replace_lost(struct person *admin, const struct advice *advice)
     if (advice->command.verb != VERB_NONE)
         run_advised(admin, &advice->command);
     else
-        run_scrub(sim);
+        commands_scrub(sim);
 }
 
 /* ---------------------------------------------------------------- steps */
@@ -372,18 +378,24 @@ static void accept_unnoticed(struct sim *sim)
 /* Hosts that go back to kept data must meet no host that knows a later configuration. */
 static void accept_advised(struct sim *sim, uint64_t hosts, enum acceptance acceptance)
 {
+    uint64_t left_off = 0;
     for (uint32_t i = 0; i < sim->host_count && acceptance == ACCEPT_KEPT; i++) {
         const bool is_spare = i >= sim->options.host_count && sim->hosts[i].config_count == 0;
         if (is_spare) {
             renew(sim, i);
         } else if (!(hosts >> i & 1)) {
             disaster_switch_off(sim, i);
-            sim->losses.abandoned |= disaster_bit(i); /* The changes that only its disk shows are undone. */
+            left_off |= losses_is_abandoned(sim, i) ? 0 : disaster_bit(i);
         }
     }
+    /* The sequence is rebuilt without their disks. Afterwards only those that show an undone change stay unchecked. */
+    sim->losses.abandoned |= left_off;
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (hosts >> i & 1)
             accept_data(sim, i);
+    for (uint32_t i = 0; i < sim->host_count; i++)
+        if (left_off >> i & 1 && !losses_shows_undone_change(sim, i))
+            sim->losses.abandoned &= ~disaster_bit(i);
 }
 
 static uint64_t hosts_of(const struct sim *sim, const struct remedy *remedy)
@@ -392,12 +404,6 @@ static uint64_t hosts_of(const struct sim *sim, const struct remedy *remedy)
     for (unsigned i = 0; i < remedy->host_count; i++)
         hosts |= disaster_bit(host_of_id(sim, &remedy->hosts[i].id));
     return hosts;
-}
-
-static void wait_a_while(struct person *admin)
-{
-    sim_pass(admin->sim, admin->wait_ns);
-    admin->wait_ns = u64_min(2 * admin->wait_ns, WAIT_NS_MAX);
 }
 
 /* Hosts that run are only out of reach for a while. */
@@ -430,25 +436,25 @@ static void take_step(struct person *admin, const struct advice *advice)
         break;
     case REMEDY_NONE:
         accept_unnoticed(sim);
-        run_scrub(sim);
+        commands_scrub(sim);
         break;
     case REMEDY_WAIT_FOR_TRANSFER:
     case REMEDY_WAIT_FOR_HOSTS:
     case REMEDY_MAKE_ROOM: /* Disks are full only for a while. */
     case REMEDY_START_OVER:
-        wait_a_while(admin);
+        sim_pass(sim, backoff_ns(wait_backoff, admin->wait_count++));
         break;
     }
 }
 
 /* NULL: `status` has failed. The admin knows which hosts cannot be brought back. */
-static const struct advice *run_status(struct person *admin, struct next_step *next)
+static const struct advice *run_status(struct person *admin)
 {
     struct sim *sim = admin->sim;
-    view_drop(&admin->view);
-    if (!commands_status(sim, &admin->view))
+    const struct next_step *next = &admin->status.next;
+    view_drop(&admin->status.view);
+    if (!commands_status(sim, &admin->status))
         return NULL;
-    next_step_take(&admin->view, NULL, next);
     const bool are_gone = (hosts_of(sim, &next->first.remedy) & ~disaster_absent(sim)) == 0;
     const struct advice *advice = are_gone && next->if_gone.remedy.step != REMEDY_NONE ? &next->if_gone : &next->first;
     char hosts[SIM_WHY_BYTES] = "";
@@ -472,7 +478,6 @@ static void check_start_over(struct sim *sim)
 /* Returns the step at which the admin stops, after `status` has named it twice: REMEDY_NONE, or REMEDY_START_OVER. */
 static enum remedy_step follow_status(struct person *admin)
 {
-    static struct next_step next;
     struct sim *sim = admin->sim;
     const uint64_t stormy_count = draw_between(sim, 0, STORMY_STEP_COUNT_MAX);
     const uint64_t all_hosts = UINT64_MAX >> (64 - sim->host_count);
@@ -481,7 +486,7 @@ static enum remedy_step follow_status(struct person *admin)
         if (i == stormy_count)
             disaster_calm(sim);
         admin->is_stormy = i < stormy_count;
-        const struct advice *advice = run_status(admin, &next);
+        const struct advice *advice = run_status(admin);
         if (!advice && (all_hosts & ~disaster_absent(sim)) == 0 && !admin->is_stormy)
             return REMEDY_START_OVER;
         if (!advice) {
@@ -493,7 +498,7 @@ static enum remedy_step follow_status(struct person *admin)
         if (i > stormy_count && step == before && (is_healthy || step == REMEDY_START_OVER))
             return step;
         if (step != before)
-            admin->wait_ns = SECOND;
+            admin->wait_count = 0;
         take_step(admin, advice);
         before = step;
         sim_pass(sim, draw_scale(sim, 1 * MS, 200 * MS));
@@ -505,10 +510,10 @@ static enum remedy_step follow_status(struct person *admin)
 
 bool admin_recover(struct sim *sim)
 {
-    struct person admin = {.sim = sim, .prefers_older = random_below(&sim->random, 2), .wait_ns = SECOND};
+    struct person admin = {.sim = sim, .prefers_older = random_below(&sim->random, 2)};
     sim_pass(sim, draw_scale(sim, 1 * MS, sim_has_map(sim) ? 20 * SECOND : 3 * SECOND));
     const enum remedy_step step = follow_status(&admin);
-    view_drop(&admin.view);
+    view_drop(&admin.status.view);
     if (step == REMEDY_START_OVER)
         check_start_over(sim);
     if (step == REMEDY_NONE)

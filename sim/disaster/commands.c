@@ -1,11 +1,12 @@
 #include "sim/disaster/commands.h"
 
-#include "client/health/settle.h"
-#include "client/port/direct.h"
 #include "reconfig/run/apply.h"
-#include "reconfig/run/edit.h"
+#include "reconfig/run/cluster_status.h"
+#include "reconfig/run/host_command.h"
+#include "reconfig/run/pool_command.h"
 #include "reconfig/run/rescue.h"
 #include "reconfig/run/resume.h"
+#include "reconfig/run/scrubbing.h"
 #include "sim/inside.h"
 
 /* The --timeout of `status` and of the other commands, and the time after which the admin kills a command. */
@@ -25,7 +26,7 @@ struct command {
     struct inquiry inquiry;
     struct console console;
     struct sim_port port;
-    const struct typed_command *typed; /* NULL: the command only looks */
+    const struct typed_command *typed; /* NULL: `status` or `scrub` */
     uint64_t end_ns;
     uint32_t seen_count; /* of sim->changes */
 
@@ -34,6 +35,12 @@ struct command {
     const struct sim_change *change; /* that the mishap is for */
     uint32_t hidden_host;
 };
+
+/* In other commands, --force gives up no guarantee. */
+static bool is_forced_rescue(const struct typed_command *typed)
+{
+    return typed->verb == VERB_RESCUE && typed->is_forced;
+}
 
 /* ---------------------------------------------------------------- mishaps */
 
@@ -52,7 +59,7 @@ static void interrupt(const struct command *command)
             host_start(sim, i);
         }
         if (dice == 2 && hosts >> i & 1 && is_absent && !sim->hosts[i].is_lost && !losses_is_abandoned(sim, i) &&
-            !command->typed->may_force)
+            !is_forced_rescue(command->typed))
             disaster_return(sim, i);
     }
 }
@@ -133,7 +140,7 @@ static void tell(const struct admin *admin, enum tone tone, enum exit_code code,
 static void begin(struct command *command, struct sim *sim, const struct typed_command *typed)
 {
     *command = (struct command){
-        .admin = {.inquiry = &command->inquiry, .console = &command->console, .pool_name = typed ? typed->pool : NULL},
+        .admin = {.inquiry = &command->inquiry, .console = &command->console},
         .inquiry = {.port = &command->port.port,
                     .timeout_ns = typed ? TIMEOUT_NS : QUICK_NS,
                     .answer_ns_max = QUICK_NS},
@@ -158,29 +165,25 @@ static bool end(struct command *command)
     return has_lived;
 }
 
-bool commands_status(struct sim *sim, struct cluster_view *view)
+bool commands_status(struct sim *sim, struct cluster_status *status)
 {
     static struct command command;
     begin(&command, sim, NULL);
-    const bool has_looked = admin_take_view(&command.admin, VIEW_MEMBERS_LIST, view) == EXIT_CODE_OK;
-    if (has_looked)
-        settle_view(&command.inquiry, view);
-    return end(&command) && has_looked;
+    const enum exit_code code = cluster_status_take(&command.admin, status);
+    return end(&command) && code == EXIT_CODE_OK;
 }
 
 void commands_scrub(struct sim *sim)
 {
     static struct command command;
-    const struct request scrub = {.kind = MESSAGE_SCRUB, .scrub.reads_fragments = true};
-    struct direct direct = {.port = &command.port.port};
+    struct scrubbing scrubbing = {.admin = &command.admin, .request.reads_fragments = true, .timeout_ns = TIMEOUT_NS};
     begin(&command, sim, NULL);
-    for (uint32_t i = 0; i < sim->host_count; i++) {
-        direct_add_host(&direct, sim->hosts[i].address, DIRECT_QUICK);
-        direct_add(&direct, i, &scrub, NULL);
-    }
-    CHECK(direct_run(&direct, inquiry_answer_ns(&command.inquiry)) == AREG_OK);
-    direct_fini(&direct);
-    end(&command);
+    enum exit_code code = scrubbing_run(&scrubbing);
+    if (!code)
+        code = scrubbing_conclude(&scrubbing, 0, EXIT_CODE_OK);
+    scrubbing_fini(&scrubbing);
+    if (end(&command))
+        trace_note(sim, "scrub exits with %d", (int)code);
 }
 
 /* ---------------------------------------------------------------- what a command claims */
@@ -207,7 +210,7 @@ static const char *find_defect(const struct sim *sim, uint32_t number, unsigned 
 static bool is_promised(const struct sim *sim, const struct typed_command *typed, uint32_t number, uint32_t host_index)
 {
     return !typed || change_takes_out(&typed->change, &sim->hosts[host_index].id) ||
-           (typed->may_force && is_restored(sim, host_index, number));
+           (is_forced_rescue(typed) && is_restored(sim, host_index, number));
 }
 
 /* Without `typed`, for all members. */
@@ -246,7 +249,7 @@ static void check_success(struct sim *sim, const struct typed_command *typed, ui
 /* Only the operations of a rescue begin a lapse during a command. */
 static void check_consent(struct sim *sim, const struct typed_command *typed, enum lapse before)
 {
-    const enum lapse allowed = typed->may_force                 ? LAPSE_ALL
+    const enum lapse allowed = is_forced_rescue(typed)          ? LAPSE_ALL
                                : typed->on_lost != ON_LOST_KEEP ? LAPSE_VALUES
                                                                 : LAPSE_NONE;
     if (sim->losses.lapse > before && sim->losses.lapse > allowed)
@@ -256,27 +259,59 @@ static void check_consent(struct sim *sim, const struct typed_command *typed, en
 
 /* ---------------------------------------------------------------- commands that change */
 
-static enum exit_code remove_hosts(struct edit *edit)
+static struct edit_flags flags_of(const struct typed_command *typed)
 {
-    const struct change *change = edit->arg;
-    bool is_made = true;
-    for (unsigned i = 0; i < change->host_count && is_made; i++)
-        is_made = map_edit_remove_host(&edit->made, &change->hosts[i].out);
-    return edit_verdict(edit, is_made);
+    return (struct edit_flags){
+        .reason = "", .weight = NOT_GIVEN, .shard_count = NOT_GIVEN, .is_forced = typed->is_forced};
+}
+
+static enum exit_code run_host_remove(struct admin *admin, const struct typed_command *typed)
+{
+    const struct edit_flags flags = flags_of(typed);
+    struct host_command command = {
+        .admin = admin, .flags = &flags, .verb = EDIT_HOST_REMOVE, .host_count = typed->change.host_count};
+    CHECK(command.host_count <= CHANGE_WORD_COUNT_MAX);
+    for (unsigned i = 0; i < command.host_count; i++)
+        command.hosts[i].id = typed->change.hosts[i].out;
+    return host_command_run(&command);
+}
+
+/* With --no-wait, because the pool still has the lost hosts that the next command removes. */
+static enum exit_code run_pool_set(struct admin *admin, const struct typed_command *typed)
+{
+    char code[CODE_TEXT_BYTES];
+    struct edit_flags flags = flags_of(typed);
+    flags.code = code_print(typed->change.code, code);
+    flags.is_detached = true;
+    return pool_command_run(&(struct pool_command){
+        .admin = admin, .flags = &flags, .verb = EDIT_POOL_SET, .name = typed->pool, .pool.code = typed->change.code});
+}
+
+static enum exit_code run_apply(struct admin *admin, const struct typed_command *typed)
+{
+    const struct edit_flags flags = flags_of(typed);
+    struct apply apply = {.admin = admin, .flags = &flags, .change = typed->change};
+    apply.change.is_forced = typed->is_forced;
+    return apply_carry_out(&apply);
+}
+
+static enum exit_code run_rescue(struct admin *admin, const struct typed_command *typed)
+{
+    struct rescue_request request = {.change = typed->change, .may_force = typed->is_forced, .on_lost = typed->on_lost};
+    request.change.is_forced = true; /* As in rescue_parse(): the rescue's own checks judge the code. */
+    return rescue_run(admin, &request);
 }
 
 static enum exit_code run_procedure(struct admin *admin, const struct typed_command *typed)
 {
-    static const struct edit_flags flags = {.reason = ""};
+    if (typed->verb == VERB_POOL_SET)
+        return run_pool_set(admin, typed);
+    admin->pool_name = typed->pool;
     if (typed->verb == VERB_RESCUE)
-        return rescue_run(admin, &(struct rescue_request){.change = typed->change,
-                                                          .may_force = typed->may_force,
-                                                          .on_lost = typed->on_lost});
+        return run_rescue(admin, typed);
     if (typed->verb == VERB_RESUME)
         return resume_run(admin, (struct pace){.sets_paused = true});
-    if (typed->verb == VERB_HOST_REMOVE)
-        return edit_run(&(struct edit){.admin = admin, .flags = &flags, .make = remove_hosts, .arg = &typed->change});
-    return apply_carry_out(&(struct apply){.admin = admin, .flags = &flags, .change = typed->change});
+    return typed->verb == VERB_HOST_REMOVE ? run_host_remove(admin, typed) : run_apply(admin, typed);
 }
 
 enum exit_code commands_run(struct sim *sim, const struct typed_command *typed)

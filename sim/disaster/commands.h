@@ -10,21 +10,23 @@
 #include "reconfig/plan/change.h"
 #include "reconfig/run/advised_command.h"
 
+struct cluster_status;
 struct sim;
 
 /** An advised command, after the admin has filled in the new hosts. */
 struct typed_command {
-    enum advised_verb verb; /* VERB_RESCUE, VERB_RESUME, VERB_HOST_REMOVE, or VERB_REPLACE for any `apply` */
-    struct change change;
-    const char *pool; /* NULL: all */
-    bool may_force;
+    /* VERB_RESCUE, VERB_RESUME, VERB_HOST_REMOVE, VERB_POOL_SET, or VERB_REPLACE for any `apply` */
+    enum advised_verb verb;
+    struct change change; /* the hosts and the code */
+    const char *pool;     /* NULL: all */
+    bool is_forced;       /* --force */
     enum on_lost on_lost;
     bool may_be_interrupted; /* it may die, survivors may restart, and hosts that were taken for lost may return */
 };
 
-/** The look of `status`. False: it has failed, or died. Call view_drop() in any case. */
-bool commands_status(struct sim *sim, struct cluster_view *view);
-/** Ask all hosts to scrub, without waiting for the end. */
+/** `status`. False: it has failed, or died. Call view_drop() in any case. */
+bool commands_status(struct sim *sim, struct cluster_status *status);
+/** `scrub` of all members, without its last step, the search for holes in logs, queues and objects. */
 void commands_scrub(struct sim *sim);
 /** A command that has died returns EXIT_CODE_UNKNOWN_OUTCOME. */
 enum exit_code commands_run(struct sim *sim, const struct typed_command *typed);

@@ -42,6 +42,25 @@ bool losses_is_abandoned(const struct sim *sim, uint32_t host_index)
     return sim->losses.abandoned & disaster_bit(host_index);
 }
 
+static bool is_undone(const struct sim *sim, uint32_t number)
+{
+    if (number == CONFIG_NONE)
+        return false;
+    const struct sim_config *config = sim->configs[number];
+    return !sequence_contains(sim, number) || config->config.index > config->sequence->base;
+}
+
+bool losses_shows_undone_change(const struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    bool shows = false;
+    for (const uint32_t *number = host->configs; number < host->configs + host->config_count; number++)
+        shows |= is_undone(sim, *number) || is_undone(sim, shadow_of(sim, host_index, *number)->next);
+    for (uint32_t i = 0; i < host->sequence_count; i++)
+        shows |= is_undone(sim, host->sequences[i]->hosts[host_index].final);
+    return shows && sim->losses.lapse == LAPSE_ALL;
+}
+
 static void begin_lapse(struct sim *sim, enum lapse lapse)
 {
     struct losses *losses = &sim->losses;

@@ -46,7 +46,7 @@ struct losses {
     uint64_t struck_ns;
     enum lapse lapse;
     uint32_t first_op;  /* the history begins anew with this operation */
-    uint64_t abandoned; /* hosts that a forced rescue has left behind; their disks are not checked */
+    uint64_t abandoned; /* left behind by a forced rescue, or by going back to kept data; their disks are not checked */
     uint64_t named;     /* by a forced rescue, which may fence them */
     uint64_t restored;  /* hosts that got a copy back */
     uint64_t set_back;  /* hosts that run on an old copy which was not accepted */
@@ -62,6 +62,8 @@ bool losses_excuse(const struct sim *sim, const char *name);
 /** Whether the run contains a reason why an operation on this register ends with AREG_ECORRUPT. */
 bool losses_may_be_lost(const struct sim *sim, uint32_t key_index);
 bool losses_is_abandoned(const struct sim *sim, uint32_t host_index);
+/** After hosts have gone back to kept data: whether this host's disk names a configuration that is beyond theirs. */
+bool losses_shows_undone_change(const struct sim *sim, uint32_t host_index);
 
 /** Hosts are about to start from old copies. Call sequence_rewind() when they have their disks. */
 void losses_allow_restore(struct sim *sim);
