@@ -7,9 +7,13 @@
 
 /* ---------------------------------------------------------------- writing */
 
-static int append(void *writer, const char *at, size_t bytes)
+/* Most fields are one byte, which needs no call of memcpy(). */
+static inline int append(void *writer, const char *at, size_t bytes)
 {
-    bytes_put_raw(writer, at, bytes);
+    if (bytes == 1)
+        bytes_put_u8(writer, (uint8_t)*at);
+    else
+        bytes_put_raw(writer, at, bytes);
     return 0; /* the writer itself remembers a failure */
 }
 
@@ -147,6 +151,18 @@ static size_t left_bytes(const struct field_reader *reader)
     return (size_t)(reader->end - reader->at);
 }
 
+static uint64_t big_endian_at(const uint8_t *at, unsigned bytes)
+{
+    uint64_t number = 0;
+    if (bytes == sizeof number) { /* as in most ids, tags and digests */
+        memcpy(&number, at, sizeof number);
+        return __BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? number : __builtin_bswap64(number);
+    }
+    for (unsigned i = 0; i < bytes; i++)
+        number = number << 8 | at[i];
+    return number;
+}
+
 static struct head read_long_head(struct field_reader *reader, uint8_t first)
 {
     const struct format format = formats[first - 0xc0];
@@ -158,9 +174,7 @@ static struct head read_long_head(struct field_reader *reader, uint8_t first)
         field_fail(reader, truncated);
         return (struct head){0};
     }
-    uint64_t number = 0;
-    for (unsigned i = 0; i < format.number_bytes; i++)
-        number = number << 8 | reader->at[i];
+    const uint64_t number = big_endian_at(reader->at, format.number_bytes);
     reader->at += format.number_bytes;
     if (format.type == HEAD_SIGNED && number >> (8 * format.number_bytes - 1))
         return (struct head){HEAD_OTHER, 0};
@@ -169,11 +183,12 @@ static struct head read_long_head(struct field_reader *reader, uint8_t first)
     return (struct head){(enum head_type)format.type, number + format.skip_bytes};
 }
 
-/* Read the head of the next field. The caller must then read or skip the field's content. */
-static struct head read_head(struct field_reader *reader)
+/*
+ * Read the head of the next field. The caller must then read or skip the field's content. A reader that has failed is
+ * at its end, so it fails again. Inline, because each caller expects only one type.
+ */
+static inline struct head read_head(struct field_reader *reader)
 {
-    if (reader->why)
-        return (struct head){0};
     if (reader->left_count[reader->depth] == 0) {
         field_fail(reader, "a field is missing");
         return (struct head){0};
