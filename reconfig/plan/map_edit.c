@@ -506,6 +506,11 @@ static bool check_host_count(struct map_edit *edit, const struct map_pool *pool)
     const struct code smaller = code_like(pool->pool.code, count);
     char other[CODE_TEXT_BYTES + POOL_NAME_BYTES_MAX + 64] = "";
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->pool.shard_first);
+    if (before && before->state == POOL_CREATING) /* `pool set` refuses such a pool. */
+        return map_edit_refuse(edit,
+                               "%s needs %u hosts, but pool %s would have %u: its creation is not complete, so it "
+                               "has no data; first run: areg-reconfig pool delete %s --yes",
+                               code_print(pool->pool.code, code), pool->pool.code.n, name, count, name);
     if (code_tolerance(smaller) > 0 && before && code_equal(before->pool.code, pool->pool.code))
         snprintf(other, sizeof other, ", or run: areg-reconfig pool set %.*s --code %s", POOL_NAME_BYTES_MAX, name,
                  code_print(smaller, code));

@@ -315,6 +315,19 @@ static void a_name_is_taken_from_ready_until_it_is_out_of_the_map(void **state)
     assert_refused(bench, create(bench, "videos", code_plain(3, 1), 4), "being deleted");
 }
 
+static void an_incomplete_pool_that_blocks_a_removal_is_to_be_deleted(void **state)
+{
+    struct bench *bench = *state;
+    add(bench, 6, 6, 0);
+    assert_true(create(bench, "wide", code_plain(6, 1), 4));
+    commit(bench);
+    assert_refused(bench, remove_host(bench, 3), "areg-reconfig pool delete wide --yes");
+    assert_true(map_edit_delete_pool(&bench->edit, "wide"));
+    commit(bench);
+    assert_true(remove_host(bench, 3));
+    commit(bench);
+}
+
 static void refusals_name_a_way_forward(void **state)
 {
     struct bench *bench = *state;
@@ -402,6 +415,7 @@ int main(void)
         TEST(a_cluster_grows_recodes_and_shrinks_evenly),
         TEST(small_pools_do_not_all_choose_the_same_hosts),
         TEST(a_name_is_taken_from_ready_until_it_is_out_of_the_map),
+        TEST(an_incomplete_pool_that_blocks_a_removal_is_to_be_deleted),
         TEST(refusals_name_a_way_forward),
         TEST(any_edit_is_refused_or_leaves_no_slot_on_a_host_without_weight),
     };
