@@ -136,7 +136,8 @@ static void log_command(struct sim *sim, const struct typed_command *typed)
         text_append(words, sizeof words, " --code %s", code_print(typed->change.code, code));
     if (typed->on_lost != ON_LOST_KEEP)
         text_append(words, sizeof words, " --on-lost %s", typed->on_lost == ON_LOST_OLDER ? "older" : "delete");
-    trace_note(sim, "the admin runs: %s%s%s", verbs[typed->verb], words, typed->is_forced ? " --force" : "");
+    trace_note(sim, "the admin runs: %s%s%s", typed->deletes_pool ? "pool delete" : verbs[typed->verb], words,
+               typed->is_forced ? " --force" : "");
 }
 
 static enum exit_code run(const struct person *admin, const struct typed_command *typed)
@@ -189,6 +190,18 @@ static void remove_lost_spares(const struct person *admin, struct change *change
             change->hosts[change->host_count++] = (struct host_change){.kind = HOST_REMOVE, .out = host->id};
 }
 
+/* As the refusal of the removal would advise: `pool set`, or `pool delete` if the pool's creation is not complete. */
+static void shrink_pool(const struct person *admin, const struct map_pool *pool, struct code code)
+{
+    struct typed_command typed = {
+        .verb = VERB_POOL_SET, .pool = pool->pool.name, .deletes_pool = pool->state == POOL_CREATING};
+    if (!typed.deletes_pool) {
+        typed.change = (struct change){.has_code = true, .code = code};
+        typed.is_forced = code_tolerance(code) == 0;
+    }
+    run(admin, &typed);
+}
+
 /* Pools with too few hosts get smaller codes: by `pool set`, or by the one --code of a rescue. */
 static void shrink_pools(const struct person *admin, struct typed_command *typed)
 {
@@ -202,10 +215,7 @@ static void shrink_pools(const struct person *admin, struct typed_command *typed
             continue;
         reconfigurer_fit_code(&wish);
         if (typed->verb != VERB_RESCUE) {
-            run(admin, &(struct typed_command){.verb = VERB_POOL_SET,
-                                               .change = {.has_code = true, .code = wish.code},
-                                               .pool = pool->pool.name,
-                                               .is_forced = code_tolerance(wish.code) == 0});
+            shrink_pool(admin, pool, wish.code);
         } else if (!change->has_code || wish.count < change->code.n) {
             change->has_code = true;
             change->code = code_can_decide(wish.code) ? wish.code : code_plain(wish.count, 1);

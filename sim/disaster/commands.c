@@ -277,14 +277,17 @@ static enum exit_code run_host_remove(struct admin *admin, const struct typed_co
 }
 
 /* With --no-wait, because the pool still has the lost hosts that the next command removes. */
-static enum exit_code run_pool_set(struct admin *admin, const struct typed_command *typed)
+static enum exit_code run_pool(struct admin *admin, const struct typed_command *typed)
 {
     char code[CODE_TEXT_BYTES];
     struct edit_flags flags = flags_of(typed);
-    flags.code = code_print(typed->change.code, code);
+    flags.code = typed->change.has_code ? code_print(typed->change.code, code) : NULL;
     flags.is_detached = true;
-    return pool_command_run(&(struct pool_command){
-        .admin = admin, .flags = &flags, .verb = EDIT_POOL_SET, .name = typed->pool, .pool.code = typed->change.code});
+    return pool_command_run(&(struct pool_command){.admin = admin,
+                                                   .flags = &flags,
+                                                   .verb = typed->deletes_pool ? EDIT_POOL_DELETE : EDIT_POOL_SET,
+                                                   .name = typed->pool,
+                                                   .pool.code = typed->change.code});
 }
 
 static enum exit_code run_apply(struct admin *admin, const struct typed_command *typed)
@@ -305,7 +308,7 @@ static enum exit_code run_rescue(struct admin *admin, const struct typed_command
 static enum exit_code run_procedure(struct admin *admin, const struct typed_command *typed)
 {
     if (typed->verb == VERB_POOL_SET)
-        return run_pool_set(admin, typed);
+        return run_pool(admin, typed);
     admin->pool_name = typed->pool;
     if (typed->verb == VERB_RESCUE)
         return run_rescue(admin, typed);

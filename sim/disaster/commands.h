@@ -19,6 +19,7 @@ struct typed_command {
     enum advised_verb verb;
     struct change change; /* the hosts and the code */
     const char *pool;     /* NULL: all */
+    bool deletes_pool;    /* with VERB_POOL_SET: `pool delete` instead */
     bool is_forced;       /* --force */
     enum on_lost on_lost;
     bool may_be_interrupted; /* it may die, survivors may restart, and hosts that were taken for lost may return */
