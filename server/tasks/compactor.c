@@ -5,6 +5,7 @@
  */
 #include "client/map/job.h"
 #include "core/backoff.h"
+#include "core/check.h"
 #include "core/compaction.h"
 #include "core/error.h"
 #include "core/time_units.h"
@@ -365,6 +366,19 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     }
 }
 
+static void check(const struct task *task)
+{
+    const struct compactor *self = (const struct compactor *)task;
+    const struct watched *next = self->counting ? self->counting : self->chosen;
+    /* It prepares one shard at a time: one of which the host is a member, and which it does not compact already. */
+    CHECK(!self->counting || !self->chosen);
+    CHECK(!next || (next->entry && next->run_id == 0));
+    for (unsigned i = 0; i < self->runs.count; i++) {
+        const struct watched *shard = shard_table_find(&self->shards, self->runs.shards[i]);
+        CHECK(shard && shard->run_id != 0);
+    }
+}
+
 const struct task_type compactor_task = {
     .name = "compactor",
     .state_bytes = sizeof(struct compactor),
@@ -374,4 +388,5 @@ const struct task_type compactor_task = {
     .read = look,
     .step = step,
     .done = take_outcome,
+    .check = check,
 };

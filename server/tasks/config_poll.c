@@ -1,5 +1,6 @@
 #include "server/tasks/config_poll.h"
 
+#include "core/check.h"
 #include "server/tasks/places.h"
 
 #include <string.h>
@@ -216,6 +217,16 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         hear(task, done->current);
 }
 
+static void check(const struct task *task)
+{
+    const struct config_poll *poll = (const struct config_poll *)task;
+    /* A shard stays in the table until its poll has ended, which gives the place back. */
+    for (unsigned i = 0; i < poll->running.count; i++) {
+        const struct shard_poll *shard = shard_table_find(&poll->shards, poll->running.shards[i]);
+        CHECK(shard && shard->id != 0);
+    }
+}
+
 const struct task_type config_poll_task = {
     .name = "poll of configurations",
     .state_bytes = sizeof(struct config_poll),
@@ -223,4 +234,5 @@ const struct task_type config_poll_task = {
     .load = load,
     .step = step,
     .done = take_outcome,
+    .check = check,
 };

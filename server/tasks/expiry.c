@@ -11,6 +11,8 @@
  * its own that do wait. A shard whose last operation has timed out is *silent*, and gets one *probe* at a time.
  */
 #include "client/txn/txn.h"
+#include "core/backoff.h"
+#include "core/check.h"
 #include "core/key.h"
 #include "core/plant.h"
 #include "core/shard_table.h"
@@ -40,6 +42,9 @@ enum {
     CONTENDED_ROUND_COUNT = 24, /* A delete that meets those of other members may last so long, with its pauses. */
 };
 
+/* The timeout of a delete: see needs_more_time(). */
+static const struct backoff delete_backoff = {.first_ns = TIMEOUT_MS_MIN * MS, .max_ns = TIMEOUT_MS_MAX * MS};
+
 struct cleanup {
     struct txn_op *op; /* NULL: it has not begun */
     bool has_read;     /* the timer's key */
@@ -55,7 +60,7 @@ struct deletion {
     bool is_retry;
     bool is_intent;
     uint64_t id;         /* RUNNING: of the engine's operation */
-    uint64_t timeout_ms; /* of a delete */
+    unsigned slow_count; /* tries of a delete that needed more time */
     uint32_t shard;
     struct slice key; /* counted */
     struct tag tag;
@@ -323,7 +328,7 @@ static bool visit(struct expiry *expiry, struct store_txn *txn, unsigned walk, c
     const uint32_t pool_first = joined ? places_for(expiry->configs->map, joined->shard).pool_first : UINT32_MAX;
     if (is_collector(expiry) != (joined && joined->kind == POOL_OBJECTS) || (backlog && backlog->shard != pool_first))
         return true;
-    struct deletion wanted = {.timeout_ms = TIMEOUT_MS_MIN, .timer = *timer};
+    struct deletion wanted = {.timer = *timer};
     if (!inspect(expiry, txn, walk, joined, &wanted) || is_planned(expiry, &wanted))
         return true;
     struct silence *silence = shard_table_find(&expiry->silences, wanted.shard);
@@ -453,7 +458,7 @@ static void submit_delete(struct expiry *expiry, struct deletion *deletion, stru
                                  .key = deletion->key,
                                  .is_in_shard = true,
                                  .shard = deletion->shard,
-                                 .deadline_ns = now_ns + deletion->timeout_ms * MS,
+                                 .deadline_ns = now_ns + backoff_ns(delete_backoff, deletion->slow_count),
                                  .context = &expiry->task,
                                  .access = {.is_conditional = !PLANTED(PLANT_EXPIRY_WITHOUT_BASE),
                                             .is_expiry = true,
@@ -471,8 +476,9 @@ static void submit_delete(struct expiry *expiry, struct deletion *deletion, stru
 /* The shard answers, but so slowly that each try of the same length could time out, and hinder the next one. */
 static bool needs_more_time(const struct deletion *deletion, const struct client_done *done)
 {
-    return !deletion->is_intent && is_timeout(done->error) && deletion->timeout_ms < TIMEOUT_MS_MAX &&
-           deletion->timeout_ms * MS < CONTENDED_ROUND_COUNT * done->round_ns_min;
+    const uint64_t timeout_ns = backoff_ns(delete_backoff, deletion->slow_count);
+    return !deletion->is_intent && is_timeout(done->error) && timeout_ns < delete_backoff.max_ns &&
+           timeout_ns < CONTENDED_ROUND_COUNT * done->round_ns_min;
 }
 
 /* ---------------------------------------------------------------- cleaning up */
@@ -629,7 +635,7 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
         deletion++;
     if (needs_more_time(deletion, done)) {
         expiry->status.failed_count++;
-        deletion->timeout_ms *= 2;
+        deletion->slow_count++;
         deletion->state = DELETION_WAITING;
         return;
     }
@@ -649,6 +655,22 @@ static void show_status(const struct task *task, struct task_status *status)
     status->expiry = ((const struct expiry *)task)->status;
 }
 
+static void check(const struct task *task)
+{
+    const struct expiry *expiry = (const struct expiry *)task;
+    CHECK(expiry->end_index <= DELETE_COUNT_MAX);
+    CHECK(expiry->end_index == 0 || expiry->deletions[expiry->end_index - 1].state != DELETION_FREE);
+    for (unsigned i = 0; i < expiry->end_index; i++) {
+        const struct deletion *deletion = &expiry->deletions[i];
+        const bool is_used = deletion->state != DELETION_FREE;
+        /* A free place holds nothing, because plan() overwrites it. */
+        CHECK(is_used == (deletion->key.owner != NULL));
+        CHECK(!deletion->cleanup.op || (is_used && deletion->is_intent));
+        CHECK(!deletion->collection || (deletion->state == DELETION_WAITING && is_collector(expiry)));
+        CHECK(deletion->state != DELETION_RUNNING || !deletion->is_intent || deletion->cleanup.op);
+    }
+}
+
 const struct task_type expiry_task = {
     .name = "expiry",
     .state_bytes = sizeof(struct expiry),
@@ -660,6 +682,7 @@ const struct task_type expiry_task = {
     .step = step,
     .done = take_outcome,
     .status = show_status,
+    .check = check,
 };
 
 const struct task_type collector_task = {
@@ -672,4 +695,5 @@ const struct task_type collector_task = {
     .read = read_timers,
     .step = step,
     .done = take_outcome,
+    .check = check,
 };

@@ -2,6 +2,7 @@
  * The task that keeps two copies of the map alike: the host's stored one, and that of the engine that all tasks use. So
  * a map that any task reads or writes is stored, and greetings spread it from there (server/replica/map_sync.h).
  */
+#include "core/check.h"
 #include "server/replica/map_sync.h"
 #include "server/tasks/task.h"
 
@@ -48,10 +49,18 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
     task_wake_at(task, relay->again_ns);
 }
 
+static void check(const struct task *task)
+{
+    const struct map_relay *relay = (const struct map_relay *)task;
+    /* Every note has a time at which it is repeated. */
+    CHECK((relay->noted_serial != 0) == (relay->again_ns != 0));
+}
+
 const struct task_type map_relay_task = {
     .name = "copy of the map",
     .state_bytes = sizeof(struct map_relay),
     .fini = fini,
     .load = load,
     .step = step,
+    .check = check,
 };

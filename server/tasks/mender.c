@@ -765,6 +765,21 @@ static void fill_status(const struct task *task, struct task_status *status)
     }
 }
 
+static void check(const struct task *task)
+{
+    const struct mender *mender = (const struct mender *)task;
+    uint64_t repair_count = 0;
+    unsigned survey_count = 0;
+    for (unsigned i = 0; i < mender->active_count; i++) {
+        const struct ward *ward = mender->active[i];
+        CHECK(ward->is_active && (!ward->is_serving_ask || ward->survey.state != SURVEY_OFF));
+        repair_count += total_of(ward->repair_counts);
+        survey_count += ward->survey.state != SURVEY_OFF;
+    }
+    /* Only an active ward gives its places back. */
+    CHECK(repair_count == mender->repairs.count && survey_count == mender->surveys.count);
+}
+
 const struct task_type repair_task = {
     .name = "repair",
     .state_bytes = sizeof(struct mender),
@@ -776,4 +791,5 @@ const struct task_type repair_task = {
     .step = step,
     .done = take_outcome,
     .status = fill_status,
+    .check = check,
 };

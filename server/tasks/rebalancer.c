@@ -6,6 +6,7 @@
  * that have left and pools that were deleted out of the map.
  */
 #include "client/map/job.h"
+#include "core/check.h"
 #include "core/map_pools.h"
 #include "core/time_units.h"
 #include "server/tasks/shard_moves.h"
@@ -303,6 +304,15 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     }
 }
 
+static void check(const struct task *task)
+{
+    const struct rebalancer *self = (const struct rebalancer *)task;
+    /* It watches only earlier members, and announces work only while it acts. */
+    CHECK(self->rank > 0 ? self->watched < (unsigned)self->rank : self->greeting_id == 0);
+    CHECK(self->begun_ns == 0 || self->active_ns != 0);
+    shard_moves_check(&self->moves);
+}
+
 const struct task_type rebalancer_task = {
     .name = "rebalancer",
     .state_bytes = sizeof(struct rebalancer),
@@ -312,4 +322,5 @@ const struct task_type rebalancer_task = {
     .step = step,
     .done = take_outcome,
     .status = show_status,
+    .check = check,
 };

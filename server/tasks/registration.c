@@ -4,6 +4,7 @@
  * answer"). All members of a pool may lose their disks, so the task also asks the hosts outside the pool.
  */
 #include "server/replica/registration.h"
+#include "core/check.h"
 #include "server/tasks/config_poll.h"
 #include "server/tasks/places.h"
 
@@ -355,6 +356,20 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     job->again_ns = now_ns + TASK_RETRY_NS;
 }
 
+static void check(const struct task *task)
+{
+    const struct registrations *all = (const struct registrations *)task;
+    unsigned asking_count = 0;
+    for (const struct job *job = all->first; job; job = job->next) {
+        CHECK(!job->next || job->config.slot < job->next->config.slot);
+        /* Only the hosts outside a pool may remember a lost directory. */
+        CHECK(job->state != JOB_NOTED || (all->has_visited && all->visit_count == 0));
+        asking_count += job->state == JOB_ASKING;
+    }
+    CHECK(asking_count == all->asking.count);
+    CHECK(all->visit_count <= VISIT_COUNT_MAX);
+}
+
 const struct task_type registration_task = {
     .name = "registration",
     .state_bytes = sizeof(struct registrations),
@@ -362,4 +377,5 @@ const struct task_type registration_task = {
     .load = load,
     .step = step,
     .done = take_outcome,
+    .check = check,
 };

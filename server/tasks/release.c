@@ -3,6 +3,7 @@
  * may be the only copy until a quorum of the shard's latest configuration has answered a listing. With LDR that shows
  * only the directories, so the task also reads one value.
  */
+#include "core/check.h"
 #include "core/key_page.h"
 #include "server/tasks/config_poll.h"
 
@@ -186,6 +187,18 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     (void)task_note(task, &(struct request){.kind = MESSAGE_RELEASE, .shard = entry->shard, .config = shard->asked});
 }
 
+static void check(const struct task *task)
+{
+    const struct release *self = (const struct release *)task;
+    unsigned running_count = 0;
+    for (uint32_t i = 0; i < self->shards.count; i++) {
+        const struct kept_shard *shard = self->shards.entries[i].slot;
+        CHECK(shard->id == 0 || !shard->key.owner); /* The outcome may store another key. */
+        running_count += shard->id != 0;
+    }
+    CHECK(running_count == self->running_count && running_count <= RUNNING_COUNT_MAX);
+}
+
 const struct task_type release_task = {
     .name = "release of kept data",
     .state_bytes = sizeof(struct release),
@@ -193,4 +206,5 @@ const struct task_type release_task = {
     .load = load,
     .step = step,
     .done = take_outcome,
+    .check = check,
 };

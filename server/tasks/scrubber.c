@@ -4,6 +4,7 @@
  * it is asked, it begins a scrub at once, also if one is running.
  */
 #include "core/bytes.h"
+#include "core/check.h"
 #include "core/time_units.h"
 #include "server/store/record.h"
 #include "server/tasks/task.h"
@@ -317,6 +318,14 @@ static void fill_status(const struct task *task, struct task_status *status)
     status->scrub.figures = task->is_asked ? asked : *figures;
 }
 
+static void check(const struct task *task)
+{
+    const struct scrubber *scrubber = (const struct scrubber *)task;
+    /* A scrub counts as running until the store shows its end. */
+    CHECK(!scrubber->is_ending || scrubber->figures.is_running);
+    CHECK(scrubber->after_bytes <= sizeof scrubber->after);
+}
+
 const struct task_type scrub_task = {
     .name = "scrub",
     .state_bytes = sizeof(struct scrubber),
@@ -326,4 +335,5 @@ const struct task_type scrub_task = {
     .load = load,
     .read = step,
     .status = fill_status,
+    .check = check,
 };

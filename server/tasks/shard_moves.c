@@ -527,3 +527,22 @@ void shard_moves_take(struct shard_moves *moves, uint64_t now_ns, const struct c
             take_run(moves, now_ns, run, done, work);
     }
 }
+
+/* ---------------------------------------------------------------- invariants */
+
+void shard_moves_check(const struct shard_moves *moves)
+{
+    unsigned run_counts[2] = {0};
+    for (const struct shard_run *run = moves->runs; run < moves->runs + RUN_COUNT_MAX; run++) {
+        if (run->id == 0)
+            continue;
+        /* Also under a later map, a shard has one run at a time. */
+        const struct shard_work *work = shard_table_find(&moves->shards, run->shard);
+        CHECK(!work || work->is_running);
+        run_counts[run->is_change]++;
+    }
+    for (unsigned i = 0; i < 2; i++)
+        CHECK(run_counts[i] == moves->run_counts[i] && run_counts[i] <= MOVES_RUN_COUNT_MAX);
+    CHECK(moves->map || moves->shards.count == 0);
+    CHECK(!moves->may_free_name || moves->is_deleting);
+}

@@ -63,6 +63,8 @@ bool shard_moves_follow(struct shard_moves *moves, struct map *map, uint64_t now
 void shard_moves_step(struct shard_moves *moves, struct client *client, uint64_t now_ns);
 /** Outcomes of other operations are ignored. */
 void shard_moves_take(struct shard_moves *moves, uint64_t now_ns, const struct client_done *done);
+/** Assert the invariants. */
+void shard_moves_check(const struct shard_moves *moves);
 
 /** Greet a host, and hand it the map that is followed. Returns the operation's id; 0: it could not be submitted. */
 uint64_t shard_moves_greet(const struct shard_moves *moves, struct client *client, uint64_t now_ns,

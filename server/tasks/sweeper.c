@@ -1,6 +1,7 @@
 #include "server/tasks/sweeper.h"
 
 #include "client/call/object/hold.h"
+#include "core/check.h"
 #include "core/text/units.h"
 #include "core/time_units.h"
 #include "server/replica/keep.h"
@@ -319,6 +320,20 @@ static void show_status(const struct task *task, struct task_status *status)
     }
 }
 
+static void check(const struct task *task)
+{
+    const struct sweeper *self = (const struct sweeper *)task;
+    for (uint32_t i = 0; i < self->pools.count; i++) {
+        const struct object_pool *pool = pool_at(self, i);
+        const struct sweep *sweep = &pool->sweep;
+        CHECK(!pool->is_joined || self->has_pools);
+        CHECK(!pool->has_put || pool->is_restored);
+        /* A sweep greets the earlier members of a shard before it collects there. */
+        CHECK(sweep->greeting_id == 0 || !sweep->collection);
+        CHECK(sweep->slot > 0 || (sweep->greeting_id == 0 && !sweep->collection));
+    }
+}
+
 const struct task_type sweeper_task = {
     .name = "sweeper",
     .state_bytes = sizeof(struct sweeper),
@@ -329,4 +344,5 @@ const struct task_type sweeper_task = {
     .step = step,
     .done = take_outcome,
     .status = show_status,
+    .check = check,
 };

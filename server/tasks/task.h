@@ -142,6 +142,8 @@ struct task_type {
     void (*done)(struct task *task, uint64_t now_ns, const struct client_done *done);
     /** Fill in its part of the status. */
     void (*status)(const struct task *task, struct task_status *status);
+    /** Assert its invariants. Where CHECK_SLOW is on, this follows each `read`, `step` and `done`: keep it cheap. */
+    void (*check)(const struct task *task);
 };
 
 #define TASK_TYPE(id, type) extern const struct task_type type;

@@ -42,6 +42,16 @@ void tasks_destroy(struct tasks *tasks)
     free(tasks);
 }
 
+static void check_slow(const struct task *task)
+{
+#ifdef AREG_CHECK_SLOW
+    if (task->type->check)
+        task->type->check(task);
+#else
+    (void)task;
+#endif
+}
+
 /* ---------------------------------------------------------------- events */
 
 enum areg_error tasks_load(struct tasks *tasks, enum task_lane lane, const struct task_input *input,
@@ -89,6 +99,7 @@ void tasks_done(uint64_t now_ns, const struct client_done *done)
     struct task *task = done->context;
     task->wake_ns = 0;
     task->type->done(task, now_ns, done);
+    check_slow(task);
 }
 
 /* ---------------------------------------------------------------- steps */
@@ -119,6 +130,7 @@ void tasks_read(struct tasks *tasks, const struct task_turn *turn)
         task->wake_ns = UINT64_MAX;
         TYPES[i]->read(task, turn, txn);
         store_abort(txn);
+        check_slow(task);
     }
 }
 
@@ -131,6 +143,7 @@ void tasks_step(struct tasks *tasks, const struct task_turn *turn, struct client
         if (!TYPES[i]->read)
             task->wake_ns = UINT64_MAX;
         TYPES[i]->step(task, client, turn->now_ns);
+        check_slow(task);
     }
 }
 

@@ -765,6 +765,23 @@ static enum areg_error take_request(struct task *task, uint64_t now_ns, uint64_t
     return task_emit(task, &effect) ? AREG_OK : AREG_ENOMEM;
 }
 
+static void check(const struct task *task)
+{
+    const struct transfers *all = (const struct transfers *)task;
+    unsigned moving_count = 0;
+    unsigned still_count = 0;
+    for (unsigned i = 0; i < all->job_count; i++) {
+        const struct job *job = all->jobs[i];
+        CHECK(job->moving_count == 0 || job->has_page); /* It lends the keys of the moves. */
+        CHECK(job->moving_count > 0 || !job->is_still); /* Only the end of a move lets the job go on. */
+        CHECK(!job->is_listing || !job->ahead.is_there);
+        moving_count += job->moving_count;
+        still_count += job->is_still;
+    }
+    CHECK(moving_count == all->moving_count && still_count == all->still_count);
+    CHECK(all->moving_count_max >= 1 && all->moving_count_max <= TRANSFER_INFLIGHT_MAX);
+}
+
 const struct task_type transfer_task = {
     .name = "transfer",
     .state_bytes = sizeof(struct transfers),
@@ -774,4 +791,5 @@ const struct task_type transfer_task = {
     .request = take_request,
     .step = step,
     .done = take_outcome,
+    .check = check,
 };

@@ -3,6 +3,7 @@
  * (docs/internals/protocol.md, "Limited roles"). It stores only what it has read from hosts, never anything from a
  * request.
  */
+#include "core/check.h"
 #include "core/plant.h"
 #include "server/tasks/places.h"
 #include "server/tasks/task.h"
@@ -225,6 +226,21 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
     slice_unref(&value);
 }
 
+static void check(const struct task *task)
+{
+    const struct proxy *proxy = (const struct proxy *)task;
+    unsigned used_count = 0;
+    uint64_t running_bytes = 0;
+    for (unsigned i = 0; i < ITEM_COUNT && proxy->used_count > 0; i++) {
+        const struct settle_item *item = &proxy->items[i];
+        CHECK(item->charged_bytes == 0 || item->state == SETTLE_RUNNING);
+        CHECK(!item->value.owner || item->state == SETTLE_ANSWERED);
+        used_count += item->state != SETTLE_FREE;
+        running_bytes += item->charged_bytes;
+    }
+    CHECK(used_count == proxy->used_count && running_bytes == proxy->running_bytes);
+}
+
 const struct task_type write_back_task = {
     .name = "write-back proxy",
     .state_bytes = sizeof(struct proxy),
@@ -234,4 +250,5 @@ const struct task_type write_back_task = {
     .request = take_request,
     .step = step,
     .done = take_outcome,
+    .check = check,
 };
