@@ -44,7 +44,7 @@ static bool begin_write(struct writes *writes, struct write *write, const struct
                    .expected_tag = base ? *base : TAG_ZERO,
                    .tag_floor = record->tag,
                    .ttl_ms = PLANTED(PLANT_IMPORT_DROPS_TTL) ? 0 : record->ttl_ms,
-                   .needs_transactional = record->ttl_ms > 0},
+                   .least_pool = record->ttl_ms > 0 ? POOL_TRANSACTIONAL : POOL_PLAIN},
     };
     if ((record->flags & EXPORT_DECIDED) && !PLANTED(PLANT_IMPORT_WITHOUT_GAP))
         op.access.tag_floor.z = writes_above_tokens(writes, record->tag);
@@ -165,7 +165,7 @@ static void warn_of_plain_pool(struct writes *writes, struct slice key)
         return;
     /* The engine's refusal names the command that fits the pool's current code. */
     __attribute__((cleanup(access_clear))) struct access probe = {0};
-    const struct client_op stat = {.kind = CLIENT_STAT, .key = key, .access.needs_decided = true};
+    const struct client_op stat = {.kind = CLIENT_STAT, .key = key, .access.least_pool = POOL_DECIDED};
     if (access_run(backup, &probe, stat) && probe.error == AREG_EINVAL)
         backup_problem(backup, problem_of_key(AREG_PROBLEM_PLAIN_POOL, key),
                        "locks, queues, counters and logs of the export do not work in the plain pool %s: %s",

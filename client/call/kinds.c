@@ -11,6 +11,18 @@
 #define BAD_KEY_TEXT "a key must have 1..1024 bytes"
 #define NO_TTL_TEXT "only a put, a create, an update and an increment take ttl_ms; a lease takes lease_ms"
 
+static const struct call_fault no_fault = {AREG_OK, NULL};
+
+static struct call_fault invalid(const char *detail)
+{
+    return (struct call_fault){AREG_EINVAL, detail};
+}
+
+static struct call_fault too_big(const char *detail)
+{
+    return (struct call_fault){AREG_ETOOBIG, detail};
+}
+
 static bool has_key(const struct areg_call_request *request)
 {
     return request->key && key_is_valid(slice_borrow(request->key, request->key_bytes));
@@ -22,36 +34,36 @@ static bool is_ttl_too_long(const struct areg_call_request *request)
 }
 
 /* Logs need only this, because they check their names and records themselves. */
-static const char *check_options(const struct areg_call_request *request)
+static struct call_fault check_options(const struct areg_call_request *request)
 {
     if (request->base && !call_has(request->kind, CALL_TAKES_BASE))
-        return "this call chooses its own base: options->base must be NULL";
+        return invalid("this call chooses its own base: options->base must be NULL");
     if (request->delay_ms == AREG_FOREVER)
-        return "a job can be delayed by up to 49 days";
+        return invalid("a job can be delayed by up to 49 days");
     if (request->ttl_ms > 0 && !call_has(request->kind, CALL_TAKES_TTL))
-        return NO_TTL_TEXT;
+        return invalid(NO_TTL_TEXT);
     if (is_ttl_too_long(request))
-        return "a TTL must be between 1 ms and 100 years; to keep a key for ever, write it without a TTL";
-    return NULL;
+        return invalid("a TTL must be between 1 ms and 100 years; to keep a key for ever, write it without a TTL");
+    return no_fault;
 }
 
-static const char *check_key(const struct areg_call_request *request)
+static struct call_fault check_key(const struct areg_call_request *request)
 {
-    return has_key(request) ? check_options(request) : BAD_KEY_TEXT;
+    return has_key(request) ? check_options(request) : invalid(BAD_KEY_TEXT);
 }
 
-static const char *check_wait_change(const struct areg_call_request *request)
+static struct call_fault check_wait_change(const struct areg_call_request *request)
 {
-    return has_key(request) ? NULL : BAD_KEY_TEXT;
+    return has_key(request) ? no_fault : invalid(BAD_KEY_TEXT);
 }
 
-static const char *check_watch(const struct areg_call_request *request)
+static struct call_fault check_watch(const struct areg_call_request *request)
 {
     if (!(request->flags & AREG_CALL_PREFIX))
         return check_wait_change(request);
     if (request->base)
-        return "only a watch of one key can begin after a tag";
-    return has_key(request) || request->key_bytes == 0 ? NULL : "a prefix must have 0..1024 bytes";
+        return invalid("only a watch of one key can begin after a tag");
+    return has_key(request) || request->key_bytes == 0 ? no_fault : invalid("a prefix must have 0..1024 bytes");
 }
 
 /* The next page starts at the last key and a zero byte, also after a key of the greatest length. */
@@ -61,77 +73,103 @@ static bool is_start(struct slice start)
            (start.at && start.bytes == AREG_KEY_BYTES_MAX + 1 && start.at[AREG_KEY_BYTES_MAX] == 0);
 }
 
-static const char *check_listing(const struct areg_call_request *request)
+static struct call_fault check_listing(const struct areg_call_request *request)
 {
     if (!has_key(request) && request->key_bytes > 0)
-        return "a prefix must have 0..1024 bytes";
+        return invalid("a prefix must have 0..1024 bytes");
     if (!is_start(slice_borrow(request->data, request->data_bytes)))
-        return "the key at which a listing starts must have 0..1024 bytes; a zero byte may follow";
+        return invalid("the key at which a listing starts must have 0..1024 bytes; a zero byte may follow");
     return check_options(request);
 }
 
-static const char *check_fenced_put(const struct areg_call_request *request)
+static struct call_fault check_fenced_put(const struct areg_call_request *request)
 {
-    const char *fault = check_key(request);
-    return !fault && request->token == 0 ? "a fenced write needs the token of a lock or a job" : fault;
+    const struct call_fault fault = check_key(request);
+    if (fault.error)
+        return fault;
+    if (request->token == 0)
+        return invalid("a fenced write needs the token of a lock or a job");
+    if (request->data_bytes > AREG_FENCED_BYTES_MAX)
+        return too_big("a fenced value can have at most 16 MiB minus 32 bytes");
+    return no_fault;
 }
 
-static const char *check_lease(const struct areg_call_request *request)
+static struct call_fault check_lease(const struct areg_call_request *request)
 {
-    const char *fault = check_key(request);
-    if (fault)
+    const struct call_fault fault = check_key(request);
+    if (fault.error)
         return fault;
     if (request->lease_ms == AREG_FOREVER)
-        return "a lease can last up to 49 days; to keep a key for ever, create it without a TTL";
-    return call_has(request->kind, CALL_TAKES_BASE) && !request->base ? "the tag of the lease is missing" : NULL;
+        return invalid("a lease can last up to 49 days; to keep a key for ever, create it without a TTL");
+    if (call_has(request->kind, CALL_TAKES_BASE) && !request->base)
+        return invalid("the tag of the lease is missing");
+    return no_fault;
 }
 
-static const char *check_long_push(const struct areg_call_request *request)
+static struct call_fault check_push(const struct areg_call_request *request)
+{
+    const struct call_fault fault = check_key(request);
+    if (!fault.error && request->data_bytes > AREG_JOB_BYTES_MAX)
+        return too_big("a job can have at most 64 KiB; store the data, and push its key");
+    return fault;
+}
+
+static struct call_fault check_long_push(const struct areg_call_request *request)
 {
     if (!has_key(request) || request->key_bytes > AREG_LOG_NAME_BYTES_MAX ||
         memchr(request->key, 0, request->key_bytes))
-        return "the key of a long queue must have 1..960 bytes, none of them zero";
-    return check_options(request);
+        return invalid("the key of a long queue must have 1..960 bytes, none of them zero");
+    return check_push(request);
 }
 
-static const char *check_append(const struct areg_call_request *request)
+static struct call_fault check_append(const struct areg_call_request *request)
 {
     if (request->tag != 0 && !request->after)
-        return "the option `tag` needs `after`; to tag a record, set its `tags`";
+        return invalid("the option `tag` needs `after`; to tag a record, set its `tags`");
     return check_options(request);
 }
 
-static const char *check_txn(const struct areg_call_request *request)
+static struct call_fault check_txn(const struct areg_call_request *request)
 {
     if ((request->txn == NULL) != (request->kind == AREG_CALL_TRANSACT))
-        return "a read, a condition and a commit need `txn`; AREG_CALL_TRANSACT begins its own";
+        return invalid("a read, a condition and a commit need `txn`; AREG_CALL_TRANSACT begins its own");
     if (request->base && !call_has(request->kind, CALL_TAKES_BASE))
-        return "a transaction takes conditions through areg_txn_expect(): `base` must be NULL";
+        return invalid("a transaction takes conditions through areg_txn_expect(): `base` must be NULL");
     if (!has_key(request) && (request->key_bytes > 0 || request->kind == AREG_CALL_TXN_EXPECT))
-        return BAD_KEY_TEXT;
-    return NULL;
+        return invalid(BAD_KEY_TEXT);
+    return no_fault;
 }
 
-static const char *check_txn_read(const struct areg_call_request *request)
+static struct call_fault check_txn_read(const struct areg_call_request *request)
 {
-    const char *fault = check_txn(request);
-    for (size_t i = 0; !fault && request->kind == AREG_CALL_TXN_GET && i < request->key_count; i++)
+    const struct call_fault fault = check_txn(request);
+    for (size_t i = 0; !fault.error && request->kind == AREG_CALL_TXN_GET && i < request->key_count; i++)
         if (!request->keys || !request->keys[i].key ||
             !key_is_valid(slice_borrow(request->keys[i].key, request->keys[i].key_bytes)))
-            return BAD_KEY_TEXT;
-    return !fault && request->ttl_ms > 0 ? NO_TTL_TEXT : fault;
+            return invalid(BAD_KEY_TEXT);
+    return !fault.error && request->ttl_ms > 0 ? invalid(NO_TTL_TEXT) : fault;
 }
 
-static const char *check_commit(const struct areg_call_request *request)
+static struct call_fault check_txn_get(const struct areg_call_request *request)
 {
-    const char *fault = check_txn(request);
-    return !fault && is_ttl_too_long(request) ? "keep must be at most 100 years: a request key always expires" : fault;
+    const struct call_fault fault = check_txn_read(request);
+    if (!fault.error && request->key_count > AREG_TXN_KEYS_MAX)
+        return too_big("a transaction may use at most 128 keys; split it");
+    return fault;
 }
 
-static const char *refuse_unknown(const struct areg_call_request *request)
+static struct call_fault check_commit(const struct areg_call_request *request)
+{
+    const struct call_fault fault = check_txn(request);
+    if (!fault.error && is_ttl_too_long(request))
+        return invalid("keep must be at most 100 years: a request key always expires");
+    return fault;
+}
+
+static struct call_fault refuse_unknown(const struct areg_call_request *request)
 {
     (void)request;
-    return "this kind of call needs a later release of the library";
+    return invalid("this kind of call needs a later release of the library");
 }
 
 /* ---------------------------------------------------------------- families */
@@ -198,7 +236,7 @@ static const struct call_kind kinds[] = {
                               CALL_TAKES_BASE | CALL_KEEPS},
     [AREG_CALL_LEASE_RELEASE] = {"lease release", &leases, check_lease, update_begin, LEASE_END, CALL_TAKES_BASE},
 
-    [AREG_CALL_QUEUE_PUSH] = {"queue push", &queues, check_key, update_begin, LEASE_NONE, 0},
+    [AREG_CALL_QUEUE_PUSH] = {"queue push", &queues, check_push, update_begin, LEASE_NONE, 0},
     [AREG_CALL_QUEUE_PUSH_LONG] = {"queue push long", &queues, check_long_push, update_begin, LEASE_NONE, 0},
     [AREG_CALL_QUEUE_TAKE] = {"queue take", &queues, check_key, update_begin, LEASE_OBTAIN, CALL_WAITS},
     [AREG_CALL_QUEUE_RENEW] = {"queue renew", &queues, check_key, update_begin, LEASE_RENEW, 0},
@@ -218,7 +256,7 @@ static const struct call_kind kinds[] = {
     [AREG_CALL_LOG_TRIM] = {"log trim", &logs, check_options, logs_begin, LEASE_NONE, 0},
 
     [AREG_CALL_TRANSACT] = {"transact", &transactions, check_commit, transact_begin, LEASE_NONE, 0},
-    [AREG_CALL_TXN_GET] = {"txn get", &transactions, check_txn_read, transact_begin, LEASE_NONE, 0},
+    [AREG_CALL_TXN_GET] = {"txn get", &transactions, check_txn_get, transact_begin, LEASE_NONE, 0},
     [AREG_CALL_TXN_EXPECT] = {"txn expect", &transactions, check_txn_read, transact_begin, LEASE_NONE, CALL_TAKES_BASE},
     [AREG_CALL_TXN_COMMIT] = {"txn commit", &transactions, check_commit, transact_begin, LEASE_NONE, 0},
 

@@ -42,11 +42,17 @@ enum call_trait {
     CALL_IN_PARTS = 1 << 7,    /* it is about one upload in parts */
 };
 
+/** What is wrong with a request. */
+struct call_fault {
+    enum areg_error error; /* AREG_OK: nothing */
+    const char *detail;    /* static */
+};
+
 struct call_kind {
     const char *name;
     const struct call_family *family;
-    /** Returns what is wrong with a request, or NULL. Without this function, the family's `init` checks it. */
-    const char *(*check)(const struct areg_call_request *request);
+    /** Without this function, the family's `init` checks the request. */
+    struct call_fault (*check)(const struct areg_call_request *request);
     /** Sets the first step. */
     void (*begin)(struct machine *machine);
     enum lease_action lease;

@@ -36,9 +36,9 @@ static void set_step(struct machine *machine, enum machine_step_kind kind, uint6
 void machine_submit(struct machine *machine, struct client_op op, machine_then_fn *then)
 {
     op.deadline_ns = u64_max(op.deadline_ns, machine->deadline_ns);
-    const enum pool_kind pool = machine->kind->family->pool;
-    op.access.needs_decided = pool == POOL_DECIDED || pool == POOL_TRANSACTIONAL;
-    op.access.needs_transactional |= pool == POOL_TRANSACTIONAL || machine->request.ttl_ms > 0;
+    const enum pool_kind pool = machine->request.ttl_ms > 0 ? POOL_TRANSACTIONAL : machine->kind->family->pool;
+    if (pool > op.access.least_pool && pool != POOL_OBJECTS) /* `is_of_object` asks for an object pool. */
+        op.access.least_pool = pool;
     op.stall_ns = machine->kind->traits & CALL_SHARES_LINK ? (uint64_t)machine->request.timeout_ms * MS : 0;
     machine->step.op = op;
     machine->submitted = NULL;
@@ -221,6 +221,7 @@ void machine_continue(struct machine *machine, struct machine_time time, enum ar
 {
     CHECK(machine->step.kind == MACHINE_PAUSE);
     take(machine, time, &(struct machine_outcome){.detail = "", .change = change, .value = value});
+    runner_check(&machine->runner);
 }
 
 bool machine_cancel(struct machine *machine, struct machine_time time)
@@ -232,6 +233,7 @@ bool machine_cancel(struct machine *machine, struct machine_time time)
     if (machine_has_lease(machine))
         lease_give_back(machine);
     settle(machine);
+    runner_check(&machine->runner);
     return machine->step.kind == MACHINE_AWAIT && !outlasts_cancel(machine);
 }
 
@@ -360,16 +362,11 @@ void single_op_begin(struct machine *machine)
 
 /* ---------------------------------------------------------------- beginning and end */
 
-static enum areg_error check_data(struct machine *machine)
+static enum areg_error check_request(struct machine *machine, const struct areg_call_request *request)
 {
-    const struct areg_call_request *request = &machine->request;
-    const bool is_push = request->kind == AREG_CALL_QUEUE_PUSH || request->kind == AREG_CALL_QUEUE_PUSH_LONG;
-    if (is_push && request->data_bytes > AREG_JOB_BYTES_MAX)
-        return machine_detail(machine, AREG_ETOOBIG, "a job can have at most 64 KiB; store the data, and push its key");
-    if (request->kind == AREG_CALL_FENCED_PUT && request->data_bytes > AREG_FENCED_BYTES_MAX)
-        return machine_detail(machine, AREG_ETOOBIG, "a fenced value can have at most 16 MiB minus 32 bytes");
-    if (request->kind == AREG_CALL_TXN_GET && request->key_count > AREG_TXN_KEYS_MAX)
-        return machine_detail(machine, AREG_ETOOBIG, "a transaction may use at most 128 keys; split it");
+    const struct call_fault fault = machine->kind->check ? machine->kind->check(request) : (struct call_fault){0};
+    if (fault.error)
+        return machine_detail(machine, fault.error, fault.detail);
     if (request->data_bytes > AREG_VALUE_BYTES_MAX)
         return machine_detail(machine, AREG_ETOOBIG, "a value can have at most 16 MiB");
     if (!request->data && request->data_bytes > 0)
@@ -398,8 +395,7 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
     if (!call_is_listing(request->kind) && !options->object.only_sweeps)
         machine->runner.pool = (struct shard_range){options->listing.shard_first, options->listing.shard_count};
     const struct call_kind *kind = machine->kind;
-    const char *fault = kind->check ? kind->check(request) : NULL;
-    const enum areg_error error = fault ? machine_detail(machine, AREG_EINVAL, fault) : check_data(machine);
+    const enum areg_error error = check_request(machine, request);
     if (error)
         return error;
     /* The name of a log that is cut here is still too long. */

@@ -291,9 +291,9 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->has_order = false;
     operation->again_ns = UINT64_MAX;
     operation->is_queued = false;
-    operation->needs_decided = access->needs_decided;
-    operation->needs_transactional = access->needs_transactional || access->ttl_ms > 0 || access->is_on_version ||
-                                     access->has_visible_tag || access->intent.timer_ms > 0;
+    const bool uses_attributes =
+        access->ttl_ms > 0 || access->is_on_version || access->has_visible_tag || access->intent.timer_ms > 0;
+    operation->least_pool = uses_attributes ? POOL_TRANSACTIONAL : access->least_pool;
     operation->sees_intents = access->sees_intents || access->is_on_version || access->is_expiry;
     operation->is_of_transaction = operation->sees_intents || access->is_stored;
     operation->outcome.is_of_object = op->is_of_object;

@@ -118,8 +118,7 @@ struct client_access {
     struct tag expected_tag;      /* if conditional: any other tag of the register gives AREG_ESTALE */
     bool is_zero_exact;           /* an `expected_tag` of zero matches no other floor tag (core/floor.h) */
     struct tag tag_floor;         /* PUT, DEL: the new tag is larger than this one */
-    bool needs_decided;           /* AREG_EINVAL unless the key's pool is decided */
-    bool needs_transactional;     /* likewise, unless it is transactional */
+    enum pool_kind least_pool;    /* AREG_EINVAL if the key's pool is of a lower kind; at most POOL_TRANSACTIONAL */
     uint64_t ttl_ms;              /* PUT: the key expires after this time, at most TTL_MS_MAX; 0: never */
     bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
     bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */

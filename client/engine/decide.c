@@ -574,7 +574,7 @@ static void keep_put(struct operation *operation)
 
 static bool needs_other_kind(const struct operation *operation)
 {
-    return operation->needs_transactional && operation->decision.view->config.kind < POOL_TRANSACTIONAL;
+    return operation->least_pool == POOL_TRANSACTIONAL && operation->decision.view->config.kind < POOL_TRANSACTIONAL;
 }
 
 static void end_step(struct client *client, struct operation *operation, uint64_t now_ns)

@@ -254,8 +254,7 @@ struct operation {
     uint64_t deadline_ns;
     uint64_t stall_ns; /* as in struct client_op, like the next one */
     uint64_t due_ns;
-    bool needs_decided;
-    bool needs_transactional;
+    enum pool_kind least_pool;
     bool is_of_transaction;
     bool takes_any_pool;
     bool sees_intents;    /* it does not wait for them */

@@ -424,7 +424,8 @@ static const char *fitting_prefix(const struct cluster *cluster, const struct op
         unsigned bytes = 0;
         while (pool->prefix[bytes] > ' ' && pool->prefix[bytes] <= '~')
             bytes++;
-        const bool fits = pool->kind >= (operation->needs_transactional ? POOL_TRANSACTIONAL : POOL_DECIDED);
+        const bool fits =
+            pool->kind >= (operation->least_pool == POOL_TRANSACTIONAL ? POOL_TRANSACTIONAL : POOL_DECIDED);
         if (fits && bytes > 0 && bytes <= SHOWN_PREFIX_BYTES_MAX && !pool->prefix[bytes])
             return pool->prefix;
     }
@@ -436,7 +437,8 @@ void phase_refuse_pool(struct client *client, struct operation *operation)
     const struct pool *first = cluster_pool_of_shard(client->cluster, operation->shard);
     const char *name = first ? first->name : client->pool.name;
     const char *prefix = client_pool(client) ? NULL : fitting_prefix(client->cluster, operation);
-    const char *lack = operation->needs_transactional ? "its keys cannot expire" : "it has no compare-and-set";
+    const char *lack =
+        operation->least_pool == POOL_TRANSACTIONAL ? "its keys cannot expire" : "it has no compare-and-set";
     char command[SWITCH_COMMAND_BYTES];
     char advice[SHOWN_PREFIX_BYTES_MAX + 48] = "to change that";
     if (prefix)
@@ -459,7 +461,7 @@ static void finish_phase(struct client *client, struct operation *operation, uin
         operation_give_up(client, operation, error);
         return;
     }
-    if ((operation->needs_decided || operation->needs_transactional) && phase == first_phase(operation)) {
+    if (operation->least_pool > POOL_PLAIN && phase == first_phase(operation)) {
         phase_refuse_pool(client, operation);
         return;
     }

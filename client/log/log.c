@@ -272,7 +272,7 @@ static bool shape_next(void *own, struct submission *submission)
     submission->op = (struct client_op){.kind = kinds[step->kind],
                                         .key = step->key,
                                         .access = {.value = step->value,
-                                                   .needs_decided = true,
+                                                   .least_pool = POOL_DECIDED,
                                                    .is_conditional = step->kind == LOG_STEP_PUT,
                                                    .expected_tag = step->base}};
     return true;

@@ -14,15 +14,17 @@ void runner_init(struct runner *runner, const struct machine_shape *shape, void 
 
 void runner_check(const struct runner *runner)
 {
+#ifdef AREG_CHECK_SLOW
     runner->shape->check(runner->machine);
+#else
+    (void)runner;
+#endif
 }
 
 static void end_step(struct runner *runner)
 {
     runner->postponed_ns = 0;
-#ifdef AREG_CHECK_SLOW
     runner_check(runner);
-#endif
 }
 
 /* ---------------------------------------------------------------- submitting */

@@ -80,7 +80,10 @@ void runner_cancel(struct runner *runner, struct client *engine, uint64_t now_ns
 /** The driver has abandoned the running operations: no outcomes will come. */
 void runner_forget(struct runner *runner);
 
-/** Assert the machine's invariants. Where CHECK_SLOW is on, as in the simulator, the runner does so after each step. */
+/**
+ * Assert the machine's invariants where CHECK_SLOW is on, as in the simulator. The runner does so after each step. A
+ * function that changes a machine without the runner ends with this one.
+ */
 void runner_check(const struct runner *runner);
 
 static inline bool runner_is_running(const struct runner *runner, unsigned slot)

@@ -165,7 +165,8 @@ static bool offer(const struct txn_op *op, struct client_op *next, unsigned *slo
         ++*slot;
     *next = operation_of(op, item);
     next->key = item->name;
-    next->access.needs_transactional = next->access.is_stored = true;
+    next->access.least_pool = POOL_TRANSACTIONAL;
+    next->access.is_stored = true;
     next->access.may_trail = op->txn && op->is_settled && item == op->primary && item->action == TXN_APPLY;
     return true;
 }

@@ -267,7 +267,6 @@ static bool take_step(struct sim *sim, struct sim_call *call)
     } else {
         return runner_wake(&machine->runner, engine, time);
     }
-    runner_check(&machine->runner);
     return true;
 }
 

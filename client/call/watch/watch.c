@@ -361,5 +361,6 @@ bool machine_take_news(struct machine *machine, struct machine_time time)
     if (machine->step.kind != MACHINE_SLEEP || !machine->step.takes_news)
         return false;
     machine_resume(machine, time, AREG_OK, "");
+    runner_check(&machine->runner);
     return true;
 }
