@@ -1,10 +1,9 @@
 #include "lab/cluster/local_hosts.h"
 
+#include "client/health/host_status.h"
 #include "core/cli/cluster_file.h"
-#include "core/figures.h"
 #include "core/os/clock.h"
 #include "core/text/append.h"
-#include "core/text/json_reader.h"
 #include "lab/cluster/local_keys.h"
 #include "lab/program.h"
 
@@ -184,8 +183,7 @@ enum areg_error local_hosts_connect(const struct local_cluster *cluster, struct 
 static void count_starting(const struct areg_host_status *host, void *arg)
 {
     unsigned *count = arg;
-    struct json_field figure;
-    *count += !host->is_up || (json_find(host->status, FIGURE_IS_READY, &figure) && figure.kind == JSON_FALSE);
+    *count += !host->is_up || host_status_decode(host->status).is_unready;
 }
 
 static bool all_serve(struct areg_client *handle)

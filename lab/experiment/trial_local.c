@@ -188,9 +188,30 @@ static void follow_autopilot(struct local_trial *run)
     kill_admin(&run->autopilot);
 }
 
+/* The sum over the shards' results. The log of a change has messages, and one line of JSON. */
+static uint64_t moved_bytes_in(const char *log)
+{
+    struct json_field field;
+    const char *line = log;
+    while (!json_find(line, "results", &field)) {
+        line = strchr(line, '\n');
+        if (!line)
+            return 0;
+        line++;
+    }
+    uint64_t sum = 0;
+    struct json_reader results = json_reader_on(field.text, field.text_bytes);
+    while (json_next_element(&results, &field)) {
+        uint64_t bytes;
+        for (struct json_reader result = json_reader_on(field.text, field.text_bytes); json_next(&result, &field);)
+            if (json_name_is(&field, "bytes") && json_get_count(&field, &bytes))
+                sum += bytes;
+    }
+    return sum;
+}
+
 static void end_change(struct local_trial *run)
 {
-    static const char bytes_name[] = "\"bytes\":";
     size_t log_bytes;
     int status = -1;
     struct trial_note *note = &run->result->notes[run->change.note];
@@ -201,9 +222,7 @@ static void end_change(struct local_trial *run)
     note->end_ns = since_begin_ns(run);
     char *text = file_read(run->change.log, SIZE_MAX, &log_bytes);
     const char *said = text ? text : "";
-    const char *bytes = strstr(said, "\"results\":"); /* one for each shard */
-    while (bytes && (bytes = strstr(bytes + 1, bytes_name)))
-        run->moved_bytes += strtoull(bytes + strlen(bytes_name), NULL, 10);
+    run->moved_bytes += moved_bytes_in(said);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
         run->finalized_count++;
     else

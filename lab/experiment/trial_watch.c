@@ -1,9 +1,8 @@
 #include "lab/experiment/trial_watch.h"
 
-#include "core/figures.h"
+#include "client/health/host_status.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "core/text/json_reader.h"
 #include "core/time_units.h"
 #include "lab/cluster/local_hosts.h"
 
@@ -85,14 +84,11 @@ static void *take_windows(void *arg)
 static void add_host(const struct areg_host_status *host, void *arg)
 {
     struct trial_store *store = arg;
-    struct json_field figure;
-    uint64_t fragment_bytes;
-    uint64_t used_bytes;
-    if (!json_find(host->status, FIGURE_FRAGMENT_BYTES, &figure) || !json_get_count(&figure, &fragment_bytes) ||
-        !json_find(host->status, FIGURE_USED_BYTES, &figure) || !json_get_count(&figure, &used_bytes))
+    const struct host_status status = host_status_decode(host->status);
+    if (!status.fragment_bytes.is_known || !status.used_bytes.is_known)
         return;
-    store->used_bytes += used_bytes;
-    store->bytes += fragment_bytes;
+    store->used_bytes += status.used_bytes.value;
+    store->bytes += status.fragment_bytes.value;
     store->answer_count++;
 }
 

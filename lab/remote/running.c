@@ -1,9 +1,9 @@
 #include "lab/remote/running.h"
 
+#include "client/health/host_status.h"
 #include "codec/checksum.h"
 #include "core/cli/file.h"
 #include "core/cluster.h"
-#include "core/figures.h"
 #include "core/text/json_reader.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"
@@ -123,12 +123,12 @@ static enum areg_error choose_pool(const struct testbed *testbed, const char *sa
 static void take_host(const struct areg_host_status *host, void *arg)
 {
     struct trial *trial = arg;
-    struct json_field field;
-    char text[TRIAL_NAME_BYTES];
-    if (json_find(host->status, FIGURE_SYNC, &field) && json_get_string(&field, text, sizeof text))
-        trial->syncs = strcmp(text, "none") != 0;
-    if (json_find(host->status, "security.state", &field) && json_get_string(&field, text, sizeof text))
-        trial->is_secure = strcmp(text, "off") != 0;
+    const struct host_status status = host_status_decode(host->status);
+    if (!status.uptime_s.is_known) /* It has sent no status. */
+        return;
+    trial->syncs = !status.skips_sync;
+    if (status.security.state != SECURITY_OLDER)
+        trial->is_secure = status.security.state != SECURITY_OFF;
 }
 
 enum areg_error running_describe(const struct testbed *testbed, struct trial *trial, char why[WHY_TEXT_BYTES])

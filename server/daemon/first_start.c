@@ -1,11 +1,10 @@
 #include "server/daemon/first_start.h"
 
+#include "client/health/host_status.h"
 #include "client/lib/handle.h"
 #include "client/port/direct.h"
-#include "core/figures.h"
 #include "core/minmax.h"
 #include "core/os/clock.h"
-#include "core/text/json_reader.h"
 #include "server/daemon/readiness.h"
 
 #include <stdlib.h>
@@ -55,20 +54,12 @@ void first_start_destroy(struct first_start *start)
     free(start);
 }
 
-static bool figure_is(const char *status, const char *path, enum json_kind kind)
-{
-    struct json_field figure;
-    return json_find(status, path, &figure) && figure.kind == kind;
-}
-
-/* Releases before 0.2.0 do not report it. */
 static bool is_starting(struct slice payload)
 {
-    char *status = payload.bytes > 0 ? strndup((const char *)payload.at, payload.bytes) : NULL;
-    const bool starts =
-        status && figure_is(status, FIGURE_IS_READY, JSON_FALSE) && !figure_is(status, FIGURE_HAS_LOST_DATA, JSON_TRUE);
-    free(status);
-    return starts;
+    char *json = payload.bytes > 0 ? strndup((const char *)payload.at, payload.bytes) : NULL;
+    const struct host_status status = host_status_decode(json);
+    free(json);
+    return status.is_unready && !status.has_lost_data;
 }
 
 enum round_result { ROUND_ALL_SERVE, ROUND_ONE_STARTS, ROUND_ONE_IS_SILENT, ROUND_ONE_IS_DOWN };
