@@ -157,8 +157,8 @@ static enum areg_error open_store(struct host *host, const struct settings *sett
     char store_why[STORE_WHY_BYTES] = "";
     enum areg_error error = store_lmdb_open(&host->store, &options, store_why);
     if (error == AREG_OK && store_was_upgraded(host->store))
-        log_write(host->log, LOG_INFO, "%s now has format %d; earlier releases refuse it", settings->data,
-                  STORE_FORMAT);
+        log_write(host->log, LOG_INFO, "%s now has format %d; earlier releases refuse it (those before 0.2.0)",
+                  settings->data, STORE_FORMAT);
     if (error == AREG_OK)
         error = store_lmdb_start(host->store);
     if (error != AREG_OK)

@@ -162,8 +162,9 @@ static enum areg_error log_begin(struct lmdb_store *store, const struct index_su
     if (error == AREG_OK)
         error = lmdb_checkpoint(&store->base);
     if (error == AREG_EFULL)
-        snprintf(why, STORE_WHY_BYTES, "%.130s: no room for the log; free 8 MiB on this disk, and start again%s",
-                 store->guard.path, summary->state_offset ? " (the former release still opens the directory)" : "");
+        snprintf(why, STORE_WHY_BYTES, "%.125s: no room for the log; free 8 MiB on this disk, and start again%s",
+                 store->guard.path,
+                 summary->state_offset ? " (the former release still opens the directory: 0.1.0 or 0.0.1)" : "");
     else if (error)
         snprintf(why, STORE_WHY_BYTES, "%.150s: cannot make the log: %s", store->guard.path, error_sentence(error));
     return error;
