@@ -244,16 +244,26 @@ def rule_calls(tree):
 
 # A call that prints or formats, up to the end of its statement.
 PRINTING_CALL = re.compile(r"""\b(?:\w*printf|f?puts|text_append)\((?:"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\])'|[^"';])*;""")
-# In a string of C: the name of a member, without the space that a message has after a colon.
-JSON_NAME = re.compile(r'\\"[\w%.*@/]+\\":(?! |\\n)')
+# What gives JSON away in a string of C.
+JSON_PIECES = [
+    # The name of a member, without the space that a message has after a colon.
+    re.compile(r'\\"[\w%.*@/]+\\":(?! |\\n)'),
+    # With that space: a fixed name, which begins the string or follows a brace or a comma.
+    re.compile(r'(?:(?<!\\)"|[{,]) *\\"\w+\\": '),
+    # A string of nothing but two or more brackets and braces.
+    re.compile(r'(?<!\\)",?(?:[\[\]{}],?){2,}(?:\\n)?"'),
+]
 
 
 def rule_json(tree):
-    """The product prints JSON only with its writer."""
+    """The product prints JSON only with its writer.
+
+    Tests are exempt. Some need malformed JSON, and tests/peers/loadgen is built without areg's sources.
+    """
     for path in filter(tree.folder_of, tree.files(C_NAMES)):
         text = tree.text[path]
         for match in PRINTING_CALL.finditer(text):
-            if JSON_NAME.search(match.group(0)):
+            if any(piece.search(match.group(0)) for piece in JSON_PIECES):
                 yield path, line_of(text, match), "JSON by hand: use core/text/json_writer.h"
 
 
