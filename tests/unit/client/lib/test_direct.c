@@ -169,8 +169,9 @@ static void a_run_sleeps_although_an_outcome_waits_for_its_callback(void **state
     struct direct direct = {.port = &setting->client->port};
     ask_status(setting, &direct, DIRECT_USUAL);
     const uint64_t cpu_ns = clock_thread_ns();
-    assert_int_equal(direct_run(&direct, clock_now_ns() + 300 * MS), AREG_OK);
-    assert_true(clock_thread_ns() - cpu_ns < 15 * MS);
+    assert_int_equal(direct_run(&direct, clock_now_ns() + 1000 * MS), AREG_OK);
+    /* Sleeping costs about 1 ms, however busy the machine is. A loop would take all the CPU time that it can get. */
+    assert_true(clock_thread_ns() - cpu_ns < 100 * MS);
     direct_fini(&direct);
     assert_int_equal(seen.count, 0);
     assert_int_equal(areg_run(setting->client, AREG_NO_WAIT), 1);

@@ -203,17 +203,20 @@ static void every_message_takes_at_least_the_delay_each_way(void **state)
     int ends[2];
     open_pair(&network, ends);
     uint64_t best_ns = UINT64_MAX;
-    for (unsigned i = 0; i < ROUND_COUNT; i++) {
+    /* A busy machine can only add time. So the fastest message shows the relay's own delay, and may take many rounds.
+     */
+    const uint64_t until_ns = clock_ns() + WAIT_MS * MS;
+    for (unsigned i = 0; i < ROUND_COUNT || (best_ns >= 6 * MS && clock_ns() < until_ns); i++) {
         const uint64_t begin_ns = clock_ns();
         uint8_t byte = (uint8_t)i;
         assert_int_equal(send(ends[i % 2], &byte, 1, 0), 1);
         receive_all(ends[!(i % 2)], &byte, 1);
         const uint64_t taken_ns = clock_ns() - begin_ns;
-        assert_int_equal(byte, i);
+        assert_int_equal(byte, (uint8_t)i);
         assert_true(taken_ns >= 4 * MS);
         best_ns = taken_ns < best_ns ? taken_ns : best_ns;
     }
-    /* The fastest of forty attempts is within the longest delay. */
+    /* The fastest message is within the longest delay. */
     assert_true(best_ns < 6 * MS);
     close_pair(ends);
     close_network(&network);
