@@ -1,6 +1,6 @@
 /*
  * The setting `moved`: the addresses at which some hosts are now. They take the place of the addresses in descriptors
- * and in the cluster map. Only an admin sets them: a host that announced its own address could be a copy.
+ * and in the cluster file. Only an admin sets them: a host that announced its own address could be a copy.
  */
 #ifndef CORE_MOVED_H
 #define CORE_MOVED_H

@@ -12,7 +12,7 @@
  * answers, they serve as seeds. False: the client has too many addresses.
  */
 bool client_add_moved(struct client *client, const struct moved *moved, uint64_t now_ns) MUST_USE;
-/** Where the client looks for a host that a descriptor or the cluster map places at `address`. Lent by either. */
+/** Where the client looks for a host that a descriptor or the cluster file places at `address`. Lent by either. */
 const char *client_address_of(const struct client *client, const struct host_id *id, const char *address);
 
 #endif

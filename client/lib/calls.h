@@ -79,7 +79,7 @@ struct handle_call {
     struct areg_client *client;  /* while it is attached */
     struct ring attached;
     struct ring reported;
-    struct ring queued; /* for a turn, a ticket, the cluster map, or the handle's next turn */
+    struct ring queued; /* for a turn, a ticket, the cluster file, or the handle's next turn */
     struct lane *lane;  /* in which it is queued; or NULL */
     size_t timer_place;
     bool is_admitted; /* its lane has chosen it */
@@ -156,7 +156,7 @@ void calls_destroy(struct areg_client *client);
 /* ---------------------------------------------------------------- admission.c */
 
 void admission_init(struct calls *calls);
-/** The cluster map is known: give each shard its lane. */
+/** The cluster file is known: give each shard its lane. */
 void admission_take_cluster(struct calls *calls);
 /** Drop the lanes, because the handle's pool has changed. No call may be attached. */
 void admission_forget_cluster(struct calls *calls);

@@ -12,7 +12,7 @@ struct found_host {
     struct host_id id;
     char address[ADDRESS_BYTES_MAX + 1];
     bool is_member;
-    bool is_spare; /* it is in the cluster map, but in none of its pools */
+    bool is_spare; /* it is in the cluster file, but in none of its pools */
 };
 
 /** The hosts of the map. Without one, every host that was met on the way, once for each of its addresses. */

@@ -1,6 +1,6 @@
 /*
  * The answering half of the messages about configurations: how a host handles them inside a store transaction [ARES,
- * read-config, put-config]. The asking half is config_ask.h.
+ * read-config, put-config]. The asking half is client/dap/config.h.
  *
  * For each configuration that it is a member of, a host stores a link. The link is empty at first, then holds the
  * pending successor, and finally a later finalized configuration, which retires this one. For each shard, the host also

@@ -63,7 +63,7 @@ struct contact {
     struct proof proof;
     uint64_t asked_ns; /* of the first beat since the last reply; 0: none */
     bool has_cluster;
-    struct config_id cluster; /* the digest of its cluster map */
+    struct config_id cluster; /* the digest of its cluster file */
 
     uint64_t unheard_ns;     /* like `asked_ns`, but also of beats that found no connection */
     uint64_t heard_ns;       /* of the last reply; 0: never */

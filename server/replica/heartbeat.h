@@ -3,7 +3,7 @@
  * next contacts in turn, to the witnesses of its commit number, and to those that owe a reply; also at once when
  * something waits for it. So a host's traffic does not grow with the cluster. A beat is one packet with
  *
- *   HELLO  the commit numbers of the fence (fence.h); on a new connection it also asks for the cluster map
+ *   HELLO  the commit numbers of the fence (fence.h); on a new connection it also asks for the cluster file
  *   ALLOW  on a sealed connection: the digest of the allow-list (allow_sync.h)
  *   READ_MAP or WRITE_MAP, if the last reply has shown another copy of the map (map_sync.h)
  *   HINT   for each of a few shards, if the host may have missed their latest configurations
@@ -105,7 +105,7 @@ void heartbeat_take_roll_call(struct heartbeat *heartbeat, uint64_t now_ns, stru
                               const struct request *request, struct reply *reply);
 
 bool heartbeat_has_other_cluster(const struct heartbeat *heartbeat, const struct contact *contact);
-/** Whether most of the hosts that this one reaches, itself included, have another cluster map. */
+/** Whether most of the hosts that this one reaches, itself included, have another cluster file. */
 bool heartbeat_is_outvoted(struct heartbeat *heartbeat);
 
 /** Whether there is something to store that has waited long enough. True again only after a while. */

@@ -34,7 +34,7 @@ struct display {
 static volatile sig_atomic_t caught_signal;
 static struct areg_client *_Atomic open_client;
 
-/* Progress, which also ends the call, is not reported during a wait for the cluster map or for a listing. */
+/* Progress, which also ends the call, is not reported during a wait for the cluster file or for a listing. */
 static void note_signal(int number)
 {
     struct areg_client *client = open_client;

@@ -21,7 +21,7 @@ static void thousands_of_calls_share_few_tickets_and_keep_their_order(void **sta
     enum { CALL_COUNT = 2000, KEY_COUNT = 20 };
     static struct areg_call *calls[CALL_COUNT];
     char key[KEY_BYTES];
-    reopen(16); /* The first calls begin without the cluster map. */
+    reopen(16); /* The first calls begin without the cluster file. */
     for (unsigned i = 0; i < CALL_COUNT; i++) {
         key_of(key, i % 2 ? "b/" : "", i % KEY_COUNT);
         calls[i] = i % 7 ? BEGIN(PUT, key, .data = &i, .data_bytes = sizeof i) : BEGIN(DEL, key);

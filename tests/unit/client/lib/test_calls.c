@@ -168,7 +168,7 @@ static void a_listing_pauses_after_each_batch(void **state)
     assert_batches(RUN(LIST, "b/"), "b/1b/2 ");
     assert_batches(RUN(LIST, "", DATA("b/1")), "b/2cd ");
     assert_batches(RUN(LIST, "none"), "");
-    reopen(0); /* It has no cluster map yet. */
+    reopen(0); /* It has no cluster file yet. */
     assert_batches(RUN(LIST, "a"), "a ");
 }
 

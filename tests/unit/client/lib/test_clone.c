@@ -25,7 +25,7 @@ static void a_clone_works_when_the_seed_and_the_model_are_gone(void **state)
 {
     (void)state;
     open_on_first_host(NULL);
-    replace_by_clone(); /* before it has the cluster map */
+    replace_by_clone(); /* before it has the cluster file */
     put_text(client, "k", "v");
     local_hosts_set_faults(hosts, 0, LOCAL_SILENT);
     replace_by_clone();
