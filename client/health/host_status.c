@@ -2,6 +2,7 @@
 
 #include "core/digest.h"
 #include "core/figures.h"
+#include "core/text/printable.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -339,6 +340,32 @@ bool status_next_heard(struct json_reader *reader, struct heard_peer *peer)
         if (read_peer(&field, peer))
             return true;
     return false;
+}
+
+static bool read_caller(const struct json_field *object, struct keyless_caller *caller)
+{
+    struct json_reader reader = reader_on(object);
+    struct json_field field;
+    uint64_t number;
+    *caller = (struct keyless_caller){0};
+    while (json_next(&reader, &field)) {
+        if (json_name_is(&field, "address") && json_get_string(&field, caller->address, sizeof caller->address))
+            make_printable(caller->address);
+        else if (json_name_is(&field, "connections") && json_get_count(&field, &number) && number <= UINT32_MAX)
+            caller->connection_count = (unsigned)number;
+        else if (json_name_is(&field, "idle_s") && json_get_count(&field, &number) && number <= UINT32_MAX)
+            caller->idle_ms = number * 1000;
+    }
+    return !reader.failed && caller->address[0];
+}
+
+unsigned status_copy_callers(const struct host_status *status, struct keyless_caller callers[OPEN_CALLER_COUNT_MAX])
+{
+    struct json_reader reader = reader_on(&status->security.open_callers);
+    unsigned count = 0;
+    for (struct json_field element; count < OPEN_CALLER_COUNT_MAX && json_next_element(&reader, &element);)
+        count += element.kind == JSON_NESTED && read_caller(&element, &callers[count]);
+    return count;
 }
 
 static bool find_pool(const struct json_field *pools, uint32_t shard_first, struct json_field *entry)

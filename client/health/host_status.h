@@ -149,6 +149,15 @@ struct heard_peer {
 struct json_reader status_heard_reader(const struct host_status *status);
 bool status_next_heard(struct json_reader *reader, struct heard_peer *peer);
 
+/** An address that has connected without a key. */
+struct keyless_caller {
+    char address[ADDRESS_BYTES_MAX + 1];
+    unsigned connection_count; /* at present */
+    uint64_t idle_ms;          /* since its last connection ended; 0 while it has one */
+};
+/** Returns the number of callers. Their addresses are printable. */
+unsigned status_copy_callers(const struct host_status *status, struct keyless_caller callers[OPEN_CALLER_COUNT_MAX]);
+
 /** The host's tombstones in the pool with this first shard. */
 uint64_t status_tombstones_in(const struct host_status *status, uint32_t shard_first);
 /** The sum over all pools, which leaves out retired configurations. */

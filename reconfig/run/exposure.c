@@ -1,8 +1,6 @@
 #include "reconfig/run/exposure.h"
 
 #include "core/minmax.h"
-#include "core/text/json_reader.h"
-#include "core/text/printable.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -55,42 +53,6 @@ void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool
 
 /* ---------------------------------------------------------------- callers without a key */
 
-static bool read_caller(const char *text, size_t text_bytes, struct keyless_caller *caller)
-{
-    struct json_reader reader = json_reader_on(text, text_bytes);
-    struct json_field field;
-    uint64_t number;
-    *caller = (struct keyless_caller){0};
-    while (json_next(&reader, &field)) {
-        if (json_name_is(&field, "address") && json_get_string(&field, caller->address, sizeof caller->address))
-            make_printable(caller->address);
-        else if (json_name_is(&field, "connections") && json_get_count(&field, &number) && number <= UINT32_MAX)
-            caller->connection_count = (unsigned)number;
-        else if (json_name_is(&field, "idle_s") && json_get_count(&field, &number) && number <= UINT32_MAX)
-            caller->idle_ms = number * 1000;
-    }
-    return !reader.failed && caller->address[0];
-}
-
-/* The array holds flat objects, and no address has a brace. Returns the number of callers. */
-static unsigned read_callers(const struct host_asked *host, struct keyless_caller callers[OPEN_CALLER_COUNT_MAX])
-{
-    const struct json_field array = host->status.security.open_callers;
-    unsigned count = 0;
-    if (!array.text)
-        return 0;
-    const char *end = array.text + array.text_bytes;
-    for (const char *at = array.text; count < OPEN_CALLER_COUNT_MAX;) {
-        const char *first = memchr(at, '{', (size_t)(end - at));
-        const char *last = first ? memchr(first, '}', (size_t)(end - first)) : NULL;
-        if (!last)
-            break;
-        at = last + 1;
-        count += read_caller(first, (size_t)(at - first), &callers[count]);
-    }
-    return count;
-}
-
 static int compare_callers(const void *a, const void *b)
 {
     return strverscmp(((const struct keyless_caller *)a)->address, ((const struct keyless_caller *)b)->address);
@@ -105,7 +67,7 @@ struct keyless_caller *keyless_callers_collect(const struct host_asked *hosts, u
     if (!callers)
         return NULL;
     for (unsigned i = 0; i < host_count; i++)
-        read_count += read_callers(&hosts[i], &callers[read_count]);
+        read_count += status_copy_callers(&hosts[i].status, &callers[read_count]);
     qsort(callers, read_count, sizeof *callers, compare_callers);
     for (unsigned i = 0; i < read_count; i++) {
         struct keyless_caller *last = *caller_count > 0 ? &callers[*caller_count - 1] : NULL;

@@ -22,12 +22,6 @@ enum exposure exposure_of(const struct host_asked *hosts, unsigned host_count);
 /** Whether the host's allow-list is unconfirmed, or is not the one that most hosts have. */
 void hosts_find_adrift(const struct host_asked *hosts, unsigned host_count, bool is_adrift[DEALER_COUNT_MAX]);
 
-/** An address that has connected without a key. */
-struct keyless_caller {
-    char address[ADDRESS_BYTES_MAX + 1];
-    unsigned connection_count; /* at present */
-    uint64_t idle_ms;          /* since its last connection ended; 0 while it has one */
-};
 /** The addresses with open connections, summed up over all hosts and sorted; for free(). NULL: out of memory. */
 struct keyless_caller *keyless_callers_collect(const struct host_asked *hosts, unsigned host_count,
                                                unsigned *caller_count);

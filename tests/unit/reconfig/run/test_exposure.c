@@ -81,11 +81,12 @@ static void open_callers_are_summed_up_by_address_and_made_printable(void **stat
     };
     unsigned count;
     struct keyless_caller *callers = keyless_callers_collect(hosts, 4, &count);
-    assert_int_equal(count, 3);
+    assert_int_equal(count, 4);
     assert_string_equal(callers[0].address, "10.0.0.9");
     assert_int_equal(callers[0].idle_ms, 7000);
     assert_int_equal(callers[1].connection_count, 3);
     assert_string_equal(callers[2].address, "x?");
+    assert_string_equal(callers[3].address, "}");
     free(callers);
     hosts_fini(hosts, 4);
 }
