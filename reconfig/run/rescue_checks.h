@@ -1,4 +1,25 @@
-/* Decides which shards a rescue changes, and refuses one that cannot work or would lose data without consent. */
+/*
+ * Decides which shards a rescue changes, and refuses one that cannot work or would lose data without consent.
+ *
+ * A rescue goes on without a quorum, so it can drop acknowledged writes, and a host that is only down looks like a lost
+ * one. For example, rs:5,3 has lost the disks of s4 and s5, and s3 is rebooting. A rescue with only s1 and s2 would
+ * find two fragments of each value, where three are needed. So "rescue s4=s4 s5=s5" is refused while s3 is down.
+ *
+ * A shard is chosen if it has a named member, or if the flags concern it: --force a restored shard, --on-lost one with
+ * lost values. A rescue without names also chooses the pending changes. Each chosen shard then passes these checks:
+ *
+ *     does a member survive? ------------ no --> with a map and consent, create it anew; otherwise pass it over
+ *              | yes
+ *     does each member serve,
+ *     or is it named? ------------------- no --> refused: bring the host back, or name it
+ *              | yes
+ *     do the survivors have all
+ *     acknowledged writes? -------------- no --> refused, unless --force
+ *              | yes
+ *           rescued
+ *
+ * One refusal stops the whole command. The map's own shard is never passed over: without consent, it is a refusal.
+ */
 #ifndef RECONFIG_RUN_RESCUE_CHECKS_H
 #define RECONFIG_RUN_RESCUE_CHECKS_H
 
