@@ -503,7 +503,6 @@ static enum exit_code report(struct rescuer *rescuer)
     const struct admin *admin = rescuer->admin;
     struct runs *results = &rescuer->finishes;
     bool has_changed = rescuer->checks.recreated_count > 0;
-    bool is_left_pending = false; /* A named member has missed the roll call, and has answered for the plan. */
     results->deleted = rescuer->checks.on_lost == ON_LOST_DELETE ? &rescuer->deleted : NULL;
     results->recreated = rescuer->checks.recreated;
     results->recreated_count = rescuer->checks.recreated_count;
@@ -516,34 +515,30 @@ static enum exit_code report(struct rescuer *rescuer)
         if (results->was_interrupted && result->error == AREG_OK && result->shard->current.index == before.index)
             run_skip(result);
         has_changed |= result->shard->current.index != before.index;
-        is_left_pending |= result->error == AREG_OK && result->shard->has_pending;
     }
     if (rescuer->map.draft)
         show_pools(rescuer);
     const struct proposal *proposal = rescuer->proposal.plan_count > 0 ? &rescuer->proposal : NULL;
     const enum exit_code code = runs_report(&rescuer->view.shards, results, proposal);
     const bool was_interrupted = results->was_interrupted || rescuer->changes.was_interrupted;
-    const bool is_unfinished = was_interrupted || is_left_pending;
     if (rescuer->lacks_holds)
         admin_warn(admin, "%s", NO_HOLDS);
     else if (was_interrupted)
         admin_warn(admin, "interrupted; to complete the rescue, repeat the command");
-    else if (is_left_pending)
-        admin_warn(admin, "a change stays pending, because a named host has answered too late; repeat the command");
     if (code)
         return code;
     if (rescuer->deleted.count > 0 && !results->was_interrupted)
         admin_show(admin, "lost registers deleted: %s%zu", rescuer->deleted.has_more ? "more than " : "",
                    rescuer->deleted.count);
-    if (!is_unfinished && has_changed && (rescuer->has_warned_of_force || rescuer->checks.on_lost != ON_LOST_KEEP)) {
+    if (!was_interrupted && has_changed && (rescuer->has_warned_of_force || rescuer->checks.on_lost != ON_LOST_KEEP)) {
         admin_say(admin, "import your last backup before the next export replaces it: docs/operate/backup.md");
         admin_say(admin, "to find logs, queues and objects that have lost a part, run: areg-reconfig scrub");
     }
     if (rescuer->checks.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
-    if (!is_unfinished && !has_changed)
+    if (!was_interrupted && !has_changed)
         admin_show(admin, "nothing is left to rescue");
-    return is_unfinished ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;
+    return was_interrupted ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;
 }
 
 static bool is_map_rescued(const struct runs *runs)

@@ -3,6 +3,9 @@
 #include "client/health/findings.h"
 #include "reconfig/run/rescue_advice.h"
 
+#define RESCUE_NOT_FINISHED                                                                                            \
+    "the rescue is not finished (no data is lost): repeat the command, or see areg-reconfig status"
+
 /* Whether the shard's pending configuration is the one that this run proposed or was completing. */
 static bool is_ours(const struct run *run)
 {
@@ -88,6 +91,10 @@ bool run_is_stuck(const struct run *run)
 struct run_verdict verdict_of(const struct run *run)
 {
     struct run_verdict verdict = verdict_of_change(run);
+    /* For example, a named member has missed the roll call and has answered for the plan, so nothing was planned. */
+    if (run->rescue && run->error == AREG_OK && run->shard->has_pending)
+        return (struct run_verdict){"pending", "a change is still pending", RESCUE_NOT_FINISHED,
+                                    EXIT_CODE_UNKNOWN_OUTCOME};
     if (!run->rescue || run->error == AREG_OK)
         return verdict;
     if (run->needs_force)
@@ -100,7 +107,6 @@ struct run_verdict verdict_of(const struct run *run)
     if (run->error == AREG_ECANCELED)
         verdict.code = EXIT_CODE_UNKNOWN_OUTCOME;
     if (verdict.code == EXIT_CODE_UNKNOWN_OUTCOME || verdict.code == EXIT_CODE_CONFLICT)
-        verdict.consequence = "the rescue is not finished (no data is lost): repeat the command, or see areg-reconfig "
-                              "status";
+        verdict.consequence = RESCUE_NOT_FINISHED;
     return verdict;
 }

@@ -133,6 +133,21 @@ static void other_ends_have_codes_of_their_own(void **state)
     assert_string_equal(verdict_of(&run).outcome, "not_begun");
 }
 
+static void a_rescue_that_leaves_a_change_pending_is_not_finalized_and_blames_no_host(void **state)
+{
+    (void)state;
+    struct shard shard;
+    struct run run = run_in(&shard, RECONFIGURE_LOOKING, AREG_OK);
+    run.rescue = &(struct rescue){0};
+    assert_int_equal(verdict_of(&run).code, EXIT_CODE_OK);
+    shard.has_pending = true;
+    const struct run_verdict verdict = verdict_of(&run);
+    assert_string_equal(verdict.outcome, "pending");
+    assert_string_equal(verdict.reason, "a change is still pending");
+    assert_non_null(strstr(verdict.consequence, "repeat the command"));
+    assert_int_equal(verdict.code, EXIT_CODE_UNKNOWN_OUTCOME);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,6 +158,7 @@ int main(void)
         cmocka_unit_test(a_transfer_that_rests_is_not_said_to_go_on),
         cmocka_unit_test(registers_that_are_stuck_end_like_other_stalls_but_are_not_said_to_be_safe),
         cmocka_unit_test(other_ends_have_codes_of_their_own),
+        cmocka_unit_test(a_rescue_that_leaves_a_change_pending_is_not_finalized_and_blames_no_host),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
