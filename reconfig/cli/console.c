@@ -5,6 +5,7 @@
 #include "net/socket/keyring.h"
 #include "reconfig/cli/plan_cache.h"
 #include "reconfig/cli/print/estimate_print.h"
+#include "reconfig/cli/print/pending_print.h"
 #include "reconfig/cli/print/preview_print.h"
 #include "reconfig/cli/print/print.h"
 #include "reconfig/cli/print/proposal_print.h"
@@ -138,6 +139,13 @@ static void show_event(const struct admin *admin, const struct shard *shard, con
     fflush(stdout);
 }
 
+static void show_transfer(const struct admin *admin, const struct shard *shard, const struct workers *workers)
+{
+    if (!admin->call->flags.json)
+        pending_print_transfer(shard, workers);
+    fflush(stdout);
+}
+
 static void show_deleting(const struct admin *admin, const struct lost_keys *lost, const struct map *map)
 {
     if (!admin->call->flags.json)
@@ -211,6 +219,7 @@ const struct console terminal_console = {
     .show_proposal = show_proposal,
     .show_estimate = show_estimate,
     .show_event = show_event,
+    .show_transfer = show_transfer,
     .show_deleting = show_deleting,
     .show_pool = show_pool,
     .show_report = show_report,

@@ -71,6 +71,13 @@ static void show_event(const struct admin *admin, const struct shard *shard, con
     (void)config;
 }
 
+static void show_transfer(const struct admin *admin, const struct shard *shard, const struct workers *workers)
+{
+    (void)admin;
+    (void)shard;
+    (void)workers;
+}
+
 static void show_deleting(const struct admin *admin, const struct lost_keys *lost, const struct map *map)
 {
     (void)admin;
@@ -157,6 +164,7 @@ const struct console silent_console = {
     .show_proposal = show_proposal,
     .show_estimate = show_estimate,
     .show_event = show_event,
+    .show_transfer = show_transfer,
     .show_deleting = show_deleting,
     .show_pool = show_pool,
     .show_report = show_report,

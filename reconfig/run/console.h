@@ -18,6 +18,7 @@ struct preview;
 struct proposal;
 struct runs;
 struct scrubbing;
+struct workers;
 
 enum { CONSOLE_TEXT_BYTES = 16 << 10, CONSOLE_WHY_BYTES = 512 };
 
@@ -76,6 +77,8 @@ struct console {
     /* A configuration is "pending", "decided" or "finalized". */
     void (*show_event)(const struct admin *admin, const struct shard *shard, const char *event,
                        const struct config *config);
+    /* The answers of one shard's workers to `progress`. */
+    void (*show_transfer)(const struct admin *admin, const struct shard *shard, const struct workers *workers);
     void (*show_deleting)(const struct admin *admin, const struct lost_keys *lost, const struct map *map);
     void (*show_pool)(const struct admin *admin, const struct pool_result *result);
     void (*show_report)(const struct admin *admin, const struct report *report);

@@ -92,14 +92,16 @@ enum exit_code cluster_history_read(struct admin *admin, bool is_brief, struct c
     history->has_configs = !code && !(is_brief && admin_has_map(admin));
     if (history->has_configs)
         code = read_configs(admin, history);
-    if (code)
-        return code;
+    return code;
+}
+
+enum exit_code cluster_history_read_maps(const struct admin *admin, struct cluster_history *history)
+{
     history->has_map = admin_has_map(admin);
     if (history->has_map)
         map_history_read(admin, &history->maps);
-    history->code = history->has_configs && history->shards.unknown_count > 0 ? EXIT_CODE_UNAVAILABLE
-                                                                              : exit_code_of(history->maps.last.error);
-    return EXIT_CODE_OK;
+    return history->has_configs && history->shards.unknown_count > 0 ? EXIT_CODE_UNAVAILABLE
+                                                                     : exit_code_of(history->maps.last.error);
 }
 
 void cluster_history_fini(struct cluster_history *history)

@@ -20,15 +20,19 @@ struct cluster_history {
     struct shard_history lists[2];
     bool has_map;
     struct map_history maps;
-    enum exit_code code; /* of the command: whether all could be read */
 };
 
 /**
- * Call cluster_history_fini() in any case. An incomplete history is no failure.
+ * Read the configurations; missing ones are no failure. Call cluster_history_fini() in any case.
  *
- * @is_brief  If the cluster has a map, read only the maps.
+ * @is_brief  If the cluster has a map, read none.
  */
 enum exit_code cluster_history_read(struct admin *admin, bool is_brief, struct cluster_history *history) MUST_USE;
+/**
+ * Then read the maps. That takes a round for each, so the caller can show the configurations first.
+ * Returns the command's exit code: whether the whole history could be read.
+ */
+enum exit_code cluster_history_read_maps(const struct admin *admin, struct cluster_history *history) MUST_USE;
 void cluster_history_fini(struct cluster_history *history);
 
 /** Decode the shard at this position into one of `lists`. */

@@ -73,8 +73,10 @@ static enum exit_code ask_transfers(const struct admin *admin, struct pending_pr
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         struct pending_transfer *transfer = &progress->transfers[progress->transfer_count];
         transfer->shard = shard;
-        if (pending_is_in(shard) && workers_ask(admin, shard, &transfer->workers) == AREG_OK)
-            progress->transfer_count++;
+        if (!pending_is_in(shard) || workers_ask(admin, shard, &transfer->workers) != AREG_OK)
+            continue;
+        admin->console->show_transfer(admin, shard, &transfer->workers);
+        progress->transfer_count++;
     }
     return EXIT_CODE_OK;
 }

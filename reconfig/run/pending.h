@@ -30,7 +30,10 @@ struct pending_progress {
     struct follow follow; /* with a map: all that is left to do, and its obstacles */
 };
 
-/** Call pending_drop_progress() in any case. */
+/**
+ * A silent host delays every shard, so the console gets each transfer as soon as its workers have answered.
+ * Call pending_drop_progress() in any case.
+ */
 enum exit_code pending_take_progress(struct admin *admin, struct pending_progress *progress) MUST_USE;
 void pending_drop_progress(struct pending_progress *progress);
 

@@ -88,17 +88,17 @@ static void print_history_json(const struct admin *admin, struct cluster_history
     json_end_document(&json);
 }
 
-static void show(const struct admin *admin, struct cluster_history *history)
+static enum exit_code show(const struct admin *admin, struct cluster_history *history)
 {
     const struct call *call = admin->call;
-    if (call->flags.json) {
+    if (!call->flags.json && history->has_configs)
+        print_history(admin, &history->past, &history->lists[0], &history->lists[1]);
+    fflush(stdout);
+    const enum exit_code code = cluster_history_read_maps(admin, history);
+    if (call->flags.json)
         print_history_json(admin, history);
-    } else {
-        if (history->has_configs)
-            print_history(admin, &history->past, &history->lists[0], &history->lists[1]);
-        if (history->has_map)
-            map_history_print(&history->maps, NULL);
-    }
+    else if (history->has_map)
+        map_history_print(&history->maps, NULL);
     if (history->maps.last.error)
         call_warn(call, "cannot read the maps: %s; for the next step, run: areg-reconfig status",
                   history->maps.last.detail);
@@ -106,6 +106,7 @@ static void show(const struct admin *admin, struct cluster_history *history)
     if (unknown_count > 0)
         call_say(call, "%u shard%s without a quorum: the current configuration is unknown there", unknown_count,
                  unknown_count == 1 ? "" : "s");
+    return code;
 }
 
 static enum exit_code run_history(struct call *call)
@@ -118,10 +119,8 @@ static enum exit_code run_history(struct call *call)
     if (call->word_count > 0)
         admin->pool_name = call->words[0];
     code = cluster_history_read(admin, !call->flags.json && !call->flags.verbose, &history);
-    if (!code) {
-        show(admin, &history);
-        code = history.code;
-    }
+    if (!code)
+        code = show(admin, &history);
     cluster_history_fini(&history);
     return code;
 }

@@ -24,7 +24,7 @@ static void print_worker_pace(const struct transfer_progress *progress)
         printf(", at most %s/s", units_print_bytes(progress->bytes_per_s, rate));
 }
 
-static void print_shard(const struct shard *shard, const struct workers *workers)
+void pending_print_transfer(const struct shard *shard, const struct workers *workers)
 {
     char bytes[UNITS_TEXT_BYTES];
     printf("%s: ", shard_name(shard).text);
@@ -84,8 +84,6 @@ static void print_pools(const struct follow *follow, const struct call *call)
 
 void pending_print(const struct pending_progress *progress, const struct call *call)
 {
-    for (unsigned i = 0; i < progress->transfer_count; i++)
-        print_shard(progress->transfers[i].shard, &progress->transfers[i].workers);
     if (progress->has_map)
         print_pools(&progress->follow, call);
     else if (progress->transfer_count == 0 && progress->code == EXIT_CODE_OK)

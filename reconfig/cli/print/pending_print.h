@@ -5,7 +5,10 @@
 #include "client/cli/program.h"
 #include "reconfig/run/pending.h"
 
+/** As text: each transfer when it arrives, and then the rest. */
+void pending_print_transfer(const struct shard *shard, const struct workers *workers);
 void pending_print(const struct pending_progress *progress, const struct call *call);
+/** As JSON: the whole result. */
 void pending_print_json(const struct pending_progress *progress, const struct call *call);
 
 /** After a command that has set `pace` on all workers. */

@@ -107,6 +107,21 @@ class HostsThatDie(unittest.TestCase):
             load.wait_for_progress()
             load.end()
 
+    def test_progress_shows_a_shard_before_it_waits_for_a_silent_host_in_the_next(self):
+        shard_count = 8
+        with harness.Cluster(3, "repl:3", "progress", shards=shard_count, sync="none") as cluster:
+            cluster.bench("--keys", 400, "--value", "16KiB", "--ops", 1)
+            admin = cluster.reconfig_begin("apply", "replace", "s3", *cluster.add_hosts("s4"), "--rate", "1 kB/s")
+            harness.wait_until(lambda: cluster.reconfig("progress").stdout.count(b" -> ") == shard_count, 60,
+                               "all shards are pending")
+            admin.kill()
+            cluster.pause("s4")
+            progress = cluster.reconfig_begin("progress", "--timeout", "5m")
+            self.assertIn(b" -> ", harness.next_line(progress.stdout))
+            progress.kill()
+            self.assertLess(harness.finish(progress, 30).stdout.count(b" -> "), shard_count - 1)
+            cluster.kill("s4")
+
     def test_a_minority_of_the_new_hosts_does_not_hold_it_up(self):
         with harness.Cluster(name="one-dies") as cluster:
             load = harness.Load(cluster, KEYS)
