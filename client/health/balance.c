@@ -29,8 +29,7 @@ bool host_is_obstacle(const struct map *map, unsigned position, const struct clu
                      : "%s does not answer: start it, or run: areg-reconfig apply replace %s NEW@ADDRESS",
                  id, id);
     else if (!asked->hello.knows_maps)
-        snprintf(why, room,
-                 "%s runs an older release (before 0.2.0), which has no map: upgrade it, and keep its directory", id);
+        snprintf(why, room, HOST_NO_MAP_FORMAT, id);
     else if (asked->status.is_fenced || asked->facts.is_stalled || host_is_foreign(asked, map->cluster))
         snprintf(why, room, "%s does not serve: see its log, and areg-reconfig status", id);
     else if (host->incarnation ? host->incarnation != asked->hello.incarnation : asked->status.has_lost_data)

@@ -1,5 +1,6 @@
 #include "reconfig/run/proposal.h"
 
+#include "client/health/balance.h"
 #include "client/health/findings.h"
 #include "core/address.h"
 #include "core/compaction.h"
@@ -306,7 +307,7 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
         problems_add(problems, EXIT_CODE_UNAVAILABLE, "%s does not answer at %s: start it there, with --join", id,
                      host->address);
     else if (!host->hello.knows_maps)
-        problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_NO_MAP_FORMAT, id);
+        problems_add(problems, EXIT_CODE_REFUSED, HOST_NO_MAP_FORMAT, id);
     else if (host->status.is_fenced)
         problems_add(problems, EXIT_CODE_REFUSED,
                      "%s is fenced, and cannot be a member: start it with an empty directory, and repeat the command",

@@ -75,9 +75,7 @@ void problems_check_newcomer(struct problems *problems, const struct host_asked 
 #define PROPOSAL_LOCAL_FORMAT                                                                                          \
     "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that machine, "    \
     "give its address or name in the network"
-/* Only the words "runs an older release" let a script tell these refusals from others with the same exit code. */
-#define PROPOSAL_NO_MAP_FORMAT                                                                                         \
-    "%s runs an older release (before 0.2.0), which has no map: upgrade it, and keep its directory"
+/* Scripts recognize it like HOST_NO_MAP_FORMAT. */
 #define PROPOSAL_OLDER_FORMAT                                                                                          \
     "%s runs an older release (before 0.2.0), which has no rescue: upgrade it, and keep its directory"
 
