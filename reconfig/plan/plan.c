@@ -3,6 +3,7 @@
 #include "core/check.h"
 #include "core/digest.h"
 #include "core/footprint.h"
+#include "core/map_pools.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -111,6 +112,12 @@ double plan_wanted_holder_bytes(const struct plan *plan)
 
 /* ---------------------------------------------------------------- plan ids */
 
+static void print_id(struct config_id digest, char text[PLAN_ID_TEXT_BYTES])
+{
+    char hex[CONFIG_ID_TEXT_BYTES];
+    snprintf(text, PLAN_ID_TEXT_BYTES, "p-%.10s", config_id_print(digest, hex));
+}
+
 const char *plan_id_print(const struct plan *plans, unsigned plan_count, char text[PLAN_ID_TEXT_BYTES])
 {
     /* A configuration's id covers its shard, parent and content. The plan id is a hash chain over these ids. */
@@ -128,9 +135,48 @@ const char *plan_id_print(const struct plan *plans, unsigned plan_count, char te
         digest_of(slice_borrow(chain, sizeof chain), next.bytes);
         chain[0] = next;
     }
-    char hex[CONFIG_ID_TEXT_BYTES];
-    snprintf(text, PLAN_ID_TEXT_BYTES, "p-%.10s", config_id_print(chain[0], hex));
+    print_id(chain[0], text);
     return text;
+}
+
+static bool has_slots(const struct map *map, unsigned position)
+{
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (map_pool_is_chosen(pool, NULL) && map_pool_slot_count(pool, position) > 0)
+            return true;
+    return false;
+}
+
+/* Plans imply that a host leaves when they take its last slot, and that the hosts outside them stay as they are. */
+static bool is_implied(const struct plan *plans, unsigned plan_count, const struct map *before, const struct map *after,
+                       unsigned position)
+{
+    const struct map_host *host = &after->hosts[position];
+    for (const struct plan *plan = plans; plan < plans + plan_count; plan++)
+        if (config_member_index(&plan->base, &host->id) >= 0 || config_member_index(&plan->wanted, &host->id) >= 0)
+            return host->is_leaving || has_slots(after, position);
+    const int known = map_host_index(before, &host->id);
+    if (known < 0)
+        return false;
+    const struct map_host *old = &before->hosts[known];
+    return host->is_leaving == old->is_leaving && (host->weight > 0) == (old->weight > 0) &&
+           host->incarnation == old->incarnation && strcmp(host->address, old->address) == 0;
+}
+
+void plan_id_add_hosts(const struct plan *plans, unsigned plan_count, const struct map *before, const struct map *after,
+                       char text[PLAN_ID_TEXT_BYTES])
+{
+    for (unsigned i = 0; i < after->host_count; i++) {
+        const struct map_host *host = &after->hosts[i];
+        if (plan_count > 0 && is_implied(plans, plan_count, before, after, i))
+            continue;
+        char line[PLAN_ID_TEXT_BYTES + sizeof *host];
+        snprintf(line, sizeof line, "%.*s %s %s %d %d", PLAN_ID_TEXT_BYTES - 1, text, host->id.text, host->address,
+                 host->is_leaving, host->weight > 0);
+        struct config_id digest;
+        digest_of(slice_borrow(line, strlen(line)), digest.bytes);
+        print_id(digest, text);
+    }
 }
 
 bool plan_id_is_valid(const char *text)

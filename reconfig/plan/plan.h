@@ -55,6 +55,12 @@ enum { PLAN_ID_TEXT_BYTES = 13 };
  * on the author, the reason, the time or the machine.
  */
 const char *plan_id_print(const struct plan *plans, unsigned plan_count, char text[PLAN_ID_TEXT_BYTES]);
+/**
+ * For an edit of the map: make the id of its plans depend also on what happens to hosts without slots, which no
+ * configuration shows. The id stays if the plans imply the fate of every host.
+ */
+void plan_id_add_hosts(const struct plan *plans, unsigned plan_count, const struct map *before, const struct map *after,
+                       char text[PLAN_ID_TEXT_BYTES]);
 /** Whether `text` has the form of a plan id. */
 bool plan_id_is_valid(const char *text);
 

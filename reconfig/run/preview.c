@@ -6,7 +6,7 @@
 
 static bool cache(const struct admin *admin, const struct change *change, const struct proposal *proposal)
 {
-    /* The id is made from the shards' plans, so all edits of the map that change no shard have the same one. */
+    /* Only the configurations of its shards can show that a cached plan is outdated. */
     if (proposal->plan_count == 0) {
         admin_say(admin, "the plan is not saved, because it changes no shard: use apply with the same words");
         return false;

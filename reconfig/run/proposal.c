@@ -154,6 +154,7 @@ enum exit_code proposal_of_map(const struct admin *admin, const struct shards *s
         proposal->plan_count += plan_of_map(plan, before, after);
     }
     plan_id_print(proposal->plans, proposal->plan_count, proposal->id);
+    plan_id_add_hosts(proposal->plans, proposal->plan_count, before, after, proposal->id);
     return EXIT_CODE_OK;
 }
 

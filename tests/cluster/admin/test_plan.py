@@ -1,5 +1,6 @@
 """`plan` and `apply` agree about changes that could not be finished."""
 
+import json
 import shutil
 import unittest
 
@@ -7,6 +8,10 @@ import harness
 import proxy
 
 UNAVAILABLE = 4
+
+
+def plan_id(cluster: harness.Clients, change: str) -> str:
+    return str(json.loads(harness.must(cluster.reconfig("plan", *change.split(), "--json")).stdout)["plan"])
 
 
 class Plan(unittest.TestCase):
@@ -48,6 +53,25 @@ class Plan(unittest.TestCase):
             self.assertNotIn(b"carry it out with", plan.stdout)
             self.assertIn(b"use apply with the same words", plan.stderr)
             self.assertIn(b"decommissioned: s4", harness.must(cluster.reconfig("apply", "remove", "s4")).stdout)
+
+    def test_plans_that_differ_only_in_a_host_without_slots_have_different_ids(self) -> None:
+        with harness.Cluster(3, "repl:3", "plan", sync="none") as cluster:
+            harness.must(cluster.reconfig("host", "add", *cluster.add_hosts("s4", "s5")))
+            harness.must(cluster.reconfig("host", "set", "s4", "s5", "--weight", 0))
+            changes = ("delta 1", "delta 1 remove s4", "delta 1 remove s5", "remove s4", "remove s5")
+            ids = [plan_id(cluster, change) for change in changes]
+            self.assertEqual(len(set(ids)), len(changes), ids)
+            self.assertNotIn("p-0000000000", ids)
+            self.assertEqual(plan_id(cluster, "remove s4 delta 1"), ids[1])
+            harness.must(cluster.reconfig("apply", ids[0]))
+            hosts = json.loads(harness.must(cluster.reconfig("host", "list", "--json")).stdout)["hosts"]
+            self.assertEqual([host["leaving"] for host in hosts], [False] * 5)
+
+    def test_the_id_shows_whether_a_host_stays_after_it_has_lost_its_last_slot(self) -> None:
+        with harness.Cluster(5, "repl:4", "plan", shards=1, spare=False, sync="none") as cluster:
+            [shard] = json.loads(harness.must(cluster.reconfig("plan", "recode", "repl:3", "--json")).stdout)["shards"]
+            [host] = shard["leaves"]
+            self.assertNotEqual(plan_id(cluster, "recode repl:3"), plan_id(cluster, f"recode repl:3 remove {host}"))
 
 
 if __name__ == "__main__":
