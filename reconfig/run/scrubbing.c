@@ -204,8 +204,28 @@ enum exit_code scrubbing_run(struct scrubbing *scrubbing)
     return code;
 }
 
+void scrubbing_check(struct scrubbing *scrubbing, scrubbing_export_fn *export, areg_problem_fn *show, void *arg)
+{
+    if (scrubbing->check_timeout_ns == 0)
+        return;
+    const struct admin *admin = scrubbing->admin;
+    const struct areg_export_options options = {.struct_bytes = sizeof options,
+                                                .timeout_ms = (uint32_t)(scrubbing->check_timeout_ns / MS),
+                                                .pool = admin->pool_name,
+                                                .problem = show,
+                                                .arg = arg};
+    struct areg_backup_report report = {.struct_bytes = sizeof report};
+    const enum areg_error error = export(admin, &options, &report);
+    if (error)
+        admin_warn(admin, "not all logs, queues and objects were checked: %s", report.detail);
+    scrubbing->check_code = exit_code_of(error);
+    scrubbing->broken_count = report.unreadable_count;
+    if (scrubbing->broken_count > 0)
+        scrubbing->health = HEALTH_STOPPED;
+}
+
 /* Lacking fragments take precedence over hosts that have not finished. */
-enum exit_code scrubbing_conclude(const struct scrubbing *scrubbing, uint64_t broken_count, enum exit_code check_code)
+enum exit_code scrubbing_conclude(const struct scrubbing *scrubbing)
 {
     enum exit_code code = EXIT_CODE_OK;
     for (unsigned i = 0; i < scrubbing->run_count; i++) {
@@ -216,11 +236,11 @@ enum exit_code scrubbing_conclude(const struct scrubbing *scrubbing, uint64_t br
         admin_warn(scrubbing->admin, "interrupted; the hosts continue: for the result see areg-reconfig status");
         return exit_code_of(AREG_ECANCELED);
     }
-    if (broken_count > 0)
+    if (scrubbing->broken_count > 0)
         return health_exit_code(HEALTH_STOPPED);
     if (scrubbing->is_judged && !scrubbing->is_whole)
         return health_exit_code(scrubbing->health > HEALTH_DEGRADED ? scrubbing->health : HEALTH_DEGRADED);
-    return code ? code : check_code;
+    return code ? code : scrubbing->check_code;
 }
 
 void scrubbing_fini(struct scrubbing *scrubbing)

@@ -32,18 +32,27 @@ struct scrubbing {
     struct census census;
     enum health health;
     bool is_whole;             /* the hosts that have finished lack nothing */
-    uint64_t check_timeout_ns; /* for the check of logs, queues and objects, which the caller runs next; 0: none */
+    uint64_t check_timeout_ns; /* for scrubbing_check(); 0: this run has no such check */
+
+    /* Set by scrubbing_check(), which also corrects `health`. */
+    uint64_t broken_count;
+    enum exit_code check_code; /* a failure: the check is incomplete */
 };
 
-/** Call scrubbing_fini() in any case. After success, show the result, and end with scrubbing_conclude(). */
+/** Call scrubbing_fini() in any case. After success, go on with scrubbing_check() and scrubbing_conclude(). */
 enum exit_code scrubbing_run(struct scrubbing *scrubbing) MUST_USE;
+
+/** An export without a file. It needs calls and value keys, which a port lacks (client/backup/driver.h). */
+typedef enum areg_error scrubbing_export_fn(const struct admin *admin, const struct areg_export_options *options,
+                                            struct areg_backup_report *report);
 /**
- * Tell why hosts have not finished, and return the command's exit code.
- *
- * @broken_count, check_code  The outcome of the check of logs, queues and objects; 0 without one.
+ * Find the logs, queues and objects that lack a register. Hosts cannot see that: each register is intact. This lists
+ * all pools, so the caller can show the hosts' results first, and `show` gets each finding at once.
  */
-enum exit_code scrubbing_conclude(const struct scrubbing *scrubbing, uint64_t broken_count,
-                                  enum exit_code check_code) MUST_USE;
+void scrubbing_check(struct scrubbing *scrubbing, scrubbing_export_fn *export, areg_problem_fn *show, void *arg);
+
+/** Tell why hosts have not finished, and return the command's exit code. */
+enum exit_code scrubbing_conclude(const struct scrubbing *scrubbing) MUST_USE;
 void scrubbing_fini(struct scrubbing *scrubbing);
 
 unsigned scrubbing_count_awaited(const struct scrubbing *scrubbing);

@@ -180,7 +180,7 @@ void commands_scrub(struct sim *sim)
     begin(&command, sim, NULL);
     enum exit_code code = scrubbing_run(&scrubbing);
     if (!code)
-        code = scrubbing_conclude(&scrubbing, 0, EXIT_CODE_OK);
+        code = scrubbing_conclude(&scrubbing);
     scrubbing_fini(&scrubbing);
     if (end(&command))
         trace_note(sim, "scrub exits with %d", (int)code);

@@ -1,9 +1,10 @@
 /* areg-reconfig scrub and repair: make hosts check and rebuild their fragments now, and wait for the result. */
+#include "client/lib/backup/export.h"
 #include "core/cli/table.h"
+#include "core/text/escape.h"
 #include "core/text/json_writer.h"
 #include "core/text/units.h"
 #include "core/time_units.h"
-#include "reconfig/cli/broken.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/print/census_text.h"
 #include "reconfig/cli/print/health_text.h"
@@ -11,6 +12,7 @@
 #include "reconfig/run/scrubbing.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 /* ---------------------------------------------------------------- printing */
 
@@ -108,18 +110,58 @@ static void print_start(const struct scrubbing *scrubbing)
         putchar('\n');
 }
 
-static enum exit_code print_end_json(const struct scrubbing *scrubbing, uint64_t *broken_count)
+struct printer {
+    const struct call *call;
+    struct json_writer *json; /* NULL without --json */
+};
+
+static void print_finding(const struct areg_problem *problem, void *arg)
+{
+    struct printer *printer = arg;
+    const bool is_broken = problem->kind == AREG_PROBLEM_UNREADABLE;
+    const void *name = problem->key ? problem->key : "";
+    char *completed = call_complete(printer->call, problem->detail);
+    const char *message = completed ? completed : problem->detail;
+    if (printer->json) {
+        json_begin_object(printer->json, NULL);
+        json_bool(printer->json, "is_broken", is_broken);
+        json_bytes(printer->json, "name", name, problem->key_bytes);
+        json_text(printer->json, "message", message);
+        json_end_object(printer->json);
+    } else {
+        fputs(is_broken ? "broken: " : "warning: ", stdout);
+        escape_print_bytes(stdout, name, problem->key_bytes);
+        fputs(problem->key ? ": " : "", stdout);
+        escape_print_message(stdout, message);
+        putchar('\n');
+        fflush(stdout);
+    }
+    free(completed);
+}
+
+/* ---------------------------------------------------------------- the commands */
+
+static enum areg_error export_on_handle(const struct admin *admin, const struct areg_export_options *options,
+                                        struct areg_backup_report *report)
+{
+    return export_check(admin->client, options, report);
+}
+
+static void check_and_print_json(struct scrubbing *scrubbing)
 {
     struct json_writer json = json_begin_document(stdout);
     print_runs_json(&json, scrubbing);
-    const enum exit_code code = broken_print(scrubbing, &json, broken_count);
-    json_string(&json, "health", health_json_name(*broken_count > 0 ? HEALTH_STOPPED : scrubbing->health));
+    if (scrubbing->check_timeout_ns > 0) {
+        json_begin_array(&json, "findings");
+        scrubbing_check(scrubbing, export_on_handle, print_finding, &(struct printer){scrubbing->admin->call, &json});
+        json_end_array(&json);
+    }
+    json_string(&json, "health", health_json_name(scrubbing->health));
     census_print_json(&json, &scrubbing->after, &scrubbing->census);
     json_end_document(&json);
-    return code;
 }
 
-static enum exit_code print_end(const struct scrubbing *scrubbing, uint64_t *broken_count)
+static void check_and_print(struct scrubbing *scrubbing)
 {
     const struct admin *admin = scrubbing->admin;
     const struct cluster_view *view = &scrubbing->after;
@@ -128,26 +170,21 @@ static enum exit_code print_end(const struct scrubbing *scrubbing, uint64_t *bro
     findings_print_warnings(stdout, admin->inquiry->cluster, view);
     census_print(stdout, view, &scrubbing->census, admin->call->flags.verbose);
     fflush(stdout);
-    const enum exit_code code = broken_print(scrubbing, NULL, broken_count);
+    scrubbing_check(scrubbing, export_on_handle, print_finding, &(struct printer){.call = admin->call});
     struct next_step next;
     next_step_take(view, admin->pool_name, &next);
     next_step_show(admin->call, &next);
-    return code;
 }
 
-static enum exit_code show(const struct scrubbing *scrubbing)
+static enum exit_code show(struct scrubbing *scrubbing)
 {
-    uint64_t broken_count = 0;
-    enum exit_code check_code = EXIT_CODE_OK;
     if (scrubbing->is_judged)
-        check_code = (scrubbing->admin->call->flags.json ? print_end_json : print_end)(scrubbing, &broken_count);
+        (scrubbing->admin->call->flags.json ? check_and_print_json : check_and_print)(scrubbing);
     else
         print_start(scrubbing);
     fflush(stdout);
-    return scrubbing_conclude(scrubbing, broken_count, check_code);
+    return scrubbing_conclude(scrubbing);
 }
-
-/* ---------------------------------------------------------------- the commands */
 
 static enum exit_code run_either(struct call *call)
 {
