@@ -70,7 +70,7 @@ class ObjectTest(DisasterTest):
 
         wait_until(shows, 20, f"pool {pool} has {expected}")
 
-    def await_stored(self, size: int, k: int = 1) -> None:
+    def await_stored(self, size: int, k: int = 1, delay_s: int = 0) -> None:
         """Until each host that is up stores its part of so many bytes, and the small registers."""
         sizes: list[int] = []
 
@@ -80,7 +80,7 @@ class ObjectTest(DisasterTest):
             return all(size <= stored < size + SMALL // 2 for stored in sizes)
 
         try:  # A host that a short command has not reached finds out in its next survey, after up to 30 s.
-            wait_until(has_size, 60, f"the hosts store {size} bytes")
+            wait_until(has_size, delay_s + 60, f"the hosts store {size} bytes")
         except AssertionError as error:
             raise AssertionError(f"they store {sizes}") from error
 
@@ -162,7 +162,7 @@ class Garbage(ObjectTest):
             must(self.areg("upload", "abort", name, upload))
         self.cluster.kill()
         self.cluster.start_hosts("s2", "s3")
-        self.await_stored(6 * SMALL)
+        self.await_stored(6 * SMALL, delay_s=60)  # A collector that was killed at work leaves its claim.
 
 
 class Holds(ObjectTest):
