@@ -484,10 +484,11 @@ static void show_pools(const struct rescuer *rescuer)
         unsigned count = 0;
         unsigned finalized_count = 0;
         for (const struct run *run = results->at; run < results->at + results->count; run++) {
-            const bool is_finalized = run->error == AREG_OK && run->shard->current.index != run->before.index;
+            const bool is_unfinished = run->error || run->shard->has_pending;
+            const bool is_finalized = !is_unfinished && run->shard->current.index != run->before.index;
             if (run->shard->pool->shard_first != pool->pool.shard_first)
                 continue;
-            count += is_finalized || run->error;
+            count += is_finalized || is_unfinished;
             finalized_count += is_finalized;
         }
         const struct pool_result result = {
