@@ -447,7 +447,7 @@ static void restore_and_recover(struct play *play)
         heartbeats_copy_disk(sim, i);
     disaster_restore(sim, all_hosts, all_hosts);
     process_crash_all(sim, 0);
-    assert_int_equal(commands_run(sim, &(struct typed_command){.verb = VERB_RESCUE, .may_force = true}), EXIT_CODE_OK);
+    assert_int_equal(commands_run(sim, &(struct typed_command){.verb = VERB_RESCUE, .is_forced = true}), EXIT_CODE_OK);
     assert_int_equal(sequence_find_shard(sim, MAP_SHARD)->base, 1);
     calm_fini(&play->calm);
 }
