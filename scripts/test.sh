@@ -122,14 +122,19 @@ build() (
     scripts/build.sh "$1" ${targets[$1]:+"${targets[$1]}"} 8>&- && touch "build/$1.built"
 ) 8>"build/$1.lock"
 
+# set_nice PID NICE: for the background half. Linux may share the CPU between sessions first, and each host has its own;
+# a process's nice counts only within a session. Only root can lower it again.
+set_nice() {
+    echo "$2" >"/proc/$1/autogroup"
+    renice "$2" -g "$1"
+} &>/dev/null
+
 if [[ $is_background ]]; then
-    # Linux may share the CPU between sessions first, and each host has its own; nice counts only within a session.
-    { echo 15 >/proc/self/autogroup; } 2>/dev/null
-    renice -n 15 -p $$ >/dev/null
-    built=()
     for preset in "${builds[@]}"; do
-        build "$preset"
+        build "$preset" # Tests in the foreground may wait for this.
     done
+    set_nice $$ 15
+    built=()
     for preset in "${presets[@]}"; do
         build "$preset" && built+=("$preset")
     done
@@ -172,15 +177,19 @@ show_tests() {
 run_suite() {
     local preset log
     for preset in "${presets[@]}"; do
-        # If the background is at this build, this waits for it.
+        # If the background is at this build, this waits for it. So other programs must not starve it meanwhile.
+        [[ -z $background_pid ]] || set_nice "$background_pid" 0
         build "$preset" || { failed_presets+=("$preset (build)") && continue; }
-        if [[ -z $background_pid ]]; then
+        if [[ $background_pid ]]; then
+            set_nice "$background_pid" 15
+        else
             setsid scripts/test.sh --background "${arguments[@]}" >build/background.log 2>&1 &
             background_pid=$!
         fi
         show_tests "$preset" "$preset" test.log -L "$tiers" -L '^foreground$'
     done
     if [[ $background_pid ]]; then
+        set_nice "$background_pid" 0
         wait "$background_pid" || failed_presets+=(background)
         background_pid=
         for preset in "${presets[@]}"; do

@@ -14,7 +14,7 @@
 #   LONG_WITH_SANITIZER  in those presets, its tier is long
 #   THREADS              the thread sanitizer's preset runs it, even with NO_SANITIZER
 #   BUILD preset         it uses the programs in build/PRESET, which scripts/test.sh then builds
-#   TIMEOUT seconds      default: 300; 900 in the background, three hours for a long test, and none for a soak
+#   TIMEOUT seconds      default: 300; an hour in the background, three for a long test, and none for a soak
 #   ENVIRONMENT ...
 # A test that exits with 77 is skipped.
 function(areg_test name tier)
@@ -30,7 +30,7 @@ function(areg_test name tier)
     elseif(tier STREQUAL "long")
         set(timeout 10800)
     elseif(arg_BACKGROUND)
-        set(timeout 900)
+        set(timeout 3600) # On a busy machine, it gets almost no CPU time until the other tests have ended.
     else()
         set(timeout 300)
     endif()

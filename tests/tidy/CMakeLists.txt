@@ -1,8 +1,8 @@
 # The project's style and architecture, checked by a script that has its own self-test.
 set(tidy Python3::Interpreter ${CMAKE_CURRENT_SOURCE_DIR}/tidy.py)
 set(options BACKGROUND NO_SANITIZER)
-areg_test(tidy.selftest quick ${options} TIMEOUT 1500 COMMAND ${tidy} --selftest)
-areg_test(tidy.tree quick ${options} TIMEOUT 3000 COMMAND ${tidy} --shallow --build ${PROJECT_BINARY_DIR})
+areg_test(tidy.selftest quick ${options} COMMAND ${tidy} --selftest)
+areg_test(tidy.tree quick ${options} COMMAND ${tidy} --shallow --build ${PROJECT_BINARY_DIR})
 set_tests_properties(tidy.selftest tidy.tree PROPERTIES COST 40)
 # With clang-tidy's analyzer at its full depth.
 areg_test(tidy.tree.long long NO_SANITIZER ALONE COMMAND ${tidy} --build ${PROJECT_BINARY_DIR})

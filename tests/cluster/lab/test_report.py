@@ -28,7 +28,7 @@ NAMESPACE = "{http://www.w3.org/2000/svg}"
 
 
 def lab(*arguments):
-    return harness.run([harness.program("areg-lab"), *map(str, arguments)], seconds_max=500)
+    return harness.run([harness.program("areg-lab"), *map(str, arguments)], seconds_max=3000)
 
 
 def box_of(group):
