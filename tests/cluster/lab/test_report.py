@@ -25,10 +25,11 @@ sys.path.append(str(SOURCE_DIR / "python"))
 from areg_lab import quantity, run as runs  # noqa: E402
 
 NAMESPACE = "{http://www.w3.org/2000/svg}"
+SECONDS_MAX = 3000  # In the background of a busy machine, a command gets little CPU time.
 
 
 def lab(*arguments):
-    return harness.run([harness.program("areg-lab"), *map(str, arguments)], seconds_max=3000)
+    return harness.run([harness.program("areg-lab"), *map(str, arguments)], seconds_max=SECONDS_MAX)
 
 
 def box_of(group):
@@ -238,7 +239,8 @@ class Plots(WithRuns):
             self.assertIn(b"checks failed: see ", failed.stderr)
         self.assertFalse((run / "plots").exists())
         command = re.search(r"to draw later: (.*)", result.stderr.decode())[1]
-        harness.must(harness.run(["sh", "-c", command.replace("areg-lab", harness.program("areg-lab"))]))
+        command = command.replace("areg-lab", harness.program("areg-lab"))
+        harness.must(harness.run(["sh", "-c", command], seconds_max=SECONDS_MAX))
         self.assertTrue((run / "report.html").exists())
         self.assertTrue(list((run / "plots").glob("01-*.pdf")))
 
