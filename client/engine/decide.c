@@ -119,7 +119,7 @@ static struct ask_options prepare(struct client *client, struct operation *opera
 static void look(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
-    const bool wants_value = operation->decision.wants_value;
+    const bool wants_value = operation->decision.wants_value || operation->decision.must_fetch;
     const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
@@ -191,7 +191,8 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
         wanted.newest_max = decision->newest;
     if (decision->will_write && operation->kind == CLIENT_PUT)
         wanted.needed_bytes = 1 + (uint32_t)codec_fragment_bytes(operation->write.value.bytes, options.config->code.k);
-    const enum areg_error error = ask_begin_claim(&operation->ask, &options, &wanted, decision->wants_value, now_ns);
+    const bool wants_value = decision->wants_value || decision->must_fetch;
+    const enum areg_error error = ask_begin_claim(&operation->ask, &options, &wanted, wants_value, now_ns);
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
 }
 
@@ -493,6 +494,13 @@ static void choose_step(struct client *client, struct operation *operation, uint
 
 /* ---------------------------------------------------------------- after a step */
 
+void decide_note_unreadable(struct operation *operation)
+{
+    const struct ask *ask = &operation->ask;
+    for (unsigned i = 0; i < ask->candidate_count && ask->chosen < 0; i++)
+        operation->decision.must_fetch |= voters_count(ask->candidates[i].listed) >= ask->config->code.k;
+}
+
 /* Keep the result of a get-data. Any value in this configuration counts before the predecessor's. */
 static void keep_found(struct operation *operation)
 {
@@ -503,6 +511,7 @@ static void keep_found(struct operation *operation)
     if (decision->step != DECISION_INHERIT) {
         decision->promised = ask->promised;
         decision->has_listed |= !tag_is_zero(ask_newest_listed(ask));
+        decide_note_unreadable(operation);
         operation_note_corrupt(operation);
     }
     if (decision->step == DECISION_CLAIM) {
@@ -679,6 +688,7 @@ void decide_begin_rescue(struct client *client, struct operation *operation, str
     /* Only a fetch shows damaged fragments. Without one, a lost value would displace its substitute. */
     *decision = (struct decision){.view = view_ref(operation->target),
                                   .wants_value = operation->move.salvages_target,
+                                  .must_fetch = decision->must_fetch,
                                   .newest = tag_max(operation->move.newest, version_floor),
                                   .version_floor = version_floor,
                                   .is_inherited = true,
@@ -712,7 +722,7 @@ void decide_begin(struct client *client, struct operation *operation, struct vie
     view_set(&decision->view, view_ref(operation->view));
     view_set(&decision->parent, view_ref(parent));
     carried_fini(&operation->carried);
-    decision->is_inherited = decision->is_granted = decision->is_lost = false;
+    decision->is_inherited = decision->is_granted = decision->is_lost = decision->must_fetch = false;
     decision->comparison = COMPARISON_NONE;
     decision->wants_value = operation->kind == CLIENT_GET;
     /* A reader's write begins with the claim, which the hosts deny before anything else happens. */

@@ -216,6 +216,7 @@ struct decision {
     bool has_leapt;    /* `newest` was raised, because too few records are intact */
     bool wants_value;  /* get-data fetches the fragments */
     bool has_value;    /* `carried` has them */
+    bool must_fetch;   /* in this configuration, even without `wants_value`: see decide_note_unreadable() */
     bool has_listed;   /* a member has listed an entry, whose tag only a put with fragments can declare dead */
     bool must_send;    /* of a move: a member could not adopt its fragment, and is still without it */
     bool will_write;   /* as far as is known, the operation's own value has yet to be put */
@@ -702,6 +703,12 @@ void decide_begin_move(struct client *client, struct operation *operation, uint6
 void decide_begin(struct client *client, struct operation *operation, struct view *parent, uint64_t now_ns);
 /** Take the next step after a reply or a tick, if no later configuration has appeared. */
 void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns);
+/**
+ * Call this before a get-data in the decided configuration is closed. An abandoned write with damaged fragments seems
+ * readable until they are fetched. If the get-data has ruled one out, all further steps fetch, or they would find it
+ * again.
+ */
+void decide_note_unreadable(struct operation *operation);
 
 /*
  * phases.c, move.c and reconfigure.c each run some kinds of operations, with the same set of functions:
