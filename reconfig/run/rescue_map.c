@@ -1,12 +1,14 @@
 #include "reconfig/run/rescue_map.h"
 
 #include "client/engine/moved.h"
+#include "client/health/findings.h"
 #include "core/check.h"
 #include "core/map_pools.h"
 #include "core/minmax.h"
 #include "core/text/append.h"
 #include "reconfig/plan/map_edit.h"
 #include "reconfig/run/map_access.h"
+#include "reconfig/run/rescue_advice.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -236,6 +238,20 @@ uint64_t rescue_map_readmit(const struct run *run, void *arg)
 
 /* ---------------------------------------------------------------- writing */
 
+/*
+ * A rescued shard may still wait for the rebalancer. Then only a later map shows that the rescue is complete, so even
+ * an edit without effect is written, unless an interrupted rescue has replaced hosts that the map still wants.
+ */
+static bool must_show_completion(const struct cluster_view *view, const struct map *base)
+{
+    struct remedy replaced = {0};
+    rescue_advice_add_begun(view, &replaced);
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->is_selected && !shard->has_pending && shard_has_unfinished_rescue(shard, base))
+            return replaced.host_count == 0;
+    return false;
+}
+
 static enum areg_error edit_again(const struct map *base, struct map **edited, void *arg)
 {
     struct rescue_map *rescue = arg;
@@ -243,7 +259,7 @@ static enum areg_error edit_again(const struct map *base, struct map **edited, v
     const bool is_possible = make_edit(rescue, base, &edit);
     if (!is_possible)
         rescue->code = refuse_edit(rescue, &edit, "another admin has changed the map during the rescue");
-    else if (map_edit_has_effect(&edit))
+    else if (map_edit_has_effect(&edit) || must_show_completion(rescue->view, base))
         *edited = map_ref(edit.map);
     map_edit_fini(&edit);
     return is_possible ? AREG_OK : AREG_EINVAL;
