@@ -1,5 +1,6 @@
 #include "sim/disaster/admin.h"
 
+#include "client/health/findings.h"
 #include "core/backoff.h"
 #include "core/map_pools.h"
 #include "core/text/append.h"
@@ -486,10 +487,9 @@ static void check_start_over(struct sim *sim)
 }
 
 /* Returns the step at which the admin stops, after `status` has named it twice: REMEDY_NONE, or REMEDY_START_OVER. */
-static enum remedy_step follow_status(struct person *admin)
+static enum remedy_step follow_status(struct person *admin, uint64_t stormy_count)
 {
     struct sim *sim = admin->sim;
-    const uint64_t stormy_count = draw_between(sim, 0, STORMY_STEP_COUNT_MAX);
     const uint64_t all_hosts = UINT64_MAX >> (64 - sim->host_count);
     enum remedy_step before = REMEDY_RESCUE;
     for (uint64_t i = 0; i < stormy_count + CALM_STEP_COUNT_MAX && !sim->is_broken; i++) {
@@ -522,13 +522,26 @@ bool admin_recover(struct sim *sim)
 {
     struct person admin = {.sim = sim, .prefers_older = random_below(&sim->random, 2)};
     sim_pass(sim, draw_scale(sim, 1 * MS, sim_has_map(sim) ? 20 * SECOND : 3 * SECOND));
-    const enum remedy_step step = follow_status(&admin);
+    const enum remedy_step step = follow_status(&admin, draw_between(sim, 0, STORMY_STEP_COUNT_MAX));
     view_drop(&admin.status.view);
     if (step == REMEDY_START_OVER)
         check_start_over(sim);
     if (step == REMEDY_NONE)
         commands_check_health(sim);
     return step == REMEDY_NONE && !sim->is_broken;
+}
+
+bool admin_complete_rescue(struct sim *sim)
+{
+    struct person admin = {.sim = sim};
+    const struct shards *shards = &admin.status.view.shards;
+    const struct advice *advice = run_status(&admin);
+    bool is_pending = false;
+    for (unsigned i = 0; advice && advice->continues_rescue && i < shards->count; i++)
+        is_pending |= shard_has_unfinished_rescue(&shards->at[i], NULL);
+    const bool is_complete = is_pending && follow_status(&admin, 0) == REMEDY_NONE;
+    view_drop(&admin.status.view);
+    return is_complete;
 }
 
 /* Whether a host has recorded the incarnation of this member of genesis. A copy may be older than that. */

@@ -12,7 +12,12 @@ struct sim;
 
 /** Returns whether the cluster is healthy. Otherwise a check has failed, or only a new cluster can help. */
 bool admin_recover(struct sim *sim);
-/** Afterwards, the hosts that were taken for lost, and still have their disks, return. */
+/**
+ * A rescue may have died after its proposal, which `status` shows only when a sweep has installed it. Returns whether
+ * `status` now shows a pending rescue, and its steps have made the cluster healthy.
+ */
+bool admin_complete_rescue(struct sim *sim);
+/** After the recovery, the hosts that were taken for lost, and still have their disks, return. */
 void admin_bring_back(struct sim *sim);
 
 #endif

@@ -3,6 +3,7 @@
  * writes an edit; the hosts do the rest. Admins act concurrently, and may die at any step.
  */
 #include "reconfig/plan/map_edit.h"
+#include "sim/disaster/admin.h"
 #include "sim/inside.h"
 
 #include <string.h>
@@ -457,9 +458,14 @@ static void note_rebalancers(struct sim *sim)
 void editors_await_hosts(struct sim *sim)
 {
     char what[SIM_WHY_BYTES];
-    const uint64_t until_ns = sim->now_ns + SETTLE_NS;
+    uint64_t until_ns = sim->now_ns + SETTLE_NS;
+    bool may_meet_rescue = sim->losses.has_struck;
     while (!sim->is_broken && maps_find_work(sim, what)) {
-        if (sim->now_ns >= until_ns) {
+        if (sim->now_ns >= until_ns && may_meet_rescue) {
+            may_meet_rescue = false;
+            if (admin_complete_rescue(sim))
+                until_ns = sim->now_ns + SETTLE_NS;
+        } else if (sim->now_ns >= until_ns) {
             note_rebalancers(sim);
             broken(sim, "P4", "map %llu, after %llu s without faults: %.300s",
                    (unsigned long long)sim->maps.latest->serial, (unsigned long long)(SETTLE_NS / SECOND), what);

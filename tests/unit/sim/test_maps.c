@@ -4,6 +4,7 @@
  */
 #include "calm.h"
 #include "core/grant_limits.h"
+#include "reconfig/run/cluster_status.h"
 #include "sim/disaster/commands.h"
 
 #include <setjmp.h>
@@ -439,16 +440,22 @@ static void a_key_for_one_pool_reaches_only_that_pool(void **state)
 
 /* Restore all hosts. The admin's first `rescue --force` must also renew the map's shard, or the check "result" fails.
  */
-static void restore_and_recover(struct play *play)
+static const struct typed_command forced_rescue = {.verb = VERB_RESCUE, .is_forced = true};
+
+static void restore_and_rescue(struct sim *sim)
 {
-    struct sim *sim = play->sim;
     const uint64_t all_hosts = (UINT64_C(1) << sim->host_count) - 1;
     for (uint32_t i = 0; i < sim->host_count; i++)
         heartbeats_copy_disk(sim, i);
     disaster_restore(sim, all_hosts, all_hosts);
     process_crash_all(sim, 0);
-    assert_int_equal(commands_run(sim, &(struct typed_command){.verb = VERB_RESCUE, .is_forced = true}), EXIT_CODE_OK);
-    assert_int_equal(sequence_find_shard(sim, MAP_SHARD)->base, 1);
+    assert_int_equal(commands_run(sim, &forced_rescue), EXIT_CODE_OK);
+}
+
+static void restore_and_recover(struct play *play)
+{
+    restore_and_rescue(play->sim);
+    assert_int_equal(sequence_find_shard(play->sim, MAP_SHARD)->base, 1);
     calm_fini(&play->calm);
 }
 
@@ -493,6 +500,48 @@ static void a_rescue_finds_a_map_of_which_no_host_has_a_copy(void **state)
     restore_and_recover(&play);
 }
 
+static bool status_advises_rescue(struct sim *sim)
+{
+    static struct cluster_status status;
+    status = (struct cluster_status){0};
+    assert_true(commands_status(sim, &status));
+    const bool is_advised = status.next.first.command.verb == VERB_RESCUE;
+    view_drop(&status.view);
+    return is_advised;
+}
+
+static void a_rescue_is_complete_although_the_rebalancer_has_shards_to_move(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3", .spare_count = 1, .has_fences = true});
+    run(&play, (struct sim_edit){.kind = EDIT_PAUSE});
+    run(&play, fourth_host);
+    sim_pass(play.sim, SECOND);
+    restore_and_rescue(play.sim);
+    assert_false(status_advises_rescue(play.sim));
+    editors_settle(play.sim);
+    calm_fini(&play.calm);
+}
+
+static void status_leads_on_when_a_sweep_finds_the_proposal_of_a_dead_rescue(void **state)
+{
+    (void)state;
+    struct play play;
+    open_play(&play, (struct calm_options){.code = "repl:3", .has_fences = true});
+    run(&play, founding);
+    sim_pass(play.sim, 5 * SECOND);
+    hold(&play, 0, (struct rule){ALICE, MESSAGE_WRITE_CONFIG, ALL_HOSTS, REQUESTS});
+    assert_int_equal(commands_run(play.sim, &forced_rescue), EXIT_CODE_UNKNOWN_OUTCOME);
+    release(&play, 0, true);
+    run(&play, new_delta);
+    sim_pass(play.sim, 5 * SECOND);
+    assert_true(status_advises_rescue(play.sim));
+    editors_await_hosts(play.sim);
+    assert_false(status_advises_rescue(play.sim));
+    calm_fini(&play.calm);
+}
+
 static void an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed(void **state)
 {
     (void)state;
@@ -530,6 +579,8 @@ int main(void)
         cmocka_unit_test(a_key_for_one_pool_reaches_only_that_pool),
         cmocka_unit_test(a_restore_does_not_go_back_to_a_founding_that_has_lost),
         cmocka_unit_test(a_rescue_finds_a_map_of_which_no_host_has_a_copy),
+        cmocka_unit_test(a_rescue_is_complete_although_the_rebalancer_has_shards_to_move),
+        cmocka_unit_test(status_leads_on_when_a_sweep_finds_the_proposal_of_a_dead_rescue),
         cmocka_unit_test(an_unfinished_pool_does_not_keep_a_lost_host_from_being_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
