@@ -225,6 +225,45 @@ static enum areg_error set_final_back(struct store_txn *txn, uint32_t shard)
     return error ? error : store_meta_delete(txn, name);
 }
 
+/* Whether the host has recorded neither a successor of this configuration, nor its finalization. */
+static enum areg_error find_pending(struct store_txn *txn, uint32_t slot, bool *is_pending)
+{
+    struct slice descriptor;
+    struct config config;
+    struct link link;
+    *is_pending = false;
+    enum areg_error error = store_link_get(txn, slot, &link);
+    if (error != AREG_OK || link.status != LINK_NONE)
+        return error;
+    error = store_config_next(txn, &slot, &descriptor);
+    if (error == AREG_OK)
+        error = config_decode(descriptor, &config);
+    if (error != AREG_OK)
+        return error;
+    struct config final = {0};
+    error = config_final_get(txn, config.shard, &link);
+    if (error == AREG_OK && link.status == LINK_FINALIZED)
+        error = config_decode(link.descriptor, &final);
+    *is_pending = error == AREG_OK && config.index > final.index;
+    return error;
+}
+
+/* The copies of the other members may be older, and lack the registers that this worker has moved to them. */
+static enum areg_error restart_transfer(struct store_txn *txn, uint32_t slot)
+{
+    bool is_pending;
+    struct stored_transfer job;
+    enum areg_error error = find_pending(txn, slot, &is_pending);
+    if (error != AREG_OK || !is_pending)
+        return error;
+    error = store_transfer_get(txn, slot, &job);
+    if (error != AREG_OK || (job.progress.parts_moved == 0 && job.after.bytes == 0))
+        return error;
+    job.progress.parts_moved = job.parts_at_work = 0;
+    job.after = (struct slice){0};
+    return store_transfer_put(txn, slot, &job);
+}
+
 enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
 {
     uint32_t last_slot = 0;
@@ -238,6 +277,8 @@ enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
     for (uint32_t slot = 1; error == AREG_OK && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK;) {
         last_slot = slot++;
         error = revive(txn, last_slot, revived_count);
+        if (error == AREG_OK)
+            error = restart_transfer(txn, last_slot);
     }
     if (error != AREG_ENOTFOUND ||
         (*revived_count > 0 && (error = store_meta_delete(txn, REPLICA_MAP_NAME)) != AREG_OK))

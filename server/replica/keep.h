@@ -16,7 +16,9 @@
 /** The store has this name from keep_accept() until MESSAGE_HOLDS_PUT. */
 #define KEEP_OWES_HOLDS_NAME "owes-holds"
 
-/** Note that the directory was restored, with its last slot, and undo what was kept. `*revived_count`: configurations.
+/**
+ * Note that the directory was restored, with its last slot, undo what was kept, and forget the progress of pending
+ * transfers. `*revived_count`: configurations.
  */
 enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count) MUST_USE;
 /** The last slot that the directory had at keep_accept(); AREG_ENOTFOUND if it was never restored. */
