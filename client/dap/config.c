@@ -125,8 +125,10 @@ static enum areg_error question_begin(struct ask *ask, uint64_t now_ns)
     /* FINALIZE goes to all members, not only to those that vote. */
     ask->due = ask->kind == ASK_FINALIZE ? voters_all(ask->config->member_count) : voters_of(ask);
     ask->question->begun_ns = now_ns;
-    if (ask->kind == ASK_ROLL_CALL)
+    if (ask->kind == ASK_ROLL_CALL) {
+        ask->question->restored = (struct voters){0};
         ask_wake_at(ask, now_ns + ASK_PATIENCE_NS); /* Perhaps no member answers. */
+    }
     return AREG_OK;
 }
 
@@ -267,7 +269,13 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
     case ASK_READ_MAP:
         *ask->question->copy = slice_ref(reply->payload);
         break;
+    case ASK_ROLL_CALL:
+        if (reply->is_restored)
+            voters_add(&ask->question->restored, member_index);
+        break;
     case ASK_TRANSFER:
+        if (ask->question->trusted.bits && !voters_has(ask->question->trusted, member_index))
+            break;
         note_progress(ask, now_ns, member_index, &reply->transfer);
         return AREG_OK;
     default:

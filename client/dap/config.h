@@ -52,10 +52,12 @@ struct config_question {
     struct roll_call roll_call; /* ROLL_CALL: to send */
     struct voters present;      /* ROLL_CALL: the result */
     struct voters strangers;    /* ROLL_CALL: members that run, but do not know the configuration */
+    struct voters restored;     /* ROLL_CALL: members whose data comes from an accepted copy */
 
     /* TRANSFER. */
     struct slice order;      /* of a rescue; counted, borrowed; empty: none */
     struct voters preferred; /* members to give parts to: those that must receive fragments */
+    struct voters trusted;   /* if there are any, only these get parts, and only their reports count */
     bool sets_pace;
     bool is_paused;
     uint64_t bytes_per_s;

@@ -448,6 +448,9 @@ static void transfer(struct client *client, struct operation *operation, uint64_
         .order = reconfiguration->encoded_order,
         .descriptor = reconfiguration->current->descriptor,
         .preferred = move_receivers(&reconfiguration->current->config, &reconfiguration->target->config),
+        /* A worker that was not accepted may count registers as moved that the restored members have lost. */
+        .trusted =
+            reconfiguration->step == STEP_ROLL_CALL_PENDING ? reconfiguration->question.restored : (struct voters){0},
         .sets_pace = reconfiguration->pace.sets_pace,
         .is_paused = reconfiguration->pace.is_paused,
         .bytes_per_s = reconfiguration->pace.bytes_per_s,

@@ -394,6 +394,7 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->run = random_bool(source) ? random_number(source, UINT64_MAX) : 0;
         break;
     case MESSAGE_READ_CONFIG:
+    case MESSAGE_RESCUE:
         reply->is_restored = random_bool(source);
         break;
     case MESSAGE_STATUS:
@@ -681,7 +682,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_consensus_equal(&actual->consensus, &expected->consensus);
     } else if (expected->kind == MESSAGE_JOIN || expected->kind == MESSAGE_FINALIZE) {
         assert_true(actual->run == expected->run);
-    } else if (expected->kind == MESSAGE_READ_CONFIG) {
+    } else if (expected->kind == MESSAGE_READ_CONFIG || expected->kind == MESSAGE_RESCUE) {
         assert_int_equal(actual->is_restored, expected->is_restored);
     } else if (expected->kind == MESSAGE_ADOPT) {
         assert_int_equal(actual->adopt.is_adopted, expected->adopt.is_adopted);
