@@ -404,6 +404,8 @@ static void accept_advised(struct sim *sim, uint64_t hosts, enum acceptance acce
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (hosts >> i & 1)
             accept_data(sim, i);
+    if (left_off && sim->losses.lapse == LAPSE_ALL) /* A copy that has retired nothing undoes later changes, too. */
+        sequence_rewind(sim);
     for (uint32_t i = 0; i < sim->host_count; i++)
         if (left_off >> i & 1 && !losses_shows_undone_change(sim, i))
             sim->losses.abandoned &= ~disaster_bit(i);
