@@ -1,15 +1,24 @@
 #include "client/health/findings.h"
 
+#include "client/map/job.h"
 #include "core/minmax.h"
 #include "core/rescue.h"
 
 #include <stdio.h>
+#include <string.h>
+
+/* The raised map keeps its time, so only its number tells. */
+bool shard_awaits_leap(const struct shard *shard, const struct map *map)
+{
+    return map && map->serial > 0 && map->serial < FORCED_SERIAL_LEAP && shard->has_current &&
+           shard->current.time_ns > map->time_ns && strcmp(shard->current.reason, RESCUE_REASON_FORCED) == 0;
+}
 
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map)
 {
     if (!shard->has_current)
         return false;
-    return (shard->has_pending && config_is_of_rescue(&shard->pending)) ||
+    return (shard->has_pending && config_is_of_rescue(&shard->pending)) || shard_awaits_leap(shard, map) ||
            (map && config_is_of_rescue(&shard->current) && shard->current.time_ns > map->time_ns &&
             !map_is_content_with(map, &shard->current));
 }

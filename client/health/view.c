@@ -1,6 +1,7 @@
 #include "client/health/view.h"
 
 #include "client/engine/moved.h"
+#include "client/health/findings.h"
 #include "client/health/health.h"
 #include "client/health/lost.h"
 #include "client/map/job.h"
@@ -269,6 +270,15 @@ static void read_register(struct inquiry *inquiry)
     map_job_destroy(job, NULL, 0);
 }
 
+/* Hosts learn of the map that a forced rescue has raised only when the rebalancer next looks at the register. */
+static bool may_miss_leap(const struct shards *shards, const struct map *map)
+{
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard_awaits_leap(shard, map))
+            return true;
+    return false;
+}
+
 /* `aregd --accept-data` may delete a host's copy, and so leave none at all. The host keeps the map's serial number. */
 bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
 {
@@ -283,11 +293,12 @@ bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *vie
     }
     if (holder)
         fetch_copy(inquiry, holder);
-    else if (has_had_map && inquiry->map->serial == 0)
-        read_register(inquiry);
-    else
-        return false;
-    return inquiry_update_map(inquiry);
+    const bool has_fetched = holder && inquiry_update_map(inquiry);
+    const bool lacks_copy = !holder && has_had_map && inquiry->map->serial == 0;
+    if (!lacks_copy && !may_miss_leap(&view->shards, inquiry->map))
+        return has_fetched;
+    read_register(inquiry);
+    return inquiry_update_map(inquiry) || has_fetched;
 }
 
 static enum areg_error look_and_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)

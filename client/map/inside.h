@@ -26,9 +26,6 @@ enum stage {
 /** Begins a stage, or ends the job. The first error of the last stage is in the job's result. */
 typedef void then_fn(struct map_job *job);
 
-/* Hosts that are off during a forced rescue may have later maps. Their numbers must not be used again (P1). */
-enum { FORCED_SERIAL_LEAP = 1 << 20, FORCED_POOL_LEAP = 1 << 10 };
-
 /** All its maps are referenced. */
 struct map_job {
     struct runner runner;

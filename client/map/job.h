@@ -24,6 +24,9 @@ struct map_job;
 /** The number of earlier maps that are kept. Their keys depend on it. */
 enum { MAP_EARLIER_COUNT = 128 };
 
+/* Hosts that are off during a forced rescue may have later maps. Their numbers must not be used again (P1). */
+enum { FORCED_SERIAL_LEAP = 1 << 20, FORCED_POOL_LEAP = 1 << 10 };
+
 enum map_goal {
     /*
      * Read the register. Before the founding, the result is map 0. After a restore, the register may be behind `serial`

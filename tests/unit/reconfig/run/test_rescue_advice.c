@@ -1,6 +1,8 @@
 /* The rescue that status advises agrees with the one that was interrupted. */
 #include "reconfig/run/rescue_advice.h"
 
+#include "client/health/findings.h"
+#include "client/map/job.h"
 #include "reconfig/cli/print/next_step_text.h"
 #include "tests/unit/reconfig/run/rescued.h"
 
@@ -76,6 +78,21 @@ static void a_host_that_was_rebuilt_stays_named_until_the_map_has_it(void **stat
         finalize(shard->shard);
     }
     assert_string_equal(advised(), "rescue s4=s4 s5=s5 --force");
+}
+
+static void a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raised_the_map(void **state)
+{
+    (void)state;
+    rescued_open();
+    for (const struct shard *shard = rescued.shards; shard->shard != MEDIA; shard++) {
+        begin_change(shard->shard, shard->shard == MAP_SHARD ? "repl:5" : "rs:5,3", "12345", RESCUE_REASON_FORCED);
+        finalize(shard->shard);
+    }
+    assert_int_equal(findings_worst_health(&rescued.view), HEALTH_DEGRADED);
+    assert_string_equal(advised(), "rescue --force");
+    rescued.view.shards.map->serial += FORCED_SERIAL_LEAP;
+    assert_int_equal(findings_worst_health(&rescued.view), HEALTH_GOOD);
+    assert_null(strstr(printed(NULL), "rescue"));
 }
 
 static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **state)
@@ -289,6 +306,7 @@ int main(void)
         cmocka_unit_test(the_successors_of_an_interrupted_rescue_are_named_at_each_of_its_stages),
         cmocka_unit_test(without_a_map_the_shards_that_have_not_begun_get_the_same_successors),
         cmocka_unit_test(a_host_that_was_rebuilt_stays_named_until_the_map_has_it),
+        cmocka_unit_test(a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raised_the_map),
         cmocka_unit_test(the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool),
         cmocka_unit_test(a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough),
         cmocka_unit_test(a_successor_that_is_lost_too_is_replaced),
