@@ -81,8 +81,8 @@ void runner_cancel(struct runner *runner, struct client *engine, uint64_t now_ns
 void runner_forget(struct runner *runner);
 
 /**
- * Assert the machine's invariants where CHECK_SLOW is on, as in the simulator. The runner does so after each step. A
- * function that changes a machine without the runner ends with this one.
+ * Assert the machine's invariants where CHECK_SLOW is on, as in the simulator. The runner does so after each step, and
+ * so do machine_continue(), machine_cancel() and machine_take_news(), which take a step without the runner.
  */
 void runner_check(const struct runner *runner);
 
