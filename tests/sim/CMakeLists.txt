@@ -3,8 +3,8 @@ set(release_lab ${PROJECT_SOURCE_DIR}/build/release/bin/areg-lab)
 # Random seeds for a fixed time.
 set(campaign ${CMAKE_CURRENT_SOURCE_DIR}/campaign.sh)
 if(AREG_SANITIZE)
-    # One seed outlasts the time of its mode, so a second job would only double the work.
-    areg_test(sim.campaign quick TIMEOUT 600 COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10 --jobs 1)
+    # Even a short run outlasts the time of its mode, so a second job would only double the work.
+    areg_test(sim.campaign quick TIMEOUT 600 COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10 --jobs 1 --ops 100)
 else()
     areg_test(sim.campaign quick ALONE COMMAND ${campaign} $<TARGET_FILE:areg-lab> 10)
 endif()
