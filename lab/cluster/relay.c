@@ -242,7 +242,7 @@ static uint64_t arrange(struct relay *relay, struct flow *flow, uint64_t now, si
 }
 
 /* Read one chunk, or the end of the stream. False: the connection is broken. */
-static bool take(struct relay *relay, struct flow *flow, uint64_t now)
+static bool take(struct relay *relay, struct flow *flow)
 {
     if (!has_room(flow))
         return true;
@@ -252,7 +252,8 @@ static bool take(struct relay *relay, struct flow *flow, uint64_t now)
     const ssize_t got = recv(flow->connection->ends[flow->from_side].fd, flow->bytes + at, room_bytes, 0);
     if (got < 0)
         return errno == EAGAIN || errno == EINTR;
-    const uint64_t due_ns = arrange(relay, flow, now, (size_t)got);
+    /* After a stall of this thread, an earlier time would shorten the delay of bytes that were sent meanwhile. */
+    const uint64_t due_ns = arrange(relay, flow, clock_now_ns(), (size_t)got);
     if (got == 0) {
         flow->is_ended = true;
         flow->end_due_ns = due_ns;
@@ -392,7 +393,7 @@ static void handle_event(struct relay *relay, const struct endpoint *end, uint32
     if (is_whole && (events & EPOLLOUT))
         is_whole = give(outgoing, now);
     if (is_whole && (events & (EPOLLIN | EPOLLHUP)) && *link_of(relay, incoming) <= now + LINK_AHEAD_NS)
-        is_whole = take(relay, incoming, now) && (incoming->is_blocked || give(incoming, now));
+        is_whole = take(relay, incoming) && (incoming->is_blocked || give(incoming, clock_now_ns()));
     end_if_over(relay, connection, is_whole);
     settle(relay, incoming, now);
     settle(relay, outgoing, now);
@@ -404,7 +405,7 @@ static void wake(struct relay *relay, struct flow *flow, uint64_t now)
     struct connection *connection = flow->connection;
     bool is_whole = flow->is_blocked || give(flow, now);
     if (is_whole && has_room(flow) && *link_of(relay, flow) <= now + LINK_AHEAD_NS)
-        is_whole = take(relay, flow, now);
+        is_whole = take(relay, flow);
     end_if_over(relay, connection, is_whole);
     settle(relay, flow, now);
 }

@@ -6,9 +6,11 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -222,6 +224,42 @@ static void every_message_takes_at_least_the_delay_each_way(void **state)
     close_network(&network);
 }
 
+/* If this is a socket, the relay stalls before its next read, and a byte is sent on the socket meanwhile. */
+static atomic_int late_sender = -1;
+static _Atomic uint64_t late_sent_ns;
+
+ssize_t __real_recv(int fd, void *bytes, size_t room_bytes, int flags);
+ssize_t __wrap_recv(int fd, void *bytes, size_t room_bytes, int flags);
+
+ssize_t __wrap_recv(int fd, void *bytes, size_t room_bytes, int flags)
+{
+    enum { STALL_MS = 20 };
+    const int sender = atomic_exchange(&late_sender, -1);
+    if (sender >= 0) {
+        poll(NULL, 0, STALL_MS);
+        late_sent_ns = clock_ns();
+        send(sender, "b", 1, 0);
+    }
+    return __real_recv(fd, bytes, room_bytes, flags);
+}
+
+static void a_stall_of_the_relay_shortens_no_delay(void **state)
+{
+    (void)state;
+    struct network network = open_network(10 * MS, 10 * MS, 0);
+    int ends[2];
+    open_pair(&network, ends);
+    const int on = 1;
+    assert_int_equal(setsockopt(ends[0], IPPROTO_TCP, TCP_NODELAY, &on, sizeof on), 0);
+    late_sender = ends[0];
+    assert_int_equal(send(ends[0], "a", 1, 0), 1);
+    uint8_t got[2];
+    receive_all(ends[1], got, sizeof got);
+    assert_true(clock_ns() - late_sent_ns >= 10 * MS);
+    close_pair(ends);
+    close_network(&network);
+}
+
 static void a_link_carries_no_more_than_it_may(void **state)
 {
     (void)state;
@@ -418,6 +456,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bytes_arrive_whole_and_in_order_on_many_connections),
         cmocka_unit_test(every_message_takes_at_least_the_delay_each_way),
+        cmocka_unit_test(a_stall_of_the_relay_shortens_no_delay),
         cmocka_unit_test(a_link_carries_no_more_than_it_may),
         cmocka_unit_test(a_link_does_not_keep_one_connection_waiting_for_all_that_another_sends),
         cmocka_unit_test(a_slow_receiver_slows_the_sender_down_and_loses_nothing),
