@@ -1,6 +1,7 @@
 """The cache, sessions and the deadlines of Python (docs/use/cache.md)."""
 
 import asyncio
+import contextlib
 import ctypes
 import importlib
 import sys
@@ -77,7 +78,8 @@ class Cache(Clients):
         self.assertEqual(self.client[self.key], OLD)
         self.other.renew(self.key, tag, ttl=HOUR)
         self.assert_hit(self.client, self.key, OLD)
-        self.other.renew(self.key, tag, ttl=0.001)
+        with contextlib.suppress(areg.Stale):  # So short a TTL may end before the call does.
+            self.other.renew(self.key, tag, ttl=0.001)
         harness.wait_until(lambda: self.key not in self.other, 30, "the key expires")
         self.assertIsNone(self.client.get(self.key))
 

@@ -106,9 +106,10 @@ class CompareAndSet(Case):
             self.assertIn(b"AREG_EFULL", grow().stdout)
             self.assertEqual(get(cluster, "small"), b"kept")
             harness.must(cluster.areg("del", "large", "--base", large_tag))
+            # A host that the delete has not reached learns of it in its next survey, within 30 s.
             harness.wait_until(
                 lambda: all(host["status"]["store"]["used_bytes"] < 1 << 20 for host in cluster.status().values()),
-                20, "the deleted value's space is free",
+                90, "the deleted value's space is free",
             )  # fmt: skip
             harness.must(grow())
 

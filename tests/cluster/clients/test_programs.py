@@ -3,6 +3,7 @@ Applications that use only the public library (tests/programs/). Each is built a
 runs on its own cluster; one also runs under valgrind and with the thread sanitizer, and more do with AREG_TEST_SLOW=1.
 """
 
+import os
 import pathlib
 import re
 import shutil
@@ -14,7 +15,7 @@ import harness
 from harness import IS_SLOW, SOURCE_DIR
 
 PROGRAMS_DIR = SOURCE_DIR / "tests" / "programs"
-PREFIX = harness.WORK_DIR / "programs-prefix"
+PREFIX = harness.WORK_DIR / f"programs-prefix-{os.getpid()}"  # The long and the secure run may overlap.
 LIBRARY_DIR = PREFIX / "lib"
 
 # The handshake of a ZeroMQ ROUTER socket.
