@@ -183,6 +183,7 @@ struct transfer_progress {
     bool is_paused;
     uint64_t bytes_per_s;
     uint32_t stuck_count; /* registers whose last move failed: the value is lost, or hosts have no room */
+    bool is_restored;     /* only in a reply: the host's data of this configuration comes from an accepted copy */
 };
 
 /** A worker's report to its own host: up to which key it has moved some parts, and how many moves failed. */

@@ -177,7 +177,7 @@ struct ask {
     struct slice next;        /* that successor, pending: canonical encoding, counted; empty: none was shown */
     struct slice later;       /* a later, finalized configuration that a member named: counted; empty: none */
     struct slice link;        /* borrowed; if not empty, only replies that show this successor are votes */
-    uint64_t patience_ns;     /* PUT_DATA, FINALIZE: once the quorum has answered, how long to wait for all others */
+    uint64_t patience_ns;     /* once the quorum has answered, how long to wait for all others */
     struct ask_member members[MEMBER_COUNT_MAX];
     uint32_t round_count;
     uint32_t bent_round_count; /* GET_DATA: rounds in which a fragment was damaged in transit */

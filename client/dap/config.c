@@ -125,10 +125,8 @@ static enum areg_error question_begin(struct ask *ask, uint64_t now_ns)
     /* FINALIZE goes to all members, not only to those that vote. */
     ask->due = ask->kind == ASK_FINALIZE ? voters_all(ask->config->member_count) : voters_of(ask);
     ask->question->begun_ns = now_ns;
-    if (ask->kind == ASK_ROLL_CALL) {
-        ask->question->restored = (struct voters){0};
+    if (ask->kind == ASK_ROLL_CALL)
         ask_wake_at(ask, now_ns + ASK_PATIENCE_NS); /* Perhaps no member answers. */
-    }
     return AREG_OK;
 }
 
@@ -217,14 +215,29 @@ static void note_consensus(struct ask *ask, unsigned member_index, const struct 
     }
 }
 
+static void forget_reports(struct config_question *question)
+{
+    memset(question->parts_given, 0, sizeof question->parts_given);
+    memset(question->heard_ns, 0, sizeof question->heard_ns);
+    question->parts_moved = 0;
+}
+
+/* A worker that was not accepted may count registers as moved that the accepted copies of other members lack. */
 static void note_progress(struct ask *ask, uint64_t now_ns, unsigned member_index,
                           const struct transfer_progress *progress)
 {
     struct config_question *question = ask->question;
+    voters_add(&ask->replied, member_index);
+    if (progress->is_restored && !question->has_restored) {
+        question->has_restored = true;
+        forget_reports(question);
+        memset(question->progress, 0, sizeof question->progress);
+    }
+    if (question->has_restored && !progress->is_restored)
+        return;
     question->progress[member_index] = *progress;
     question->heard_ns[member_index] = now_ns;
     question->parts_moved |= progress->parts_moved;
-    voters_add(&ask->replied, member_index);
     ask->members[member_index].sent_count = 1; /* A poll is not a retry: no backoff. */
     ask->members[member_index].retry_ns = now_ns + TRANSFER_POLL_NS;
 }
@@ -269,13 +282,7 @@ static enum areg_error question_reply(struct ask *ask, uint64_t now_ns, unsigned
     case ASK_READ_MAP:
         *ask->question->copy = slice_ref(reply->payload);
         break;
-    case ASK_ROLL_CALL:
-        if (reply->is_restored)
-            voters_add(&ask->question->restored, member_index);
-        break;
     case ASK_TRANSFER:
-        if (ask->question->trusted.bits && !voters_has(ask->question->trusted, member_index))
-            break;
         note_progress(ask, now_ns, member_index, &reply->transfer);
         return AREG_OK;
     default:
@@ -345,12 +352,24 @@ static uint32_t stuck_parts(const struct ask *ask, uint64_t now_ns)
     return parts;
 }
 
+/* Parts that were moved before this ask may be from before a restore. Only the other members can show that. */
+static bool may_believe_workers(struct ask *ask, uint64_t now_ns)
+{
+    const struct config_question *question = ask->question;
+    uint32_t earlier_parts = 0;
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        earlier_parts |= question->progress[i].parts_moved & ~question->parts_given[i];
+    return earlier_parts == 0 || (code_is_quorum(ask->config->code, QUORUM_WRITE, ask->replied) &&
+                                  !ask_is_patient(ask, voters_all(ask->config->member_count), now_ns));
+}
+
 /* Poll all workers before assigning parts, to learn what an earlier reconfigurer has assigned. */
 static void decide_transfer(struct ask *ask, uint64_t now_ns)
 {
     struct config_question *question = ask->question;
     if (question->parts_moved == PARTS_ALL || (PLANTED(PLANT_FINALIZE_EARLY) && question->has_given)) {
-        ask_finish(ask);
+        if (may_believe_workers(ask, now_ns))
+            ask_finish(ask);
         return;
     }
     if (question->order.bytes > 0 && (question->parts_moved | stuck_parts(ask, now_ns)) == PARTS_ALL) {
@@ -452,17 +471,15 @@ enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *opti
 {
     CHECK(kind >= ASK_READ_CONFIG);
     const enum areg_error error = ask_begin_question(ask, options, &config_ask, kind, question, now_ns);
-    if (kind == ASK_FINALIZE || kind == ASK_REGISTER)
+    if (kind == ASK_FINALIZE || kind == ASK_REGISTER || kind == ASK_TRANSFER)
         ask->patience_ns = ASK_PATIENCE_NS;
     return error;
 }
 
 void config_ask_forget_progress(struct config_question *question)
 {
-    memset(question->parts_given, 0, sizeof question->parts_given);
-    memset(question->heard_ns, 0, sizeof question->heard_ns);
-    question->parts_moved = 0;
-    question->sets_pace = question->has_new_run = false;
+    forget_reports(question);
+    question->sets_pace = question->has_new_run = question->has_restored = false;
 }
 
 bool config_ask_has_reports(const struct config_question *question)

@@ -52,12 +52,10 @@ struct config_question {
     struct roll_call roll_call; /* ROLL_CALL: to send */
     struct voters present;      /* ROLL_CALL: the result */
     struct voters strangers;    /* ROLL_CALL: members that run, but do not know the configuration */
-    struct voters restored;     /* ROLL_CALL: members whose data comes from an accepted copy */
 
     /* TRANSFER. */
     struct slice order;      /* of a rescue; counted, borrowed; empty: none */
     struct voters preferred; /* members to give parts to: those that must receive fragments */
-    struct voters trusted;   /* if there are any, only these get parts, and only their reports count */
     bool sets_pace;
     bool is_paused;
     uint64_t bytes_per_s;
@@ -66,6 +64,7 @@ struct config_question {
     uint64_t heard_ns[MEMBER_COUNT_MAX]; /* the last reply; 0: none yet */
     uint64_t begun_ns;
     bool has_given;       /* parts have been handed out */
+    bool has_restored;    /* a worker's data comes from an accepted copy; then only such workers count */
     uint32_t parts_moved; /* by all workers together */
 };
 
@@ -77,9 +76,12 @@ struct config_question {
 /**
  * `kind` is ASK_READ_CONFIG or a later kind. JOIN and GREET need all members. REGISTER needs enough other members that
  * the record survives the tolerated loss of disks. ROLL_CALL needs a QUORUM_WRITE, or all members that are not named.
- * The other kinds need a QUORUM_DECIDE. The ask fails with AREG_EACCES  if a member has recorded another
- * incarnation (REGISTER); AREG_EBUSY   if another proposer has a larger ballot; AREG_EINVAL  if a member refuses to
- * join, or has the wrong id or cluster; AREG_ECORRUPT if a rescue's workers have only stuck registers left.
+ * TRANSFER needs a QUORUM_WRITE if it finds earlier progress. The other kinds need a QUORUM_DECIDE.
+ *
+ * AREG_EACCES    a member has recorded another incarnation (REGISTER)
+ * AREG_EBUSY     another proposer has a larger ballot
+ * AREG_EINVAL    a member refuses to join, or has the wrong id or cluster
+ * AREG_ECORRUPT  a rescue's workers have only stuck registers left
  */
 enum areg_error config_ask_begin(struct ask *ask, const struct ask_options *options, enum ask_kind kind,
                                  struct config_question *question, uint64_t now_ns) MUST_USE;

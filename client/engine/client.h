@@ -450,7 +450,8 @@ struct reconfigure_progress {
     bool has_reports;        /* of workers */
     bool is_paused;          /* as they report it */
     uint64_t bytes_per_s;    /* the same */
-    struct voters missing;   /* members (of the target, or of the current configuration) that are waited for */
+    struct voters missing;   /* members that are waited for */
+    bool asks_target;        /* they are those of `target`, not of the current configuration */
 };
 /** False if there is no such operation under way. */
 bool client_reconfigure_progress(const struct client *client, uint64_t id, struct reconfigure_progress *progress);

@@ -448,9 +448,6 @@ static void transfer(struct client *client, struct operation *operation, uint64_
         .order = reconfiguration->encoded_order,
         .descriptor = reconfiguration->current->descriptor,
         .preferred = move_receivers(&reconfiguration->current->config, &reconfiguration->target->config),
-        /* A worker that was not accepted may count registers as moved that the restored members have lost. */
-        .trusted =
-            reconfiguration->step == STEP_ROLL_CALL_PENDING ? reconfiguration->question.restored : (struct voters){0},
         .sets_pace = reconfiguration->pace.sets_pace,
         .is_paused = reconfiguration->pace.is_paused,
         .bytes_per_s = reconfiguration->pace.bytes_per_s,
@@ -778,7 +775,8 @@ void reconfigure_progress(const struct operation *operation, struct reconfigure_
     const struct reconfiguration *reconfiguration = operation->reconfiguration;
     *progress = (struct reconfigure_progress){.step = steps[reconfiguration->step].shown,
                                               .is_own = is_own(reconfiguration),
-                                              .is_held = is_waiting_to_propose(operation)};
+                                              .is_held = is_waiting_to_propose(operation),
+                                              .asks_target = steps[reconfiguration->step].asked == TARGET};
     if (reconfiguration->target)
         progress->target = reconfiguration->target->config;
     if (reconfiguration->step >= STEP_TRANSFER) {

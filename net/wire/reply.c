@@ -325,16 +325,12 @@ static void get_late_status(struct field_reader *reader, struct reply *reply)
         reply->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
 }
 
-static bool shows_restore(const struct reply *reply)
-{
-    return reply->kind == MESSAGE_READ_CONFIG || reply->kind == MESSAGE_RESCUE;
-}
-
 /* These replies end with one more field if the flag is set. Older releases skip it. */
 static bool has_flag(const struct reply *reply)
 {
-    return reply->status == REPLY_OK &&
-           (reply->kind == MESSAGE_LIST_KEYS ? reply->keys.has_gap : shows_restore(reply) && reply->is_restored);
+    return reply->status == REPLY_OK && ((reply->kind == MESSAGE_LIST_KEYS && reply->keys.has_gap) ||
+                                         (reply->kind == MESSAGE_READ_CONFIG && reply->is_restored) ||
+                                         (reply->kind == MESSAGE_TRANSFER && reply->transfer.is_restored));
 }
 
 static void get_flag(struct field_reader *reader, struct reply *reply)
@@ -343,8 +339,10 @@ static void get_flag(struct field_reader *reader, struct reply *reply)
         return;
     if (reply->kind == MESSAGE_LIST_KEYS)
         reply->keys.has_gap = field_get_bool(reader, "`has gap` is not a boolean");
-    else if (shows_restore(reply))
+    else if (reply->kind == MESSAGE_READ_CONFIG)
         reply->is_restored = field_get_bool(reader, "`is restored` is not a boolean");
+    else if (reply->kind == MESSAGE_TRANSFER)
+        reply->transfer.is_restored = field_get_bool(reader, "`is restored` is not a boolean");
 }
 
 /* A settled value with a TTL ends with the time that is left. */

@@ -169,8 +169,7 @@ static void stall_name(struct stall *stall, const struct host_id *id, const char
 static void list_missing(const struct run *run, struct stall *stall)
 {
     const struct reconfigure_progress *progress = &run->progress;
-    const bool is_of_target = progress->step == RECONFIGURE_GREETING || progress->step == RECONFIGURE_JOINING;
-    const struct config *config = is_of_target ? &progress->target : &run->shard->current;
+    const struct config *config = progress->asks_target ? &progress->target : &run->shard->current;
     *stall = UNANSWERED;
     for (unsigned i = 0; i < config->member_count; i++)
         if (voters_has(progress->missing, i))
@@ -252,14 +251,22 @@ static bool await_proof(struct runs *runs)
     return is_joining;
 }
 
-/* Whether the current or the pending configuration lacks a quorum. `stall` lists the hosts that are down. */
+/* Whether the current or the pending configuration lacks a quorum. `stall` lists the hosts that do not serve. */
 static bool lacks_quorum(const struct shard *shard, const struct host_asked *hosts, unsigned host_count,
                          struct stall *stall)
 {
     *stall = UNANSWERED;
-    for (unsigned i = 0; i < host_count; i++)
-        if (!hosts[i].is_up)
-            stall_name(stall, &hosts[i].id, hosts[i].denial ? denial_sentence(hosts[i].denial) : hosts[i].address);
+    bool needs_status = false;
+    for (const struct host_asked *host = hosts; host < hosts + host_count; host++) {
+        if (!host->is_up) {
+            stall_name(stall, &host->id, host->denial ? denial_sentence(host->denial) : host->address);
+        } else if (host->status.has_lost_data) {
+            stall_name(stall, &host->id, host->status.is_fenced ? "fenced" : "its data is gone");
+            needs_status = true;
+        }
+    }
+    if (needs_status)
+        text_append(stall->text, sizeof stall->text, "; first see areg-reconfig status");
     return shard_health(shard, hosts, host_count, NULL, 0).spare_count < 0;
 }
 

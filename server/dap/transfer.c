@@ -55,6 +55,7 @@ enum areg_error transfer_answer(const struct seat *seat, const struct request *r
         job.progress.bytes_per_s = asked->bytes_per_s;
     }
     reply->transfer = job.progress;
+    reply->transfer.is_restored = seat->is_restored;
     *is_news |= job.progress.parts_given != before.parts_given || job.progress.is_paused != before.is_paused ||
                 job.progress.bytes_per_s != before.bytes_per_s;
     if (!*is_news)

@@ -227,8 +227,9 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
     case MESSAGE_LIST_KEYS:
         return pages_answer(&seat, &request->list_keys, reply);
     case MESSAGE_READ_CONFIG:
-    case MESSAGE_RESCUE:
         reply->is_restored = seat.is_restored;
+        return AREG_OK;
+    case MESSAGE_RESCUE:
         return AREG_OK;
     default:
         reply->status = REPLY_INVALID;

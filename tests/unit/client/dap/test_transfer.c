@@ -172,8 +172,42 @@ static void one_that_was_found_done_needs_no_worker(void **state)
     begin_transfer(7);
     report(0, (struct transfer_progress){.parts_given = 0xffff, .parts_moved = 0xffff});
     report(1, (struct transfer_progress){.parts_given = 0xffff0000, .parts_moved = 0xffff0000});
+    report(2, (struct transfer_progress){0});
     assert_int_equal(ask->state, ASK_DONE);
     script_close();
+}
+
+static void earlier_progress_counts_when_a_quorum_has_answered_and_the_others_had_a_second(void **state)
+{
+    (void)state;
+    script_open("rs:5,3");
+    begin_transfer(0);
+    report(0, (struct transfer_progress){.parts_given = UINT32_MAX, .parts_moved = UINT32_MAX});
+    report(1, (struct transfer_progress){0});
+    report(2, (struct transfer_progress){0});
+    script_pass(2 * ASK_PATIENCE_NS);
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_take();
+    report(3, (struct transfer_progress){0});
+    assert_int_equal(ask->state, ASK_WAITING);
+    script_pass(ASK_PATIENCE_NS);
+    assert_int_equal(ask->state, ASK_DONE);
+    script_close();
+}
+
+static void beside_a_restored_worker_the_progress_of_others_does_not_count(void **state)
+{
+    (void)state;
+    for (unsigned restored = 0; restored < 3; restored++) {
+        script_open("repl:3");
+        begin_transfer(0);
+        for (unsigned i = 0; i < 3; i++)
+            report(i, i == restored ? (struct transfer_progress){.is_restored = true}
+                                    : (struct transfer_progress){.parts_given = UINT32_MAX, .parts_moved = UINT32_MAX});
+        assert_int_equal(ask->state, ASK_WAITING);
+        assert_all_given(1u << restored);
+        script_close();
+    }
 }
 
 /* The rate limit is sent only once, because another admin may change it or pause the transfer later. */
@@ -307,6 +341,8 @@ int main(void)
         cmocka_unit_test(a_silent_workers_parts_go_to_others),
         cmocka_unit_test(it_is_done_when_every_slice_is_moved_by_somebody),
         cmocka_unit_test(one_that_was_found_done_needs_no_worker),
+        cmocka_unit_test(earlier_progress_counts_when_a_quorum_has_answered_and_the_others_had_a_second),
+        cmocka_unit_test(beside_a_restored_worker_the_progress_of_others_does_not_count),
         cmocka_unit_test(workers_are_polled_and_told_the_pace_once),
         cmocka_unit_test(progress_is_that_of_all_workers),
         cmocka_unit_test(an_incarnation_is_remembered_by_enough),

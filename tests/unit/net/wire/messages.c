@@ -346,6 +346,7 @@ static struct transfer_progress random_progress(struct message_source *source)
         .bytes = random_number(source, UINT64_MAX),
         .is_paused = random_bool(source),
         .bytes_per_s = random_number(source, UINT64_MAX),
+        .is_restored = random_bool(source),
     };
 }
 
@@ -394,7 +395,6 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
         reply->run = random_bool(source) ? random_number(source, UINT64_MAX) : 0;
         break;
     case MESSAGE_READ_CONFIG:
-    case MESSAGE_RESCUE:
         reply->is_restored = random_bool(source);
         break;
     case MESSAGE_STATUS:
@@ -651,6 +651,7 @@ static void assert_progress_equal(const struct transfer_progress *actual, const 
     assert_true(actual->bytes == expected->bytes);
     assert_int_equal(actual->is_paused, expected->is_paused);
     assert_true(actual->bytes_per_s == expected->bytes_per_s);
+    assert_int_equal(actual->is_restored, expected->is_restored);
 }
 
 void assert_reply_equal(const struct reply *actual, const struct reply *expected)
@@ -682,7 +683,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
         assert_consensus_equal(&actual->consensus, &expected->consensus);
     } else if (expected->kind == MESSAGE_JOIN || expected->kind == MESSAGE_FINALIZE) {
         assert_true(actual->run == expected->run);
-    } else if (expected->kind == MESSAGE_READ_CONFIG || expected->kind == MESSAGE_RESCUE) {
+    } else if (expected->kind == MESSAGE_READ_CONFIG) {
         assert_int_equal(actual->is_restored, expected->is_restored);
     } else if (expected->kind == MESSAGE_ADOPT) {
         assert_int_equal(actual->adopt.is_adopted, expected->adopt.is_adopted);

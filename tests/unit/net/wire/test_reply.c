@@ -177,7 +177,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[15 1 2 0 1 #1 - t]",
         "[15 1 2 0 0 - - f 7]",
         "[16 1 2 0 0 - - 0 0 0 0 f 0 0]",
-        "[16 1 2 0 0 - - 1 2 0xffffffffffffffff 0xffffffffffffffff t 0xffffffffffffffff 0xffffffff 7]",
+        "[16 1 2 0 0 - - 1 2 0xffffffffffffffff 0xffffffffffffffff t 0xffffffffffffffff 0xffffffff t 7]",
         "[17 1 2 0 0 - -]",
         "[17 1 2 5 0 - -]",
         "[3 1 2 1 0 - -]",
