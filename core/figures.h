@@ -69,6 +69,7 @@
 #define FIGURE_HELD_UP "rebalancer.held_up"
 #define FIGURE_RESTORED "restored"
 #define FIGURE_RESTORED_SHARDS "restored_shards"
+#define FIGURE_RESTORED_SERIAL "restored_map_serial"
 #define FIGURE_KEPT_SHARDS "kept_shards"
 #define FIGURE_EXPIRY_LATE_S "expiry.late_s"
 #define FIGURE_EXPIRY_STUCK "expiry.stuck"

@@ -10,8 +10,16 @@
 /* The raised map keeps its time, so only its number tells. */
 bool shard_awaits_leap(const struct shard *shard, const struct map *map)
 {
-    return map && map->serial > 0 && map->serial < FORCED_SERIAL_LEAP && shard->has_current &&
+    return map && map->serial > 0 && map->serial < shard->restored_serial + FORCED_SERIAL_LEAP && shard->has_current &&
            shard->current.time_ns > map->time_ns && strcmp(shard->current.reason, RESCUE_REASON_FORCED) == 0;
+}
+
+bool shards_await_leap(const struct shards *shards)
+{
+    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
+        if (shard_awaits_leap(shard, shards_founded_map(shards)))
+            return true;
+    return false;
 }
 
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map)

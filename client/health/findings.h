@@ -6,8 +6,10 @@
 #include "client/health/lack.h"
 #include "client/health/view.h"
 
-/** Whether a forced rescue has changed the shard, but not raised the numbers of the `map`. A second one is missed. */
+/** Whether a forced rescue has changed the shard, but not raised the numbers of the `map`. */
 bool shard_awaits_leap(const struct shard *shard, const struct map *map);
+/** The same for any of the shards, selected or not. */
+bool shards_await_leap(const struct shards *shards);
 /** Whether a rescue is pending, or has not written the founded `map`, which is its last step. `map` may be NULL. */
 bool shard_has_unfinished_rescue(const struct shard *shard, const struct map *map);
 /** The same for any selected shard. */

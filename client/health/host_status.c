@@ -117,6 +117,7 @@ static const struct row ROWS[] = {
     {FIGURE_TRANSFERS, ROW_LIST, AT(status.transfers), NULL},
     {FIGURE_HEARD_MS, ROW_LIST, AT(status.heard), NULL},
     {FIGURE_RESTORED_SHARDS, ROW_LIST, AT(status.restored_shards), NULL},
+    {FIGURE_RESTORED_SERIAL, ROW_NUMBER, AT(status.restored_serial), NULL},
     {FIGURE_KEPT_SHARDS, ROW_LIST, AT(status.kept_shards), NULL},
     {FIGURE_POOL_TOMBSTONES, ROW_LIST, AT(status.pool_tombstones), NULL},
     {FIGURE_POOL_GARBAGE, ROW_LIST, AT(status.pool_garbage), NULL},

@@ -117,6 +117,8 @@ struct host_status {
     struct json_field stuck_intent; /* a sentence about a key that stays locked */
     struct json_field held_up;      /* a sentence about what holds its rebalancer up */
 
+    struct status_number restored_serial; /* of the latest map that it had seen at aregd --accept-data */
+
     struct json_field transfers;
     struct json_field heard;
     struct json_field restored_shards;

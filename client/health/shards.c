@@ -267,6 +267,17 @@ void shards_count_memberships(const struct shards *shards, struct host_asked *ho
     }
 }
 
+void shards_note_restores(struct shards *shards, const struct host_asked *hosts, unsigned host_count)
+{
+    for (struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
+        shard->restored_serial = 0;
+        for (const struct host_asked *host = hosts; host < hosts + host_count && shard->has_current; host++)
+            if (host->status.restored_serial.value > shard->restored_serial &&
+                config_member_index(&shard->current, &host->id) >= 0 && !host_is_restored(host, &shard->current))
+                shard->restored_serial = host->status.restored_serial.value;
+    }
+}
+
 const struct shard *shards_next_of(const struct shards *shards, const struct shard *after,
                                    const struct host_asked *host)
 {

@@ -14,7 +14,8 @@ struct shard {
     bool has_current; /* after an error, `current` may be outdated */
     bool is_guess;    /* see shard_guess() */
     bool has_pending;
-    bool has_lost; /* workers have listed lost registers: see lost_keys_add() */
+    bool has_lost;            /* workers have listed lost registers: see lost_keys_add() */
+    uint64_t restored_serial; /* see shards_note_restores() */
     struct config current;
     struct config pending;
     struct port_op look; /* private */
@@ -67,6 +68,11 @@ enum areg_error shards_ask_hosts(struct inquiry *inquiry, const struct shards *s
 unsigned shard_count_memberships(const struct shard *shard, const struct host_id *id);
 /** Set each host's `membership_count`, its current and pending configurations in all shards, and its `apart`. */
 void shards_count_memberships(const struct shards *shards, struct host_asked *hosts, unsigned host_count);
+/**
+ * Set each shard's `restored_serial`: the latest map that any member had seen when its directory was accepted. Only
+ * members count that have joined the current configuration since then.
+ */
+void shards_note_restores(struct shards *shards, const struct host_asked *hosts, unsigned host_count);
 /** The next shard after `after` (NULL: the first) in which the host is not known to be `apart`; NULL: there is none. */
 const struct shard *shards_next_of(const struct shards *shards, const struct shard *after,
                                    const struct host_asked *host);

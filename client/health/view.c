@@ -327,6 +327,8 @@ enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cl
         hosts_free(view->hosts, view->host_count);
         error = ask(inquiry, VIEW_ALL_LIST, view);
     }
+    if (!error)
+        shards_note_restores(&view->shards, view->hosts, view->host_count);
     for (unsigned i = 0; i < view->host_count && !error; i++)
         view->hosts[i].new_address = find_new_address(inquiry, &view->shards, &view->hosts[i]);
     if (!error && view->shards.unknown_count > 0)

@@ -11,6 +11,7 @@
 #include "reconfig/run/founding.h"
 #include "reconfig/run/map_access.h"
 #include "reconfig/run/preview.h"
+#include "reconfig/run/rescue_advice.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -213,6 +214,8 @@ static enum exit_code prepare(struct edit *edit)
         code = check_as_apply(edit);
     if (!code && edit->keeps_racks)
         check_racks(edit);
+    if (!code && shards_await_leap(&edit->view.shards)) /* The edit's later time would hide that. */
+        problems_add(&edit->problems, EXIT_CODE_CONFLICT, "%s", UNFINISHED_RESCUE_ADVICE);
     if (!code && edit->base->serial == 0)
         founding_check(&edit->view, &edit->problems);
     if (!code)

@@ -91,7 +91,7 @@ static const struct map_pool *find_short_pool(const struct map_edit *edit)
     return edit->short_pool;
 }
 
-/* Only the first way is always open: pool set needs spare hosts, and a quorum of the map's shard. */
+/* Only the first way is always open: an edit needs a quorum of the map's shard, and pool set spare hosts. */
 static enum exit_code refuse_edit(const struct rescue_map *rescue, const struct map_edit *edit, const char *consequence)
 {
     const struct map_pool *pool = find_short_pool(edit);
@@ -103,7 +103,12 @@ static enum exit_code refuse_edit(const struct rescue_map *rescue, const struct 
     const struct shard *own_shard = shards_find(&rescue->view->shards, MAP_SHARD);
     char code[CODE_TEXT_BYTES];
     char others[POOL_NAME_BYTES_MAX + 256] = "";
-    if (own && map_pool_host_count(edit->map, own) >= pool->pool.code.n && own_shard && !own_shard->error)
+    const bool may_edit = own_shard && !own_shard->error && !shards_await_leap(&rescue->view->shards);
+    if (may_edit && pool->state == POOL_CREATING)
+        text_append(others, sizeof others,
+                    ", or, since its creation is not complete, first run: areg-reconfig pool delete %s --yes --no-wait",
+                    pool->pool.name);
+    else if (may_edit && own && map_pool_host_count(edit->map, own) >= pool->pool.code.n)
         text_append(others, sizeof others, ", or first run: areg-reconfig pool set %s --on all --no-wait",
                     pool->pool.name);
     if (code_tolerance(smaller) > 0)
@@ -267,6 +272,7 @@ static enum areg_error edit_again(const struct map *base, struct map **edited, v
 
 enum exit_code rescue_map_write(struct rescue_map *rescue, const struct rescue_checks *checks)
 {
+    const bool leaps = checks->may_force || shards_await_leap(&rescue->view->shards);
     /* The register may be behind the number that hosts have seen. Both jobs mend that. */
     const struct map_job_options options = {.goal = checks->recreated_count > 0 ? MAP_RECREATE : MAP_READ,
                                             .shards = checks->recreated,
@@ -274,7 +280,7 @@ enum exit_code rescue_map_write(struct rescue_map *rescue, const struct rescue_c
                                             .edited = rescue->draft,
                                             .serial = rescue->serial,
                                             .may_write = true,
-                                            .is_forced = checks->may_force};
+                                            .is_forced = leaps};
     struct map_outcome outcome = map_access(rescue->admin, options);
     map_unref(outcome.map);
     if (!outcome.error) {

@@ -57,7 +57,7 @@ struct metrics {
     const char *metrics_address, *clock_id;
     const char *security_state, *key, *cipher, *list_digest;
     const char *held_up, *stuck_intent;
-    uint64_t map_serial, kept_tombstone_count;
+    uint64_t map_serial, restored_serial, kept_tombstone_count;
     const char *pool_tombstones, *pool_garbage;
     const char *repair_shards, *repair_keys, *open_callers, *numbers, *transfers, *restored_shards, *kept_shards;
 };
@@ -133,6 +133,8 @@ static const struct metric METRICS[] = {
         "`true`: the host still serves a configuration from before `aregd --accept-data`; since 0.2.0"),
     JSON(FIGURE_RESTORED_SHARDS, restored_shards,
         "the shards of these configurations; after 1,024 of them, `\"*\"` for all others; since 0.2.0"),
+    GAUGE(FIGURE_RESTORED_SERIAL, "", restored_serial,
+        "the latest map that the host had seen at its last `aregd --accept-data`; 0: none; since 0.3.0"),
     JSON(FIGURE_KEPT_SHARDS, kept_shards,
         "shards in which the host keeps the data of a retired configuration; since 0.2.0"),
     TEXT(FIGURE_FENCE, fence_state, "`none`: the host serves; `waiting`: it has started, and waits for other members; "

@@ -300,6 +300,7 @@ static void derive_configs(struct metrics *sample, const struct status_source *s
     const struct config_snapshot *configs = source->configs;
     struct shard_table shards = find_restored_shards(source->txn, configs);
     sample->map_serial = configs->map->serial;
+    sample->restored_serial = keep_restored_serial(source->txn);
     sample->transfers = print_transfers(texts, configs, source->txn);
     sample->restored_shards = print_shard_set(texts, &shards, false);
     sample->kept_shards = print_shard_set(texts, &shards, true);

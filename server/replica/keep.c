@@ -2,6 +2,7 @@
 
 #include "core/bytes.h"
 #include "server/dap/config.h"
+#include "server/dap/serial.h"
 #include "server/replica/replica.h"
 
 #include <inttypes.h>
@@ -10,6 +11,7 @@
 
 /* Names in the store. Earlier releases may ignore them. */
 static const char RESTORED_NAME[] = "restored";
+static const char RESTORED_SERIAL_NAME[] = "restored-serial";
 #define EARLIER_PREFIX "earlier."
 enum { NAME_BYTES = 32 };
 
@@ -35,6 +37,15 @@ enum areg_error keep_last_slot(struct store_txn *txn, uint32_t *last_slot)
     struct bytes_reader reader = bytes_reader_on(record.at, record.bytes);
     *last_slot = error ? 0 : bytes_get_u32(&reader);
     return error;
+}
+
+uint64_t keep_restored_serial(struct store_txn *txn)
+{
+    struct slice record;
+    if (store_meta_get(txn, RESTORED_SERIAL_NAME, &record) != AREG_OK)
+        return 0;
+    struct bytes_reader reader = bytes_reader_on(record.at, record.bytes);
+    return bytes_get_u64(&reader);
 }
 
 enum areg_error keep_has(struct store_txn *txn, uint32_t slot, bool *is_kept)
@@ -264,6 +275,18 @@ static enum areg_error restart_transfer(struct store_txn *txn, uint32_t slot)
     return store_transfer_put(txn, slot, &job);
 }
 
+static enum areg_error note_restored_serial(struct store_txn *txn)
+{
+    uint64_t serial;
+    const enum areg_error error = serial_get(txn, &serial);
+    if (error != AREG_OK)
+        return error;
+    uint8_t record[sizeof serial];
+    struct bytes_writer writer = bytes_writer_on(record, sizeof record);
+    bytes_put_u64(&writer, serial);
+    return store_meta_put(txn, RESTORED_SERIAL_NAME, slice_borrow(record, writer.used_bytes));
+}
+
 enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
 {
     uint32_t last_slot = 0;
@@ -287,5 +310,7 @@ enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
     struct bytes_writer writer = bytes_writer_on(record, sizeof record);
     bytes_put_u32(&writer, last_slot);
     error = store_meta_put(txn, KEEP_OWES_HOLDS_NAME, slice_borrow("1", 1));
+    if (error == AREG_OK)
+        error = note_restored_serial(txn);
     return error ? error : store_meta_put(txn, RESTORED_NAME, slice_borrow(record, writer.used_bytes));
 }

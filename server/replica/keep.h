@@ -23,6 +23,8 @@
 enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count) MUST_USE;
 /** The last slot that the directory had at keep_accept(); AREG_ENOTFOUND if it was never restored. */
 enum areg_error keep_last_slot(struct store_txn *txn, uint32_t *last_slot) MUST_USE;
+/** The largest serial number of a map that the directory had seen at keep_accept(); 0: none, or it is not known. */
+uint64_t keep_restored_serial(struct store_txn *txn);
 
 /**
  * Call it when `final` has replaced `earlier` (empty: none; not lent by `txn`) as the shard's latest finalized

@@ -9,7 +9,7 @@ from typing import Any
 
 import harness
 from changes import test_moved
-from disasters import LARGE, DisasterTest, value_of
+from disasters import LARGE, QUICK, DisasterTest, value_of
 from harness import must, slow
 
 
@@ -230,6 +230,30 @@ class Rescues(MapTest):
         self.admin(0, "rescue", "s1", "s2", "--force")
         self.assert_as_wanted(["s3", "s4", "s5", "s6", "s7"])
 
+    @slow
+    def test_after_each_restore_an_interrupted_rescue_holds_up_edits_until_it_has_raised_the_map(self) -> None:
+        def shown() -> Any:
+            return json.loads(self.cluster.reconfig("status", "--json", *QUICK).stdout)["map"]
+
+        self.found(5)
+        self.put({f"large{i}": value_of(f"large{i}", LARGE) for i in range(100)})
+        for restore_count in 1, 2:
+            index = shown()["shard"]["config"]["index"]
+            self.destroy("s5")
+            self.cluster.stop("s1", "s2", "s3", "s4")
+            self.accept("s1", "s2", "s3", "s4")
+            self.cluster.start_hosts()
+            rescue = self.cluster.reconfig_begin("rescue", "s5=s5", "--force", "--rate", "20KiB/s")
+            harness.wait_until(lambda: shown()["shard"]["config"]["index"] > index, 60, "the map's shard is rescued")
+            rescue.kill()
+            rescue.wait()
+            create = ["pool", "create", f"pool{restore_count}", "--code", "repl:3", "--shards", 1]
+            self.assertIn("a rescue is not finished", self.admin(5, *create))
+            self.admin(0, "rescue", "s5=s5", "--force", "--rate", "none")
+            self.assertGreater(shown()["serial"], restore_count * 2**20)
+            self.admin(0, *create)
+        self.assert_recovered()
+
     def test_after_a_restore_no_shard_moves_before_its_own_rescue(self) -> None:
         self.found(5)
         self.admin(0, "pool", "create", "locks", "--code", "repl:3", "--decided", "--shards", 2)
@@ -238,6 +262,8 @@ class Rescues(MapTest):
         self.cluster.stop()
         self.accept(*self.cluster.ids)
         self.cluster.start_hosts()
+        status = self.cluster.own_status("s1")
+        self.assertTrue(0 < status["restored_map_serial"] <= status["map_serial"])
         self.admin(0, "rescue", "--force", "--pool", "default")
         self.admin(0, "pool", "set", "locks", "--code", "repl:5", "--no-wait")
         self.await_held_up("pool locks, shard 4096: it was restored")

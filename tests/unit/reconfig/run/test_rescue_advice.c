@@ -93,6 +93,14 @@ static void a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raise
     rescued.view.shards.map->serial += FORCED_SERIAL_LEAP;
     assert_int_equal(findings_worst_health(&rescued.view), HEALTH_GOOD);
     assert_null(strstr(printed(NULL), "rescue"));
+
+    /* The same after a second restore. */
+    rescued.view.hosts[0].status.restored_serial.value = rescued.view.shards.map->serial;
+    shards_note_restores(&rescued.view.shards, rescued.view.hosts, rescued.view.host_count);
+    assert_int_equal(findings_worst_health(&rescued.view), HEALTH_DEGRADED);
+    assert_string_equal(advised(), "rescue --force");
+    rescued.view.shards.map->serial += FORCED_SERIAL_LEAP;
+    assert_int_equal(findings_worst_health(&rescued.view), HEALTH_GOOD);
 }
 
 static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **state)

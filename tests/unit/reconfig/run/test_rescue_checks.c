@@ -4,6 +4,7 @@
 #include "core/map_pools.h"
 #include "reconfig/plan/rescue_plan.h"
 #include "reconfig/run/holds.h"
+#include "reconfig/run/map_access.h"
 #include "reconfig/run/rescue_map.h"
 #include "tests/unit/reconfig/run/rescued.h"
 
@@ -19,6 +20,8 @@ static struct change change;
 static struct treatment treatments[RESCUED_SHARD_COUNT];
 static struct rescue_checks checks;
 static struct rescue_map draft;
+static bool was_forced; /* the last access to the map */
+static char told[1024];
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names */
 enum areg_error __wrap_hosts_ask(struct inquiry *inquiry, struct host_asked *hosts, unsigned count, uint64_t until_ns);
@@ -38,6 +41,14 @@ const char *__wrap_client_address_of(const struct client *client, const struct h
 {
     (void)client, (void)id;
     return address;
+}
+
+struct map_outcome __wrap_map_access(const struct admin *admin, struct map_job_options options);
+struct map_outcome __wrap_map_access(const struct admin *admin, struct map_job_options options)
+{
+    (void)admin;
+    was_forced = options.is_forced;
+    return (struct map_outcome){.error = AREG_EUNAVAIL};
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
 
@@ -311,6 +322,42 @@ static void a_host_that_is_leaving_gets_no_slots_back_by_its_rescue(void **state
     assert_true(drafted('6')->is_leaving && drafted('6')->weight == 0 && drafted('6')->incarnation == 106);
 }
 
+static void any_rescue_raises_the_map_if_a_forced_one_has_not(void **state)
+{
+    (void)state;
+    for (int has_forced = 0; has_forced <= 1; has_forced++) {
+        rescued_open();
+        begin_change(0, "rs:5,3", "12345", has_forced ? RESCUE_REASON_FORCED : RESCUE_REASON);
+        finalize(0);
+        assert_int_equal(run_draft(""), EXIT_CODE_OK);
+        assert_int_equal(rescue_map_write(&draft, &checks), EXIT_CODE_UNKNOWN_OUTCOME);
+        assert_int_equal(was_forced, has_forced);
+    }
+}
+
+static void note_text(const struct admin *admin, enum tone tone, enum exit_code code, const char *text)
+{
+    (void)admin, (void)tone, (void)code;
+    snprintf(told, sizeof told, "%s", text);
+}
+
+static void a_pool_that_lacks_hosts_is_to_be_spread_or_deleted_if_it_is_not_ready(void **state)
+{
+    (void)state;
+    static struct console console;
+    console = silent_console;
+    console.tell = note_text;
+    rescued_open();
+    rescued.admin.console = &console;
+    stop("6");
+    assert_int_equal(run_draft("s6"), EXIT_CODE_REFUSED);
+    assert_non_null(strstr(told, "pool set media --on all"));
+    rescued.view.shards.map->pools[2].state = POOL_CREATING;
+    assert_int_equal(run_draft("s6"), EXIT_CODE_REFUSED);
+    assert_non_null(strstr(told, "pool delete media --yes"));
+    assert_null(strstr(told, "pool set"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -325,6 +372,8 @@ int main(void)
         cmocka_unit_test(the_draft_gives_the_slots_of_lost_hosts_to_their_successors),
         cmocka_unit_test(a_smaller_code_is_for_the_selected_pool_or_else_for_those_with_too_few_hosts),
         cmocka_unit_test(a_host_that_is_leaving_gets_no_slots_back_by_its_rescue),
+        cmocka_unit_test(any_rescue_raises_the_map_if_a_forced_one_has_not),
+        cmocka_unit_test(a_pool_that_lacks_hosts_is_to_be_spread_or_deleted_if_it_is_not_ready),
     };
     return cmocka_run_group_tests(tests, NULL, tear_down);
 }
