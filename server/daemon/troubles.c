@@ -55,12 +55,21 @@ void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct st
               fragment_bytes, CAUSES[limit], units_print_bytes(stats.used_bytes, used), advice, REMEDIES[limit]);
 }
 
+/* The free bytes of the statistics include pages of the index, which a large fragment cannot use. */
+static bool has_room(struct store *store, uint64_t fragment_bytes)
+{
+    struct store_txn *txn;
+    if (store_begin(store, STORE_READ, &txn) != AREG_OK)
+        return false;
+    const bool fits = store_has_room(txn, fragment_bytes);
+    store_abort(txn);
+    return fits;
+}
+
 void troubles_watch_room(struct troubles *troubles, struct store *store)
 {
     const uint64_t refused_bytes = atomic_load(&troubles->refused_bytes);
-    struct store_stats stats;
-    if (refused_bytes > 0 && read_stats(store, &stats) && stats.free_bytes >= refused_bytes &&
-        atomic_exchange(&troubles->refused_bytes, 0) > 0)
+    if (refused_bytes > 0 && has_room(store, refused_bytes) && atomic_exchange(&troubles->refused_bytes, 0) > 0)
         log_write(troubles->log, LOG_INFO, "there is room again");
 }
 

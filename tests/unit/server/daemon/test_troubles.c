@@ -1,5 +1,6 @@
 /* Each problem of a host is logged once, with its cause. */
 #include "server/daemon/troubles.h"
+#include "server/store/backend.h"
 #include "tests/unit/server/daemon/capture.h"
 
 #define START_NS UINT64_C(1000000000000)
@@ -43,6 +44,39 @@ static void no_room_is_logged_once_until_the_refused_fragment_fits(void **state)
     assert_int_equal(count_of(text, "the disk is full"), 1);
 }
 
+static enum areg_error only_pages_are_free(struct store_txn *txn, struct usage *usage)
+{
+    (void)txn;
+    *usage = (struct usage){.reusable_bytes = 1 << 20,
+                            .free_page_bytes = 1 << 20,
+                            .growth_bytes = UINT32_MAX,
+                            .spare_page_bytes = HEADROOM_BYTES,
+                            .block_headroom_bytes = HEADROOM_BYTES};
+    return AREG_OK;
+}
+
+static void fill_the_disk(const struct log *log)
+{
+    struct troubles troubles;
+    troubles_init(&troubles, log);
+    struct store *store;
+    assert_int_equal(store_memory_open(&store, &(struct store_options){0}), AREG_OK);
+    struct backend full = *store->backend;
+    full.usage = only_pages_are_free;
+    store->backend = &full;
+    troubles_note_no_room(&troubles, START_NS, store, 4096);
+    troubles_watch_room(&troubles, store);
+    store_close(store);
+}
+
+static void free_pages_of_the_index_are_no_room_for_a_large_fragment(void **state)
+{
+    char text[4096];
+    capture(state, &LOG, fill_the_disk, text, sizeof text);
+    assert_int_equal(count_of(text, "the disk is full"), 1);
+    assert_int_equal(count_of(text, "there is room again"), 0);
+}
+
 static void meet_much_damage(const struct log *log)
 {
     struct troubles troubles;
@@ -69,6 +103,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CASE(no_room_is_logged_once_until_the_refused_fragment_fits),
+        CASE(free_pages_of_the_index_are_no_room_for_a_large_fragment),
         CASE(damaged_registers_are_named_escaped_and_do_not_flood_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
