@@ -236,10 +236,13 @@ class NightWatch(unittest.TestCase):
         with open(filler, "wb", buffering=0) as file, self.assertRaisesRegex(OSError, "No space"):
             for _ in range(DISK_MIB + 1):
                 file.write(bytes(1 << 20))
-        self.write_new_keys()
-        # The host first reuses the blocks of overwritten values, and a busy machine leaves many.
-        while self.cluster.status()["s1"]["status"]["store"]["free_bytes"] >= BLOCK_BYTES:
+
+        def refuses_new_keys() -> bool:
+            """The host first reuses the blocks of overwritten values, and a busy machine leaves many."""
             self.write_new_keys()
+            return self.count_lacking("s1") >= NEW_KEY_COUNT
+
+        self.wait(refuses_new_keys, "s1 refuses new keys")
         status = self.await_status(11, "warning: s1 is full: .* free space on its disk")
         log = self.await_log("s1", "the disk is full")
         self.assertEqual(self.cluster.reconfig("ok-to-stop", "s2").returncode, 9)

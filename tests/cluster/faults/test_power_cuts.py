@@ -31,7 +31,8 @@ WRITER_COUNT, KEYS_PER_WRITER = 48, 100  # so many that a checkpoint takes sever
 # Those around 1,900 and 5,900 bytes fill the log fastest, with repl:1 and with rs:5,3.
 SIZE_WEIGHTS = {20: 10, 200: 20, 1900: 30, 5900: 30, 70_000: 4, 1 << 20: 0.2}
 DELETE_SHARE = 0.1
-ALARM = re.compile(rb" error | warn .*(fence|damage|corrupt|lost|fragments)")
+# A host that has missed a write may fail to fetch it, for example while the others are being killed.
+ALARM = re.compile(rb" error | warn .*(fence|damage|corrupt|lost|fragments(?! that could not be rebuilt yet))")
 
 # What a host is doing while a file has unflushed writes.
 ACTIVITIES = {"data.mdb": "a checkpoint", "wal.0": "a commit", "wal.1": "a commit", "fragments": "large fragments"}
