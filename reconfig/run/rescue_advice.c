@@ -3,6 +3,7 @@
 #include "client/health/balance.h"
 #include "client/health/findings.h"
 #include "core/map_pools.h"
+#include "core/minmax.h"
 #include "core/plant.h"
 #include "core/rescue.h"
 
@@ -131,10 +132,13 @@ static bool is_named(const struct advised_command *command, const struct host_id
     return false;
 }
 
+/* The map counts, because the rescue may already have taken one of them out of the shard. */
 static bool share_a_shard(const struct shards *shards, const struct host_id *a, const struct host_id *b)
 {
+    struct config wanted;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        if (shard->shard != MAP_SHARD && is_member(&shard->current, a) && is_member(&shard->current, b))
+        if (shard->shard != MAP_SHARD && map_wanted_config(shards->map, shard->shard, &wanted) &&
+            is_member(&wanted, a) && is_member(&wanted, b))
             return true;
     return false;
 }
@@ -202,14 +206,39 @@ static bool can_do_without(const struct cluster_view *view, const struct advised
     return map_can_spare(map, &lost, view);
 }
 
-static bool would_be_short(const struct map *map, const struct shard *shard, const struct advised_command *command)
+static unsigned count_hosts_left(const struct map *map, const struct map_pool *pool,
+                                 const struct advised_command *command)
 {
-    const struct map_pool *pool = map_pool_of_shard(map, shard->shard);
     const struct host_set lost = find_unreplaced(map, command);
     unsigned count = 0;
     for (unsigned i = 0; i < map->host_count; i++)
         count += map_pool_may_use(map, pool, i) && !host_set_has(&lost, i);
-    return count < pool->pool.code.n;
+    return count;
+}
+
+static bool would_be_short(const struct map *map, const struct shard *shard, const struct advised_command *command)
+{
+    const struct map_pool *pool = map_pool_of_shard(map, shard->shard);
+    return count_hosts_left(map, pool, command) < pool->pool.code.n;
+}
+
+/* Whether every pool keeps enough hosts for its own code, or for that of the command. */
+static bool code_fits(const struct map *map, const struct advised_command *command)
+{
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        if (pool->shards && pool->pool.shard_first != MAP_SHARD &&
+            count_hosts_left(map, pool, command) < u64_min(pool->pool.code.n, command->code.n))
+            return false;
+    return true;
+}
+
+/* A smaller code may have taken a host out of the first shards, although the rescue was to rebuild it for others. */
+static void keep_empty_hosts(const struct cluster_view *view, struct advised_command *command)
+{
+    for (struct advised_host *host = command->hosts; host < command->hosts + command->host_count; host++)
+        if (host->successor == SUCCESSOR_OTHER && is_there(view, &host->id) &&
+            !hosts_find(view->hosts, view->host_count, &host->id)->status.is_fenced)
+            host->successor = SUCCESSOR_ITSELF;
 }
 
 static void keep_members_of(const struct shards *shards, const struct pool *pool, struct advised_command *command)
@@ -264,7 +293,9 @@ struct advised_command rescue_advice_make(const struct cluster_view *view, const
     find_heirs(view, SEARCH_ANY_SLOT, &command);
     if (command.host_count > 0)
         find_code(shards, &command);
-    const bool are_removed = map && (command.has_code || can_do_without(view, &command));
+    if (map && command.has_code && !code_fits(map, &command))
+        keep_empty_hosts(view, &command);
+    const bool are_removed = map && (command.has_code ? code_fits(map, &command) : can_do_without(view, &command));
     if (map && !are_removed)
         find_heirs(view, SEARCH_SPARE, &command);
     /* Without a map, a new host is needed only for the shards that still have the lost one. */
