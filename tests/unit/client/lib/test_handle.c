@@ -21,6 +21,7 @@ static void values_of_every_size_come_back_as_they_were_written(void **state)
     struct random_source random = test_random();
     static const size_t sizes[] = {
         0, 1, 2, 3, 4, 1023, 1024, 1025, 65536, 100003, 1u << 20, (1u << 20) + 1, AREG_VALUE_BYTES_MAX};
+    const struct areg_op_options patient = {.timeout_ms = 60000}; /* for 16 MiB with a sanitizer, on a busy machine */
     uint8_t *bytes = malloc(AREG_VALUE_BYTES_MAX);
     assert_non_null(bytes);
     random_fill(&random, bytes, AREG_VALUE_BYTES_MAX);
@@ -29,13 +30,13 @@ static void values_of_every_size_come_back_as_they_were_written(void **state)
         struct areg_tag read;
         struct areg_value *value;
         uint64_t stat_bytes;
-        assert_int_equal(areg_put(setting->client, "k", 1, bytes, sizes[i], NULL, &written), AREG_OK);
-        assert_int_equal(areg_get(setting->client, "k", 1, NULL, &value, &read), AREG_OK);
+        assert_int_equal(areg_put(setting->client, "k", 1, bytes, sizes[i], &patient, &written), AREG_OK);
+        assert_int_equal(areg_get(setting->client, "k", 1, &patient, &value, &read), AREG_OK);
         assert_memory_equal(&written, &read, sizeof read);
         assert_int_equal(areg_value_bytes(value), sizes[i]);
         assert_memory_equal(areg_value_data(value), bytes, sizes[i]);
         areg_value_free(value);
-        assert_int_equal(areg_stat(setting->client, "k", 1, NULL, &read, &stat_bytes), AREG_OK);
+        assert_int_equal(areg_stat(setting->client, "k", 1, &patient, &read, &stat_bytes), AREG_OK);
         assert_memory_equal(&written, &read, sizeof read);
         assert_int_equal(stat_bytes, sizes[i]);
     }
