@@ -81,6 +81,20 @@ static enum areg_error find_register(struct store_txn *txn, uint32_t slot, bool 
     return store_register_scan(txn, slot, (struct slice){0}, (struct slice){0}, note_register, is_found);
 }
 
+/*
+ * An empty rival of a c0 has lost a founding. To go back to it, the host would forget the map's shard. A later one is
+ * a proposal that has lost, and matters only beside its predecessor's data.
+ */
+static enum areg_error find_use(struct store_txn *txn, const struct membership *membership,
+                                const struct retirement *retirement, bool *is_of_use)
+{
+    uint32_t parent_slot;
+    const bool is_lone_rival = !retirement->is_restored && membership->config.index == retirement->final->index &&
+                               store_config_find(txn, membership->config.parent, &parent_slot) == AREG_ENOTFOUND;
+    *is_of_use = true;
+    return retirement->final->index == 0 || is_lone_rival ? find_register(txn, membership->slot, is_of_use) : AREG_OK;
+}
+
 /* A pending link shows a part in the change, unless it may have come with the copy. */
 static enum areg_error keep_one(struct store_txn *txn, const struct membership *membership,
                                 struct retirement *retirement)
@@ -88,9 +102,8 @@ static enum areg_error keep_one(struct store_txn *txn, const struct membership *
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];
     struct link link;
     struct config next;
-    /* An empty rival of a c0 has lost a founding. To go back to it, the host would forget the map's shard. */
-    bool is_of_use = true;
-    enum areg_error error = retirement->final->index == 0 ? find_register(txn, membership->slot, &is_of_use) : AREG_OK;
+    bool is_of_use;
+    enum areg_error error = find_use(txn, membership, retirement, &is_of_use);
     if (error != AREG_OK || !is_of_use)
         return error;
     error = store_link_get(txn, membership->slot, &link);
