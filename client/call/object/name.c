@@ -14,6 +14,7 @@ static void read_name(struct machine *machine, enum client_op_kind kind);
 
 static void fail(struct machine *machine, enum areg_error error)
 {
+    machine->object->has_met_full = error == AREG_EFULL;
     machine->object->then(machine, machine->object->is_in_doubt ? AREG_EMAYBE : error);
 }
 

@@ -45,6 +45,13 @@ enum areg_error object_error(struct machine *machine, const struct machine_outco
                           outcome->detail[0] ? outcome->detail : error_sentence(outcome->error));
 }
 
+enum areg_error object_error_without_effect(const struct machine *machine)
+{
+    if (machine->is_canceled)
+        return AREG_ECANCELED;
+    return machine->object->has_met_full ? AREG_EFULL : AREG_EUNAVAIL;
+}
+
 enum areg_error object_check_condition(struct machine *machine, const struct object_name *name)
 {
     const struct object_call *object = machine->object;

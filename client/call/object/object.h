@@ -52,6 +52,7 @@ struct object_call {
     object_then_fn *then;
     bool replaces_manifest; /* the edit needs only the summary of a name without items */
     bool is_in_doubt;       /* a write of the name may still take effect, or has */
+    bool has_met_full;      /* full hosts have ended the attempts to settle that */
     struct slice value;     /* counted: of the last read */
     struct object_name read;
     struct tag read_tag;
@@ -86,6 +87,8 @@ enum areg_error object_fail(struct machine *machine, enum areg_error error, cons
 void object_end(struct machine *machine, enum areg_error error);
 /** The outcome's error, with its detail. */
 enum areg_error object_error(struct machine *machine, const struct machine_outcome *outcome);
+/** In the place of AREG_EMAYBE, when it is known that the object is as it was. */
+enum areg_error object_error_without_effect(const struct machine *machine);
 enum areg_error object_check_condition(struct machine *machine, const struct object_name *name);
 enum areg_error object_check_size(struct machine *machine, uint64_t bytes);
 struct areg_id object_new_id(struct machine *machine);

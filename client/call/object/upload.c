@@ -78,7 +78,7 @@ static void after_ending(struct machine *machine, enum areg_error error)
 /* Nobody learns the id of an upload that has failed to begin, so it only expires. */
 static void fail_begin(struct machine *machine, enum areg_error error)
 {
-    object_end(machine, error == AREG_EMAYBE ? AREG_EUNAVAIL : error);
+    object_end(machine, error == AREG_EMAYBE ? object_error_without_effect(machine) : error);
 }
 
 static void after_put(struct machine *machine, const struct machine_outcome *outcome)

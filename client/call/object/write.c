@@ -80,7 +80,7 @@ static void after_abort(struct machine *machine, enum areg_error error)
     const struct writer *writer = machine->object->own;
     enum areg_error outcome = writer->error;
     if (outcome == AREG_EMAYBE && (!error || error == AREG_ESTALE))
-        outcome = error ? AREG_OK : machine->is_canceled ? AREG_ECANCELED : AREG_EUNAVAIL;
+        outcome = error ? AREG_OK : object_error_without_effect(machine);
     machine_detail(machine, outcome, writer->detail);
     object_end(machine, outcome);
 }
@@ -112,8 +112,7 @@ static void after_open(struct machine *machine, enum areg_error error)
     if (is_first) /* Do not upload for a commit that would fail. */
         error = object_check_condition(machine, &machine->object->read);
     writer->renewal_ns = ns_after(machine->time.now_ns, machine->object->settings.open_ms / RENEWAL_COUNT);
-    /* The object is as it was. */
-    go_on(machine, error != AREG_EMAYBE ? error : machine->is_canceled ? AREG_ECANCELED : AREG_EUNAVAIL);
+    go_on(machine, error == AREG_EMAYBE ? object_error_without_effect(machine) : error);
 }
 
 static enum areg_error cut_piece(struct machine *machine)

@@ -31,7 +31,8 @@ class Clusters(S3Test):
             while (reply := self.s3.put(f"{self.bucket}/{len(keys)}", LARGE[:size])).status == 200:
                 keys.append(str(len(keys)))
             reply.expect(507)
-        self.s3.copy(self.path, self.path + "2").expect(507)
+        for length in range(1, 420, 7):  # For some names, the room ends between the claim and the write.
+            self.s3.copy(self.path, self.path + "x" * length).expect(507)
         self.assert_holds(LARGE)
         for path, query in (empty, {}), (self.path, upload), (self.path, {}):
             self.s3.delete(path, query=query).expect(204)
