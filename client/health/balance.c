@@ -84,23 +84,35 @@ struct host_slots host_slots_of(const struct cluster_view *view, const struct ho
     return slots;
 }
 
-/* The data of hosts that do not answer is estimated from their weights. */
+static unsigned count_slots(const struct map *map, unsigned host)
+{
+    unsigned count = 0;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        count += pool->pool.shard_first == MAP_SHARD ? 0 : map_pool_slot_count(pool, host);
+    return count;
+}
+
+/*
+ * The data of the hosts that leave, or do not answer, is estimated from their slots. Weights would mislead: no weight
+ * gives a host more than one slot of a shard.
+ */
 static bool has_room_without(const struct map *map, const struct host_set *lost, const struct cluster_view *view)
 {
-    double all_weight = 0;
-    double weight = 0;
+    double all_slot_count = 0;
+    double slot_count = 0;
     double used_bytes = 0;
     double capacity_bytes = 0;
     for (unsigned i = 0; i < map->host_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &map->hosts[i].id);
-        all_weight += map->hosts[i].weight;
+        const unsigned host_slot_count = count_slots(map, i);
+        all_slot_count += host_slot_count;
         if (!host || host_set_has(lost, i) || host_capacity_bytes(host) == 0 || map->hosts[i].weight == 0)
             continue;
-        weight += map->hosts[i].weight;
+        slot_count += host_slot_count;
         used_bytes += (double)host->status.used_bytes.value;
         capacity_bytes += (double)host_capacity_bytes(host);
     }
-    return used_bytes * all_weight <= capacity_bytes * weight;
+    return slot_count == 0 || used_bytes * all_slot_count <= capacity_bytes * slot_count;
 }
 
 /* The map's own pool takes a smaller code by itself. */

@@ -131,6 +131,15 @@ static void a_dead_host_is_to_be_removed_and_then_left_to_the_rebalancer(void **
     assert_non_null(strstr(text_of(view), "\n  144 wait, because s200 does not answer: start it"));
 }
 
+static void a_huge_weight_does_not_make_a_host_indispensable(void **state)
+{
+    struct cluster_view *view = *state;
+    struct host_set lost = {0};
+    host_set_add(&lost, 100);
+    view->shards.map->hosts[100].weight = 1000000; /* It still has only one slot of a shard. */
+    assert_true(map_can_spare(view->shards.map, &lost, view));
+}
+
 static void a_host_whose_data_would_not_fit_on_the_others_is_named(void **state)
 {
     struct cluster_view *view = *state;
@@ -200,6 +209,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_healthy_pool_takes_one_line, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_dead_host_is_to_be_removed_and_then_left_to_the_rebalancer, set_up,
                                         tear_down),
+        cmocka_unit_test_setup_teardown(a_huge_weight_does_not_make_a_host_indispensable, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_host_whose_data_would_not_fit_on_the_others_is_named, set_up, tear_down),
         cmocka_unit_test_setup_teardown(only_hosts_that_would_get_the_slots_count_as_room, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_rescue_that_the_map_does_not_show_is_not_healthy, set_up, tear_down),
