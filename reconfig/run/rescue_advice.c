@@ -216,19 +216,24 @@ static unsigned count_hosts_left(const struct map *map, const struct map_pool *p
     return count;
 }
 
-static bool would_be_short(const struct map *map, const struct shard *shard, const struct advised_command *command)
+static bool would_be_short(const struct map *map, const struct map_pool *pool, const struct advised_command *command)
 {
-    const struct map_pool *pool = map_pool_of_shard(map, shard->shard);
     return count_hosts_left(map, pool, command) < pool->pool.code.n;
 }
 
-/* Whether every pool keeps enough hosts for its own code, or for that of the command. */
-static bool code_fits(const struct map *map, const struct advised_command *command)
+/*
+ * Whether every pool keeps enough hosts if the unreplaced ones are removed. --code without --pool is for all pools with
+ * too few hosts. If the recoded pool is none of them, it needs --pool, and the others keep their codes.
+ */
+static bool code_fits(const struct map *map, const struct map_pool *recoded, const struct advised_command *command)
 {
-    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
-        if (pool->shards && pool->pool.shard_first != MAP_SHARD &&
-            count_hosts_left(map, pool, command) < u64_min(pool->pool.code.n, command->code.n))
+    const bool is_for_short_pools = would_be_short(map, recoded, command);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        const unsigned needed_count =
+            is_for_short_pools ? u64_min(pool->pool.code.n, command->code.n) : pool->pool.code.n;
+        if (pool->shards && pool->pool.shard_first != MAP_SHARD && count_hosts_left(map, pool, command) < needed_count)
             return false;
+    }
     return true;
 }
 
@@ -254,8 +259,8 @@ static void keep_members_of(const struct shards *shards, const struct pool *pool
     command->host_count = count;
 }
 
-/* With a map, --code without --pool is for the pools with too few hosts. Without one, it is for all pools. */
-static void find_code(const struct shards *shards, struct advised_command *command)
+/* Returns the map's pool that gets the code, or NULL. Without a map, --code without --pool is for all pools. */
+static const struct map_pool *find_code(const struct shards *shards, struct advised_command *command)
 {
     const struct map *map = shards_founded_map(shards);
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
@@ -267,14 +272,15 @@ static void find_code(const struct shards *shards, struct advised_command *comma
         command->has_code = true;
         command->code = begun.after->code;
         command->is_forced |= code_tolerance(command->code) == 0;
-        if (map) {
-            command->pool = would_be_short(map, shard, command) ? NULL : shard->pool->name;
-        } else if (shards->at[0].pool != shards->at[shards->count - 1].pool) {
+        if (map)
+            return map_pool_of_shard(map, shard->shard);
+        if (shards->at[0].pool != shards->at[shards->count - 1].pool) {
             command->pool = shard->pool->name;
             keep_members_of(shards, shard->pool, command);
         }
-        return;
+        break;
     }
+    return NULL;
 }
 
 /* ---------------------------------------------------------------- the command */
@@ -291,11 +297,12 @@ struct advised_command rescue_advice_make(const struct cluster_view *view, const
         host->successor = successor_of(view, host);
     find_heirs(view, SEARCH_SAME_SLOT, &command);
     find_heirs(view, SEARCH_ANY_SLOT, &command);
-    if (command.host_count > 0)
-        find_code(shards, &command);
-    if (map && command.has_code && !code_fits(map, &command))
+    const struct map_pool *recoded = command.host_count > 0 ? find_code(shards, &command) : NULL;
+    if (recoded && !code_fits(map, recoded, &command))
         keep_empty_hosts(view, &command);
-    const bool are_removed = map && (command.has_code ? code_fits(map, &command) : can_do_without(view, &command));
+    const bool are_removed = map && (recoded ? code_fits(map, recoded, &command) : can_do_without(view, &command));
+    if (recoded)
+        command.pool = are_removed && would_be_short(map, recoded, &command) ? NULL : recoded->pool.name;
     if (map && !are_removed)
         find_heirs(view, SEARCH_SPARE, &command);
     /* Without a map, a new host is needed only for the shards that still have the lost one. */

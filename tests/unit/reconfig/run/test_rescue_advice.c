@@ -121,6 +121,21 @@ static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **st
     assert_string_equal(advised(), "rescue s4 s5 --code repl:3 --pool default");
 }
 
+static void a_smaller_code_removes_no_host_that_another_pool_needs(void **state)
+{
+    (void)state;
+    rescued_open();
+    empty("14");
+    begin_change(0, "repl:3", "235", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s1=s1 s4=s4 --code repl:3 --pool default");
+
+    rescued_open();
+    rescued.view.shards.map->pools[0].is_on_all = true;
+    empty("1");
+    begin_change(0, "repl:2", "23", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s1=s1 --code repl:2 --pool default --force");
+}
+
 static void a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough(void **state)
 {
     (void)state;
@@ -316,6 +331,7 @@ int main(void)
         cmocka_unit_test(a_host_that_was_rebuilt_stays_named_until_the_map_has_it),
         cmocka_unit_test(a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raised_the_map),
         cmocka_unit_test(the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool),
+        cmocka_unit_test(a_smaller_code_removes_no_host_that_another_pool_needs),
         cmocka_unit_test(a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough),
         cmocka_unit_test(a_successor_that_is_lost_too_is_replaced),
         cmocka_unit_test(a_lost_host_is_named_if_the_map_wants_it_as_a_member),
