@@ -23,6 +23,17 @@ static bool read_stats(struct store *store, struct store_stats *stats)
     return error == AREG_OK;
 }
 
+/* The free bytes of the statistics include pages of the index, which a large fragment cannot use. */
+static bool has_room(struct store *store, uint64_t fragment_bytes)
+{
+    struct store_txn *txn;
+    if (store_begin(store, STORE_READ, &txn) != AREG_OK)
+        return false;
+    const bool fits = store_has_room(txn, fragment_bytes);
+    store_abort(txn);
+    return fits;
+}
+
 void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct store *store, uint64_t fragment_bytes)
 {
     static const char *const CAUSES[] = {
@@ -43,8 +54,10 @@ void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct st
         !read_stats(store, &stats))
         return;
     const uint64_t refused_bytes = fragment_bytes > 0 ? fragment_bytes : 1;
-    /* If the fragment seems to fit, then the file system has refused it. */
-    const enum store_limit limit = stats.free_bytes >= refused_bytes ? STORE_LIMIT_DISK : stats.limit;
+    /* If the fragment fits within the limit, then the file system has refused it. */
+    const bool fits =
+        stats.limit == STORE_LIMIT_QUOTA ? stats.free_bytes >= refused_bytes : has_room(store, refused_bytes);
+    const enum store_limit limit = fits ? STORE_LIMIT_DISK : stats.limit;
     const char *advice = tombstones_weigh(stats.tombstone_count, stats.used_bytes)
                              ? "Drop tombstones (see areg-reconfig status)"
                              : "Delete values";
@@ -53,17 +66,6 @@ void troubles_note_no_room(struct troubles *troubles, uint64_t now_ns, struct st
               "no room for a fragment of %" PRIu64
               " bytes: %s, with %s in use. This host refuses such writes; reads and deletes go on. %s, or %s",
               fragment_bytes, CAUSES[limit], units_print_bytes(stats.used_bytes, used), advice, REMEDIES[limit]);
-}
-
-/* The free bytes of the statistics include pages of the index, which a large fragment cannot use. */
-static bool has_room(struct store *store, uint64_t fragment_bytes)
-{
-    struct store_txn *txn;
-    if (store_begin(store, STORE_READ, &txn) != AREG_OK)
-        return false;
-    const bool fits = store_has_room(txn, fragment_bytes);
-    store_abort(txn);
-    return fits;
 }
 
 void troubles_watch_room(struct troubles *troubles, struct store *store)

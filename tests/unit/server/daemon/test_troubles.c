@@ -55,18 +55,36 @@ static enum areg_error only_pages_are_free(struct store_txn *txn, struct usage *
     return AREG_OK;
 }
 
-static void fill_the_disk(const struct log *log)
+static enum areg_error files_cannot_grow(struct store_txn *txn, struct usage *usage)
+{
+    const enum areg_error error = only_pages_are_free(txn, usage);
+    usage->disk_free_bytes = UINT32_MAX;
+    usage->growth_bytes = 0;
+    return error;
+}
+
+static void refuse_large_fragment(const struct log *log, enum areg_error (*usage)(struct store_txn *, struct usage *))
 {
     struct troubles troubles;
     troubles_init(&troubles, log);
     struct store *store;
     assert_int_equal(store_memory_open(&store, &(struct store_options){0}), AREG_OK);
     struct backend full = *store->backend;
-    full.usage = only_pages_are_free;
+    full.usage = usage;
     store->backend = &full;
     troubles_note_no_room(&troubles, START_NS, store, 4096);
     troubles_watch_room(&troubles, store);
     store_close(store);
+}
+
+static void fill_the_disk(const struct log *log)
+{
+    refuse_large_fragment(log, only_pages_are_free);
+}
+
+static void reach_the_file_size(const struct log *log)
+{
+    refuse_large_fragment(log, files_cannot_grow);
 }
 
 static void free_pages_of_the_index_are_no_room_for_a_large_fragment(void **state)
@@ -75,6 +93,13 @@ static void free_pages_of_the_index_are_no_room_for_a_large_fragment(void **stat
     capture(state, &LOG, fill_the_disk, text, sizeof text);
     assert_int_equal(count_of(text, "the disk is full"), 1);
     assert_int_equal(count_of(text, "there is room again"), 0);
+}
+
+static void free_pages_do_not_hide_the_limit_on_file_sizes(void **state)
+{
+    char text[4096];
+    capture(state, &LOG, reach_the_file_size, text, sizeof text);
+    assert_int_equal(count_of(text, "the limit on file sizes is reached"), 1);
 }
 
 static void meet_much_damage(const struct log *log)
@@ -104,6 +129,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(no_room_is_logged_once_until_the_refused_fragment_fits),
         CASE(free_pages_of_the_index_are_no_room_for_a_large_fragment),
+        CASE(free_pages_do_not_hide_the_limit_on_file_sizes),
         CASE(damaged_registers_are_named_escaped_and_do_not_flood_the_log),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
