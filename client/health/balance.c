@@ -84,12 +84,15 @@ struct host_slots host_slots_of(const struct cluster_view *view, const struct ho
     return slots;
 }
 
-static unsigned count_slots(const struct map *map, unsigned host)
+static void count_slots(const struct map *map, unsigned counts[HOST_COUNT_MAX])
 {
-    unsigned count = 0;
-    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
-        count += pool->pool.shard_first == MAP_SHARD ? 0 : map_pool_slot_count(pool, host);
-    return count;
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        if (!pool->shards || pool->pool.shard_first == MAP_SHARD)
+            continue;
+        for (const struct map_shard *shard = pool->shards; shard < pool->shards + pool->pool.shard_count; shard++)
+            for (unsigned i = 0; i < pool->pool.code.n; i++)
+                counts[shard->members[i]]++;
+    }
 }
 
 /*
@@ -98,17 +101,18 @@ static unsigned count_slots(const struct map *map, unsigned host)
  */
 static bool has_room_without(const struct map *map, const struct host_set *lost, const struct cluster_view *view)
 {
+    unsigned slot_counts[HOST_COUNT_MAX] = {0};
+    count_slots(map, slot_counts);
     double all_slot_count = 0;
     double slot_count = 0;
     double used_bytes = 0;
     double capacity_bytes = 0;
     for (unsigned i = 0; i < map->host_count; i++) {
         const struct host_asked *host = hosts_find(view->hosts, view->host_count, &map->hosts[i].id);
-        const unsigned host_slot_count = count_slots(map, i);
-        all_slot_count += host_slot_count;
+        all_slot_count += slot_counts[i];
         if (!host || host_set_has(lost, i) || host_capacity_bytes(host) == 0 || map->hosts[i].weight == 0)
             continue;
-        slot_count += host_slot_count;
+        slot_count += slot_counts[i];
         used_bytes += (double)host->status.used_bytes.value;
         capacity_bytes += (double)host_capacity_bytes(host);
     }
