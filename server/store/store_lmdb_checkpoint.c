@@ -142,13 +142,28 @@ static enum areg_error rotate(struct lmdb_store *store)
     return error;
 }
 
+/*
+ * The snapshot of a write transaction keeps freed pages from reuse, and may stay open during many commits of the index.
+ * So the disk counts as full only if a commit also fails between two write transactions.
+ */
+static enum areg_error apply_part(struct lmdb_store *store, const struct memtable *memtable)
+{
+    enum areg_error error = lmdb_apply(store, memtable, store->wal.generation - 1);
+    if (error != AREG_EFULL)
+        return error;
+    pthread_mutex_lock(&store->writer_lock);
+    error = lmdb_apply(store, memtable, store->wal.generation - 1);
+    pthread_mutex_unlock(&store->writer_lock);
+    return error;
+}
+
 /** The spare file of the log keeps `kept_bytes` at most. */
 static enum areg_error frozen_apply(struct lmdb_store *store, uint64_t kept_bytes)
 {
     struct generation *const frozen = store->layers[LAYER_FROZEN];
     enum areg_error error = AREG_OK;
     for (bool is_done = !frozen; !is_done; is_done = error || !store->unapplied) {
-        error = lmdb_apply(store, frozen->memtable, store->wal.generation - 1);
+        error = apply_part(store, frozen->memtable);
         pthread_cond_broadcast(&store->progress);
         applied_free(store);
     }

@@ -9,5 +9,6 @@ foreach(test fragment_file register store store_checkpoints store_damage store_f
     target_sources(test_server_store_${test} PRIVATE bench.c model.c)
 endforeach()
 target_sources(test_server_store_store_power PRIVATE tape.c)
+target_link_options(test_server_store_store_log PRIVATE -Wl,--wrap=pthread_mutex_lock)
 target_link_options(test_server_store_store_systems PRIVATE -Wl,--wrap=fstat,--wrap=fstatfs,--wrap=fstatvfs)
 target_link_options(test_server_store_store_thread PRIVATE -Wl,--wrap=clock_gettime)

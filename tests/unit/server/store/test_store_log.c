@@ -5,12 +5,15 @@
 #include "model.h"
 #include "tests/unit/seed.h"
 
+#include "server/store/store_lmdb.h"
 #include "server/store/wal.h"
 
 #include <fcntl.h>
 #include <pthread.h>
+#include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -496,18 +499,58 @@ static void deletes_go_on_after_another_program_has_filled_the_disk(void **state
     small_disk_delete_and_close(&small);
 }
 
-static void insertions_into_full_pages_leave_the_checkpoint_its_room(void **state)
+/* Global, because the wrapper takes no context. */
+static _Atomic(pthread_mutex_t *) watched_lock;
+static atomic_uint waiter_count;
+
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-naming) */
+int __real_pthread_mutex_lock(pthread_mutex_t *lock);
+int __wrap_pthread_mutex_lock(pthread_mutex_t *lock);
+
+int __wrap_pthread_mutex_lock(pthread_mutex_t *lock)
 {
-    struct bench small = small_disk_open(*state, "size=32m");
+    if (lock != watched_lock)
+        return __real_pthread_mutex_lock(lock);
+    waiter_count++;
+    const int result = __real_pthread_mutex_lock(lock);
+    waiter_count--;
+    return result;
+}
+/* NOLINTEND(*-reserved-identifier,cert-dcl*,*-naming) */
+
+/** In a write transaction: wait until a running checkpoint can do no more without the writer's lock. */
+static void outlast_checkpoint(const struct lmdb_store *store)
+{
+    while (store->layers[LAYER_FROZEN] && !store->base.is_stalled && waiter_count == 0)
+        sched_yield();
+}
+
+static void fill_small_disk(const struct bench *bench, bool is_writer_slow)
+{
+    struct bench small = small_disk_open(bench, "size=32m");
+    struct lmdb_store *const store = (struct lmdb_store *)small.store;
+    watched_lock = &store->writer_lock;
     assert_int_equal(store_lmdb_start(small.store), AREG_OK);
     bool has_room = true;
     for (uint32_t i = 0; has_room;) {
         struct store_txn *const txn = bench_begin(&small, STORE_WRITE);
         for (const uint32_t end = i + 32; i < end && (has_room = store_has_room(txn, 100)); i++)
             assert_int_equal(put_sorted(txn, 2 * (i * 7919 % SORTED_COUNT) + 1, 100), AREG_OK);
+        if (is_writer_slow)
+            outlast_checkpoint(store);
         bench_commit(txn);
     }
     small_disk_delete_and_close(&small);
+}
+
+static void insertions_into_full_pages_leave_the_checkpoint_its_room(void **state)
+{
+    fill_small_disk(*state, false);
+}
+
+static void a_slow_write_transaction_does_not_make_the_disk_seem_full(void **state)
+{
+    fill_small_disk(*state, true);
 }
 
 #define ON_A_SITE(claim) cmocka_unit_test_setup_teardown(claim, site_set_up, site_tear_down)
@@ -528,6 +571,7 @@ int main(void)
         ON_DISK(scans_see_whole_commits_while_the_thread_keeps_the_log_short),
         ON_DISK(deletes_go_on_after_another_program_has_filled_the_disk),
         ON_DISK(insertions_into_full_pages_leave_the_checkpoint_its_room),
+        ON_DISK(a_slow_write_transaction_does_not_make_the_disk_seem_full),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
