@@ -9,7 +9,8 @@ void preview_print(const struct admin *admin, const struct preview *preview)
         change_estimate_print(preview->estimate, admin->call, stdout);
     else
         proposal_print(preview->shards, preview->proposal, stdout);
-    problems_print(admin, preview->problems, preview->proposal ? preview->proposal->id : NULL, preview->is_cached);
+    problems_print(admin, preview->problems, preview->proposal ? preview->proposal->id : NULL,
+                   preview->is_cached && !preview->denial);
 }
 
 void preview_print_json(const struct admin *admin, const struct preview *preview)

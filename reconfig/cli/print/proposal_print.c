@@ -8,11 +8,11 @@
 
 /* ---------------------------------------------------------------- problems */
 
-void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool is_kept)
+void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool can_apply)
 {
     for (unsigned i = 0; i < problems->count; i++)
         call_print(admin->call, stdout, "problem: %s\n", problems->texts[i]);
-    if (is_kept)
+    if (can_apply)
         call_print(admin->call, stdout, "plan %s; carry it out with: areg-reconfig apply%s%s %s\n", plan_id,
                    admin->plans ? " --plans " : "", admin->plans ? escape_shell_word(admin->plans).text : "", plan_id);
     else if (plan_id)

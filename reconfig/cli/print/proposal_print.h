@@ -11,7 +11,7 @@ void proposal_print(const struct shards *shards, const struct proposal *proposal
 void proposal_print_json(struct json_writer *json, const struct proposal *proposal);
 
 /** The end of `plan`: a line for each problem, and one for the plan's id, unless that is NULL. */
-void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool is_kept);
+void problems_print(const struct admin *admin, const struct problems *problems, const char *plan_id, bool can_apply);
 /** An array of the texts. The commands in them get the seeds and settings of `call`. */
 void problems_print_json(struct json_writer *json, const char *name, const struct call *call,
                          const struct problems *problems);

@@ -104,6 +104,7 @@ class History(unittest.TestCase):
             for words in (["delta", 3], ["delta", 2], ["recode", "rs:9,5"]):  # possible, no change, unsafe
                 codes = [reader.reconfig(command, *words).returncode for command in ("plan", "apply")]
                 self.assertEqual(codes, [DENIED, DENIED], words)
+            self.assertNotIn(b"carry it out", reader.reconfig("plan", "delta", 3).stdout)
             plan = json.loads(reader.reconfig("plan", "delta", 3, "--json").stdout)
             self.assertEqual(plan["problems"], ["apply needs an admin's key"])
             harness.must(cluster.reconfig("apply", plan["plan"]))
