@@ -287,6 +287,10 @@ static bool run(struct importer *importer, struct source *source)
     if (report->damage_count > 0)
         return backup_fail(backup, AREG_ECORRUPT, "%s is cut or damaged; %s", source->name,
                            backup->port ? "its intact records were imported" : "its intact records can be imported");
+    if (importer->writes.skip_error == AREG_EACCES)
+        return backup_fail(backup, AREG_EACCES,
+                           "the import is not complete, because access to some keys was denied; repeat it with a key "
+                           "that may write them all");
     return report->skipped_count == 0 ||
            backup_fail(backup, importer->writes.skip_error,
                        "some keys were skipped, or are still broken; all others were imported");

@@ -185,7 +185,9 @@ class Registers(Case):
             self.run_areg(reader, 7, "import", self.dir / "app")
             self.run_areg(writer, 0, "import", self.dir / "app")
             put_all(admin, {b"app/a": b"2", b"other": b"2"})
-            self.assertIn(b"skipped: other: ", self.run_areg(writer, 7, "import", self.dir / "all").stderr)
+            said = self.run_areg(writer, 7, "import", self.dir / "all").stderr
+            self.assertIn(b"skipped: other: ", said)
+            self.assertIn(b"repeat it with a key that may write them all", said)
             self.assertEqual(content(admin, b""), {b"app/a": b"1", b"other": b"2"})
 
 
