@@ -35,7 +35,7 @@ static void every_planted_bug_is_found(void **state)
 {
     (void)state;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_calls);
+        assert_int_equal(seeds_needed[plant] > 0, plant_info(plant)->needs_calls && !plant_info(plant)->has_own_test);
     const struct sim_options options = options_with_calls();
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }

@@ -412,7 +412,7 @@ static void every_planted_bug_fails_its_schedule(void **state)
     assert_int_equal(missed_count, 0);
     unsigned plant_count = 0;
     for (enum plant plant = PLANT_NONE + 1; plant < PLANT_COUNT; plant++)
-        plant_count += plant_info(plant)->needs_transactions;
+        plant_count += plant_info(plant)->needs_transactions && !plant_info(plant)->has_own_test;
     assert_int_equal(plant_count, SCHEDULE_COUNT);
 }
 
