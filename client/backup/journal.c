@@ -141,6 +141,11 @@ bool journal_add(struct backup *backup, struct journal *journal, struct journal_
         op.access.tag_floor.z += OTHER_EXPORT_LEAP_Z;
     if (!access_run(backup, &access, op))
         return false;
+    /* The detail would name a delete, which is only how the journal is written. */
+    if (access.error == AREG_EACCES && access.denial == DENIAL_ROLE)
+        return backup_fail(backup, AREG_EACCES,
+                           "access denied: an import needs a key that may write, and this one may only read; repeat it "
+                           "with a key that has the role write or admin");
     if (access.error)
         return access_fail(backup, &access, "write to the cluster", (struct slice){0});
     journal->last = entry;

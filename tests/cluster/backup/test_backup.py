@@ -182,7 +182,9 @@ class Registers(Case):
             admin.export_to(self.dir / "all")
             self.run_areg(reader, 7, "export", "-o", self.dir / "app")
             self.run_areg(reader, 0, "export", "app/", "-o", self.dir / "app")
-            self.run_areg(reader, 7, "import", self.dir / "app")
+            said = self.run_areg(reader, 7, "import", self.dir / "app").stderr
+            self.assertIn(b"an import needs a key that may write", said)
+            self.assertNotIn(b"delete with", said)
             self.run_areg(writer, 0, "import", self.dir / "app")
             put_all(admin, {b"app/a": b"2", b"other": b"2"})
             said = self.run_areg(writer, 7, "import", self.dir / "all").stderr
