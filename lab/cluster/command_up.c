@@ -1,5 +1,6 @@
 #include "lab/cluster/command_up.h"
 
+#include "client/cli/s3_login.h"
 #include "core/check.h"
 #include "core/cli/cluster_file.h"
 #include "core/switch_command.h"
@@ -261,10 +262,10 @@ static void print_gateway(struct json_writer *json, const struct local_cluster *
     json_begin_object(json, "s3");
     json_int(json, "pid", gateway->process.pid);
     json_string(json, "endpoint", gateway->endpoint);
-    json_string(json, "region", LOCAL_S3_REGION);
+    json_string(json, "region", S3_REGION);
     json_string(json, "access_key", gateway->access_key);
     json_string(json, "secret_key", gateway->secret_key);
-    json_string(json, "users", local_file_path(cluster, LOCAL_S3_USERS_NAME, path));
+    json_string(json, "users", local_file_path(cluster, S3_USERS_NAME, path));
     local_json_address(json, "metrics", gateway->metrics_port);
     json_end_object(json);
 }

@@ -1,5 +1,6 @@
 #include "lab/cluster/local_gateway.h"
 
+#include "client/cli/s3_login.h"
 #include "core/os/clock.h"
 #include "lab/cluster/local_hosts.h"
 #include "lab/program.h"
@@ -38,28 +39,14 @@ static const char *take_setting(const char *name, const char *value, void *arg)
     return NULL;
 }
 
-/* "areg-s3 user add" would print the secret into the log. */
-static enum areg_error create_users(const char *path, char why[LOCAL_WHY_BYTES])
-{
-    uint8_t random[SECRET_BYTES];
-    char hex[SECRET_TEXT_BYTES];
-    char text[256];
-    if (!secret_generate(random, sizeof random))
-        return why_fail(why, AREG_EIO, "cannot make a key for S3: the kernel gives no random numbers");
-    secret_print(random, hex);
-    snprintf(text, sizeof text,
-             "user = \"" USER_NAME "\"; access_key = \"%.20s\"; secret_key = \"%.40s\"; create_buckets = \"yes\"; "
-             "write = \"*\";\n",
-             hex, hex + 20);
-    return secret_file_create(path, text, why);
-}
-
 static enum areg_error read_user(struct local_cluster *cluster, char why[LOCAL_WHY_BYTES])
 {
     char path[LOCAL_PATH_BYTES];
     struct user_search search = {.gateway = &cluster->gateway};
-    local_file_path(cluster, LOCAL_S3_USERS_NAME, path);
-    enum areg_error error = access(path, F_OK) == 0 ? AREG_OK : create_users(path, why);
+    local_file_path(cluster, S3_USERS_NAME, path);
+    /* "areg-s3 user add" would print the secret into the log. */
+    enum areg_error error =
+        access(path, F_OK) == 0 ? AREG_OK : s3_create_users(path, USER_NAME, &(struct s3_keys){0}, why);
     if (!error)
         error = secret_file_read(path, "users' file", take_setting, &search, why);
     if (error || cluster->gateway.secret_key[0])
@@ -84,7 +71,7 @@ static enum areg_error spawn(struct local_cluster *cluster, const char *log, int
     char listen[32];
     char metrics[32];
     char ready[32];
-    snprintf(users, sizeof users, "--users=%s/" LOCAL_S3_USERS_NAME, cluster->dir);
+    snprintf(users, sizeof users, "--users=%s/" S3_USERS_NAME, cluster->dir);
     snprintf(listen, sizeof listen, "--listen=127.0.0.1:%u", gateway->port);
     snprintf(metrics, sizeof metrics, "--metrics=127.0.0.1:%u", gateway->metrics_port);
     snprintf(ready, sizeof ready, "--ready-fd=%d", PROCESS_READY_FD);

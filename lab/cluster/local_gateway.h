@@ -4,9 +4,6 @@
 
 #include "lab/cluster/local_cluster.h"
 
-#define LOCAL_S3_USERS_NAME "s3-users.conf"
-#define LOCAL_S3_REGION "us-east-1"
-
 /** The path of areg-s3. AREG_EINVAL: it is not installed. */
 enum areg_error local_gateway_find(char program[PATH_MAX], char why[LOCAL_WHY_BYTES]) MUST_USE;
 /**

@@ -1,13 +1,8 @@
 #include "lab/cluster/variables.h"
 
-#include "lab/cluster/local_gateway.h"
+#include "client/cli/s3_login.h"
 
 #include <stdlib.h>
-
-struct variable {
-    const char *name;
-    const char *value; /* NULL: unset it */
-};
 
 static bool visit_all(const struct local_cluster *cluster, const struct up_flags *up, bool (*visit)(struct variable))
 {
@@ -24,24 +19,14 @@ static bool visit_all(const struct local_cluster *cluster, const struct up_flags
         /* A key for another cluster would keep clients from using an open one. */
         {true, {"AREG_SECURITY_SECRET", NULL}},
         {cluster->has_objects, {"AREG_POOL", up->has_objects || !up->has_gateway ? OBJECT_POOL_NAME : NULL}},
-        {up->has_gateway, {"AWS_ENDPOINT_URL", gateway->endpoint}},
-        {up->has_gateway, {"AWS_ACCESS_KEY_ID", gateway->access_key}},
-        {up->has_gateway, {"AWS_SECRET_ACCESS_KEY", gateway->secret_key}},
-        {up->has_gateway, {"AWS_REGION", LOCAL_S3_REGION}},
-        {up->has_gateway, {"AWS_DEFAULT_REGION", LOCAL_S3_REGION}},
-        /* These would belong to another store. With a CA bundle, rclone 1.60 does not even start. */
-        {up->has_gateway, {"AWS_CA_BUNDLE", NULL}},
-        {up->has_gateway, {"AWS_ENDPOINT_URL_S3", NULL}},
-        {up->has_gateway, {"AWS_SESSION_TOKEN", NULL}},
-        {up->has_gateway, {"RCLONE_CONFIG_AREG_TYPE", "s3"}},
-        {up->has_gateway, {"RCLONE_CONFIG_AREG_PROVIDER", "Other"}},
-        {up->has_gateway, {"RCLONE_CONFIG_AREG_ENDPOINT", gateway->endpoint}},
-        {up->has_gateway, {"RCLONE_CONFIG_AREG_ACCESS_KEY_ID", gateway->access_key}},
-        {up->has_gateway, {"RCLONE_CONFIG_AREG_SECRET_ACCESS_KEY", gateway->secret_key}},
     };
     bool is_done = true;
     for (size_t i = 0; is_done && i < sizeof rows / sizeof rows[0]; i++)
         is_done = !rows[i].is_wanted || visit(rows[i].variable);
+    const struct s3_variables s3 =
+        s3_variables((struct s3_login){gateway->endpoint, gateway->access_key, gateway->secret_key});
+    for (size_t i = 0; is_done && up->has_gateway && i < S3_VARIABLE_COUNT; i++)
+        is_done = visit(s3.at[i]);
     free(seeds);
     return is_done;
 }
@@ -52,21 +37,9 @@ static bool set(struct variable variable)
     return (variable.value ? setenv(variable.name, variable.value, 1) : unsetenv(variable.name)) == 0;
 }
 
-/* With the semicolons, the commands also work if the shell joins the lines. */
 static bool print(struct variable variable)
 {
-    if (!variable.value) {
-        printf("unset %s;\n", variable.name);
-        return true;
-    }
-    printf("export %s='", variable.name);
-    for (const char *at = variable.value; *at; at++) {
-        if (*at == '\'')
-            fputs("'\\''", stdout);
-        else
-            putchar(*at);
-    }
-    puts("';");
+    variable_print(stdout, variable);
     return true;
 }
 
