@@ -1,4 +1,5 @@
 /* areg-reconfig init: writes the folders of a new, closed cluster, and prints the commands that start it. */
+#include "client/cli/s3_login.h"
 #include "core/address.h"
 #include "core/cli/cluster_file.h"
 #include "core/text/escape.h"
@@ -28,8 +29,8 @@ static void print_pool(const struct pool *pool)
 {
     char code[CODE_TEXT_BYTES];
     const unsigned tolerance = code_tolerance(pool->code);
-    printf("  pool %s (%s", pool->name,
-           pool->kind >= POOL_TRANSACTIONAL ? "transactional, for keys that begin with " : "plain");
+    printf("  pool %s (%s%s", pool->name, pool_kind_name(pool->kind),
+           pool->prefix[0] ? ", for keys that begin with " : "");
     escape_print_bytes(stdout, pool->prefix, strlen(pool->prefix));
     printf("): %s tolerates the loss of %u host%s", code_print(pool->code, code), tolerance, tolerance == 1 ? "" : "s");
     printf(pool->shard_count > 1 ? "; %u shards\n" : "\n", pool->shard_count);
@@ -93,6 +94,21 @@ static void print_start(const struct setup *setup, unsigned index, const char *d
     }
 }
 
+static void print_gateway_steps(const struct setup_gateway *gateway, const char *dir)
+{
+    printf("\nCreate the object pool, start an S3 gateway for this machine, and set the variables of S3 clients:\n"
+           "  %s\n  areg-s3 serve --listen %s --config ",
+           gateway->pool_command, gateway->listen);
+    print_path(dir, SETUP_GATEWAY_NAME, SETUP_GATEWAY_SETTINGS);
+    fputs(" --users ", stdout);
+    print_path(dir, SETUP_GATEWAY_NAME, S3_USERS_NAME);
+    fputs(" &\n  . ", stdout);
+    print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_VARIABLES);
+    puts(
+        "\n\nFor a service, copy the gateway's files to /etc/areg/ on any machine, and enable the unit areg-s3 there.\n"
+        "To serve other machines, it needs a certificate: see areg-s3 serve --help.");
+}
+
 static void print_steps(const struct setup *setup, const char *dir)
 {
     const struct cluster *cluster = &setup->cluster;
@@ -100,6 +116,11 @@ static void print_steps(const struct setup *setup, const char *dir)
            cluster->host_count == 1 ? "" : "s");
     for (unsigned i = 0; i < cluster->pool_count; i++)
         print_pool(&cluster->pools[i]);
+    if (setup->has_gateway)
+        print_pool(&setup->gateway.pool);
+    if (cluster->pools[0].kind == POOL_PLAIN)
+        puts("  pool " PLAIN_POOL_NAME " refuses compare-and-set, locks, queues, logs, TTLs, leases and transactions: "
+             "see init --transactional");
     if (setup->hosts[0].metrics[0])
         printf("  metrics: on %s%s\n", setup->hosts[0].metrics,
                setup->hosts[0].neighbour_count > 0 ? " and the following ports" : " of each machine");
@@ -117,9 +138,12 @@ static void print_steps(const struct setup *setup, const char *dir)
     print_path(dir, SETUP_ADMIN_NAME, SETUP_ADMIN_SETTINGS);
     puts("\n  areg-reconfig status");
     if (is_spread(cluster))
-        puts("\nThe pools begin on the first hosts. Spread them over all:");
+        puts(cluster->pool_count > 1 ? "\nThe pools begin on the first hosts. Spread them over all:"
+                                     : "\nThe pool begins on the first hosts. Spread it over all:");
     for (unsigned i = 0; i < cluster->pool_count && is_spread(cluster); i++)
         printf("  " SPREAD_FORMAT "\n", cluster->pools[i].name);
+    if (setup->has_gateway)
+        print_gateway_steps(&setup->gateway, dir);
 }
 
 /* Whether a shard can have its n members with no more in one rack than the code tolerates. */
@@ -185,6 +209,24 @@ static void print_pool_json(struct json_writer *json, const struct pool *pool)
     json_end_object(json);
 }
 
+static void print_path_json(struct json_writer *json, const char *name, const char *dir, const char *inner)
+{
+    char path[WORD_BYTES];
+    snprintf(path, sizeof path, "%s/%s", dir, inner);
+    json_text(json, name, path);
+}
+
+static void print_gateway_json(struct json_writer *json, const struct setup_gateway *gateway, const char *dir)
+{
+    json_begin_object(json, "s3");
+    json_string(json, "pool", gateway->pool.name);
+    json_string(json, "endpoint", gateway->endpoint);
+    print_path_json(json, "settings", dir, SETUP_GATEWAY_NAME "/" SETUP_GATEWAY_SETTINGS);
+    print_path_json(json, "users", dir, SETUP_GATEWAY_NAME "/" S3_USERS_NAME);
+    print_path_json(json, "variables", dir, SETUP_ADMIN_NAME "/" SETUP_ADMIN_VARIABLES);
+    json_end_object(json);
+}
+
 static void print_document(const struct setup *setup, const char *dir, const char *settings)
 {
     const struct cluster *cluster = &setup->cluster;
@@ -206,7 +248,11 @@ static void print_document(const struct setup *setup, const char *dir, const cha
         snprintf(command, sizeof command, SPREAD_FORMAT, cluster->pools[i].name);
         json_string(&json, NULL, command);
     }
+    if (setup->has_gateway)
+        json_string(&json, NULL, setup->gateway.pool_command);
     json_end_array(&json);
+    if (setup->has_gateway)
+        print_gateway_json(&json, &setup->gateway, dir);
     json_end_document(&json);
 }
 
@@ -244,14 +290,17 @@ static enum exit_code run_init(struct call *call)
     const char *output = DIR_DEFAULT;
     uint64_t shard_count = 0;
     const struct flag flags[] = {
+        {"transactional", 0, FLAG_SWITCH, &wish.is_transactional, NULL, "one transactional pool for all keys", 0, 0},
+        {"s3", 0, FLAG_SWITCH, &wish.has_gateway, NULL, "also prepare an S3 gateway, with its key and first user", 0,
+         0},
         {"code", 0, FLAG_TEXT, &wish.code, "CODE",
          "the code, for at most as many hosts as are given (default: see above)", 0, 0},
         {"output", 'o', FLAG_TEXT, &output, "DIR", "the directory to create (default: ./" DIR_DEFAULT ")", 0, 0},
         {"name", 0, FLAG_TEXT, &wish.name, "NAME", "the cluster's name (default: areg- and a random number)", 0, 0},
-        {"shards", 0, FLAG_COUNT, &shard_count, "N", "shards of the plain pool (default: 64, or more for many hosts)",
-         1, SHARD_COUNT_MAX - 1},
+        {"shards", 0, FLAG_COUNT, &shard_count, "N",
+         "shards of each pool except meta (default: 64, or more for many hosts)", 1, SHARD_COUNT_MAX - 1},
         {"meta-prefix", 0, FLAG_TEXT, &wish.meta_prefix, "PREFIX",
-         "the keys of the transactional pool (default: " META_POOL_PREFIX ")", 0, 0},
+         "the keys of the pool meta (default: " META_POOL_PREFIX ")", 0, 0},
         {"data", 0, FLAG_TEXT, &wish.data, "DIR", "the hosts' data directory (default: /var/lib/areg/data)", 0, 0},
         {"metrics", 0, FLAG_TEXT, &wish.metrics, "ADDRESS",
          "where hosts serve metrics: 0.0.0.0:9600 for other machines, or none (default: 127.0.0.1:9600)", 0, 0},
@@ -283,16 +332,23 @@ const struct command command_init = {
     .name = "init",
     .synopsis = "init [FLAG...] [CODE] HOST...",
     .summary = "write the settings and keys of a new cluster",
-    .text = "Write one folder for each host (settings, cluster file, key and allow-list) and one for the admin, and\n"
-            "print the commands that copy them and start the cluster. With -q, print only the path of the admin's\n"
-            "settings. Only these keys are admitted. No machine is contacted, and no file is overwritten.\n\n"
-            "A HOST is [RACK=][ID@]ADDRESS[:PORT]. The ids default to s1, s2, ..., and the port to 7600. The cluster\n"
-            "gets a plain pool, and the transactional pool \"meta\". The default code is the cheapest that tolerates\n"
-            "the loss of one host; from 7 hosts on, of two; from 9 on, it is rs:9,5. With more hosts than the code\n"
-            "takes, the last commands that are printed spread the pools over all hosts and racks.\n\n"
-            "Hosts on a loopback address or on a shared machine run without the service. They keep their data in\n"
-            "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
-    .examples = "  areg-reconfig init 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"
+    .text =
+        "Write one folder for each host (settings, cluster file, key and allow-list) and one for the admin, and\n"
+        "print the commands that copy them and start the cluster. With -q, print only the path of the admin's\n"
+        "settings. Only these keys are admitted. No machine is contacted, and no file is overwritten.\n\n"
+        "A HOST is [RACK=][ID@]ADDRESS[:PORT]. The ids default to s1, s2, ..., and the port to 7600. The default\n"
+        "code is the cheapest that tolerates the loss of one host; from 7 hosts on, of two; from 9 on, it is\n"
+        "rs:9,5. With more hosts than the code takes, further commands spread the pools over all hosts and racks.\n\n"
+        "Compare-and-set, locks, queues, logs, TTLs, leases and transactions need a transactional pool. With\n"
+        "--transactional, one such pool, \"default\", holds all keys. Without it, that pool is plain, and only the\n"
+        "keys that begin with meta/ are in a transactional one, \"meta\".\n\n"
+        "With --s3, the folder \"gateway\" has the settings of an S3 gateway, its key for the object pool \"s3\",\n"
+        "and its first user, \"admin\". The last commands create that pool, start a gateway on this machine, and\n"
+        "read admin/s3.sh, which sets the variables of AWS clients and of the rclone remote \"areg\". Older AWS\n"
+        "clients contact Amazon unless you give the endpoint: aws --endpoint-url $AWS_ENDPOINT_URL.\n\n"
+        "Hosts on a loopback address or on a shared machine run without the service. They keep their data in\n"
+        "their folders, or in DIR/ID if they share --data DIR, and serve metrics on consecutive ports.",
+    .examples = "  areg-reconfig init --transactional --s3 10.0.0.1 10.0.0.2 10.0.0.3 10.0.0.4 10.0.0.5\n"
                 "  areg-reconfig init r1=10.0.1.{1..7} r2=10.0.2.{1..7} r3=10.0.3.{1..7}\n"
                 "  areg-reconfig init --name photos --code repl:3 a@db1 b@db2:7700 c@fd00::3\n"
                 "  areg-reconfig init -o /tmp/trial localhost:7601 localhost:7602 localhost:7603\n",

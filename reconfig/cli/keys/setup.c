@@ -2,7 +2,6 @@
 
 #include "core/address.h"
 #include "core/cli/cluster_file.h"
-#include "core/switch_command.h"
 
 #include <limits.h>
 #include <stdlib.h>
@@ -15,7 +14,7 @@
 #define METRICS_PORT_DEFAULT "9600"
 #define NAME_RULE "use 1 to %d letters, digits, '-', '_' and '.', and begin with a letter or digit"
 
-enum { HOST_WORD_BYTES_MAX = 2 * (HOST_ID_BYTES_MAX + 1) + ADDRESS_BYTES_MAX };
+enum { HOST_WORD_BYTES_MAX = 2 * (HOST_ID_BYTES_MAX + 1) + ADDRESS_BYTES_MAX, GATEWAY_PORT_DEFAULT = 7680 };
 
 _Static_assert((int)CLUSTER_WHY_BYTES <= (int)WHY_TEXT_BYTES, "its messages must fit");
 
@@ -142,29 +141,49 @@ static enum areg_error choose_code(const char *text, unsigned host_count, struct
     return AREG_OK;
 }
 
-static enum areg_error add_pools(struct cluster *cluster, const struct setup_wish *wish, struct code code,
-                                 char why[WHY_TEXT_BYTES])
+/* For a pool that needs compare-and-set, beside one with any code. */
+static struct code deciding_code(struct code code)
 {
-    const char *prefix = wish->meta_prefix ? wish->meta_prefix : META_POOL_PREFIX;
-    char command[SWITCH_COMMAND_BYTES];
+    return code_can_decide(code) ? code : default_code(code.n);
+}
+
+static enum areg_error add_meta_pool(struct cluster *cluster, const char *prefix, struct code code,
+                                     char why[WHY_TEXT_BYTES])
+{
     if (!prefix[0] || strlen(prefix) > POOL_PREFIX_BYTES_MAX)
         return why_fail(why, AREG_EINVAL,
-                        "--meta-prefix must have 1 to %d bytes; to make all keys transactional, start the cluster, "
-                        "then run: %s",
-                        POOL_PREFIX_BYTES_MAX, switch_command_print(PLAIN_POOL_NAME, code, command));
-    const unsigned shard_count =
-        wish->shard_count ? wish->shard_count : cluster_advised_shard_count(cluster->host_count, code);
-    const struct pool plain = {
-        .name = PLAIN_POOL_NAME, .code = code, .delta = DELTA_DEFAULT, .shard_count = (uint16_t)shard_count};
+                        "--meta-prefix must have 1 to %d bytes; for all keys, give --transactional instead",
+                        POOL_PREFIX_BYTES_MAX);
     struct pool meta = {.name = META_POOL_NAME,
-                        .code = code_can_decide(code) ? code : default_code(code.n),
+                        .code = deciding_code(code),
                         .delta = DELTA_DEFAULT,
                         .kind = POOL_TRANSACTIONAL,
                         .shard_count = 1};
     snprintf(meta.prefix, sizeof meta.prefix, "%s", prefix);
-    cluster_add_pool(cluster, &plain);
     cluster_add_pool(cluster, &meta);
     return AREG_OK;
+}
+
+static enum areg_error add_pools(struct cluster *cluster, const struct setup_wish *wish, struct code code,
+                                 char why[WHY_TEXT_BYTES])
+{
+    char text[CODE_TEXT_BYTES];
+    if (wish->is_transactional && wish->meta_prefix)
+        return why_fail(why, AREG_EINVAL,
+                        "give --transactional or --meta-prefix: the first is for all keys, the second only for some");
+    if (wish->is_transactional && !code_can_decide(code))
+        return why_fail(why, AREG_EINVAL, "--transactional needs a repl or rs code, not %s", code_print(code, text));
+    const unsigned shard_count =
+        wish->shard_count ? wish->shard_count : cluster_advised_shard_count(cluster->host_count, code);
+    const struct pool all = {.name = PLAIN_POOL_NAME,
+                             .code = code,
+                             .delta = DELTA_DEFAULT,
+                             .kind = wish->is_transactional ? POOL_TRANSACTIONAL : POOL_PLAIN,
+                             .shard_count = (uint16_t)shard_count};
+    cluster_add_pool(cluster, &all);
+    if (wish->is_transactional)
+        return AREG_OK;
+    return add_meta_pool(cluster, wish->meta_prefix ? wish->meta_prefix : META_POOL_PREFIX, code, why);
 }
 
 /* ---------------------------------------------------------------- machines */
@@ -255,6 +274,50 @@ static enum areg_error place_hosts(struct setup *setup, const char *metrics, cha
     return AREG_OK;
 }
 
+/* ---------------------------------------------------------------- the gateway */
+
+/* Whether a host on the admin's machine listens on this port, or serves its metrics there. */
+static bool is_local_port_taken(const struct setup *setup, unsigned long port)
+{
+    for (unsigned i = 0; i < setup->cluster.host_count; i++) {
+        const struct setup_host *host = &setup->hosts[i];
+        const char *colon = strrchr(host->metrics, ':');
+        if (host->is_local && (is_port_taken(&setup->cluster, &setup->cluster.hosts[i], port) ||
+                               (colon && strtoul(colon + 1, NULL, 10) == port)))
+            return true;
+    }
+    return false;
+}
+
+static enum areg_error add_gateway(struct setup *setup, char why[WHY_TEXT_BYTES])
+{
+    const struct cluster *cluster = &setup->cluster;
+    struct setup_gateway *gateway = &setup->gateway;
+    for (unsigned i = 0; i < cluster->host_count; i++)
+        if (strcmp(cluster->hosts[i].id.text, SETUP_GATEWAY_NAME) == 0)
+            return why_fail(why, AREG_EINVAL,
+                            "with --s3, the name " SETUP_GATEWAY_NAME " is taken; give the host another id");
+    uint16_t port = GATEWAY_PORT_DEFAULT;
+    while (is_local_port_taken(setup, port))
+        port++;
+    snprintf(gateway->listen, sizeof gateway->listen, "127.0.0.1:%u", port);
+    snprintf(gateway->endpoint, sizeof gateway->endpoint, "http://%s", gateway->listen);
+    gateway->pool = (struct pool){.name = SETUP_GATEWAY_POOL,
+                                  .kind = POOL_OBJECTS,
+                                  .code = deciding_code(cluster->pools[0].code),
+                                  .shard_count = cluster->pools[0].shard_count};
+    /* As in the cluster file, the code may tolerate no failure. */
+    char code[CODE_TEXT_BYTES];
+    snprintf(gateway->pool_command, sizeof gateway->pool_command,
+             "areg-reconfig pool create " SETUP_GATEWAY_POOL " --objects --code %s --shards %u%s",
+             code_print(gateway->pool.code, code), gateway->pool.shard_count,
+             code_tolerance(gateway->pool.code) == 0 ? " --force" : "");
+    setup->has_gateway = true;
+    return AREG_OK;
+}
+
+/* ---------------------------------------------------------------- the whole */
+
 enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, char why[WHY_TEXT_BYTES])
 {
     struct cluster *cluster = &setup->cluster;
@@ -272,7 +335,8 @@ enum areg_error setup_make(struct setup *setup, const struct setup_wish *wish, c
     struct code code;
     if (read_words(cluster, wish, &code_text, why) || choose_code(code_text, cluster->host_count, &code, why) ||
         add_pools(cluster, wish, code, why) ||
-        place_hosts(setup, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why))
+        place_hosts(setup, wish->metrics ? wish->metrics : METRICS_PORT_DEFAULT, why) ||
+        (wish->has_gateway && add_gateway(setup, why)))
         return AREG_EINVAL;
     const enum areg_error error = cluster_settle(cluster, why);
     if (error == AREG_ENOMEM)

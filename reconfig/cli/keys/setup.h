@@ -10,6 +10,10 @@
 
 /** The admin's name in the allow-list, and that of its folder. */
 #define SETUP_ADMIN_NAME "admin"
+/** The same for the S3 gateway. */
+#define SETUP_GATEWAY_NAME "gateway"
+/** The gateway's pool, which its systemd unit names, too. */
+#define SETUP_GATEWAY_POOL "s3"
 
 /** What the admin asks for. NULL selects the default, except for `name`. */
 struct setup_wish {
@@ -17,10 +21,12 @@ struct setup_wish {
     unsigned word_count;
     const char *name;
     const char *code;
-    unsigned shard_count; /* of the plain pool; 0: the default */
+    unsigned shard_count; /* of each pool except "meta"; 0: the default */
     const char *meta_prefix;
     const char *data;
     const char *metrics;
+    bool is_transactional; /* one transactional pool, instead of a plain one and "meta" */
+    bool has_gateway;
 };
 
 struct setup_host {
@@ -30,10 +36,20 @@ struct setup_host {
     char metrics[ADDRESS_BYTES_MAX + 1]; /* HOST:PORT; "": none */
 };
 
+/** The first gateway runs on the admin's machine, and serves only that: for other machines it needs a certificate. */
+struct setup_gateway {
+    char listen[sizeof "127.0.0.1:65535"];
+    char endpoint[sizeof "http://127.0.0.1:65535"];
+    struct pool pool;       /* only its name, kind, code and number of shards */
+    char pool_command[128]; /* creates the pool, because a cluster file cannot list an object pool */
+};
+
 struct setup {
     struct cluster cluster;                  /* settled */
     struct setup_host hosts[HOST_COUNT_MAX]; /* in the order of the cluster's hosts */
     const char *data;                        /* of the wish */
+    bool has_gateway;
+    struct setup_gateway gateway;
 };
 
 /** Fill in a zeroed setup. AREG_EINVAL, AREG_ENOMEM, with a message in `why`. After AREG_OK it is a warning, or "". */

@@ -1,8 +1,11 @@
 #include "reconfig/cli/keys/setup_files.h"
 
+#include "client/cli/s3_login.h"
+#include "core/check.h"
 #include "core/cli/allow_file.h"
 #include "core/cli/cluster_file.h"
 #include "core/cli/file.h"
+#include "core/grant_limits.h"
 #include "core/os/replacement.h"
 #include "net/crypto/key_file.h"
 #include "net/crypto/secret_file.h"
@@ -21,17 +24,19 @@
 #define ALLOW_NAME "allow.conf"
 #define HOST_KEY_NAME "host.secret"
 #define ADMIN_KEY_NAME SETUP_ADMIN_NAME ".secret"
+#define GATEWAY_KEY_NAME "s3-client.secret"
 #define SERVICE_DATA "/var/lib/areg/data"
 
 /* What the draft's suffix, a folder and a file add to the directory's path. */
 enum { INNER_PATH_BYTES = 128 };
 
-/* The directory under its temporary name. The owners of its folders are the hosts, followed by the admin. */
+/* The directory under its temporary name. The owners of its folders are the hosts, the admin, and perhaps the gateway.
+ */
 struct draft {
     const struct setup *setup;
     char dir[PATH_MAX];
     struct seed seeds[HOST_COUNT_MAX];
-    struct allow_record records[HOST_COUNT_MAX + 1];
+    struct allow_record records[HOST_COUNT_MAX + 2];
     struct allow_list *allow;
 };
 
@@ -85,14 +90,54 @@ static bool print_admin_settings(FILE *to, const struct draft *draft, unsigned o
     return true;
 }
 
+static bool print_gateway_settings(FILE *to, const struct draft *draft, unsigned owner)
+{
+    (void)owner;
+    const struct setup *setup = draft->setup;
+    fprintf(to, "# The S3 gateways of the cluster %s. Before the first one starts, the admin runs:\n#   %s\n",
+            setup->cluster.name, setup->gateway.pool_command);
+    client_file_print(to, draft->seeds, setup->cluster.host_count, GATEWAY_KEY_NAME);
+    fputs("pool = \"" SETUP_GATEWAY_POOL "\";\n", to);
+    return true;
+}
+
 struct public_file {
     const char *name;
     print_fn *print;
 };
 
-static const struct public_file host_files[] = {
-    {SETUP_HOST_SETTINGS, print_host_settings}, {GENESIS_NAME, print_genesis}, {ALLOW_NAME, print_allow}, {0}};
-static const struct public_file admin_files[] = {{SETUP_ADMIN_SETTINGS, print_admin_settings}, {0}};
+struct folder {
+    const char *name; /* NULL: the host's id */
+    enum role role;
+    const char *pool; /* to which the key is limited; NULL: none */
+    const char *key_name;
+    struct public_file files[4];
+};
+
+static const struct folder host_folder = {
+    .role = ROLE_HOST,
+    .key_name = HOST_KEY_NAME,
+    .files = {{SETUP_HOST_SETTINGS, print_host_settings}, {GENESIS_NAME, print_genesis}, {ALLOW_NAME, print_allow}},
+};
+static const struct folder admin_folder = {
+    .name = SETUP_ADMIN_NAME,
+    .role = ROLE_ADMIN,
+    .key_name = ADMIN_KEY_NAME,
+    .files = {{SETUP_ADMIN_SETTINGS, print_admin_settings}},
+};
+static const struct folder gateway_folder = {
+    .name = SETUP_GATEWAY_NAME,
+    .role = ROLE_WRITE,
+    .pool = SETUP_GATEWAY_POOL,
+    .key_name = GATEWAY_KEY_NAME,
+    .files = {{SETUP_GATEWAY_SETTINGS, print_gateway_settings}},
+};
+
+static const struct folder *folder_of(const struct draft *draft, unsigned owner)
+{
+    const unsigned admin = draft->setup->cluster.host_count;
+    return owner < admin ? &host_folder : owner == admin ? &admin_folder : &gateway_folder;
+}
 
 /* ---------------------------------------------------------------- the draft */
 
@@ -106,22 +151,28 @@ static const char *path_of(const struct draft *draft, unsigned owner, const char
 static enum areg_error write_key(struct draft *draft, unsigned owner, char why[WHY_TEXT_BYTES])
 {
     const struct cluster *cluster = &draft->setup->cluster;
-    const bool is_host = owner < cluster->host_count;
+    const struct folder *folder = folder_of(draft, owner);
+    const bool is_host = folder == &host_folder;
     struct allow_record *record = &draft->records[owner];
     char path[PATH_MAX];
-    snprintf(record->name, sizeof record->name, "%s", is_host ? cluster->hosts[owner].id.text : SETUP_ADMIN_NAME);
+    snprintf(record->name, sizeof record->name, "%s", is_host ? cluster->hosts[owner].id.text : folder->name);
     if (mkdir(path_of(draft, owner, "", path), S_IRWXU) != 0)
         return why_fail_io(why, "cannot create", path);
     struct key_pair pair;
     if (key_pair_generate(&pair, record->name) != AREG_OK)
         return why_fail(why, AREG_EIO, "the kernel supplies no random numbers for keys");
     record->key = pair.public;
-    record->grant.role = is_host ? ROLE_HOST : ROLE_ADMIN;
+    record->grant.role = folder->role;
+    if (folder->pool) {
+        const char *problem =
+            grant_set(&record->grant, &(struct grant_limits){.pool_count = 1, .pools = {folder->pool}});
+        CHECK(!problem);
+    }
     if (is_host) {
         draft->seeds[owner] = (struct seed){.has_key = true, .key = pair.public};
         memcpy(draft->seeds[owner].address, cluster->hosts[owner].address, sizeof draft->seeds[owner].address);
     }
-    path_of(draft, owner, is_host ? HOST_KEY_NAME : ADMIN_KEY_NAME, path);
+    path_of(draft, owner, folder->key_name, path);
     const enum areg_error error = key_file_write(path, &pair, why);
     key_pair_wipe(&pair);
     return error;
@@ -142,17 +193,45 @@ static enum areg_error write_public(const struct draft *draft, unsigned owner, c
     return file_close(file) || error ? error : why_fail_io(why, "cannot write", path);
 }
 
-static enum areg_error write_draft(struct draft *draft, char why[WHY_TEXT_BYTES])
+/* The gateway gets the file of users, and the admin the keys of its first user. */
+static enum areg_error write_s3_user(const struct draft *draft, char why[WHY_TEXT_BYTES])
 {
     const unsigned admin = draft->setup->cluster.host_count;
-    enum areg_error error = AREG_OK;
-    for (unsigned owner = 0; owner <= admin && !error; owner++)
-        error = write_key(draft, owner, why);
-    if (!error && allow_create(&draft->allow, draft->records, admin + 1, (struct allow_closing){.is_closed = true}))
+    char path[PATH_MAX];
+    struct s3_keys keys;
+    const enum areg_error error =
+        s3_create_users(path_of(draft, admin + 1, S3_USERS_NAME, path), SETUP_ADMIN_NAME, &keys, why);
+    if (error)
+        return error;
+    char text[2048] = "";
+    FILE *to = fmemopen(text, sizeof text, "w");
+    if (!to)
         return why_fail(why, AREG_ENOMEM, "out of memory");
-    for (unsigned owner = 0; owner <= admin && !error; owner++) {
+    fputs("# The S3 user " SETUP_ADMIN_NAME
+          ", for AWS clients and as the rclone remote \"areg\". In a shell, run: . FILE\n",
+          to);
+    const struct s3_variables variables =
+        s3_variables((struct s3_login){draft->setup->gateway.endpoint, keys.access, keys.secret});
+    for (unsigned i = 0; i < S3_VARIABLE_COUNT; i++)
+        variable_print(to, variables.at[i]);
+    if (!file_close(to))
+        return why_fail(why, AREG_ENOMEM, "out of memory");
+    return secret_file_create(path_of(draft, admin, SETUP_ADMIN_VARIABLES, path), text, why);
+}
+
+static enum areg_error write_draft(struct draft *draft, char why[WHY_TEXT_BYTES])
+{
+    const unsigned owner_count = draft->setup->cluster.host_count + 1 + draft->setup->has_gateway;
+    enum areg_error error = AREG_OK;
+    for (unsigned owner = 0; owner < owner_count && !error; owner++)
+        error = write_key(draft, owner, why);
+    if (!error && draft->setup->has_gateway)
+        error = write_s3_user(draft, why);
+    if (!error && allow_create(&draft->allow, draft->records, owner_count, (struct allow_closing){.is_closed = true}))
+        return why_fail(why, AREG_ENOMEM, "out of memory");
+    for (unsigned owner = 0; owner < owner_count && !error; owner++) {
         char path[PATH_MAX];
-        for (const struct public_file *file = owner < admin ? host_files : admin_files; file->name && !error; file++)
+        for (const struct public_file *file = folder_of(draft, owner)->files; file->name && !error; file++)
             error = write_public(draft, owner, file, why);
         secret_file_flush_name(path_of(draft, owner, "", path));
     }

@@ -1,8 +1,9 @@
 /*
  * Writes the directory of a new cluster, with new keys:
  *
- *     ID/      for each host: aregd.conf, genesis.conf, allow.conf, host.secret
- *     admin/   client.conf, admin.secret
+ *     ID/        for each host: aregd.conf, genesis.conf, allow.conf, host.secret
+ *     admin/     client.conf, admin.secret; with a gateway also s3.sh, which sets the variables of S3 clients
+ *     gateway/   with a gateway: s3-client.conf, s3-client.secret, s3-users.conf, as its systemd unit names them
  *
  * The files name each other by relative paths, so each folder can be copied anywhere.
  */
@@ -15,6 +16,8 @@
 
 #define SETUP_HOST_SETTINGS "aregd.conf"
 #define SETUP_ADMIN_SETTINGS "client.conf"
+#define SETUP_ADMIN_VARIABLES "s3.sh"
+#define SETUP_GATEWAY_SETTINGS "s3-client.conf"
 
 /**
  * Create `dir`, or replace it if it is empty. It appears whole or not at all: after an error, nothing is left. `path`

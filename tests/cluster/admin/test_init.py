@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import signal
@@ -62,15 +63,49 @@ class Init(unittest.TestCase):
         self.assertEqual([areg("put", f"{prefix}key", "value", "--if-absent") for _ in range(2)], [0, 5])
 
     def test_each_key_is_in_one_folder_that_only_its_owner_can_open(self) -> None:
-        self.init(*FIVE, shell="umask 0")
-        paths = [self.setup, *self.setup.rglob("*")]
-        for path in paths:
-            mode = 0o700 if path.is_dir() else 0o600 if path.suffix == ".secret" else 0o644
-            self.assertEqual(stat.S_IMODE(path.stat().st_mode), mode, path)
-        self.assertEqual(len(paths), 1 + 5 * 5 + 3)
-        for key in self.setup.glob("*/*.secret"):
-            secret = key.read_bytes().split(b'secret = "')[1][:64]
-            self.assertEqual(sum(secret in content for content in self.files().values()), 1)
+        for flags, gateway_path_count in (([], 0), (["--s3"], 1 + 4)):
+            shutil.rmtree(self.setup, ignore_errors=True)
+            self.init(*flags, *FIVE, shell="umask 0")
+            paths = [self.setup, *self.setup.rglob("*")]
+            for path in paths:
+                is_secret = path.suffix == ".secret" or path.name in ("s3-users.conf", "s3.sh")
+                mode = 0o700 if path.is_dir() else 0o600 if is_secret else 0o644
+                self.assertEqual(stat.S_IMODE(path.stat().st_mode), mode, path)
+            self.assertEqual(len(paths), 1 + 5 * 5 + 3 + gateway_path_count)
+            for key in self.setup.glob("*/*.secret"):
+                secret = key.read_bytes().split(b'secret = "')[1][:64]
+                self.assertEqual(sum(secret in content for content in self.files().values()), 1)
+
+    def test_one_transactional_pool_holds_all_keys_or_a_line_says_what_is_refused(self) -> None:
+        pools = self.describe("--transactional", *FIVE)["pools"]
+        self.assertEqual([(pool["name"], pool["prefix"], pool["transactional"], pool["shards"]) for pool in pools],
+                         [("default", "", True, 64)])
+        for i, (flags, count) in enumerate((([], 1), (["--transactional"], 0), (["-q"], 0), (["--json"], 0))):
+            result = self.init("-o", str(i), *flags, *FIVE)
+            self.assertEqual((result.stdout + result.stderr).count(b"refuses compare-and-set"), count, flags)
+
+    def test_the_gateway_gets_a_key_for_its_pool_alone_and_the_files_that_its_unit_names(self) -> None:
+        described = self.describe("--s3", *FIVE)
+        allowed = (self.setup / "s1/allow.conf").read_text()
+        self.assertRegex(allowed, r'"gateway"; key = "\w+"; role = "write"; pool = "s3"; }')
+        unit = (harness.SOURCE_DIR / "configs/systemd/areg-s3.service").read_text()
+        self.assertIn(f"AREG_POOL={described['s3']['pool']}\n", unit)
+        handed_over = re.findall('-regex "/etc/areg/(.*)"', unit)[0]
+        for name in os.listdir(self.setup / "gateway"):
+            self.assertRegex(name, f"^{handed_over}$")
+        for name in ("settings", "users", "variables"):
+            self.assertTrue(os.path.isfile(described["s3"][name]), name)
+        self.assertNotIn("s3", self.describe(*FIVE))
+
+    def test_the_object_pool_and_the_port_of_the_gateway_fit_the_cluster(self) -> None:
+        for words, flags in (
+            (["--shards", "2", "repl:3", *FIVE], "repl:3 --shards 2"), (["grid:2x2", *FIVE], "rs:4,2 --shards 64"),
+            (["db1"], "repl:1 --shards 64 --force"),
+        ):  # fmt: skip
+            self.assertEqual(self.describe("--s3", *words)["after_start"][-1],
+                             f"areg-reconfig pool create s3 --objects --code {flags}")
+        described = self.describe("--s3", "--metrics", "7681", "localhost:7680")
+        self.assertEqual(described["s3"]["endpoint"], "http://127.0.0.1:7682")
 
     def test_addresses_are_taken_as_people_type_them(self) -> None:
         words = ["10.0.0.1,db2", "db3:77", "x@tcp://db4", "fd00::5", "[fd00::6]", "y@[fd00::7]:77 tcp://repl:5"]
@@ -115,7 +150,9 @@ class Init(unittest.TestCase):
             (["--metrics", "65535", "db1:1", "db1:2"], "lower"), (["--metrics", 'a"', "db1"], "--metrics"),
             (["--metrics", "7601", "db1", "db1:7602"], "where a host listens"),
             (["--metrics", "db1:9600", "db1", "db2"], "0.0.0.0:9600"), (["--data", "//etc/x", "db1"], "cannot write"),
-            (["--meta-prefix", "", "db1"], "default --transactional"), (["--pool", "x", "db1"], "pool create"),
+            (["--meta-prefix", "", "db1"], "give --transactional"), (["--pool", "x", "db1"], "pool create"),
+            (["--transactional", "--meta-prefix", "m/", "db1"], "--transactional or --meta-prefix"),
+            (["--transactional", "grid:2x2", *FIVE], "repl or rs code"), (["--s3", "gateway@db1"], "another id"),
         ):  # fmt: skip
             self.assertIn(message, self.init(*words, exit_code=2).stderr.decode())
         self.assertEqual(os.listdir(self.dir), [])
@@ -149,12 +186,14 @@ class Init(unittest.TestCase):
 
     def test_the_printed_commands_name_the_files_whatever_the_directory_is_called(self) -> None:
         recorders = "".join(f"{name}() {{ printf '%s\\0' {name} \"$@\"; }}\n" for name in ("scp", "ssh", "aregd"))
-        recorders += 'areg-reconfig() { wait; printf %s "$AREG_SEEDS"; }\n'
+        recorders += 'areg-reconfig() { wait; printf "%s\\0" "$AREG_SEEDS"; }\n'
+        recorders += 'areg-s3() { printf "%s\\0" "$@"; }\n'
         for name in ("-a b'$(touch x)*é", "\x1b[2J\n'\u009b\\1"):
-            flags = [f"--output={name}", "--data", "/srv/a $b"]
+            flags = [f"--output={name}", "--s3", "--data", "/srv/a $b"]
             printed = self.init(*flags, "fd00::1", "db:1", "db:2", "localhost").stdout.decode()
             self.assertTrue(printed.replace("\n", "").isprintable(), printed)
             lines = [line for line in printed.split("\n\n", 1)[1].splitlines() if line.startswith("  ")]
+            lines.append('wait; printf %s "$AWS_ENDPOINT_URL"')
             output = harness.must(harness.run(["bash", "-c", recorders + "\n".join(lines)], cwd=self.dir)).stdout
             files = "DIR/s1/allow.conf DIR/s1/aregd.conf DIR/s1/genesis.conf DIR/s1/host.secret"
             self.assertEqual(
@@ -163,7 +202,9 @@ class Init(unittest.TestCase):
                                 ssh -n root@fd00::1 install -d -o areg -g areg -m 700 "'/srv/a $b'"
                                 ssh -n root@fd00::1 systemctl enable --now aregd
                                 ssh -f db aregd -c s2/aregd.conf ssh -f db aregd -c s3/aregd.conf
-                                aregd -c DIR/s4/aregd.conf DIR/admin/client.conf"""))
+                                aregd -c DIR/s4/aregd.conf DIR/admin/client.conf DIR/admin/client.conf
+                                serve --listen 127.0.0.1:7680 --config DIR/gateway/s3-client.conf
+                                --users DIR/gateway/s3-users.conf http://127.0.0.1:7680"""))
 
 
 if __name__ == "__main__":

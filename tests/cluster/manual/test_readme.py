@@ -156,6 +156,66 @@ class Readme(unittest.TestCase):
         self.assertEqual(notes.read_text(), README)
         notes.unlink()
 
+    def must_run(self, lines):
+        result = self.run_script(lines)
+        self.assertEqual(result.returncode, 0, result.stdout)
+        return result.stdout
+
+    def start_server(self, command):
+        """A host or a gateway; each prints a line when it is ready."""
+        ready = "--ready-fd 1" if command.startswith("aregd ") else ""
+        script = f"cd '{self.directory}'; PATH='{harness.BIN_DIR}' exec {command} {ready} 2>>servers.log"
+        server = harness.start(["bash", "-c", script])
+        self.addCleanup(harness.finish, server, harness.COMMAND_SECONDS_MAX)
+        self.addCleanup(server.terminate)
+        if not server.stdout.readline():
+            self.fail((self.directory / "servers.log").read_text())
+        return server
+
+    def follow_init(self, command):
+        """Run it, and what it prints. Returns the commands that set variables, and the servers."""
+        printed = self.must_run([command]).split("\n\n", 1)[1]
+        gateway = f"127.0.0.1:{harness.free_port()}"
+        usual = re.search(r"--listen (\S+)", printed)[1]
+        login = self.directory / "areg-setup/admin/s3.sh"
+        login.write_text(login.read_text().replace(usual, gateway))
+        variables, servers = [], []
+        for line in re.findall("(?m)^  (.*)", printed.replace(usual, gateway)):
+            if line.endswith(" &"):
+                servers.append(self.start_server(line.removesuffix(" &")))
+            elif line.startswith(("export ", ". ")):
+                variables.append(line)
+            else:
+                self.must_run([*variables, line])
+        return variables, servers
+
+    def test_the_five_minutes_work_on_a_cluster_from_init_with_the_same_flags(self):
+        """The test kills and adds hosts in place of areg-lab. Few shards keep the changes short."""
+        shutil.copytree(DOCS_DIR, self.directory / "docs")
+        script = "\n".join(commands_on_a_cluster())
+        up = re.search(r'eval "\$\(areg-lab up -n 5 (--code \S+) (.*)\)"', script)
+        (init,) = boxes(README.split("\n## Five minutes\n")[1], "sh")[1].splitlines()
+        self.assertEqual(init, f"areg-reconfig init {up[2]} 10.0.0.{{1..5}}")
+        *addresses, sixth = (f"127.0.0.1:{harness.free_port()}" for _ in range(6))
+        variables, servers = self.follow_init(
+            init.replace("10.0.0.{1..5}", " ".join([up[1], "--shards 4 --metrics none", *addresses])))
+
+        (self.directory / "s6.conf").write_text(
+            f'id = "s6"; listen = "tcp://{sixth}"; data = "s6"; security = {{ secret = "s6.secret"; }};\n')
+        self.must_run([*variables, "areg-reconfig allow add s6 $(areg-reconfig keygen -q s6) --role host",
+                       "areg-reconfig seeds --export | sed s/^seeds/join/ >>s6.conf"])
+        self.start_server("aregd -c s6.conf")
+        for in_lab, here in ((up[0], "\n".join(variables)), ("areg-lab host s3 kill", f"kill -KILL {servers[2].pid}"),
+                             ("$(areg-lab host s6 add)", f"s6@tcp://{sixth}"), ("areg-lab down", ""),
+                             ("-o /tmp/notes.md", "-o notes.md")):
+            self.assertIn(in_lab, script)
+            script = script.replace(in_lab, here)
+        self.assertNotIn("areg-lab ", script)
+        printed = self.must_run([script])
+        self.assertEqual(printed.count("hello, world"), 2, printed)
+        self.assertIn("elected", printed)
+        self.assertEqual((self.directory / "notes.md").read_text(), README)
+
     def test_the_example_in_c_writes_and_reads(self):
         page = (DOCS_DIR / "use/c.md").read_text()
         (self.directory / "app.c").write_text(boxes(page, "c")[0])
