@@ -114,11 +114,17 @@ struct put_data {
     bool replaces_corrupt; /* if the member's record of the register is corrupt, begin a new one */
 };
 
-/** The claim is granted if the reply shows `ballot` as promised. */
+/* A write that puts an intent reserves so many counts of `w` above its own, for its follow-up puts. */
+enum { FOLLOW_UP_COUNT = 2 };
+/* Ballots rise in these steps. The rest of z tells rivals how long to wait for the put (client/engine/decide.c). */
+enum { BALLOT_STEP_Z = 10 };
+
+/** The claim is granted if the reply shows `ballot` as promised; or, if it is open, a larger ballot with its `w`. */
 struct claim {
     struct tag ballot;
     struct tag newest_max; /* promise only if no listed tag is larger: a stale writer must not hinder the others */
     uint32_t needed_bytes; /* room that the put will need; 0: do not check */
+    bool is_open;          /* the host may choose a larger z. Hosts before 0.3.0 skip it */
 };
 
 struct confirm {
@@ -278,6 +284,8 @@ struct request {
             bool wants_cluster;
             struct slice
                 numbers; /* from a host: the commit numbers that it knows (server/replica/numbers.h); else empty */
+            /* From a host, with `knows_maps`: its bounds (server/replica/ceilings.c). Hosts before 0.3.0 skip them. */
+            struct slice bounds;
         } hello;
         struct get_tag get_tag;
         struct get_data get_data;
@@ -415,6 +423,8 @@ struct reply {
     enum reply_status status;
     enum fence_state fence; /* of the host: in a HELLO, and as the cause of a BUSY or an UNKNOWN_CONFIG */
     struct link next;
+    uint64_t ceiling_z;  /* LIST_KEYS, RESCUE: a crash may lift all tags to this. Clients before 0.3.0 skip it */
+    bool needs_no_flush; /* never on the wire: a CLAIM has promised nothing that a crash must leave */
     union {
         struct hello_reply hello;
         struct tag_reply tag;

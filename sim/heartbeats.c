@@ -167,6 +167,8 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
         CHECK(replica_read(host->replica, txn, request, &reply) == AREG_OK);
     else if (request->kind == MESSAGE_HELLO)
         reply.hello = (struct hello_reply){.host = host->id, .incarnation = host->incarnation};
+    if (request->kind == MESSAGE_HELLO && host->replica && heartbeat)
+        replica_adopt_bounds(host->replica, request->hello.bounds);
     if (request->kind == MESSAGE_HELLO && heartbeat)
         fence_answer(heartbeat->fence, host_now(sim, host_index), ROLE_HOST, request, &reply);
     else if (request->kind == MESSAGE_WRITE_MAP || (request->kind != MESSAGE_HELLO && !host->replica))
@@ -344,6 +346,7 @@ static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
                   .is_new = is_new},
         .cluster = &sim->cluster,
         .configs = config_snapshot_ref(host->snapshot),
+        .bounds = host->replica ? replica_bounds(host->replica) : (struct slice){0},
     };
     struct store_txn *txn = begin(sim, host_index, STORE_READ);
     if (state->copy_life) {
@@ -366,14 +369,33 @@ static void start_fence(struct sim *sim, uint32_t host_index, bool is_new)
     schedule(sim, host_index);
 }
 
+/* A scenario has no links, and no older releases. */
+static bool is_of_this_release(const struct sim *sim, uint32_t host_index)
+{
+    return sim->hosts[host_index].has_links || sim->options.has_no_links;
+}
+
+/* In a run without heartbeats, a host that starts and those that are up get each other's bounds at once. */
+static void exchange_bounds(struct sim *sim, uint32_t host_index)
+{
+    struct replica *own = sim->hosts[host_index].replica;
+    for (uint32_t i = 0; i < sim->host_count && is_of_this_release(sim, host_index); i++) {
+        if (!host_is_up(sim, i) || !is_of_this_release(sim, i))
+            continue;
+        replica_adopt_bounds(sim->hosts[i].replica, replica_bounds(own));
+        replica_adopt_bounds(own, replica_bounds(sim->hosts[i].replica));
+    }
+}
+
 void heartbeats_start(struct sim *sim, uint32_t host_index)
 {
     struct sim_heartbeat *state = state_of(sim, host_index);
-    if (!fault_is_on(sim, FAULT_RESTORE) && !sim_has_map(sim))
+    if (!fault_is_on(sim, FAULT_RESTORE) && !sim_has_map(sim)) {
+        exchange_bounds(sim, host_index);
         return;
+    }
     state->life++;
-    /* A scenario has no links, and no older releases. */
-    if (sim->hosts[host_index].has_links || sim->options.has_no_links)
+    if (is_of_this_release(sim, host_index))
         start_fence(sim, host_index, !state->has_run);
     else
         state->was_old = true;

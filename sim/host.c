@@ -199,6 +199,24 @@ static void answer_read(struct sim *sim, const struct request *request, const st
         host_queue_note(sim, host_index, &note);
 }
 
+/* False: the request is for the writer. */
+static bool answer_claim(struct sim *sim, const struct request *request, const struct sim_caller *to)
+{
+    if (request->kind != MESSAGE_CLAIM)
+        return false;
+    const struct sim_host *host = &sim->hosts[to->host_index];
+    struct reply reply;
+    struct store_txn *txn = host_begin(host, STORE_READ);
+    const bool is_answered = replica_claim(host->replica, txn, request, &reply);
+    if (is_answered) {
+        watch_told(sim, to->host_index, watch_answer(sim, to->host_index, txn, request, &reply));
+        decisions_claimed_at_once(sim, to->host_index, request, &reply);
+        connection_answer(sim, to, &reply);
+    }
+    store_abort(txn);
+    return is_answered;
+}
+
 /* Keep the replies in `reply_writer` until the job's commit. */
 static void keep_replies(struct sim *sim, struct host_job *job)
 {
@@ -225,7 +243,7 @@ static void watch_reply(struct sim *sim, uint32_t host_index, const struct host_
     if (request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK && maps_is_register(request))
         maps_stored(sim, host_index, number, &request->put_data.entry);
     if (request->kind == MESSAGE_CLAIM && item->status == REPLY_OK)
-        decisions_promised(sim, host_index, item);
+        decisions_promised(sim, host_index, request, item->promised);
     watch_config_reply(sim, host_index, item);
 }
 
@@ -264,6 +282,7 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
     const enum message_kind kind = item->request.kind;
     item->status = reply->status;
     item->is_granted = false;
+    item->needs_flush = replica_needs_durability(&item->request, reply);
     watch_touch(sim, host_index, &item->request);
     const uint32_t key_index = message_has_key(kind) ? host_key_index(sim, item->request.key) : UINT32_MAX;
     if (key_index != UINT32_MAX)
@@ -320,6 +339,7 @@ static enum areg_error handle_job(struct sim *sim, uint32_t host_index, struct h
             !heartbeats_admits_note(sim, host_index, &job->items[i].request)) {
             job->items[i].status = REPLY_BUSY;
             job->items[i].told = CONFIG_NONE;
+            job->items[i].needs_flush = false;
             continue;
         }
         const struct promise_state before = decisions_state(sim, host_index, &job->items[i].request);
@@ -432,7 +452,7 @@ static enum areg_error batch_commit(struct sim_host *host, struct store_txn *txn
     bool is_lazy = true;
     for (const struct host_job *job = batch; job; job = job->next)
         for (unsigned i = 0; i < job->item_count; i++)
-            is_lazy = is_lazy && (!replica_needs_durability(&job->items[i].request) || PLANTED(PLANT_LAZY_PUT));
+            is_lazy = is_lazy && (!job->items[i].needs_flush || PLANTED(PLANT_LAZY_PUT));
     const enum areg_error error = is_lazy ? store_commit_lazily(txn) : store_commit(txn);
     host->has_lazy_commit = error == AREG_OK ? is_lazy : host->has_lazy_commit;
     return error;
@@ -517,6 +537,20 @@ static void answer_version(struct sim *sim, const struct sim_caller *to)
     connection_answer(sim, to, &reply);
 }
 
+/* False: the writer's queue is full, also with the earlier requests of this packet. */
+static bool admit_write(struct sim *sim, const struct sim_caller *from, const struct request *request,
+                        unsigned earlier_count)
+{
+    struct sim_host *host = &sim->hosts[from->host_index];
+    replica_note_queued(host->replica, request);
+    if (host->jobs.message_count + earlier_count < sim->queue_max)
+        return true;
+    const struct reply busy = reply_for(request, REPLY_BUSY);
+    if (request->kind != MESSAGE_CONFIRM)
+        connection_answer(sim, from, &busy);
+    return false;
+}
+
 void host_receive(struct sim *sim, const struct sim_caller *from, struct packet *packet)
 {
     struct sim_host *host = &sim->hosts[from->host_index];
@@ -533,15 +567,12 @@ void host_receive(struct sim *sim, const struct sim_caller *from, struct packet 
         if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request) ||
             reports_intercept(sim, from, &request))
             continue;
-        const struct reply busy = reply_for(&request, REPLY_BUSY);
         if (request.kind == MESSAGE_WATCH)
             watch_hosts_take(sim, from, &request);
         else if (message_is_read_only(request.kind))
             answer_read(sim, &request, from);
-        else if (host->jobs.message_count + write_count < sim->queue_max)
+        else if (!answer_claim(sim, &request, from) && admit_write(sim, from, &request, write_count))
             writes[write_count++] = request;
-        else if (request.kind != MESSAGE_CONFIRM)
-            connection_answer(sim, from, &busy);
     }
     if (write_count > 0) {
         struct host_job *job = job_create(writes, write_count, host_now(sim, from->host_index));
@@ -563,7 +594,9 @@ void host_start(struct sim *sim, uint32_t host_index)
                                             .incarnation = host->incarnation,
                                             .run = host->life + UINT64_C(1),
                                             .must_register = agent_of_host(sim, host_index) != PROCESS_NONE,
-                                            .cluster = &sim->cluster};
+                                            .cluster = &sim->cluster,
+                                            /* So few that keys share them. */
+                                            .promise_count = 1u << 2 * (sim->options.seed % 4)};
     host->has_links = connection_draw_links(sim);
     host->room = room_create(sim->room_bytes);
     CHECK(host->room != NULL);
@@ -578,6 +611,7 @@ void host_start(struct sim *sim, uint32_t host_index)
     host->wake_ns = UINT64_MAX;
     trace(sim, TRACE_HOST_UP, host_index, host->life, 0, 0);
     watch_disk(sim, host_index);
+    decisions_started(sim, host_index);
     heartbeats_start(sim, host_index);
     for (uint32_t i = 0; i < sim->process_count; i++)
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 5 * MS),
@@ -637,6 +671,16 @@ void host_crash(struct sim *sim, uint32_t host_index)
     for (uint32_t i = 0; i < sim->process_count; i++)
         sim_push(sim, sim->now_ns + draw_between(sim, 10 * US, 5 * MS),
                  (struct event){.kind = EVENT_CONNECTION, .a = i, .b = host_index, .c = 0});
+}
+
+void host_stop(struct sim *sim, uint32_t host_index)
+{
+    struct sim_host *host = &sim->hosts[host_index];
+    const bool is_clean = sim->options.is_transactional && random_below(&sim->random, 2);
+    if (is_clean && !host->txn && heartbeats_serves(sim, host_index) &&
+        replica_store_promises(host->replica, host->store) == AREG_OK)
+        host->has_lazy_commit = false;
+    host_crash(sim, host_index);
 }
 
 static void open_disk(struct sim_host *host)

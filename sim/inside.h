@@ -80,6 +80,7 @@
 #include "sim/nemesis.h"
 #include "sim/port.h"
 #include "sim/sequence.h"
+#include "sim/shadow.h"
 #include "sim/sim.h"
 #include "sim/subjects/access.h"
 #include "sim/subjects/allow_lists.h"
@@ -300,8 +301,9 @@ struct host_job_item {
     enum reply_status status;
     bool is_granted;     /* PREPARE, ACCEPT, ADOPT */
     struct tag promised; /* CLAIM */
-    uint32_t told;       /* the configuration in the reply's `next`, or CONFIG_NONE */
-    bool was_dropped;    /* the host had dropped the request's pool before this commit */
+    bool needs_flush;
+    uint32_t told;    /* the configuration in the reply's `next`, or CONFIG_NONE */
+    bool was_dropped; /* the host had dropped the request's pool before this commit */
 };
 
 /** Mutating requests of one packet, or a note of the host's own worker, waiting for the writer. */
@@ -315,29 +317,6 @@ struct host_job {
     struct slice replies; /* the encoded replies, sent after the commit */
     unsigned item_count;
     struct host_job_item items[];
-};
-
-/** A register's state at the last check, kept to detect lost or reverted data. */
-struct shadow {
-    struct tag trimmed;
-    struct tag confirmed;
-    struct tag promised;
-    bool was_corrupt; /* the host has forgotten what it had acknowledged */
-    uint32_t entry_count;
-    struct tag tags[ENTRY_COUNT_MAX];
-};
-
-/** A configuration's state on one host's disk at the last check. */
-struct config_shadow {
-    uint32_t slot; /* 0: the disk does not contain the configuration */
-    enum link_status link;
-    uint32_t next; /* the configuration that the link names, or CONFIG_NONE */
-    struct ballot promised;
-    struct ballot accepted;
-    uint64_t vote_count; /* of the commit that has last changed these two */
-    struct transfer_progress transfer;
-    bool is_empty;            /* without registers */
-    struct shadow *registers; /* by the key's place */
 };
 
 struct sim_host {
@@ -412,6 +391,8 @@ void host_start(struct sim *sim, uint32_t host_index);
 void host_renew(struct sim *sim, uint32_t host_index);
 /** Like kill -9. A commit in progress may or may not reach the disk. */
 void host_crash(struct sim *sim, uint32_t host_index);
+/** The same, but with transactional pools the host may first store its promises, as at a clean stop. */
+void host_stop(struct sim *sim, uint32_t host_index);
 void host_receive(struct sim *sim, const struct sim_caller *from, struct packet *packet);
 void host_wake(struct sim *sim, uint32_t host_index);
 void host_commit(struct sim *sim, uint32_t host_index);

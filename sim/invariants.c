@@ -210,7 +210,7 @@ static void watch_gone(struct sim *sim, struct register_place place, struct shad
                shadow->tags[0]);
     if (!tag_is_zero(shadow->promised) && link != LINK_FINALIZED)
         accuse(sim, "D1", "was promised, but the register is gone", place, shadow->promised);
-    *shadow = (struct shadow){.was_corrupt = shadow->was_corrupt};
+    *shadow = (struct shadow){.told = shadow->told, .was_corrupt = shadow->was_corrupt};
 }
 
 static void watch_decided(struct sim *sim, struct register_place place, struct shadow *shadow,

@@ -189,7 +189,7 @@ static void strike_crash(struct sim *sim, enum fault fault)
     if (!host_is_up(sim, whom) || !may_go_down(sim, whom))
         return;
     count(sim, fault, whom);
-    host_crash(sim, whom);
+    host_stop(sim, whom);
     repair_after(sim, fault, whom, 0,
                  fault == FAULT_RESTART ? draw_scale(sim, 100 * US, 2 * MS) : draw_duration(sim, fault));
 }

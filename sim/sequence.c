@@ -603,7 +603,7 @@ void watch_lost_sweeps(struct sim *sim, uint32_t host_index)
     for (const uint32_t *number = host->configs; number < host->configs + host->config_count; number++) {
         struct shadow *const registers = shadow_of(sim, host_index, *number)->registers;
         for (uint32_t i = 0; i < sequence_of(sim, *number)->key_count; i++)
-            registers[i].trimmed = registers[i].confirmed = TAG_ZERO;
+            registers[i].trimmed = registers[i].confirmed = registers[i].promised = TAG_ZERO;
     }
 }
 

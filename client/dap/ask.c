@@ -270,6 +270,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
     ask->bent_round_count = ask->same_round_count = 0;
     ask->hedge_count = 0;
     ask->retransmit_count = 0;
+    ask->ceiling_z = 0;
     ask->tag = TAG_ZERO;
     ask->has_floor = false;
     ask->floor = TAG_ABOVE_ALL;
@@ -311,6 +312,7 @@ enum areg_error ask_begin_claim(struct ask *ask, const struct ask_options *optio
     ask->wants_value = wants_value;
     ask->is_claim = true;
     ask->claim = *claim;
+    ask->granted = claim->is_open ? TAG_ZERO : claim->ballot;
     return ask->dap->begin(ask, now_ns);
 }
 
@@ -687,6 +689,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
         /* The request arrived twice, and the second one found room. */
         voters_remove(&ask->refused, member_index);
         voters_remove(&ask->full, member_index);
+        ask->ceiling_z = u64_max(ask->ceiling_z, reply->ceiling_z);
         error = reply->kind == MESSAGE_ADOPT ? AREG_OK : ask->dap->reply(ask, now_ns, member_index, reply);
         if (error != AREG_OK)
             return error;

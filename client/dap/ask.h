@@ -186,6 +186,7 @@ struct ask {
     uint64_t same_ns;          /* from then to the end of the last one */
     uint32_t hedge_count;
     uint32_t retransmit_count;
+    uint64_t ceiling_z; /* the largest in any reply */
 
     uint32_t fragment_bytes; /* GET_TAG: of the value that is to be put */
     enum growth growth;
@@ -219,6 +220,7 @@ struct ask {
     /* GET_DATA in a decided configuration. */
     bool is_claim;
     struct claim claim;
+    struct tag granted;  /* the ballot that all replies must show. An open claim's first reply chooses it */
     bool is_denied;      /* some reply has not shown the claim as promised: the result is only that of a get-data */
     struct tag promised; /* the largest in any reply */
 

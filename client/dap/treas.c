@@ -152,6 +152,16 @@ static void note_absence(struct ask *ask, unsigned member_index, struct tag want
             voters_add(&ask->candidates[i].gone, member_index);
 }
 
+/* The named ballot is above the floor, the base, and all ballots that this write has used. */
+static void note_promise(struct ask *ask, struct tag promised)
+{
+    const struct tag named = ask->claim.ballot;
+    const bool is_own = promised.w == named.w && (promised.z >= named.z || PLANTED(PLANT_OPEN_BELOW_FLOOR));
+    if (tag_is_zero(ask->granted))
+        ask->granted = is_own ? promised : named;
+    ask->is_denied |= !tag_equal(promised, ask->granted);
+}
+
 static enum areg_error reply_get_data(struct ask *ask, unsigned member_index, const struct reply *reply)
 {
     const struct data_reply *data = &reply->data;
@@ -164,7 +174,8 @@ static enum areg_error reply_get_data(struct ask *ask, unsigned member_index, co
             return error;
     }
     ask->promised = tag_max(ask->promised, data->promised);
-    ask->is_denied |= ask->is_claim && !tag_equal(data->promised, ask->claim.ballot);
+    if (ask->is_claim)
+        note_promise(ask, data->promised);
     if (member->wanted.want == WANT_TAG)
         note_absence(ask, member_index, member->wanted.tag, data);
     list_count_data(ask, member_index, data);

@@ -40,7 +40,7 @@ enum {
     /* Each pause makes that step four times as large, up to so many times. */
     BALLOT_GROWTH_COUNT_MAX = 5,
     /* A ballot's z modulo this tells rivals how long to wait for its put: see patience_ns_of(). */
-    PATIENCE_COUNT = 10,
+    PATIENCE_COUNT = BALLOT_STEP_Z,
     /* The random part of a pause lasts at most so many rounds. */
     PAUSE_ROUND_COUNT_MAX = 64,
     /* Pauses that an operation without a value to write leaves to a writer, before it takes the claim away. */
@@ -96,10 +96,11 @@ static bool can_put_found(const struct operation *operation)
     return operation->decision.has_value || (adopters(operation).bits && !operation->move.needs_value);
 }
 
-/* Whether another operation seems to be between its claim and its put. */
+/* Whether another operation seems to be between its claim and its put. A bound is nobody's claim. */
 static bool has_rival(const struct decision *decision)
 {
-    return tag_compare(decision->promised, tag_max(decision->newest, decision->ballot)) > 0;
+    return !tag_is_floor(decision->promised) && decision->promised.w != decision->ballot.w &&
+           tag_compare(decision->promised, tag_max(decision->newest, decision->ballot)) > 0;
 }
 
 /* ---------------------------------------------------------------- steps */
@@ -177,7 +178,9 @@ static void raise_ballot(struct client *client, struct operation *operation)
 static void claim(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
-    if (!holds_claim(operation))
+    const bool is_repeated = PLANTED(PLANT_OPEN_TWICE) && decision->ballot.w != 0 && decision->denied_count == 0;
+    const bool is_first = decision->ballot.w == 0 || is_repeated;
+    if (!holds_claim(operation) && !is_repeated)
         raise_ballot(client, operation);
     if (PLANTED(PLANT_CAS_PLAIN_MOVE) && operation->kind == CLIENT_MOVE)
         decision->ballot.w = PLANTED_MOVE_W;
@@ -187,6 +190,7 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
     }
     const struct ask_options options = prepare(client, operation, DECISION_CLAIM, now_ns);
     struct claim wanted = {.ballot = decision->ballot, .newest_max = TAG_ABOVE_ALL};
+    wanted.is_open = is_first && decision->will_write && options.config->kind >= POOL_TRANSACTIONAL;
     if (decision->will_write && operation->write.is_conditional)
         wanted.newest_max = decision->newest;
     if (decision->will_write && operation->kind == CLIENT_PUT)
@@ -515,6 +519,7 @@ static void keep_found(struct operation *operation)
         operation_note_corrupt(operation);
     }
     if (decision->step == DECISION_CLAIM) {
+        decision->ballot = ask->granted;
         decision->is_granted = !ask->is_denied || PLANTED(PLANT_CLAIM_FORGOTTEN) || PLANTED(PLANT_CAS_COVERS);
         decision->dead_min = (struct tag){ask->tag.z + (ask->tag.w == UINT64_MAX), ask->tag.w + 1};
         decision->denied_count += !decision->is_granted;
@@ -563,6 +568,7 @@ static void keep_lost(struct operation *operation)
         operation_note_corrupt(operation);
     }
     if (decision->step == DECISION_CLAIM) {
+        decision->ballot = tag_max(decision->ballot, ask->granted);
         decision->is_granted = !ask->is_denied && tag_compare(decision->ballot, decision->newest) > 0;
         decision->dead_min = TAG_ZERO;
         decision->denied_count += !decision->is_granted;

@@ -90,6 +90,7 @@ struct view {
     struct view *successor;           /* pending, one reference; NULL: none is known */
     struct voters slow;               /* members that were not in the first quorum to answer the last question */
     uint32_t question_count;
+    uint64_t ceiling_z; /* the largest that a member has shown */
 };
 
 /* A waiting operation asks whether its configuration is still in use (HINT): first delay, and repeat interval. */

@@ -69,7 +69,12 @@ uint64_t floor_choose(const struct reconfiguration *reconfiguration)
 {
     if (reconfiguration->wanted.kind < POOL_TRANSACTIONAL)
         return 0;
-    const uint64_t largest = u64_max(reconfiguration->current->config.floor_z, reconfiguration->tombstone_z);
+    uint64_t largest = u64_max(reconfiguration->current->config.floor_z, reconfiguration->tombstone_z);
+    /* A crash may have lifted a key to a ceiling, and the rescue may lose that key's last write. */
+    if (reconfiguration->order.is_forced)
+        largest = u64_max(largest, reconfiguration->current->ceiling_z);
+    if (reconfiguration->earlier)
+        largest = u64_max(largest, reconfiguration->earlier->ceiling_z);
     const uint64_t above = largest + (reconfiguration->order.is_forced ? LEAP_Z : FLOOR_STEP_Z);
     return u64_min(u64_max(above - above % FLOOR_STEP_Z, FLOOR_Z_MIN), TAG_Z_MAX / 2);
 }
@@ -80,7 +85,7 @@ struct known_floor client_known_floor(const struct client *client, const struct 
     for (uint32_t i = 0; i < pool->shard_count; i++) {
         const struct view *view = sequence_known(client, pool->shard_first + i);
         known.is_transactional |= view && view->config.kind >= POOL_TRANSACTIONAL;
-        known.z = u64_max(known.z, view ? view->config.floor_z : 0);
+        known.z = u64_max(known.z, view ? u64_max(view->config.floor_z, view->ceiling_z) : 0);
     }
     return known;
 }

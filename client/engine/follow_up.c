@@ -7,8 +7,6 @@
 #include <stdlib.h>
 
 enum {
-    /* After a lock: the commit and the release. */
-    FOLLOW_UP_COUNT = 2,
     /* Keys with the same hash share a slot. The loser claims as usual. */
     OWN_PUT_COUNT = 512,
     /* A socket may take only a part of a larger value at once. */

@@ -325,12 +325,28 @@ static void get_late_status(struct field_reader *reader, struct reply *reply)
         reply->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
 }
 
-/* These replies end with one more field if the flag is set. Older releases skip it. */
-static bool has_flag(const struct reply *reply)
+/* These may end with the member's ceiling, which older releases skip. */
+static bool may_show_ceiling(const struct reply *reply)
+{
+    return reply->status == REPLY_OK && (reply->kind == MESSAGE_LIST_KEYS || reply->kind == MESSAGE_RESCUE);
+}
+
+static bool shows_ceiling(const struct reply *reply)
+{
+    return may_show_ceiling(reply) && reply->ceiling_z > 0;
+}
+
+static bool is_flag_set(const struct reply *reply)
 {
     return reply->status == REPLY_OK && ((reply->kind == MESSAGE_LIST_KEYS && reply->keys.has_gap) ||
                                          (reply->kind == MESSAGE_READ_CONFIG && reply->is_restored) ||
                                          (reply->kind == MESSAGE_TRANSFER && reply->transfer.is_restored));
+}
+
+/* The flag is one more field if it is set, or if the ceiling follows. Older releases skip it. */
+static bool has_flag(const struct reply *reply)
+{
+    return is_flag_set(reply) || (reply->kind == MESSAGE_LIST_KEYS && shows_ceiling(reply));
 }
 
 static void get_flag(struct field_reader *reader, struct reply *reply)
@@ -378,7 +394,7 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const unsigned fence_count = fence_field_count(reply);
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
                                 late_count + kind->has_payload_seal + has_flag(reply) + has_ttl(reply) + fence_count +
-                                has_empty_vote_field(reply) + shows_run(reply));
+                                has_empty_vote_field(reply) + shows_run(reply) + shows_ceiling(reply));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
@@ -401,7 +417,9 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     if (kind->has_payload_seal)
         field_put_number(writer, seal_of(reply->payload));
     if (has_flag(reply))
-        field_put_bool(writer, true);
+        field_put_bool(writer, is_flag_set(reply));
+    if (shows_ceiling(reply))
+        field_put_number(writer, reply->ceiling_z);
     if (has_ttl(reply))
         field_put_number(writer, reply->settle.ttl_left_ms);
     if (shows_run(reply))
@@ -449,6 +467,8 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     if (payload_seal->is_there)
         payload_seal->sum = field_get_number(reader, UINT64_MAX, "the payload's checksum is not a number");
     get_flag(reader, reply);
+    if (may_show_ceiling(reply) && field_has_more(reader))
+        reply->ceiling_z = field_get_number(reader, TAG_Z_MAX - 1, "the ceiling is out of range");
     get_ttl(reader, reply);
     if (may_show_run(reply) && field_has_more(reader))
         reply->run = field_get_number(reader, UINT64_MAX, "the run is not a number");

@@ -244,12 +244,17 @@ static bool may_be_due(enum message_kind kind)
 }
 
 /*
- * Two flags and a deadline may follow the tail, and are left out from the end if they are not set. Older releases skip
- * them.
+ * Two flags, a deadline and a claim's own flag may follow the tail, and are left out from the end if they are not set.
+ * Older releases skip them.
  */
+static bool has_open_flag(const struct request *request)
+{
+    return request->kind == MESSAGE_CLAIM && request->claim.is_open;
+}
+
 static bool has_due(const struct request *request)
 {
-    return may_be_due(request->kind) && request->due_ms > 0;
+    return may_be_due(request->kind) && (request->due_ms > 0 || has_open_flag(request));
 }
 
 static bool has_quota_flag(const struct request *request)
@@ -272,6 +277,11 @@ static bool may_show_map(const struct request *request)
 static bool shows_map(const struct request *request)
 {
     return may_show_map(request) && request->knows_maps;
+}
+
+static bool has_bounds(const struct request *request)
+{
+    return request->kind == MESSAGE_HELLO && shows_map(request) && request->hello.bounds.bytes > 0;
 }
 
 /* A FINALIZE may end with the receiver's run, which older releases skip. */
@@ -341,7 +351,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
                                 has_corrupt_flag(request) + has_quota_flag(request) + has_due(request) +
                                 body_field_count(parts_of(request)) + body_field_count(objects_of(request)) +
-                                shows_map(request) + names_run(request));
+                                has_open_flag(request) + shows_map(request) + has_bounds(request) + names_run(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -361,8 +371,12 @@ void request_put(struct bytes_writer *writer, const struct request *request)
         field_put_bool(writer, request->may_exceed_quota);
     if (has_due(request))
         field_put_number(writer, request->due_ms);
+    if (has_open_flag(request))
+        field_put_bool(writer, request->claim.is_open);
     if (shows_map(request))
         field_put_number(writer, request->map_serial);
+    if (has_bounds(request))
+        field_put_bin(writer, request->hello.bounds);
     if (names_run(request))
         field_put_number(writer, request->finalize.run);
 }
@@ -406,9 +420,13 @@ void request_get(struct field_reader *reader, struct request *request)
         request->may_exceed_quota = field_get_bool(reader, "`may exceed quota` is not a boolean");
     if (may_be_due(request->kind) && field_has_more(reader))
         request->due_ms = (uint32_t)field_get_number(reader, UINT32_MAX, "the deadline is not a 32-bit number");
+    if (request->kind == MESSAGE_CLAIM && field_has_more(reader))
+        request->claim.is_open = field_get_bool(reader, "`is open` is not a boolean");
     request->knows_maps = may_show_map(request) && field_has_more(reader);
     if (request->knows_maps)
         request->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
+    if (request->kind == MESSAGE_HELLO && field_has_more(reader))
+        request->hello.bounds = field_get_bin(reader, 0, CLUSTER_ENCODED_BYTES_MAX, "the bounds are malformed");
     if (request->kind == MESSAGE_FINALIZE && field_has_more(reader))
         request->finalize = (struct finalize){true, field_get_number(reader, UINT64_MAX, "the run is not a number")};
     field_close_array(reader);

@@ -426,6 +426,14 @@ static void finish_sweeps(struct host *host)
                   store_error_sentence(error));
 }
 
+static void store_promises(struct host *host)
+{
+    const enum areg_error error = host_may_serve(host) ? replica_store_promises(host->replica, host->store) : AREG_OK;
+    if (error != AREG_OK)
+        log_write(host->log, LOG_WARN, "cannot store the last promises, so tags will leap as after a crash: %s",
+                  store_error_sentence(error));
+}
+
 static void keep_time(struct host *host)
 {
     struct store_txn *txn = NULL;
@@ -461,6 +469,7 @@ static enum areg_error create_heartbeat(struct host *host, struct store_txn *txn
         .fence = {.self = {host->id, host->incarnation}, .cluster = host->cluster->digest, .is_new = is_new},
         .cluster = host->cluster,
         .configs = host->configs,
+        .bounds = host->replica ? replica_bounds(host->replica) : (struct slice){0},
         .stored = host->first_stored,
         .list = host->first_list,
     };
@@ -601,6 +610,7 @@ void host_close(struct host *host)
 {
     if (host->replica) {
         finish_sweeps(host);
+        store_promises(host);
         keep_time(host);
     }
     close_parts(host);

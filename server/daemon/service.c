@@ -2,11 +2,7 @@
 
 #include "core/check.h"
 #include "core/os/clock.h"
-#include "net/server/tcp_server.h"
-#include "server/daemon/heartbeat_driver.h"
-#include "server/daemon/peers.h"
-#include "server/daemon/sample.h"
-#include "server/daemon/watch_driver.h"
+#include "server/daemon/service_state.h"
 #include "server/replica/guard.h"
 
 #include <stdatomic.h>
@@ -25,40 +21,6 @@ enum { ROOM_WAIT_MS = 10 };
 
 /* How long a host that stops goes on sending its last replies. */
 enum { LINGER_MS = 1000 };
-
-struct service {
-    struct host *host;
-    struct tcp_server *server;
-    struct gate *gate; /* for the allow-list; NULL: the host has no key */
-    struct heartbeat_driver *heartbeat;
-    struct refusals *refusals;
-    struct peers *peers;
-    struct watch_driver watches;
-    struct config_snapshot *hinted; /* the configurations that peers were told of */
-    struct work_queue *jobs;        /* for the writer */
-    struct work_queue *requests;    /* for tasks */
-    struct done_queue *done;
-    struct writer *writer;
-    struct task_runner *runner;
-    pthread_t thread;
-    atomic_bool is_stopping;
-    atomic_bool wants_dump;
-    atomic_bool wants_sample; /* ends under the lock, when `sample` is there */
-    pthread_mutex_t sample_lock;
-    pthread_cond_t has_sample;
-    struct status_sample *sample; /* under that lock */
-    struct service_figures figures;
-    struct log_limit malformed;
-    struct log_limit trouble;
-    uint64_t now_ns;       /* of this turn */
-    bool is_confirmed;     /* the allow-list, at the start of this turn; true without a key */
-    struct store_txn *txn; /* a snapshot for all reads of this turn, opened by the first */
-    size_t read_bytes;     /* of fragments, in this turn */
-    struct packet packet;  /* the packet being handled */
-    bool sender_is_admin;  /* of that packet; others may be limited to some keys */
-    unsigned mutating_count;
-    struct request mutating[PACKET_MESSAGE_COUNT_MAX]; /* of that packet */
-};
 
 /* ---------------------------------------------------------------- replies */
 
@@ -158,60 +120,11 @@ static void send_written(void *arg)
 
 /* ---------------------------------------------------------------- reading */
 
-/** Log an error that may recur, with a rate limit. */
-static void complain(struct service *service, const char *what, enum areg_error error)
-{
-    log_limited(service->host->log, &service->trouble, LOG_ERROR, "%s: %s", what, error_name(error));
-}
-
-/** A damaged host has no `txn`. */
-static void take_sample(struct service *service, struct store_txn *txn, bool shows_keys, struct status_sample *whole)
-{
-    struct host *host = service->host;
-    char fence_why[FENCE_WHY_BYTES];
-    char heard[STATUS_HEARD_BYTES];
-    struct metrics *sample = &whole->metrics;
-    *sample = (struct metrics){.service = service->figures,
-                               .watch = watch_driver_figures(&service->watches),
-                               .net = *tcp_server_counters(service->server),
-                               .address = tcp_server_address(service->server),
-                               .fence_why = txn ? fence_why : host->damage};
-    if (txn && store_stats_get(txn, &sample->store) != AREG_OK)
-        complain(service, "cannot read the figures of the store", AREG_EIO);
-    work_queue_figures(service->jobs, &sample->queue);
-    writer_figures(service->writer, &sample->writer);
-    if (txn) {
-        struct heartbeat *heartbeat = heartbeat_lock(service->heartbeat);
-        fence_print_why(heartbeat->fence, fence_why);
-        sample->heard = status_print_heard(heartbeat, clock_now_ns(), heard);
-        heartbeat_unlock(service->heartbeat);
-        task_runner_status(service->runner, &sample->repair);
-    }
-    if (!shows_keys) {
-        sample->repair.examples = (struct examples){0};
-        sample->repair.expiry.stuck[0] = '\0';
-    }
-    if (service->gate) {
-        heartbeat_driver_allow_status(service->heartbeat, &sample->allow);
-        gate_figures(service->gate, &sample->gate);
-        refusals_figures(service->refusals, &sample->refusals);
-    }
-    sample_complete(whole, host, txn);
-}
-
-/** The status as a counted slice; empty without memory. */
-static struct slice print_status(struct service *service, struct store_txn *txn, bool shows_keys)
-{
-    struct status_sample sample;
-    take_sample(service, txn, shows_keys, &sample);
-    return status_print(&sample.metrics);
-}
-
 static enum areg_error answer_status(struct service *service, struct store_txn *txn, const struct request *request,
                                      struct reply *reply)
 {
     *reply = reply_for(request, REPLY_OK);
-    reply->payload = print_status(service, txn, service->sender_is_admin);
+    reply->payload = service_print_status(service, txn, service->sender_is_admin);
     return reply->payload.owner ? AREG_OK : AREG_ENOMEM;
 }
 
@@ -229,10 +142,15 @@ static void note_troubles(struct service *service, const struct request *request
     work_queue_offer_note(service->jobs, &note); /* or else the next read or scrub does */
 }
 
+static enum areg_error open_snapshot(struct service *service)
+{
+    return service->txn ? AREG_OK : store_begin(service->host->store, STORE_READ, &service->txn);
+}
+
 static void answer_read(struct service *service, struct peer *from, const struct request *request)
 {
     struct reply reply;
-    enum areg_error error = service->txn ? AREG_OK : store_begin(service->host->store, STORE_READ, &service->txn);
+    enum areg_error error = open_snapshot(service);
     if (error == AREG_OK)
         error = request->kind == MESSAGE_STATUS ? answer_status(service, service->txn, request, &reply)
                                                 : replica_read(service->host->replica, service->txn, request, &reply);
@@ -254,7 +172,22 @@ static void answer_read(struct service *service, struct peer *from, const struct
         host_fail(service->host, "reading from the store", error);
     /* Most likely there is no memory. Send no reply: the client retries. */
     service->figures.read_failed_count++;
-    complain(service, "a request could not be answered", error);
+    service_complain(service, "a request could not be answered", error);
+}
+
+/** Most claims are answered at once. The writer gets the requests of a packet together. */
+static void take_write(struct service *service, struct peer *from, const struct request *request)
+{
+    struct reply reply;
+    if (request->kind == MESSAGE_CLAIM && open_snapshot(service) == AREG_OK &&
+        replica_claim(service->host->replica, service->txn, request, &reply)) {
+        peers_note_get_tag(service->peers, from, service->now_ns);
+        add_reply(service, from, &reply);
+        service->figures.read_count++;
+        return;
+    }
+    replica_note_queued(service->host->replica, request);
+    service->mutating[service->mutating_count++] = *request;
 }
 
 /** Answer a request, or park it if there is no room for the reply or earlier reads are parked. */
@@ -382,6 +315,8 @@ static void answer_hello(struct service *service, const struct sender *from, con
 {
     struct reply reply;
     CHECK(replica_read(service->host->replica, NULL, request, &reply) == AREG_OK);
+    if (SENDERS_HOSTS & 1u << from->grant->role)
+        replica_adopt_bounds(service->host->replica, request->hello.bounds);
     fence_answer(heartbeat_lock(service->heartbeat)->fence, clock_now_ns(), from->grant->role, request, &reply);
     const bool has_numbers = reply.hello.numbers.bytes > 0;
     reply.hello.numbers = slice_copy(reply.hello.numbers);
@@ -457,7 +392,7 @@ static void take_request(struct service *service, const struct sender *from, con
     else if (row.thread == THREAD_TASKS)
         pass_to_task(service, from->peer, request);
     else
-        service->mutating[service->mutating_count++] = *request;
+        take_write(service, from->peer, request);
 }
 
 /* ---------------------------------------------------------------- packets */
@@ -505,7 +440,7 @@ static void take_packet(struct service *service, const struct peer_id *id)
     struct peer *from = peers_hear(service->peers, id, service->now_ns);
     if (!from) {
         packet_fini(&service->packet);
-        complain(service, "a packet was dropped", AREG_ENOMEM);
+        service_complain(service, "a packet was dropped", AREG_ENOMEM);
         return;
     }
     const enum areg_error error = link_receive(peer_link_of(from), service->now_ns, &service->packet);
@@ -550,36 +485,6 @@ static bool take_turn(struct service *service)
 
 /* ---------------------------------------------------------------- the thread */
 
-static void dump_status(struct service *service)
-{
-    struct store_txn *txn = NULL;
-    if (service->host->store && store_begin(service->host->store, STORE_READ, &txn) != AREG_OK)
-        return;
-    struct slice status = print_status(service, txn, true);
-    store_abort(txn);
-    char *text = status.owner ? strndup((const char *)status.at, status.bytes) : NULL;
-    if (text)
-        log_object(service->host->log, LOG_INFO, "status", text);
-    free(text);
-    slice_unref(&status);
-}
-
-static void hand_over_sample(struct service *service)
-{
-    struct store_txn *txn = NULL;
-    const bool can_read = !service->host->store || store_begin(service->host->store, STORE_READ, &txn) == AREG_OK;
-    struct status_sample *sample = can_read ? malloc(sizeof *sample) : NULL;
-    if (sample)
-        take_sample(service, txn, false, sample);
-    store_abort(txn);
-    pthread_mutex_lock(&service->sample_lock);
-    free(service->sample); /* one that came too late */
-    service->sample = sample;
-    atomic_store(&service->wants_sample, false);
-    pthread_mutex_unlock(&service->sample_lock);
-    pthread_cond_signal(&service->has_sample);
-}
-
 /** Accept nothing more, and send the replies to what was accepted. */
 static void finish(struct service *service)
 {
@@ -613,9 +518,9 @@ static void *run(void *arg)
     while (!atomic_load(&service->is_stopping)) {
         const bool has_more = take_turn(service);
         if (atomic_exchange(&service->wants_dump, false))
-            dump_status(service);
+            service_dump_status(service);
         if (atomic_load(&service->wants_sample))
-            hand_over_sample(service);
+            service_hand_over_sample(service);
         if (!has_more)
             wait_for_packets(service);
     }
@@ -769,29 +674,4 @@ void service_reload(struct service *service, const struct credentials *credentia
         heartbeat_driver_reload(service->heartbeat, credentials);
     if (service->runner)
         task_runner_wake(service->runner);
-}
-
-void service_dump(struct service *service)
-{
-    atomic_store(&service->wants_dump, true);
-    tcp_server_wake(service->server);
-}
-
-bool service_sample(struct service *service, uint64_t patience_ns, struct status_sample **sample)
-{
-    if (atomic_exchange(&service->wants_sample, true))
-        return false;
-    tcp_server_wake(service->server);
-    const uint64_t until_ns = clock_now_ns() + patience_ns;
-    const struct timespec until = {.tv_sec = (time_t)(until_ns / 1000000000), .tv_nsec = (long)(until_ns % 1000000000)};
-    pthread_mutex_lock(&service->sample_lock);
-    while (atomic_load(&service->wants_sample) && clock_now_ns() < until_ns)
-        pthread_cond_clockwait(&service->has_sample, &service->sample_lock, CLOCK_MONOTONIC, &until);
-    const bool is_taken = !atomic_load(&service->wants_sample);
-    if (is_taken) {
-        *sample = service->sample;
-        service->sample = NULL;
-    }
-    pthread_mutex_unlock(&service->sample_lock);
-    return is_taken;
 }

@@ -42,8 +42,9 @@ struct attempt {
     uint64_t now_ns;
     unsigned full_count;
     unsigned corrupt_count;
-    uint64_t refused_bytes;   /* the largest fragment that found no room */
-    unsigned stored_count;    /* values */
+    uint64_t refused_bytes; /* the largest fragment that found no room */
+    unsigned stored_count;  /* values */
+    bool needs_flush;
     struct job_item *damaged; /* the request whose corrupt record made the attempt fail */
 };
 
@@ -121,6 +122,7 @@ static enum areg_error handle_item(struct writer *writer, struct attempt *attemp
     if (error == AREG_ECORRUPT)
         attempt->damaged = item;
     if (error == AREG_OK) {
+        attempt->needs_flush |= replica_needs_durability(request, &reply);
         fence_note_write(heartbeat_lock(writer->with.heartbeat)->fence, request, &reply);
         heartbeat_unlock(writer->with.heartbeat);
     }
@@ -164,19 +166,10 @@ static enum areg_error handle_jobs(struct writer *writer, struct attempt *attemp
     return replica_tick(writer->with.host->replica, txn, attempt->now_ns);
 }
 
-static bool needs_durability(const struct job *jobs)
-{
-    for (const struct job *job = jobs; job; job = job->next)
-        for (unsigned i = 0; i < job->item_count; i++)
-            if (replica_needs_durability(&job->items[i].request))
-                return true;
-    return false;
-}
-
 static enum areg_error commit(struct writer *writer, const struct attempt *attempt, struct store_txn *txn)
 {
     const uint64_t begin_ns = clock_now_ns();
-    const bool is_lazy = !needs_durability(attempt->jobs);
+    const bool is_lazy = !attempt->needs_flush;
     const enum areg_error error = is_lazy ? store_commit_lazily(txn) : store_commit(txn);
     const uint64_t end_ns = clock_now_ns();
     if (error == AREG_OK && !is_lazy) {
@@ -242,6 +235,7 @@ static enum areg_error handle_batch(struct writer *writer, struct attempt *attem
     for (;;) {
         attempt->full_count = attempt->corrupt_count = attempt->stored_count = 0;
         attempt->refused_bytes = 0;
+        attempt->needs_flush = false;
         attempt->damaged = NULL;
         if (attempt->effort == EFFORT_NONE) {
             refuse_batch(writer, attempt);

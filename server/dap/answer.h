@@ -15,6 +15,7 @@ struct seat {
     const struct config *config;
     unsigned member_index;
     struct tag confirmed;  /* the register's confirmed tag that is not yet stored; zero: none */
+    struct tag promised;   /* the register's promise that is not stored, or the bound if that is larger */
     struct tag dead_min;   /* put_data: as in struct put_data */
     bool may_exceed_quota; /* as in struct request */
     bool may_be_old;       /* the directory may be an old copy, and clients may know writes that it lacks */

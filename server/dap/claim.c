@@ -1,5 +1,6 @@
 #include "server/dap/claim.h"
 
+#include "core/floor.h"
 #include "core/plant.h"
 #include "server/dap/list.h"
 
@@ -8,9 +9,9 @@ static struct tag newest_listed(const struct stored_register *held)
     return held->entry_count > 0 ? held->entries[held->entry_count - 1].entry.tag : TAG_ZERO;
 }
 
-struct tag claim_promised(const struct stored_register *held)
+struct tag claim_promised(const struct seat *seat, const struct stored_register *held)
 {
-    return tag_max(tag_max(held->promised, held->trimmed), newest_listed(held));
+    return tag_max(tag_max(seat->promised, held->promised), tag_max(held->trimmed, newest_listed(held)));
 }
 
 static bool is_closed(const struct reply *reply)
@@ -18,9 +19,37 @@ static bool is_closed(const struct reply *reply)
     return reply->next.status != LINK_NONE;
 }
 
-enum areg_error claim_promise(const struct seat *seat, const struct request *request, struct reply *reply)
+/** What a register shows. */
+struct standing {
+    struct tag promised;
+    struct tag newest; /* of its entries */
+};
+
+static struct tag choose(const struct claim *claim, struct standing now)
+{
+    const bool is_low = tag_compare(claim->ballot, now.promised) <= 0;
+    if (tag_compare(now.newest, claim->newest_max) > 0 || (is_low && !claim->is_open))
+        return TAG_ZERO;
+    if (!is_low && !(claim->is_open && PLANTED(PLANT_OPEN_BELOW_FLOOR)))
+        return claim->ballot;
+    /* A repeated request gets the same answer, and a slow put is not overtaken. */
+    const bool is_repeated = now.promised.w - claim->ballot.w <= FOLLOW_UP_COUNT;
+    const bool has_rival = !tag_is_floor(now.promised) && tag_compare(now.promised, now.newest) > 0;
+    const uint64_t z = (now.promised.z / BALLOT_STEP_Z + 1) * BALLOT_STEP_Z;
+    return is_repeated || has_rival || z >= TAG_Z_MAX ? TAG_ZERO : (struct tag){z, claim->ballot.w};
+}
+
+struct tag claim_choose(const struct claim *claim, const struct data_reply *shown)
+{
+    const struct tag newest = shown->entry_count > 0 ? shown->entries[shown->entry_count - 1].tag : TAG_ZERO;
+    return choose(claim, (struct standing){shown->promised, newest});
+}
+
+enum areg_error claim_promise(const struct seat *seat, const struct request *request, struct reply *reply,
+                              struct tag *ballot)
 {
     const struct claim *claim = &request->claim;
+    *ballot = TAG_ZERO;
     if (seat->config->kind == POOL_PLAIN) {
         reply->status = REPLY_INVALID;
         return AREG_OK;
@@ -29,8 +58,8 @@ enum areg_error claim_promise(const struct seat *seat, const struct request *req
     const enum areg_error error = store_register_get(seat->txn, seat->slot, request->key, &held);
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
-    if (is_closed(reply) || tag_compare(claim->ballot, claim_promised(&held)) <= 0 ||
-        tag_compare(newest_listed(&held), claim->newest_max) > 0)
+    const struct tag chosen = choose(claim, (struct standing){claim_promised(seat, &held), newest_listed(&held)});
+    if (is_closed(reply) || tag_is_zero(chosen))
         return AREG_OK;
     /* Clients add one byte to the size of the fragment, so that an empty value is checked, too. */
     if (claim->needed_bytes > 0 && list_room_for_version(seat, request->key, &held, TAG_ABOVE_ALL,
@@ -38,7 +67,7 @@ enum areg_error claim_promise(const struct seat *seat, const struct request *req
         reply->status = REPLY_FULL;
         return AREG_OK;
     }
-    held.promised = claim->ballot;
+    held.promised = *ballot = chosen;
     return PLANTED(PLANT_CLAIM_FORGOTTEN) ? AREG_OK : store_register_put(seat->txn, seat->slot, request->key, &held);
 }
 
@@ -51,7 +80,7 @@ enum areg_error claim_guard_put(const struct seat *seat, const struct request *r
         return error;
     const bool is_exempt = PLANTED(PLANT_PUT_BELOW_CLAIM) || PLANTED(PLANT_CAS_COVERS) ||
                            (PLANTED(PLANT_CAS_PLAIN_MOVE) && tag.w == PLANTED_MOVE_W);
-    if (is_closed(reply) || (tag_compare(tag, claim_promised(&held)) < 0 && !is_exempt))
+    if (is_closed(reply) || (tag_compare(tag, claim_promised(seat, &held)) < 0 && !is_exempt))
         reply->status = REPLY_OVERTAKEN;
     return AREG_OK;
 }

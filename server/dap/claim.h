@@ -9,9 +9,15 @@
 #include "server/dap/answer.h"
 
 /** The register's promise. Storing a tag also promises it. */
-struct tag claim_promised(const struct stored_register *held);
-/** Give the promise if the rules allow it. Unless `reply->status` changes, the caller then answers with the list. */
-enum areg_error claim_promise(const struct seat *seat, const struct request *request, struct reply *reply) MUST_USE;
+struct tag claim_promised(const struct seat *seat, const struct stored_register *held);
+/** The ballot that a member may promise, if it would otherwise give this reply; zero: none. */
+struct tag claim_choose(const struct claim *claim, const struct data_reply *shown);
+/**
+ * Store the promise if the rules allow it; `*ballot` is zero if they do not. Unless `reply->status` changes, the caller
+ * then answers with the list.
+ */
+enum areg_error claim_promise(const struct seat *seat, const struct request *request, struct reply *reply,
+                              struct tag *ballot) MUST_USE;
 /** Set `reply->status` to REPLY_OVERTAKEN if this put-data must not be stored. */
 enum areg_error claim_guard_put(const struct seat *seat, const struct request *request, struct reply *reply) MUST_USE;
 

@@ -88,7 +88,8 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
                               struct data_reply *reply, struct slice *payload)
 {
     struct stored_register found;
-    reply->trimmed = reply->confirmed = reply->promised = reply->fragment_tag = TAG_ZERO;
+    reply->trimmed = reply->confirmed = reply->fragment_tag = TAG_ZERO;
+    reply->promised = seat->promised;
     reply->entry_count = 0;
     reply->has_fragment = false;
     *payload = (struct slice){0};
@@ -97,7 +98,7 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
         return error == AREG_ENOTFOUND ? AREG_OK : error;
     reply->trimmed = found.trimmed;
     reply->confirmed = found.confirmed;
-    reply->promised = seat->config->kind >= POOL_DECIDED ? claim_promised(&found) : TAG_ZERO;
+    reply->promised = seat->config->kind >= POOL_DECIDED ? claim_promised(seat, &found) : TAG_ZERO;
     reply->entry_count = found.entry_count;
     for (unsigned i = 0; i < found.entry_count; i++) {
         /* A mark is only a reminder for the repair. The disk may read the fragment again, and a write that replaces a
@@ -169,9 +170,9 @@ bool list_expects_compaction(const struct seat *seat, uint64_t kept_count)
            tombstones_press(stats.tombstone_count - kept_count, stats.used_bytes, stats.free_bytes);
 }
 
-static bool has_open_claim(const struct stored_register *held)
+static bool awaits_put(const struct stored_register *held, struct tag unstored)
 {
-    return tag_compare(held->promised, list_newest(held)) > 0;
+    return tag_compare(tag_max(held->promised, tag_is_floor(unstored) ? TAG_ZERO : unstored), list_newest(held)) > 0;
 }
 
 enum store_room list_room_for_version(const struct seat *seat, struct slice key, const struct stored_register *held,
@@ -191,8 +192,8 @@ enum store_room list_room_for_version(const struct seat *seat, struct slice key,
     /* A write that was admitted must not wait for a whole compaction, which would make its outcome unknown. Many are
      * admitted against the same free space, so this holds only for small ones. */
     if (fragment_bytes <= FRAGMENT_INLINE_BYTES_MAX &&
-        (has_open_claim(held) || (has_former && has_open_claim(&former))) && list_expects_compaction(seat, 0) &&
-        store_has_room_to_compact(seat->txn, fragment_bytes))
+        (awaits_put(held, seat->promised) || (has_former && awaits_put(&former, TAG_ZERO))) &&
+        list_expects_compaction(seat, 0) && store_has_room_to_compact(seat->txn, fragment_bytes))
         return STORE_ROOM_TO_REPLACE;
     if (!has_former)
         return room;

@@ -1,13 +1,15 @@
 /*
  * Internals of the replica, shared only by its own files: replica.c answers requests, configurations.c joins and
  * retires configurations, map_copy.c stores the map, pages.c lists keys, upkeep.c deletes old data in the background,
- * mend.c records damage and its repair, and watchers.c takes its hints.
+ * claims.c and ceilings.c give promises without a flush, mend.c records damage and its repair, and watchers.c takes its
+ * hints.
  */
 #ifndef SERVER_REPLICA_ENGINE_H
 #define SERVER_REPLICA_ENGINE_H
 
 #include "server/replica/hints.h"
 #include "server/replica/memberships.h"
+#include "server/replica/promises.h"
 #include "server/replica/replica.h"
 #include "server/replica/sweep.h"
 
@@ -62,6 +64,13 @@ struct running_time {
     atomic_uint_least64_t beat_count;
 };
 
+/* What hosts tell each other about ceilings. The network thread adds to `hosts`. */
+struct bounds {
+    struct slice own;                /* encoded, counted: this host's bounds at its start */
+    uint64_t hosts[HEARD_COUNT_MAX]; /* a hash of the id of each host that has sent its bounds */
+    atomic_uint host_count;
+};
+
 enum { REPLICA_COUNTER_COUNT = sizeof(struct replica_counters) / sizeof(uint64_t) };
 
 /* Counters for status. Those of the open transaction are added when it commits. */
@@ -80,7 +89,9 @@ struct replica {
     struct slice cluster_map; /* encoded, counted */
     struct map_copy map;
     struct memberships memberships;
-    struct counters *counters; /* the only part that a reading thread changes */
+    struct counters *counters; /* the only part that replica_read() changes */
+    struct promises promises;
+    struct bounds bounds;
     struct suspects suspects;
     struct hint_feed hints;
     struct running_time time;
@@ -103,6 +114,30 @@ struct replica {
 
 /** The context for answering a message in this membership. */
 struct seat seat_of(const struct membership *membership, struct store_txn *txn);
+
+/** Fill in the fields that all replies have. */
+void reply_begin(const struct request *request, struct reply *reply);
+
+/* ceilings.c */
+
+/** After configurations_load(): the stored ceilings become the bounds. */
+enum areg_error ceilings_load(struct replica *replica, struct store_txn *txn) MUST_USE;
+/** The writer has stored a promise at or above the ceiling. Raise the ceiling above it, if the rules allow that. */
+enum areg_error ceilings_follow(struct replica *replica, struct store_txn *txn, const struct promise *promise) MUST_USE;
+/** At a clean stop, in the transaction that stores all promises: set the ceilings to the bounds. */
+enum areg_error ceilings_lower(struct replica *replica, struct store_txn *txn) MUST_USE;
+/** The largest z to which a crash of this host can lift the configuration's tags; 0: none. */
+uint64_t ceilings_shown_z(const struct membership *membership);
+
+/* claims.c */
+
+/** Call it before the writer handles a claim, put or adoption. It completes `seat->promised`. */
+enum areg_error claims_enter(struct replica *replica, struct seat *seat, struct slice key) MUST_USE;
+/** After claims_enter(): the writer has stored a tag or a promise that is at least `seat->promised`. */
+void claims_note_stored(struct replica *replica, const struct seat *seat, struct slice key);
+/** MESSAGE_CLAIM, in the writer. */
+enum areg_error claims_answer(struct replica *replica, const struct membership *membership, struct store_txn *txn,
+                              uint64_t now_ns, const struct request *request, struct reply *reply) MUST_USE;
 
 /* configurations.c */
 

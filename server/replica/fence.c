@@ -614,13 +614,14 @@ static bool note_vote(struct fence *fence, const struct request *request)
 
 /*
  * To forget a confirmation, a sweep, what a scrub has found or the numbers of others breaks no promise, so such commits
- * get no number. Hosts that counted the last would keep each other writing for ever.
+ * get no number. Hosts that counted the last would keep each other writing for ever. A promise below the ceiling needs
+ * none either: a copy that lacks the ceiling lacks the commit that has raised it.
  */
 void fence_note_write(struct fence *fence, const struct request *request, struct reply *reply)
 {
     const enum message_kind kind = request->kind;
-    fence->txn.is_numbered |=
-        kind != MESSAGE_CONFIRM && kind != MESSAGE_MARK && kind != MESSAGE_SCRUBBED && kind != MESSAGE_TIMER_ENDED;
+    fence->txn.is_numbered |= !reply->needs_no_flush && kind != MESSAGE_CONFIRM && kind != MESSAGE_MARK &&
+                              kind != MESSAGE_SCRUBBED && kind != MESSAGE_TIMER_ENDED;
     if ((kind == MESSAGE_PREPARE || kind == MESSAGE_ACCEPT) && reply->status == REPLY_OK &&
         reply->consensus.is_granted && !note_vote(fence, request))
         *reply = reply_for(request, REPLY_BUSY);

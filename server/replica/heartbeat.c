@@ -276,6 +276,10 @@ static bool make_beat(struct heartbeat *heartbeat, uint64_t now_ns, struct conta
     struct request *hello = &beat->requests[0];
     *hello = (struct request){
         .kind = MESSAGE_HELLO, .op = ++heartbeat->last_op, .hello.wants_cluster = !contact->has_cluster};
+    if (!contact->has_cluster && heartbeat->bounds.bytes > 0) {
+        hello->knows_maps = true;
+        hello->hello.bounds = heartbeat->bounds;
+    }
     if (contact->fence.is_member)
         fence_greet(heartbeat->fence, contact, hello);
     contact->is_due = false;
@@ -406,6 +410,7 @@ enum areg_error heartbeat_create(struct heartbeat **heartbeat, const struct hear
     if (!made)
         return AREG_ENOMEM;
     made->cluster = options->cluster;
+    made->bounds = slice_ref(options->bounds);
     made->started_ns = now_ns;
     made->phase_ns = options->wall_ns % HEARTBEAT_NS + HEARTBEAT_NS - now_ns % HEARTBEAT_NS;
     made->contacts.self = options->fence.self.host;
@@ -437,6 +442,7 @@ void heartbeat_destroy(struct heartbeat *heartbeat)
     shard_table_fini(&heartbeat->behind);
     allow_sync_fini(&heartbeat->allow_room);
     fence_destroy(heartbeat->fence);
+    slice_unref(&heartbeat->bounds);
     config_snapshot_unref(heartbeat->configs);
     free(heartbeat);
 }

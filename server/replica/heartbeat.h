@@ -3,7 +3,8 @@
  * next contacts in turn, to the witnesses of its commit number, and to those that owe a reply; also at once when
  * something waits for it. So a host's traffic does not grow with the cluster. A beat is one packet with
  *
- *   HELLO  the commit numbers of the fence (fence.h); on a new connection it also asks for the cluster file
+ *   HELLO  the commit numbers of the fence (fence.h). On a new connection it also asks for the cluster file, and has
+ *          the host's bounds (replica_bounds())
  *   ALLOW  on a sealed connection: the digest of the allow-list (allow_sync.h)
  *   READ_MAP or WRITE_MAP, if the last reply has shown another copy of the map (map_sync.h)
  *   HINT   for each of a few shards, if the host may have missed their latest configurations
@@ -34,6 +35,7 @@ struct heartbeat_options {
     struct fence_options fence;
     const struct cluster *cluster;   /* borrowed for the life of the heartbeat */
     struct config_snapshot *configs; /* referenced */
+    struct slice bounds;             /* referenced */
     struct allow_list *stored;       /* referenced: the allow-list on the disk */
     struct allow_list *list;         /* referenced: that, merged with the file. NULL: the host has no key */
     uint64_t wall_ns; /* Rounds begin at its half seconds. If clocks agree, a host then wakes once for many beats. */
@@ -47,6 +49,7 @@ struct heartbeat {
 
     const struct cluster *cluster;
     struct config_snapshot *configs;
+    struct slice bounds;
     uint64_t started_ns;
     uint64_t phase_ns;       /* of the wall clock at the start */
     uint64_t round_ns;       /* of the next round */

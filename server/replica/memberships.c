@@ -153,6 +153,11 @@ void memberships_speak(struct memberships *memberships, struct membership *membe
     change(memberships, membership)->speaks = true;
 }
 
+void memberships_raise(struct memberships *memberships, struct membership *membership, uint64_t ceiling_z)
+{
+    change(memberships, membership)->ceiling.raised_z = ceiling_z;
+}
+
 void memberships_remove(struct memberships *memberships, struct membership *membership)
 {
     CHECK(membership->is_emptied);
@@ -176,6 +181,9 @@ static void settle_one(struct memberships *memberships, struct membership *membe
     }
     if (is_committed && membership->speaks)
         atomic_store_explicit(&membership->is_silent, false, memory_order_release);
+    if (is_committed && membership->ceiling.raised_z > 0)
+        atomic_store(&membership->ceiling.z, membership->ceiling.raised_z);
+    membership->ceiling.raised_z = 0;
     membership->leaves &= is_committed;
     membership->retires = membership->empties = membership->speaks = membership->has_news = false;
 }

@@ -3,7 +3,7 @@
  * without locks.
  *
  * A membership is fully initialized before an atomic store publishes it. After that only the writer's own fields
- * change, and `is_silent`, which becomes false once. So a reader sees complete memberships, perhaps without the newest.
+ * change, and the atomic ones. So a reader sees complete memberships, perhaps without the newest.
  *
  * The writer hides a membership before it deletes its records, so a reader that finds one has begun its transaction
  * before that. The memory is freed when the writer next sees no reader between memberships_enter() and
@@ -21,6 +21,18 @@
 
 #include <stdatomic.h>
 
+/** See ceilings.c. All zero: the host stores every promise of this configuration with a flush. */
+struct ceiling {
+    _Atomic uint64_t z;       /* as committed */
+    _Atomic uint64_t bound_z; /* every register counts as having promised this */
+
+    /* Used only by the writer thread. */
+    bool is_allowed;   /* all members know the rules */
+    uint64_t raised_z; /* by the open transaction; 0: it is not */
+    uint64_t far_keys; /* a bit for the hash of each key whose ballot was out of reach */
+    uint64_t far_z;    /* the smallest of those ballots */
+};
+
 struct membership {
     _Atomic(struct membership *) next; /* private: an earlier membership in the same list */
     uint32_t shard;
@@ -29,6 +41,7 @@ struct membership {
     const struct dap_answer *answer;
     atomic_bool is_silent; /* not registered yet, so not serving: the host may have lost its data */
     bool is_restored;      /* it is from before --accept-data */
+    struct ceiling ceiling;
 
     /* Used only by the writer thread. The `is_` flags are committed; the others wait for memberships_settle(). */
     bool is_retired;
@@ -94,6 +107,8 @@ void memberships_empty(struct memberships *memberships, struct membership *membe
 void memberships_empty_again(struct memberships *memberships, struct membership *membership);
 /** Mark the host as registered, so that it serves this configuration after memberships_settle(). */
 void memberships_speak(struct memberships *memberships, struct membership *membership);
+/** Raise the ceiling, effective at memberships_settle(). */
+void memberships_raise(struct memberships *memberships, struct membership *membership, uint64_t ceiling_z);
 /** Hide an emptied membership at once and for good. It leaves `all` at memberships_settle(). */
 void memberships_remove(struct memberships *memberships, struct membership *membership);
 /** Apply the pending changes if the transaction was committed, else discard them. */

@@ -64,12 +64,16 @@ enum areg_error replica_create(struct replica **replica, const struct replica_op
     created->counters = calloc(1, sizeof *created->counters);
     created->changed.slot_bytes = 1;
     created->deletion.remove_ns = UINT64_MAX;
-    enum areg_error error =
-        sweep_init(&created->sweep) && created->counters ? encode_cluster_map(created) : AREG_ENOMEM;
+    const bool has_memory =
+        sweep_init(&created->sweep) && created->counters &&
+        promises_init(&created->promises, options->promise_count ? options->promise_count : REPLICA_PROMISE_COUNT);
+    enum areg_error error = has_memory ? encode_cluster_map(created) : AREG_ENOMEM;
     if (error == AREG_OK)
         error = map_copy_load(created, txn);
     if (error == AREG_OK)
         error = configurations_load(created, txn);
+    if (error == AREG_OK)
+        error = ceilings_load(created, txn);
     if (error != AREG_OK) {
         replica_destroy(created);
         return error;
@@ -86,6 +90,8 @@ void replica_destroy(struct replica *replica)
     if (!replica)
         return;
     sweep_fini(&replica->sweep);
+    promises_fini(&replica->promises);
+    slice_unref(&replica->bounds.own);
     suspects_fini(&replica->suspects);
     hint_feed_fini(&replica->hints);
     slice_unref(&replica->cluster_map);
@@ -106,16 +112,14 @@ struct seat seat_of(const struct membership *membership, struct store_txn *txn)
         .slot = membership->slot,
         .config = &membership->config,
         .member_index = membership->member_index,
+        .promised.z = atomic_load_explicit(&membership->ceiling.bound_z, memory_order_relaxed),
         .may_exceed_quota = membership->shard == MAP_SHARD, /* or a full cluster could not grow */
         .is_restored = membership->is_restored,
     };
 }
 
-/*
- * Fill in the fields that all replies have. The union is left to the handler: clearing it would cost more than many
- * replies do.
- */
-static void begin_reply(const struct request *request, struct reply *reply)
+/* The union is left to the handler: clearing it would cost more than many replies do. */
+void reply_begin(const struct request *request, struct reply *reply)
 {
     reply->kind = request->kind;
     reply->op = request->op;
@@ -123,6 +127,8 @@ static void begin_reply(const struct request *request, struct reply *reply)
     reply->status = REPLY_OK;
     reply->fence = FENCE_NONE;
     reply->next = (struct link){0};
+    reply->ceiling_z = 0;
+    reply->needs_no_flush = false;
     reply->payload = (struct slice){0};
 }
 
@@ -220,16 +226,20 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
         count(COMMITTED(replica, full), reply->tag.is_full && request->get_tag.fragment_bytes > 0);
         return refuse_if_corrupt(membership->answer->get_tag(&seat, request->key, &reply->tag.newest), reply);
     case MESSAGE_GET_DATA:
+        if (seat.config->kind >= POOL_TRANSACTIONAL)
+            seat.promised = tag_max(seat.promised, promises_find(&replica->promises, seat.slot, request->key));
         error = membership->answer->get_data(&seat, request->key, &request->get_data, &reply->data, &reply->payload);
         if (error == AREG_OK)
             count_damage(replica, &reply->data);
         return refuse_if_corrupt(error, reply);
     case MESSAGE_LIST_KEYS:
+        reply->ceiling_z = ceilings_shown_z(membership);
         return pages_answer(&seat, &request->list_keys, reply);
     case MESSAGE_READ_CONFIG:
         reply->is_restored = seat.is_restored;
         return AREG_OK;
     case MESSAGE_RESCUE:
+        reply->ceiling_z = ceilings_shown_z(membership);
         return AREG_OK;
     default:
         reply->status = REPLY_INVALID;
@@ -240,7 +250,7 @@ static enum areg_error answer_read(const struct replica *replica, struct store_t
 enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
                              struct reply *reply)
 {
-    begin_reply(request, reply);
+    reply_begin(request, reply);
     memberships_enter(&replica->memberships);
     const enum areg_error error = answer_read(replica, txn, request, reply);
     memberships_leave(&replica->memberships);
@@ -289,15 +299,16 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     struct seat seat = upkeep_seat(replica, membership, txn, request->key, now_ns);
     const struct entry *entry = &request->put_data.entry;
     const bool is_decided = membership->config.kind >= POOL_DECIDED;
-    if (refuse_if_unknown(entry->lineage, reply))
-        return AREG_OK;
+    enum areg_error error = claims_enter(replica, &seat, request->key);
+    if (error != AREG_OK || refuse_if_unknown(entry->lineage, reply))
+        return error;
     if (!lineage_fits(&membership->config, entry->lineage) ||
         !membership->answer->fragment_fits(&seat, entry, request->payload)) {
         replica->counters->uncommitted.invalid++;
         reply->status = REPLY_INVALID;
         return AREG_OK;
     }
-    enum areg_error error = request->put_data.replaces_corrupt ? replace_if_corrupt(&seat, request) : AREG_OK;
+    error = request->put_data.replaces_corrupt ? replace_if_corrupt(&seat, request) : AREG_OK;
     if (error == AREG_OK && is_decided)
         error = claim_guard_put(&seat, request, reply);
     if (error != AREG_OK || reply->status != REPLY_OK)
@@ -313,6 +324,7 @@ static enum areg_error put_data(struct replica *replica, const struct membership
         reply->status = REPLY_FULL;
         return AREG_OK;
     }
+    claims_note_stored(replica, &seat, request->key);
     replica->counters->uncommitted.puts++;
     replica->counters->uncommitted.put_bytes += request->payload.bytes;
     replica->counters->uncommitted.puts_stale += effect.is_stale;
@@ -320,22 +332,6 @@ static enum areg_error put_data(struct replica *replica, const struct membership
         hint_feed_add_entry(&replica->hints, membership->shard, membership->slot, request->key, entry);
     note_effect(replica, membership, request->key, &effect, now_ns);
     return AREG_OK;
-}
-
-static enum areg_error claim(struct replica *replica, const struct membership *membership, struct store_txn *txn,
-                             uint64_t now_ns, const struct request *request, struct reply *reply)
-{
-    struct seat seat = seat_of(membership, txn);
-    seat.may_exceed_quota |= request->may_exceed_quota;
-    const enum areg_error error = claim_promise(&seat, request, reply);
-    if (reply->status == REPLY_FULL && upkeep_holds_claim(replica, &seat, now_ns))
-        reply->status = REPLY_BUSY;
-    replica->counters->uncommitted.full += reply->status == REPLY_FULL;
-    replica->counters->uncommitted.invalid += reply->status == REPLY_INVALID;
-    if (error != AREG_OK || reply->status != REPLY_OK)
-        return error;
-    const struct get_data tags = {.want = WANT_TAGS};
-    return membership->answer->get_data(&seat, request->key, &tags, &reply->data, &reply->payload);
 }
 
 static void confirm(struct replica *replica, const struct membership *membership, uint64_t now_ns,
@@ -368,7 +364,9 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
     struct adopt_effect effect;
     /* Otherwise a full cluster could not grow. The rebalancer changes few shards at a time, and each frees as much. */
     seat.may_exceed_quota |= map_copy_latest(&replica->map)->serial > 0;
-    const enum areg_error error = transfer_adopt(&seat, parent ? &parent_seat : NULL, request, reply, &effect);
+    enum areg_error error = claims_enter(replica, &seat, request->key);
+    if (error == AREG_OK)
+        error = transfer_adopt(&seat, parent ? &parent_seat : NULL, request, reply, &effect);
     if (error != AREG_OK)
         return error;
     counters->damaged += effect.damaged_count;
@@ -377,8 +375,10 @@ static enum areg_error adopt(struct replica *replica, const struct membership *m
         counters->full++;
         reply->status = REPLY_FULL;
     }
-    if (reply->adopt.is_adopted)
+    if (reply->adopt.is_adopted) {
+        claims_note_stored(replica, &seat, request->key);
         hint_feed_add_entry(&replica->hints, membership->shard, membership->slot, request->key, &request->adopt.entry);
+    }
     note_effect(replica, membership, request->key, &effect.put, now_ns);
     return AREG_OK;
 }
@@ -416,7 +416,7 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
         error = refuse_if_corrupt(put_data(replica, membership, txn, now_ns, request, reply), reply);
         break;
     case MESSAGE_CLAIM:
-        error = refuse_if_corrupt(claim(replica, membership, txn, now_ns, request, reply), reply);
+        error = refuse_if_corrupt(claims_answer(replica, membership, txn, now_ns, request, reply), reply);
         break;
     case MESSAGE_ADOPT:
         error = refuse_if_corrupt(adopt(replica, membership, txn, now_ns, request, reply), reply);
@@ -440,7 +440,7 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
 enum areg_error replica_write(struct replica *replica, struct store_txn *txn, uint64_t now_ns,
                               const struct request *request, struct reply *reply, bool *has_reply)
 {
-    begin_reply(request, reply);
+    reply_begin(request, reply);
     *has_reply = message_has_reply(request->kind);
     running_time_advance(&replica->time, txn, now_ns);
     const enum areg_error error = answer_write(replica, txn, now_ns, request, reply);
@@ -453,6 +453,7 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
 void replica_settle(struct replica *replica, bool is_committed)
 {
     sweep_settle(&replica->sweep, is_committed, replica->tick_ns + replica->grace_ns);
+    promises_settle(&replica->promises, is_committed);
     memberships_settle(&replica->memberships, is_committed);
     map_copy_settle(replica, is_committed);
     suspects_publish(&replica->suspects);

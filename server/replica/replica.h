@@ -9,6 +9,9 @@
  * replies after the commit. If the commit fails, it calls replica_settle(false), and drops the messages or answers
  * FULL.
  *
+ * Most claims need no commit. So the reading thread first offers each CLAIM to replica_claim(), and reports the
+ * requests that it queues for the writer to replica_note_queued().
+ *
  * Memberships change at run time: JOIN adds one, FINALIZE retires the older ones, and WRITE_MAP those of dropped pools.
  * Then replica_tick() deletes their data, and REPLICA_LINGER_NS later their records.
  *
@@ -37,8 +40,11 @@ struct replica_options {
     bool must_register;
     const struct cluster *cluster; /* borrowed for the life of the replica */
     uint64_t grace_ns;             /* how long superseded entries stay for slow readers; 0: REPLICA_GRACE_NS */
+    uint32_t promise_count;        /* that the host keeps in memory, at most; 0: REPLICA_PROMISE_COUNT */
 };
 
+/* Far more than a batch has, so that few claims find their place taken. */
+enum { REPLICA_PROMISE_COUNT = 4096 };
 #define REPLICA_GRACE_NS UINT64_C(500000000)
 /* How long a retired configuration answers RETIRED. Afterwards the answer is UNKNOWN_CONFIG, with the same `next`. */
 #define REPLICA_LINGER_NS UINT64_C(5000000000)
@@ -64,6 +70,19 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
                              struct reply *reply) MUST_USE;
 
 /**
+ * The reading thread: try to answer a CLAIM from a read transaction, and from memory. False: the writer must answer it.
+ * The reply's slices are lent until the transaction ends.
+ */
+bool replica_claim(struct replica *replica, struct store_txn *txn, const struct request *request, struct reply *reply);
+/** The reading thread is about to queue this request for the writer. */
+void replica_note_queued(struct replica *replica, const struct request *request);
+
+/** For the HELLO that begins a connection to another host. Counted, and lent for the life of the replica. */
+struct slice replica_bounds(const struct replica *replica);
+/** The reading thread: take the bounds in another host's HELLO. Malformed ones are ignored. */
+void replica_adopt_bounds(struct replica *replica, struct slice bounds);
+
+/**
  * Handle a mutating message. `*has_reply` tells whether there is a reply, to be sent after the commit.
  *
  * Returns AREG_EFULL when the transaction outgrew the store: abort it, replica_settle(false), and answer FULL. Other
@@ -76,9 +95,9 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
                               const struct request *request, struct reply *reply, bool *has_reply) MUST_USE;
 
 /** A transaction without such a message may be committed lazily (I7), also after replica_tick(). */
-static inline bool replica_needs_durability(const struct request *request)
+static inline bool replica_needs_durability(const struct request *request, const struct reply *reply)
 {
-    return request->kind != MESSAGE_CONFIRM && request->kind != MESSAGE_TIMER_ENDED;
+    return request->kind != MESSAGE_CONFIRM && request->kind != MESSAGE_TIMER_ENDED && !reply->needs_no_flush;
 }
 
 /**
@@ -154,5 +173,7 @@ uint64_t replica_uncommitted_damage(const struct replica *replica);
  * they would otherwise stay until their registers are written again.
  */
 enum areg_error replica_sweep_at_stop(struct replica *replica, struct store *store, uint64_t now_ns) MUST_USE;
+/** After the last request: store all promises, so that the next start need not raise any bound. */
+enum areg_error replica_store_promises(struct replica *replica, struct store *store) MUST_USE;
 
 #endif

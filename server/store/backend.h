@@ -32,6 +32,7 @@ enum host_key_kind {
     HOST_KEY_RESCUE_ORDER = 11,
     HOST_KEY_KEPT = 12,
     HOST_KEY_POSITION = 13, /* private to the backend, too */
+    HOST_KEY_CEILING = 14,
 };
 
 /* LMDB's limit. */
@@ -127,6 +128,7 @@ struct tombstone_counts {
 struct store_txn {
     struct store *store;
     enum store_mode mode;
+    uint64_t commit;        /* the last one that it sees; of a write transaction, its own */
     enum areg_error failed; /* the first error that left a change half-done: the transaction can only be aborted */
     uint64_t time_ms;       /* the running time */
     bool state_changed;

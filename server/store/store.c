@@ -307,6 +307,11 @@ void store_abort(struct store_txn *txn)
         txn->store->backend->abort(txn);
 }
 
+uint64_t store_commit_number(const struct store_txn *txn)
+{
+    return txn->commit;
+}
+
 /* ---------------------------------------------------------------- room */
 
 static uint64_t usage_block_bytes(const struct usage *usage)
@@ -520,7 +525,7 @@ enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, 
 {
     static const enum host_key_kind kinds[] = {HOST_KEY_DESCRIPTOR, HOST_KEY_LINK,         HOST_KEY_ACCEPTOR,
                                                HOST_KEY_TRANSFER,   HOST_KEY_INCARNATIONS, HOST_KEY_RESCUE_ORDER,
-                                               HOST_KEY_KEPT};
+                                               HOST_KEY_KEPT,       HOST_KEY_CEILING};
     enum areg_error error = host_del(txn, host_key(HOST_KEY_SLOT, id.bytes, sizeof id.bytes));
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0] && error == AREG_OK; i++)
         error = host_del(txn, host_key_of_slot(kinds[i], slot));
@@ -572,6 +577,29 @@ enum areg_error store_kept_put(struct store_txn *txn, uint32_t slot, struct slic
 enum areg_error store_kept_delete(struct store_txn *txn, uint32_t slot)
 {
     return host_del(txn, host_key_of_slot(HOST_KEY_KEPT, slot));
+}
+
+enum areg_error store_ceiling_get(struct store_txn *txn, uint32_t slot, uint64_t *ceiling_z)
+{
+    struct slice body;
+    const enum areg_error error = host_get(txn, host_key_of_slot(HOST_KEY_CEILING, slot), &body);
+    if (error)
+        return error;
+    struct bytes_reader reader = bytes_reader_on(body.at, body.bytes);
+    *ceiling_z = bytes_get_u64(&reader);
+    return bytes_reader_is_done(&reader) ? AREG_OK : AREG_ECORRUPT;
+}
+
+enum areg_error store_ceiling_put(struct store_txn *txn, uint32_t slot, uint64_t ceiling_z)
+{
+    uint8_t body[sizeof ceiling_z];
+    struct bytes_writer writer = bytes_writer_on(body, sizeof body);
+    bytes_put_u64(&writer, ceiling_z);
+    if (txn->state.format < STORE_FORMAT_CEILING) {
+        txn->state.format = STORE_FORMAT_CEILING;
+        txn->state_changed = true;
+    }
+    return host_put(txn, host_key_of_slot(HOST_KEY_CEILING, slot), slice_borrow(body, sizeof body));
 }
 
 enum areg_error store_acceptor_get(struct store_txn *txn, uint32_t slot, struct acceptor *acceptor)

@@ -27,7 +27,9 @@ enum { STORE_FORMAT = 2 };
 /* The same records, in a store that has had a transactional configuration. */
 enum { STORE_FORMAT_TRANSACTIONAL = 3 };
 /* From the first lock on a value with a TTL, whose record has two due times. Release 0.2.0 would call it corrupt. */
-enum { STORE_FORMAT_LOCKED_DUE = 4, STORE_FORMAT_MAX = STORE_FORMAT_LOCKED_DUE };
+enum { STORE_FORMAT_LOCKED_DUE = 4 };
+/* From the first ceiling. Release 0.2.0 would ignore it, and so break promises. */
+enum { STORE_FORMAT_CEILING = 4, STORE_FORMAT_MAX = STORE_FORMAT_CEILING };
 
 /* ---------------------------------------------------------------- open, close */
 
@@ -109,6 +111,8 @@ enum areg_error store_commit(struct store_txn *txn) MUST_USE;
 enum areg_error store_commit_lazily(struct store_txn *txn) MUST_USE;
 /** End a transaction without effect; NULL is allowed. */
 void store_abort(struct store_txn *txn);
+/** The last commit that a reader sees, or the one that a writer will make. It counts only while the store is open. */
+uint64_t store_commit_number(const struct store_txn *txn);
 
 /**
  * Whether `more_bytes` more would stay within quota and reserve; cheap enough for every put. The caller must check
@@ -158,6 +162,10 @@ enum areg_error store_link_delete(struct store_txn *txn, uint32_t slot) MUST_USE
 enum areg_error store_kept_get(struct store_txn *txn, uint32_t slot, struct slice *successor) MUST_USE;
 enum areg_error store_kept_put(struct store_txn *txn, uint32_t slot, struct slice successor) MUST_USE;
 enum areg_error store_kept_delete(struct store_txn *txn, uint32_t slot) MUST_USE;
+
+/** The limit of the promises that need no flush (docs/internals/protocol.md, "Ceilings"). */
+enum areg_error store_ceiling_get(struct store_txn *txn, uint32_t slot, uint64_t *ceiling_z) MUST_USE;
+enum areg_error store_ceiling_put(struct store_txn *txn, uint32_t slot, uint64_t ceiling_z) MUST_USE;
 
 /** Paxos acceptor of one configuration; all zero before the first promise. */
 struct acceptor {

@@ -27,10 +27,10 @@ static int snapshot_take(struct lmdb_store *store, struct lmdb_txn *txn, enum st
         mdb_txn_abort(txn->handle);
         txn->handle = NULL;
     }
-    *txn = (struct lmdb_txn){.base = {.store = &store->base, .mode = mode},
-                             .handle = txn->handle,
-                             .layers = {store->layers[LAYER_ACTIVE], store->layers[LAYER_FROZEN]},
-                             .commit = store->commit + (mode == STORE_WRITE)};
+    *txn = (struct lmdb_txn){
+        .base = {.store = &store->base, .mode = mode, .commit = store->commit + (mode == STORE_WRITE)},
+        .handle = txn->handle,
+        .layers = {store->layers[LAYER_ACTIVE], store->layers[LAYER_FROZEN]}};
     return code;
 }
 
@@ -46,7 +46,7 @@ uint64_t lmdb_commit_seen(struct lmdb_store *store)
     uint64_t seen = UINT64_MAX;
     pthread_mutex_lock(&store->readers_lock);
     for (const struct lmdb_txn *reader = store->open_readers; reader; reader = reader->next)
-        seen = reader->commit < seen ? reader->commit : seen;
+        seen = reader->base.commit < seen ? reader->base.commit : seen;
     pthread_mutex_unlock(&store->readers_lock);
     return seen;
 }
@@ -125,7 +125,7 @@ enum areg_error lmdb_change(struct store_txn *txn, const struct change *change, 
     const enum areg_error found = lmdb_get(txn, change->table, change->key, &before);
     if (found != AREG_OK && (found != AREG_ENOTFOUND || change->is_deletion))
         return found;
-    *room = memtable_add(store->layers[LAYER_ACTIVE]->memtable, change, store->writer.commit);
+    *room = memtable_add(store->layers[LAYER_ACTIVE]->memtable, change, store->writer.base.commit);
     if (!*room)
         return AREG_ENOMEM;
     const int64_t growth_bytes = (change->is_deletion ? 0 : lmdb_record_bytes(store, change->key, change->value)) -
@@ -153,7 +153,7 @@ static enum areg_error lmdb_del(struct store_txn *txn, enum table table, struct 
 
 static void end_write(struct lmdb_store *store, bool is_committed)
 {
-    memtable_settle(store->layers[LAYER_ACTIVE]->memtable, store->writer.commit, is_committed);
+    memtable_settle(store->layers[LAYER_ACTIVE]->memtable, store->writer.base.commit, is_committed);
     fragment_file_end(&store->fragments, is_committed);
     if (!is_committed)
         store->roomy_until_ns = 0; /* the disk may have refused a write */
@@ -162,7 +162,7 @@ static void end_write(struct lmdb_store *store, bool is_committed)
         store->layers[LAYER_ACTIVE]->grown_count += store->writes.grown_count;
         store->layers[LAYER_ACTIVE]->grown_bytes += store->writes.grown_bytes;
         pthread_mutex_lock(&store->readers_lock);
-        store->commit = store->writer.commit;
+        store->commit = store->writer.base.commit;
         pthread_mutex_unlock(&store->readers_lock);
     }
     snapshot_drop(&store->writer);
@@ -176,7 +176,7 @@ static enum areg_error changes_add(struct lmdb_store *store)
     for (const struct memtable_node *node = memtable_next_unsettled(memtable, NULL); node && error == AREG_OK;
          node = memtable_next_unsettled(memtable, node)) {
         struct change change;
-        memtable_read(node, store->writer.commit, &change);
+        memtable_read(node, store->writer.base.commit, &change);
         error = wal_add(&store->wal, &change);
     }
     return error;

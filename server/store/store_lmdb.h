@@ -45,7 +45,6 @@ struct lmdb_txn {
     struct store_txn base;
     MDB_txn *handle; /* reads the index, also in a write transaction */
     struct generation *layers[LAYER_COUNT];
-    uint64_t commit; /* the last one that it sees; of a write transaction, its own */
     struct scan scan;
     uint64_t file_bytes_max; /* RLIMIT_FSIZE; 0: not read yet */
     uint64_t disk_bytes;     /* read at the same time: the free space of the file system, plus the fragment file */

@@ -84,7 +84,7 @@ enum areg_error lmdb_fragment_del(struct store_txn *txn, uint64_t number)
     if (error == AREG_ENOTFOUND)
         return AREG_OK;
     if (error == AREG_OK)
-        error = fragment_file_drop(&lmdb_store_of(txn)->fragments, extents, extent_count, lmdb_txn_of(txn)->commit);
+        error = fragment_file_drop(&lmdb_store_of(txn)->fragments, extents, extent_count, txn->commit);
     return error ? error : txn->store->backend->del(txn, TABLE_FRAGMENTS, fragment_key(number, key));
 }
 

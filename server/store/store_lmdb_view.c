@@ -36,7 +36,7 @@ static enum areg_error record_find(struct lmdb_txn *txn, enum table table, struc
     for (unsigned i = 0; i < LAYER_COUNT && txn->layers[i]; i++) {
         const struct memtable_node *const node = memtable_find(txn->layers[i]->memtable, hash, table, key);
         struct change change;
-        if (node && memtable_read(node, txn->commit, &change)) {
+        if (node && memtable_read(node, txn->base.commit, &change)) {
             *value = change.value;
             return change.is_deletion ? AREG_ENOTFOUND : AREG_OK;
         }
@@ -114,7 +114,7 @@ static bool scan_look(struct lmdb_txn *txn, struct change *newest, bool is_at[LA
     is_at[LAYER_COUNT] = scan->index_key.bytes > 0;
     for (unsigned i = LAYER_COUNT; i-- > 0;) {
         struct change change = {.table = TABLE_COUNT};
-        while (scan->nodes[i] && !memtable_read(scan->nodes[i], txn->commit, &change))
+        while (scan->nodes[i] && !memtable_read(scan->nodes[i], txn->base.commit, &change))
             scan->nodes[i] = change.table == scan->table ? memtable_next(scan->nodes[i]) : NULL;
         const int order = !scan->nodes[i] || change.table != scan->table ? 1
                           : newest->key.bytes == 0                       ? -1

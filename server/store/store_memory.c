@@ -38,6 +38,7 @@ struct memory_store {
     bool is_index_partial;
     struct memory_log log;
 
+    uint64_t commit;     /* the number of the last one */
     uint32_t open_count; /* transactions */
     bool has_writer;
     bool has_fault;
@@ -285,7 +286,7 @@ static enum areg_error memory_begin(struct store *store, enum store_mode mode, s
     struct memory_txn *const new_txn = calloc(1, sizeof *new_txn);
     if (!new_txn)
         return AREG_ENOMEM;
-    new_txn->base = (struct store_txn){.store = store, .mode = mode};
+    new_txn->base = (struct store_txn){.store = store, .mode = mode, .commit = memory->commit + (mode == STORE_WRITE)};
     snapshot_replace(&new_txn->now, &memory->committed);
     memory->open_count++;
     if (mode == STORE_WRITE)
@@ -323,8 +324,10 @@ static enum areg_error memory_commit(struct store_txn *txn)
     const enum areg_error fault = fault_due(store);
     const bool is_written = fault == AREG_OK || (fault == AREG_EIO && store->fault.is_committed_anyway);
     const enum areg_error error = is_written && store->sync ? txn_log(txn) : AREG_OK;
-    if (is_written && error == AREG_OK)
+    if (is_written && error == AREG_OK) {
         snapshot_replace(&store->committed, snapshot_of(txn));
+        store->commit = txn->commit;
+    }
     if (is_written && error == AREG_OK && store->sync)
         checkpoint_step(store);
     if (fault == AREG_EIO && !is_written)

@@ -1,6 +1,7 @@
 #include "sim/subjects/decisions.h"
 
 #include "codec/checksum.h"
+#include "core/floor.h"
 #include "sim/inside.h"
 #include "sim/subjects/floors.h"
 
@@ -192,6 +193,25 @@ static struct promise_state state_in(struct store_txn *txn, const struct request
                                   .promised = decisions_promise(&found)};
 }
 
+/* NULL: the simulator does not watch this register, or the host may have forgotten its promises with its record. */
+static struct shadow *shadow_for(struct sim *sim, uint32_t host_index, const struct request *request)
+{
+    const uint32_t number = sequence_find(sim, request->config);
+    const uint32_t key_index = host_key_index(sim, request->key);
+    if (number == CONFIG_NONE || key_index == UINT32_MAX ||
+        sim->keys[key_index].sequence != sim->configs[number]->sequence)
+        return NULL;
+    struct shadow *registers = shadow_of(sim, host_index, number)->registers;
+    return registers && !registers[sim->keys[key_index].place].was_corrupt ? &registers[sim->keys[key_index].place]
+                                                                           : NULL;
+}
+
+static bool is_accepted(const struct host_job_item *item)
+{
+    const enum message_kind kind = item->request.kind;
+    return item->status == REPLY_OK && (kind == MESSAGE_PUT_DATA || (kind == MESSAGE_ADOPT && item->is_granted));
+}
+
 struct promise_state decisions_state(struct sim *sim, uint32_t host_index, const struct request *request)
 {
     if (!message_has_key(request->kind) || !decisions_apply(sim, sequence_find(sim, request->config)))
@@ -223,25 +243,90 @@ void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_j
         watch_mend(sim, host, request, before);
         return;
     }
-    const bool is_stored = item->status == REPLY_OK &&
-                           (request->kind == MESSAGE_PUT_DATA || (request->kind == MESSAGE_ADOPT && item->is_granted));
+    const bool is_stored = is_accepted(item);
     if (before.is_closed && (is_stored || !tag_equal(state_in(host->txn, request).promised, before.promised)))
         broken(sim, "D4", "host %s accepted a %s in a configuration whose successor it stores", host->id.text,
                trace_message_name(request->kind));
-    if (is_stored && tag_compare(entry_of(request)->tag, before.promised) < 0)
+    const struct shadow *shadow = is_stored ? shadow_for(sim, host_index, request) : NULL;
+    const struct tag promised = tag_max(before.promised, shadow ? shadow->told : TAG_ZERO);
+    if (is_stored && tag_compare(entry_of(request)->tag, promised) < 0)
         broken(sim, "D1", "host %s accepted tag " TAG_FORMAT " after promising " TAG_FORMAT, host->id.text,
-               TAG_ARGUMENTS(entry_of(request)->tag), TAG_ARGUMENTS(before.promised));
+               TAG_ARGUMENTS(entry_of(request)->tag), TAG_ARGUMENTS(promised));
 }
 
-void decisions_promised(struct sim *sim, uint32_t host_index, const struct host_job_item *item)
+static uint64_t ceiling_in(struct store_txn *txn, const struct request *request)
+{
+    uint32_t slot;
+    uint64_t ceiling_z;
+    const bool has_one = store_config_find(txn, request->config, &slot) == AREG_OK &&
+                         store_ceiling_get(txn, slot, &ceiling_z) == AREG_OK;
+    return has_one ? ceiling_z : 0;
+}
+
+void decisions_promised(struct sim *sim, uint32_t host_index, const struct request *claim, struct tag promised)
 {
     const struct sim_host *host = &sim->hosts[host_index];
+    if (tag_is_floor(promised)) /* No write relies on a bound. */
+        return;
     struct store_txn *txn = host_begin(host, STORE_READ);
-    const struct promise_state committed = state_in(txn, &item->request);
+    const struct promise_state committed = state_in(txn, claim);
+    const uint64_t ceiling_z = ceiling_in(txn, claim);
     store_abort(txn);
-    if (committed.is_watched && tag_compare(committed.promised, item->promised) < 0)
+    if (committed.is_watched && tag_compare(committed.promised, promised) < 0 && promised.z >= ceiling_z)
         broken(sim, "D1", "host %s replied with the promise " TAG_FORMAT ", which is not on disk", host->id.text,
-               TAG_ARGUMENTS(item->promised));
+               TAG_ARGUMENTS(promised));
+    struct shadow *shadow = shadow_for(sim, host_index, claim);
+    if (shadow)
+        shadow->told = tag_max(shadow->told, promised);
+}
+
+static void check_kept(struct sim *sim, uint32_t host_index, const struct request *get)
+{
+    static struct reply reply;
+    const struct sim_host *host = &sim->hosts[host_index];
+    const struct shadow *shadow = shadow_for(sim, host_index, get);
+    if (!shadow || tag_is_zero(shadow->told))
+        return;
+    struct store_txn *txn = host_begin(host, STORE_READ);
+    CHECK(replica_read(host->replica, txn, get, &reply) == AREG_OK);
+    store_abort(txn);
+    if (reply.status == REPLY_OK && tag_compare(reply.data.promised, shadow->told) < 0)
+        broken(sim, "D1", "host %s has started without its promise " TAG_FORMAT, host->id.text,
+               TAG_ARGUMENTS(shadow->told));
+}
+
+void decisions_started(struct sim *sim, uint32_t host_index)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    for (uint32_t i = 0; i < host->config_count; i++) {
+        const struct sim_config *config = sim->configs[host->configs[i]];
+        struct request get = {.kind = MESSAGE_GET_DATA, .shard = config->config.shard, .config = config->config.id};
+        for (uint32_t j = 0; j < sim->key_count && config->config.kind >= POOL_TRANSACTIONAL; j++) {
+            get.key = slice_borrow(sim->keys[j].text, sim->keys[j].text_bytes);
+            if (sim->keys[j].sequence == config->sequence)
+                check_kept(sim, host_index, &get);
+        }
+    }
+}
+
+void decisions_claimed_at_once(struct sim *sim, uint32_t host_index, const struct request *claim,
+                               const struct reply *reply)
+{
+    const struct sim_host *host = &sim->hosts[host_index];
+    if (reply->status != REPLY_OK)
+        return;
+    decisions_promised(sim, host_index, claim, reply->data.promised);
+    const struct data_reply *data = &reply->data;
+    const struct tag shown = data->entry_count > 0 ? data->entries[data->entry_count - 1].tag : TAG_ZERO;
+    for (const struct host_job *job = host->batch; job && data->promised.w == claim->claim.ballot.w; job = job->next) {
+        for (const struct host_job_item *item = job->items; item < job->items + job->item_count; item++) {
+            const struct request *put = &item->request;
+            if (is_accepted(item) && config_id_equal(put->config, claim->config) && slice_equal(put->key, claim->key) &&
+                tag_compare(entry_of(put)->tag, shown) > 0)
+                broken(sim, "D1", "host %s granted a claim without showing tag " TAG_FORMAT ", which it has accepted",
+                       host->id.text, TAG_ARGUMENTS(entry_of(put)->tag));
+        }
+    }
 }
 
 /* ---------------------------------------------------------------- D2: one chain of versions */

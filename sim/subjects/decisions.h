@@ -75,8 +75,14 @@ struct promise_state decisions_state(struct sim *sim, uint32_t host_index, const
 /** Check what the host has done with the request (D1, D4). */
 void decisions_handled(struct sim *sim, uint32_t host_index, const struct host_job_item *item,
                        struct promise_state before);
-/** Check that the promise in the reply to a claim is on disk (D1). */
-void decisions_promised(struct sim *sim, uint32_t host_index, const struct host_job_item *item);
+/** Check that the promise in the reply to a claim is on disk, or below the ceiling there (D1). */
+void decisions_promised(struct sim *sim, uint32_t host_index, const struct request *claim, struct tag promised);
+/** Check that a host that has just started still keeps the promises in its earlier replies (D1). */
+void decisions_started(struct sim *sim, uint32_t host_index);
+/** Like decisions_promised(), for a reply without the writer. It must also show the puts that the writer has accepted.
+ */
+void decisions_claimed_at_once(struct sim *sim, uint32_t host_index, const struct request *claim,
+                               const struct reply *reply);
 /** Record that a host has committed an entry. If this completes a quorum, its version takes effect (D2). */
 void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag);
 /** After a lapse (losses.h): the version of this put, which has completed, is the first of the register's chain. */

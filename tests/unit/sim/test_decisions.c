@@ -141,11 +141,10 @@ static void false_outcomes_and_replies_are_noticed(void **state)
     assert_broken(&calm, "outcome");
     const struct host_job_item item = {
         .request = {.kind = MESSAGE_PUT_DATA, .config = calm.sim->configs[0]->config.id, .key = slice_borrow("k0", 2)},
-        .status = REPLY_OK,
-        .promised = {.z = 1000}};
+        .status = REPLY_OK};
     decisions_handled(calm.sim, 0, &item, (struct promise_state){.is_watched = true, .is_closed = true});
     assert_broken(&calm, "D4");
-    decisions_promised(calm.sim, 0, &item);
+    decisions_promised(calm.sim, 0, &item.request, (struct tag){1000, 1});
     assert_broken(&calm, "D1");
     calm_fini(&calm);
 }

@@ -28,7 +28,7 @@ static int close_decided(void **state)
 static enum reply_status claim(uint32_t shard, uint64_t z, struct tag newest_max, uint32_t needed_bytes)
 {
     struct request request = request_to(MESSAGE_CLAIM, shard, "k");
-    request.claim = (struct claim){tag_of(z), newest_max, needed_bytes};
+    request.claim = (struct claim){.ballot = tag_of(z), .newest_max = newest_max, .needed_bytes = needed_bytes};
     return write_one(&host, request);
 }
 

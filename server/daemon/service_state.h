@@ -1,0 +1,64 @@
+/*
+ * The state of a host's network thread, for its two files: service.c answers requests, and service_status.c takes the
+ * samples for the status.
+ */
+#ifndef SERVER_DAEMON_SERVICE_STATE_H
+#define SERVER_DAEMON_SERVICE_STATE_H
+
+#include "net/server/tcp_server.h"
+#include "server/daemon/heartbeat_driver.h"
+#include "server/daemon/peers.h"
+#include "server/daemon/sample.h"
+#include "server/daemon/service.h"
+#include "server/daemon/watch_driver.h"
+
+#include <stdatomic.h>
+
+struct service {
+    struct host *host;
+    struct tcp_server *server;
+    struct gate *gate; /* for the allow-list; NULL: the host has no key */
+    struct heartbeat_driver *heartbeat;
+    struct refusals *refusals;
+    struct peers *peers;
+    struct watch_driver watches;
+    struct config_snapshot *hinted; /* the configurations that peers were told of */
+    struct work_queue *jobs;        /* for the writer */
+    struct work_queue *requests;    /* for tasks */
+    struct done_queue *done;
+    struct writer *writer;
+    struct task_runner *runner;
+    pthread_t thread;
+    atomic_bool is_stopping;
+    atomic_bool wants_dump;
+    atomic_bool wants_sample; /* ends under the lock, when `sample` is there */
+    pthread_mutex_t sample_lock;
+    pthread_cond_t has_sample;
+    struct status_sample *sample; /* under that lock */
+    struct service_figures figures;
+    struct log_limit malformed;
+    struct log_limit trouble;
+    uint64_t now_ns;       /* of this turn */
+    bool is_confirmed;     /* the allow-list, at the start of this turn; true without a key */
+    struct store_txn *txn; /* a snapshot for all reads of this turn, opened by the first */
+    size_t read_bytes;     /* of fragments, in this turn */
+    struct packet packet;  /* the packet being handled */
+    bool sender_is_admin;  /* of that packet; others may be limited to some keys */
+    unsigned mutating_count;
+    struct request mutating[PACKET_MESSAGE_COUNT_MAX]; /* of that packet */
+};
+
+/** Log an error that may recur, with a rate limit. */
+static inline void service_complain(struct service *service, const char *what, enum areg_error error)
+{
+    log_limited(service->host->log, &service->trouble, LOG_ERROR, "%s: %s", what, error_name(error));
+}
+
+/** The status as a counted slice; empty without memory. A damaged host has no `txn`. */
+struct slice service_print_status(struct service *service, struct store_txn *txn, bool shows_keys);
+/** What service_dump() has asked for. */
+void service_dump_status(struct service *service);
+/** What service_sample() has asked for. */
+void service_hand_over_sample(struct service *service);
+
+#endif

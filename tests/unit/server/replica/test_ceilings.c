@@ -1,0 +1,258 @@
+/* Promises without a flush, and open claims, on one member of a transactional configuration. */
+#include "core/bytes.h"
+#include "tests/unit/fixture/requests.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { OWN_W = 100, OTHER_W = 200 };
+#define STEP_Z UINT64_C(10000)
+
+static struct test_host host;
+
+/* A bound of 0 only shows that the sender knows the rules. */
+static void greet_from(const char *id, uint64_t bound_z)
+{
+    uint8_t room[64];
+    struct bytes_writer writer = bytes_writer_on(room, sizeof room);
+    bytes_put_text(&writer, id, strlen(id));
+    bytes_put_u32(&writer, 0);
+    bytes_put_raw(&writer, &genesis[0].config.id, sizeof genesis[0].config.id);
+    bytes_put_u64(&writer, bound_z);
+    replica_adopt_bounds(host.replica, slice_borrow(room, writer.used_bytes));
+}
+
+static struct request claim_of(const char *key, struct tag ballot)
+{
+    struct request request = request_to(MESSAGE_CLAIM, 0, key);
+    request.claim = (struct claim){.ballot = ballot, .newest_max = TAG_ABOVE_ALL};
+    return request;
+}
+
+static struct request put_of_tag(const char *key, struct tag tag)
+{
+    static struct lineage lineage;
+    struct request request = put_to(0, key, tag, 100);
+    lineage_init_child(&lineage, (struct slice){0}, tag);
+    request.put_data.entry.lineage = lineage_slice(&lineage);
+    return request;
+}
+
+static bool is_answered_at_once(struct request claim)
+{
+    struct store_txn *txn = test_host_begin(&host, STORE_READ);
+    const bool is_answered = replica_claim(host.replica, txn, &claim, &reply);
+    store_abort(txn);
+    return is_answered;
+}
+
+/* Like a driver. Returns the promise in the reply. */
+static struct tag answer(struct request claim)
+{
+    if (!is_answered_at_once(claim))
+        assert_int_equal(write_one(&host, claim), REPLY_OK);
+    return reply.data.promised;
+}
+
+static struct tag answer_open(const char *key, struct tag ballot)
+{
+    struct request claim = claim_of(key, ballot);
+    claim.claim.is_open = true;
+    return answer(claim);
+}
+
+static uint64_t shown_ceiling_z(void)
+{
+    assert_int_equal(read_one(&host, request_to(MESSAGE_RESCUE, 0, "")), REPLY_OK);
+    return reply.ceiling_z;
+}
+
+static void stop_cleanly(void)
+{
+    assert_int_equal(replica_store_promises(host.replica, host.store), AREG_OK);
+    test_host_restart(&host);
+}
+
+static int open_without_ceiling(void **state)
+{
+    (void)state;
+    open_host(&host, TWO_POOLS_FIRST_TRANSACTIONAL, 1);
+    return 0;
+}
+
+/* All keys share one bucket, and the ceiling is one step above 10. */
+static int open_with_ceiling(void **state)
+{
+    open_without_ceiling(state);
+    host.options.promise_count = 1;
+    test_host_restart(&host);
+    greet_from("s2", 0);
+    greet_from("s3", 0);
+    answer(claim_of("first", tag_of(10)));
+    return 0;
+}
+
+static int close_host(void **state)
+{
+    (void)state;
+    test_host_close(&host);
+    return 0;
+}
+
+/* ---------------------------------------------------------------- ceilings */
+
+static void every_promise_is_flushed_until_all_members_know_the_rules(void **state)
+{
+    (void)state;
+    greet_from("s2", 0);
+    greet_from("s4", 0);
+    for (uint64_t z = 10; z <= 20; z += 10) {
+        assert_false(is_answered_at_once(claim_of("k", tag_of(z))));
+        answer(claim_of("k", tag_of(z)));
+        assert_false(reply.needs_no_flush);
+    }
+    greet_from("s3", 0);
+    answer(claim_of("k", tag_of(33)));
+    assert_false(reply.needs_no_flush);
+    assert_int_equal(shown_ceiling_z(), 30 + STEP_Z);
+    assert_true(is_answered_at_once(claim_of("k", tag_of(29 + STEP_Z))));
+    assert_false(is_answered_at_once(claim_of("k", tag_of(30 + STEP_Z))));
+}
+
+static void a_promise_in_memory_is_shown_and_kept_also_when_another_key_takes_its_place(void **state)
+{
+    (void)state;
+    assert_true(is_answered_at_once(claim_of("k", tag_of(50))));
+    assert_int_equal(list(&host, 0, "k")->promised.z, 50);
+    assert_int_equal(write_one(&host, put_of_tag("k", tag_of(40))), REPLY_OVERTAKEN);
+    const struct request other = claim_of("other", tag_of(20));
+    assert_false(is_answered_at_once(other));
+    write_all(&host, &other, 1, false);
+    assert_int_equal(answer(other).z, 20);
+    assert_true(reply.needs_no_flush);
+    assert_true(is_answered_at_once(claim_of("third", tag_of(20))));
+    assert_int_equal(write_one(&host, put_of_tag("k", tag_of(40))), REPLY_OVERTAKEN);
+    assert_int_equal(write_one(&host, put_of_tag("third", tag_of(10))), REPLY_OVERTAKEN);
+}
+
+static void a_claim_passes_no_put_that_is_queued_or_missing_from_its_snapshot(void **state)
+{
+    (void)state;
+    const struct request put = put_of_tag("k", tag_of(20));
+    const struct request claim = claim_of("k", tag_of(30));
+    struct store_txn *old = test_host_begin(&host, STORE_READ);
+    replica_note_queued(host.replica, &put);
+    assert_false(is_answered_at_once(claim));
+    assert_int_equal(write_one(&host, put), REPLY_OK);
+    assert_false(replica_claim(host.replica, old, &claim, &reply));
+    store_abort(old);
+    assert_true(is_answered_at_once(claim));
+    assert_int_equal(reply.data.entries[0].tag.z, 20);
+}
+
+static void a_crash_lifts_all_keys_to_the_ceiling_and_clean_stops_lift_none(void **state)
+{
+    (void)state;
+    assert_true(is_answered_at_once(claim_of("k", tag_of(50))));
+    stop_cleanly();
+    assert_int_equal(list(&host, 0, "k")->promised.z, 50);
+    assert_true(tag_is_zero(list(&host, 0, "quiet")->promised));
+    answer(claim_of("k", tag_of(60))); /* The host need not hear the other members again. */
+    assert_true(is_answered_at_once(claim_of("k", tag_of(70))));
+    test_host_restart(&host);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(tag_equal(list(&host, 0, "quiet")->promised, (struct tag){60 + STEP_Z, 0}));
+        assert_int_equal(write_one(&host, put_of_tag("k", tag_of(60))), REPLY_OVERTAKEN);
+        answer(claim_of("busy", tag_of(70 + STEP_Z + 10 * (uint64_t)i)));
+        stop_cleanly();
+    }
+}
+
+static void a_member_adopts_the_bound_of_another(void **state)
+{
+    (void)state;
+    struct test_host other;
+    test_host_restart(&host);
+    open_host(&other, TWO_POOLS_FIRST_TRANSACTIONAL, 2);
+    const struct slice bounds = replica_bounds(host.replica);
+    for (size_t bytes = 0; bytes < bounds.bytes; bytes++)
+        replica_adopt_bounds(other.replica, slice_borrow(bounds.at, bytes));
+    assert_true(tag_is_zero(list(&other, 0, "k")->promised));
+    replica_adopt_bounds(other.replica, bounds);
+    assert_int_equal(list(&other, 0, "k")->promised.z, 10 + STEP_Z);
+    assert_true(tag_is_zero(list(&other, 1, "k")->promised));
+    test_host_close(&other);
+}
+
+static void the_ceiling_follows_many_keys_far_above_it_but_not_one(void **state)
+{
+    (void)state;
+    const uint64_t far_z = UINT64_C(10) << 40;
+    for (uint64_t i = 0; i < 100; i++)
+        answer(claim_of("k", tag_of(far_z + 10 * i)));
+    assert_int_equal(shown_ceiling_z(), 10 + STEP_Z);
+    for (unsigned i = 0; i < 40; i++) {
+        char key[16];
+        snprintf(key, sizeof key, "imported%u", i);
+        answer(claim_of(key, tag_of(far_z)));
+    }
+    assert_int_equal(shown_ceiling_z(), far_z + STEP_Z);
+}
+
+static void a_full_host_leaves_the_claim_of_a_put_to_the_writer(void **state)
+{
+    (void)state;
+    struct request claim = claim_of("k", tag_of(20));
+    claim.claim.needed_bytes = 100;
+    store_set_quota(host.store, 1, 0);
+    assert_false(is_answered_at_once(claim));
+    assert_int_equal(write_one(&host, claim), REPLY_FULL);
+    assert_true(is_answered_at_once(claim_of("k", tag_of(20))));
+}
+
+/* ---------------------------------------------------------------- open claims */
+
+static void an_open_claim_gets_its_ballot_or_the_next_one_and_then_the_same_answer(void **state)
+{
+    (void)state;
+    const struct tag named = {20, OWN_W};
+    assert_true(tag_equal(answer_open("new", named), named));
+    assert_int_equal(write_one(&host, put_of_tag("k", (struct tag){53, OTHER_W})), REPLY_OK);
+    for (unsigned i = 0; i < 2; i++)
+        assert_true(tag_equal(answer_open("k", named), (struct tag){60, OWN_W}));
+    for (uint64_t w = OWN_W; w <= OWN_W + FOLLOW_UP_COUNT; w++) {
+        assert_int_equal(write_one(&host, put_of_tag("k", (struct tag){60, w})), REPLY_OK);
+        assert_true(tag_equal(answer_open("k", named), (struct tag){60, w}));
+    }
+}
+
+static void an_open_claim_passes_a_bound_but_not_the_promise_to_another_write(void **state)
+{
+    (void)state;
+    greet_from("s2", 500);
+    assert_true(tag_equal(answer_open("k", (struct tag){20, OTHER_W}), (struct tag){510, OTHER_W}));
+    assert_true(tag_equal(answer_open("k", (struct tag){30, OWN_W}), (struct tag){510, OTHER_W}));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_with_ceiling, close_host)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(every_promise_is_flushed_until_all_members_know_the_rules, open_without_ceiling,
+                                        close_host),
+        TEST(a_promise_in_memory_is_shown_and_kept_also_when_another_key_takes_its_place),
+        TEST(a_claim_passes_no_put_that_is_queued_or_missing_from_its_snapshot),
+        TEST(a_crash_lifts_all_keys_to_the_ceiling_and_clean_stops_lift_none),
+        TEST(a_member_adopts_the_bound_of_another),
+        TEST(the_ceiling_follows_many_keys_far_above_it_but_not_one),
+        TEST(a_full_host_leaves_the_claim_of_a_put_to_the_writer),
+        TEST(an_open_claim_gets_its_ballot_or_the_next_one_and_then_the_same_answer),
+        TEST(an_open_claim_passes_a_bound_but_not_the_promise_to_another_write),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
