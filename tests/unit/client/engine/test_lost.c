@@ -237,7 +237,8 @@ static bool overtakes_and_loses_the_put(unsigned host_index, const struct reques
     if (request->kind != MESSAGE_PUT_DATA || host_index < 3)
         return true;
     const struct tag ballot = tag_of(request->put_data.entry.tag.z + 1);
-    const struct request claim = {.kind = MESSAGE_CLAIM, .key = request->key, .claim = {ballot, TAG_ABOVE_ALL}};
+    const struct request claim = {
+        .kind = MESSAGE_CLAIM, .key = request->key, .claim = {.ballot = ballot, .newest_max = TAG_ABOVE_ALL}};
     world.on_request = NULL;
     for (unsigned host = 0; host < 5; host++)
         assert_int_equal(world_request(0, host, claim), REPLY_OK);
