@@ -228,6 +228,7 @@ cluster_test(values suite NO_SANITIZER)
 # transactions/
 cluster_test(bank suite ALONE NO_SANITIZER)
 cluster_more(bank long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
+cluster_test(one_flush suite NO_SANITIZER)
 cluster_test(python_transactions suite NO_SANITIZER)
 cluster_more(python_transactions long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(transaction_faults suite NO_SANITIZER)

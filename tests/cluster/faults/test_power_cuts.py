@@ -1,5 +1,6 @@
 """
-All five hosts lose their power at once, under load: no acknowledged write is lost, and no host is fenced.
+All five hosts lose their power at once, under load: no acknowledged write is lost, no increment counts twice, and no
+host is fenced.
 
 AREG_TEST_ROUNDS is the number of simulated cuts under load. Kills come on top, and a tenth as many cuts of a real ext4.
 """
@@ -7,6 +8,7 @@ AREG_TEST_ROUNDS is the number of simulated cuts under load. Kills come on top, 
 import asyncio
 import collections
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -26,11 +28,14 @@ HOSTS = [f"s{i + 1}" for i in range(5)]
 # A quorum hides the loss of one host, so each host also has a pool to itself.
 POOLS = {host: f'code = "repl:1"; on = [ "{host}" ];' for host in HOSTS}
 POOLS["decided"] = f'code = "rs:5,3"; on = [ {", ".join(HOSTS)} ]; decided = true;'
+POOLS["transactional"] = f'code = "rs:5,3"; on = [ {", ".join(HOSTS)} ]; transactional = true;'
 PREFIXES = ["", "", *(f"{pool}/" for pool in POOLS)]
 WRITER_COUNT, KEYS_PER_WRITER = 48, 100  # so many that a checkpoint takes several commits
 # Those around 1,900 and 5,900 bytes fill the log fastest, with repl:1 and with rs:5,3.
 SIZE_WEIGHTS = {20: 10, 200: 20, 1900: 30, 5900: 30, 70_000: 4, 1 << 20: 0.2}
 DELETE_SHARE = 0.1
+# Each incrementer has its own count in the register that it shares with its rivals.
+COUNTER_COUNT, INCREMENTER_COUNT = 3, 6
 # A host that has missed a write may fail to fetch it, for example while the others are being killed.
 ALARM = re.compile(rb" error | warn .*(fence|damage|corrupt|lost|fragments(?! that could not be rebuilt yet))")
 
@@ -64,6 +69,8 @@ class Cluster:
         # The last state that was acknowledged or read, then those of later writes with an unknown outcome.
         self._allowed: dict[str, list[State]] = {key: [None] for keys in self._keys for key in keys}
         self._unchecked: set[str] = set()  # to be read after the next start
+        # Of each incrementer: its count after the last acknowledgement, and the largest that it may have reached.
+        self._increments = {str(number): (0, 0) for number in range(INCREMENTER_COUNT)}
         self._checked_log_bytes = dict.fromkeys(HOSTS, 0)
         self._is_on = False
 
@@ -93,6 +100,23 @@ class Cluster:
         self._allowed[key] = self._allowed[key][-1:]
         self.counts["acknowledged writes"] += 1
 
+    async def _increment(self, client: Any, name: str) -> None:
+        least, most = self._increments[name]
+        written = 0
+
+        def add_one(value: bytes | None) -> bytes:
+            nonlocal written
+            counts = json.loads(value or b"{}")
+            if not least <= counts.get(name, 0) <= most:
+                raise AssertionError(f"an increment is lost or counted twice: {name} in {counts}, not {least}..{most}")
+            written = counts.get(name, 0) + 1
+            self._increments[name] = least, max(written, self._increments[name][1])
+            return json.dumps(counts | {name: written}).encode()
+
+        await client.update(f"transactional/counter{int(name) % COUNTER_COUNT}", add_one)
+        self._increments[name] = written, written
+        self.counts["increments"] += 1
+
     async def _load(self, supply: power.Supply, write_count: int, cut: Callable[[], None]) -> None:
         """Check the last writes, and make new ones. Cut after `write_count`, unless a host has ended before."""
         loop = asyncio.get_running_loop()
@@ -112,11 +136,18 @@ class Cluster:
                 if self.counts["acknowledged writes"] == last_write:
                     loop.call_later(self.chance.uniform(0, 0.003), is_due.set)
 
+        async def increment(name: str) -> None:
+            async with areg.AsyncClient(self._seeds, timeout=30) as own:  # The calls of one client take turns.
+                await self._increment(own, name)
+                while write_count > 0 and self._is_on:
+                    await self._increment(own, name)
+
         async with areg.AsyncClient(self._seeds, timeout=30) as client:
             first_host = os.pidfd_open(supply.processes[0].pid)
             loop.add_reader(first_host, is_due.set)
             self._is_on = True
             writers = [asyncio.create_task(work(keys)) for keys in self._keys]
+            writers += [asyncio.create_task(increment(name)) for name in self._increments]
             all_writers = asyncio.gather(*writers)
             all_writers.add_done_callback(lambda _: is_due.set())
             await is_due.wait()

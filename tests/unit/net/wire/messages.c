@@ -230,6 +230,7 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->claim.ballot.z = 1 + random_number(source, TAG_Z_MAX - 2);
         request->claim.ballot.w = random_number(source, UINT64_MAX);
         request->claim.newest_max = random_tag(source);
+        request->claim.is_open = random_bool(source);
         request->claim.needed_bytes = (uint32_t)random_number(source, UINT32_MAX);
         break;
     case MESSAGE_TRANSFER:
@@ -388,6 +389,8 @@ static void random_reply_body(struct message_source *source, size_t payload_byte
     case MESSAGE_LIST_LOST:
         reply->keys.has_more = random_bool(source);
         reply->keys.has_gap = reply->kind == MESSAGE_LIST_KEYS && random_bool(source);
+        if (reply->kind == MESSAGE_LIST_KEYS && random_bool(source))
+            reply->ceiling_z = random_number(source, TAG_Z_MAX - 1);
         reply->payload = random_payload(source, KEY_PAGE_BYTES_MAX, payload_bytes_max);
         break;
     case MESSAGE_JOIN:
@@ -555,6 +558,7 @@ static void assert_request_body_equal(const struct request *actual, const struct
     case MESSAGE_CLAIM:
         assert_tag_equal(actual->claim.ballot, expected->claim.ballot);
         assert_tag_equal(actual->claim.newest_max, expected->claim.newest_max);
+        assert_int_equal(actual->claim.is_open, expected->claim.is_open);
         assert_int_equal(actual->claim.needed_bytes, expected->claim.needed_bytes);
         break;
     case MESSAGE_TRANSFER:
@@ -679,6 +683,7 @@ void assert_reply_equal(const struct reply *actual, const struct reply *expected
     } else if (expected->kind == MESSAGE_LIST_KEYS || expected->kind == MESSAGE_LIST_LOST) {
         assert_int_equal(actual->keys.has_more, expected->keys.has_more);
         assert_int_equal(actual->keys.has_gap, expected->keys.has_gap);
+        assert_true(actual->ceiling_z == expected->ceiling_z);
     } else if (expected->kind == MESSAGE_PREPARE || expected->kind == MESSAGE_ACCEPT) {
         assert_consensus_equal(&actual->consensus, &expected->consensus);
     } else if (expected->kind == MESSAGE_JOIN || expected->kind == MESSAGE_FINALIZE) {
