@@ -761,6 +761,7 @@ AREG_API enum areg_error areg_renew(struct areg_client *client, const void *key,
 
 #define AREG_TXN_KEYS_MAX 128u        /* read or written, with the request key; more give AREG_ETOOBIG */
 #define AREG_TXN_BYTES_MAX (4u << 20) /* the old and new values of the written keys, as they are stored; likewise */
+#define AREG_TXN_JOBS_MAX 128u        /* that it pushes, to all queues together; likewise */
 
 struct areg_txn;
 
@@ -811,6 +812,16 @@ AREG_API enum areg_error areg_txn_put(struct areg_txn *txn, const void *key, siz
                                       size_t data_bytes, uint64_t ttl_ms) AREG_MUST_USE;
 /** Delete the key in the commit. It never blocks. */
 AREG_API enum areg_error areg_txn_del(struct areg_txn *txn, const void *key, size_t key_bytes) AREG_MUST_USE;
+
+#define AREG_PUSH_LONG 1u /* make the queue long, like areg_queue_push_long() */
+
+/**
+ * Push a job (copied) in the commit, like areg_queue_push_after(); `delay_ms` and `flags` may be 0. It never blocks.
+ * The queue counts as a written key. Its changes are no conflict: the commit repeats itself until its timeout.
+ * The commit gives the errors of a push, and AREG_EINVAL if the transaction also reads or writes that key.
+ */
+AREG_API enum areg_error areg_txn_push(struct areg_txn *txn, const void *key, size_t key_bytes, const void *data,
+                                       size_t data_bytes, uint32_t delay_ms, uint32_t flags) AREG_MUST_USE;
 /** Set the reply (copied). It never blocks. */
 AREG_API enum areg_error areg_txn_reply(struct areg_txn *txn, const void *data, size_t data_bytes) AREG_MUST_USE;
 /** Explains the last error of a function on this transaction; never NULL; lent until the next one. */
@@ -821,7 +832,7 @@ AREG_API enum areg_error areg_txn_begin(struct areg_client *client, struct areg_
 /** Like one try of areg_transact(). Whatever the outcome, only areg_txn_detail() and areg_txn_free() may follow. */
 AREG_API enum areg_error areg_txn_commit(struct areg_txn *txn, const struct areg_txn_options *options,
                                          struct areg_value **reply) AREG_MUST_USE;
-/** The tags that were read, the writes and the reply, for areg_txn_load(). Never encrypted. The caller frees it. */
+/** The tags that were read, the writes, jobs and reply, for areg_txn_load(). Never encrypted. The caller frees it. */
 AREG_API enum areg_error areg_txn_save(struct areg_txn *txn, struct areg_value **saved) AREG_MUST_USE;
 /** Like areg_txn_begin(), but continue a saved transaction (copied), in any process. AREG_EINVAL if it is damaged. */
 AREG_API enum areg_error areg_txn_load(struct areg_client *client, const void *saved, size_t saved_bytes,

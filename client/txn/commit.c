@@ -151,6 +151,31 @@ struct txn_op *txn_op_read(struct txn *txn, const struct slice *keys, size_t key
     return txn_op_begin(op, plan_gets);
 }
 
+/* The commit checks all keys, so these reads need not be of one instant. */
+static void plan_fetch(struct txn_op *op)
+{
+    for (struct txn_item *item = op->items; item < txn_items_end(op); item++)
+        if (item->key->is_written && !item->key->has_old)
+            item->planned = TXN_GET;
+        else if (item->is_known)
+            item->planned = TXN_STAT;
+    op->then = keep_reads;
+}
+
+struct txn_op *txn_op_fetch(struct txn *txn)
+{
+    txn->is_spent = txn->has_conflict = false;
+    for (struct txn_key *key = txn->keys; key < txn->keys + txn->key_count; key++) {
+        key->is_blind |= !key->is_read;
+        if (key->is_blind) {
+            key->is_read = key->has_old = false;
+            slice_unref(&key->old.bytes);
+        }
+    }
+    struct txn_op *op = create(txn);
+    return op ? txn_op_begin(op, plan_fetch) : NULL;
+}
+
 /* ---------------------------------------------------------------- rule 6 */
 
 static void restore_inspected(struct txn_op *op)

@@ -167,6 +167,8 @@ static bool offer(const struct txn_op *op, struct client_op *next, unsigned *slo
     next->key = item->name;
     next->access.least_pool = POOL_TRANSACTIONAL;
     next->access.is_stored = true;
+    if (item->action == TXN_LOCK || item->action == TXN_WRITE)
+        next->access.tag_floor = item->key->tag_floor;
     next->access.may_trail = op->txn && op->is_settled && item == op->primary && item->action == TXN_APPLY;
     return true;
 }

@@ -112,6 +112,15 @@ enum areg_error txn_write(struct txn *txn, struct slice key, struct txn_value va
     return AREG_OK;
 }
 
+enum areg_error txn_write_above(struct txn *txn, struct slice key, struct txn_value value, struct tag tag_floor,
+                                const char **detail)
+{
+    const enum areg_error error = txn_write(txn, key, value, detail);
+    if (!error)
+        txn->keys[txn_find(txn, key) - txn->keys].tag_floor = tag_floor;
+    return error;
+}
+
 enum areg_error txn_write_request(struct txn *txn, struct slice key, struct txn_value reply, const char **detail)
 {
     const enum areg_error error = txn_write(txn, key, reply, detail);

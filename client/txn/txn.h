@@ -40,12 +40,14 @@ struct txn_key {
     bool has_old;      /* so are `version` and the rest of `old` */
     bool is_expected;
     bool is_written;
+    bool is_blind;  /* only txn_op_fetch() reads it */
     struct tag tag; /* the visible tag */
     struct tag version;
     struct tag expected_tag;
     struct txn_value old;
     struct txn_value next;
-    struct tag next_tag; /* the visible tag of `next`, if the commit takes effect; zero: unknown */
+    struct tag tag_floor; /* `next` gets a larger tag */
+    struct tag next_tag;  /* the visible tag of `next`, if the commit takes effect; zero: unknown */
 };
 
 /** Drivers may read the fields. */
@@ -68,12 +70,15 @@ void txn_destroy(struct txn *txn);
 void txn_reset(struct txn *txn);
 
 /*
- * The next three must not be called while an operation runs. Errors, with a static `detail`, change nothing:
+ * The next four must not be called while an operation runs. Errors, with a static `detail`, change nothing:
  * AREG_EINVAL (the key or TTL; the transaction is spent), AREG_ETOOBIG, AREG_ENOMEM.
  */
 
 /** Put or delete. The bytes are referenced if they are counted, else copied. */
 enum areg_error txn_write(struct txn *txn, struct slice key, struct txn_value value, const char **detail) MUST_USE;
+/** Like txn_write(), and the new value gets a tag above `tag_floor`. */
+enum areg_error txn_write_above(struct txn *txn, struct slice key, struct txn_value value, struct tag tag_floor,
+                                const char **detail) MUST_USE;
 /** Like txn_write(), and the key becomes the primary. Call it again to replace the reply. */
 enum areg_error txn_write_request(struct txn *txn, struct slice key, struct txn_value reply,
                                   const char **detail) MUST_USE;
@@ -118,6 +123,11 @@ struct txn_result {
 
 /** Rule 1: afterwards txn_get() has all these keys, as of one instant. Absent keys are no error. */
 struct txn_op *txn_op_read(struct txn *txn, const struct slice *keys, size_t key_count);
+/**
+ * Before a commit whose new values depend on the old ones: read the written keys, and check the earlier reads. It may
+ * follow a commit that had no effect; it then reads the keys again that only it had read, and a new commit may follow.
+ */
+struct txn_op *txn_op_fetch(struct txn *txn);
 /** Rules 2 to 6. `random_seed` must differ for each try of all clients. */
 struct txn_op *txn_op_commit(struct txn *txn, uint64_t random_seed);
 /**

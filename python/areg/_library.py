@@ -346,6 +346,7 @@ FUNCTIONS: dict[str, tuple[Any, Any]] = {
     "areg_txn_save": (c_int, [c_void_p, POINTER(c_void_p)]),
     "areg_txn_put": (c_int, [c_void_p, c_char_p, c_size_t, c_char_p, c_size_t, c_uint64]),
     "areg_txn_del": (c_int, [c_void_p, c_char_p, c_size_t]),
+    "areg_txn_push": (c_int, [c_void_p, c_char_p, c_size_t, c_char_p, c_size_t, c_uint32, c_uint32]),
     "areg_txn_reply": (c_int, [c_void_p, c_char_p, c_size_t]),
     "areg_txn_detail": (c_char_p, [c_void_p]),
     "areg_txn_ref": (c_void_p, [c_void_p]),

@@ -16,6 +16,7 @@ from ._library import Data, Kind, Tag, lib
 from ._registers import Base, _Asking, _pointer_to, data_of, nothing
 
 T = TypeVar("T")
+PUSH_LONG = 1
 
 
 def _names(keys: Iterable[str | bytes]) -> list[bytes]:
@@ -103,8 +104,13 @@ class BaseTransaction:
 
     __setitem__, __delitem__ = put, delete
 
+    def push(self, queue: str | bytes, data: Data, *, delay: float = 0, long: bool = False) -> None:
+        """Add a job in the commit, like client.queue(queue, long=long).push(data, delay=delay), but without its id."""
+        name, content, delay_ms = c.key_bytes(queue), c.data_bytes(data), c.wait_milliseconds(delay, "a delay")
+        self._use(lib.areg_txn_push, name, len(name), content, len(content), delay_ms, PUSH_LONG if long else 0)
+
     def save(self) -> bytes:
-        """The tags that were read, and the writes, for transaction(saved) in any process. They are not encrypted."""
+        """The tags that were read, the writes and the jobs, for transaction(saved) in any process. Not encrypted."""
         self._check_complete()
         saved = ctypes.c_void_p()
         freer = Finalizer(functools.partial(lib.areg_value_free, saved))  # noqa: F841

@@ -10,9 +10,8 @@
  * Full hosts accept only writes that make no value larger. So a push leaves padding in the register, enough for the
  * largest job of the backlog. A fetch uses it up, and a finish restores it.
  */
-#include "client/call/inside.h"
+#include "client/call/coordination/queue.h"
 
-#include "client/log/log.h"
 #include "client/log/part.h"
 #include "core/minmax.h"
 
@@ -106,6 +105,13 @@ static void note_trimmed(struct stored_backlog *stored, const struct log_part *h
         stored->count = stored->room_bytes = stored->padding_bytes = 0;
 }
 
+void backlog_count_job(struct stored_backlog *stored, size_t data_bytes)
+{
+    stored->count++;
+    stored->padding_bytes = stored->room_bytes =
+        (uint32_t)u64_max(u64_max(stored->room_bytes, FRONT_BYTES), JOB_HEADER_BYTES + data_bytes);
+}
+
 /* The register with the head that an append or a trim wants to put. */
 static struct slice wrap_head(struct machine *machine, struct slice head)
 {
@@ -117,9 +123,7 @@ static struct slice wrap_head(struct machine *machine, struct slice head)
     stored->head = head;
     if (backlog->request.kind == LOG_APPEND) {
         machine->result.id = queue.last_token = backlog->id;
-        stored->count++;
-        stored->padding_bytes = stored->room_bytes =
-            (uint32_t)u64_max(u64_max(stored->room_bytes, FRONT_BYTES), JOB_HEADER_BYTES + machine->data.bytes);
+        backlog_count_job(stored, machine->data.bytes);
     } else if (log_part_init(&part, head) == AREG_OK) {
         stored->unswept_bytes = part.header.swept < part.header.trimmed;
         note_trimmed(stored, &part);
@@ -282,21 +286,26 @@ static void advance(struct machine *machine)
     }
 }
 
+struct log_request backlog_request(struct machine *machine, enum log_op_kind kind, struct slice key)
+{
+    return (struct log_request){
+        .kind = kind,
+        .name = key,
+        .random_seed = random_next(&machine->random),
+        .part_bytes = machine->options.log.part_bytes ? machine->options.log.part_bytes : PART_BYTES,
+        .inline_bytes_max = machine->options.log.inline_bytes_max,
+    };
+}
+
 /* `done` may run another operation; its `detail` is lent until then. */
 static void run_op(struct machine *machine, enum log_op_kind kind, uint64_t position, log_done_fn *done)
 {
     struct backlog *backlog = machine->queue.backlog;
     backlog->record = (struct areg_record){0, &backlog->id, 1, machine->data.at, machine->data.bytes};
-    backlog->request = (struct log_request){
-        .kind = kind,
-        .name = machine->key,
-        .position = position,
-        .records = &backlog->record,
-        .record_count = 1,
-        .random_seed = random_next(&machine->random),
-        .part_bytes = machine->options.log.part_bytes ? machine->options.log.part_bytes : PART_BYTES,
-        .inline_bytes_max = machine->options.log.inline_bytes_max,
-    };
+    backlog->request = backlog_request(machine, kind, machine->key);
+    backlog->request.position = position;
+    backlog->request.records = &backlog->record;
+    backlog->request.record_count = 1;
     backlog->done = done;
     backlog->is_fresh = true;
     backlog->has_failed = backlog->is_gone = false;
@@ -525,13 +534,17 @@ static void after_emptying(struct machine *machine, enum areg_error error, const
 
 /* ---------------------------------------------------------------- beginning and end */
 
+bool backlog_gets_job(const struct stored_queue *queue, size_t more_bytes)
+{
+    return queue->backlog.count > 0 || queue->jobs.bytes + more_bytes >= FRONT_BYTES;
+}
+
 static bool needs_backlog(const struct machine *machine, const struct stored_queue *queue)
 {
     const struct areg_call_request *request = &machine->request;
     const bool has_jobs = queue->backlog.count > 0;
     if (request->kind == AREG_CALL_QUEUE_PUSH)
-        return (queue->is_long || machine->queue.makes_long) && request->delay_ms == 0 &&
-               (has_jobs || queue->jobs.bytes >= FRONT_BYTES);
+        return (queue->is_long || machine->queue.makes_long) && request->delay_ms == 0 && backlog_gets_job(queue, 0);
     if (request->kind == AREG_CALL_QUEUE_DELETE || (is_take(machine) && lease_action_of(machine) == LEASE_OBTAIN))
         return has_jobs || queue->backlog.unswept_bytes > 0;
     return has_jobs && (is_listing(machine) || (request->kind == AREG_CALL_QUEUE_DROP && request->id == 0));

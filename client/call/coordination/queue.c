@@ -2,7 +2,7 @@
  * Queues of jobs with leases, each in one register (docs/use/coordination.md, "Queues"). Only a push makes a queue
  * larger, so a full one can always be emptied. Of a long queue, this file sees only the front; backlog.c has the rest.
  */
-#include "client/call/inside.h"
+#include "client/call/coordination/queue.h"
 
 #include "core/minmax.h"
 
@@ -13,9 +13,8 @@ static struct bytes_reader jobs_of(const struct stored_queue *queue)
     return bytes_reader_on(queue->jobs.at, queue->jobs.bytes);
 }
 
-static struct lease delay_of(const struct machine *machine)
+struct lease queue_delay(const struct machine *machine, uint32_t delay_ms)
 {
-    const uint32_t delay_ms = machine->request.delay_ms;
     return delay_ms ? lease_begin(JOB_TOKEN_NOBODY, machine->time.wall_ms, delay_ms) : (struct lease){0};
 }
 
@@ -51,19 +50,26 @@ static enum areg_error write_queue(struct edit *edit, const struct stored_queue 
     return AREG_OK;
 }
 
+const char *queue_why_full(const struct stored_queue *queue, size_t more_bytes)
+{
+    if (queue->jobs.bytes + more_bytes <= AREG_QUEUE_BYTES_MAX)
+        return NULL;
+    return queue->is_long ? "the queue is full of delayed, dead and taken jobs (1 MiB); the job was not added: "
+                            "push it without a delay, or drop dead jobs"
+                          : "the queue is full (1 MiB); the job was not added: finish other jobs, drop dead ones, or "
+                            "make the queue long (areg queue push --long, long=True, areg_queue_push_long())";
+}
+
 static enum areg_error push_job(struct edit *edit, struct stored_queue *queue)
 {
     struct machine *machine = edit->machine;
     queue->is_long |= machine->queue.makes_long;
-    if (queue->jobs.bytes + JOB_HEADER_BYTES + machine->data.bytes > AREG_QUEUE_BYTES_MAX)
-        return edit_refuse(
-            edit, AREG_EFULL,
-            queue->is_long ? "the queue is full of delayed, dead and taken jobs (1 MiB); the job was not added: "
-                             "push it without a delay, or drop dead jobs"
-                           : "the queue is full (1 MiB); the job was not added: finish other jobs, drop dead ones, or "
-                             "make the queue long (areg queue push --long, long=True, areg_queue_push_long())");
+    const char *why_full = queue_why_full(queue, JOB_HEADER_BYTES + machine->data.bytes);
+    if (why_full)
+        return edit_refuse(edit, AREG_EFULL, why_full);
     machine->result.id = queue->last_token = edit_next_token(edit, queue->last_token);
-    const struct stored_job job = {.id = machine->result.id, .lease = delay_of(machine), .value = machine->data};
+    const struct stored_job job = {
+        .id = machine->result.id, .lease = queue_delay(machine, machine->request.delay_ms), .value = machine->data};
     return write_queue(edit, queue, &job, (struct slice){0}, true);
 }
 
@@ -211,7 +217,7 @@ static enum areg_error change_job(struct edit *edit, struct stored_queue *queue)
     if (kind == AREG_CALL_QUEUE_FINISH || kind == AREG_CALL_QUEUE_DROP)
         return write_queue(edit, queue, NULL, rest, false);
     job.lease = action == LEASE_RENEW ? lease_new(machine)
-                : action == LEASE_END ? delay_of(machine)
+                : action == LEASE_END ? queue_delay(machine, machine->request.delay_ms)
                                       : (struct lease){0};
     job.attempt = action == LEASE_NONE ? 0 : job.attempt - (action == LEASE_UNDO);
     /* A released job goes to the back, or one that always fails would block all others. */
@@ -223,9 +229,7 @@ enum areg_error edit_queue(struct edit *edit)
     const enum areg_call_kind kind = edit->machine->request.kind;
     struct stored_queue queue = {0};
     if (edit->has_value && !stored_queue_decode(edit->value, &queue))
-        return edit_refuse(
-            edit, AREG_EINVAL,
-            "the register holds something other than a queue (or it is encrypted), and is unchanged; use another key");
+        return edit_refuse(edit, AREG_EINVAL, QUEUE_FOREIGN_TEXT);
     if (kind == AREG_CALL_QUEUE_COUNT || kind == AREG_CALL_QUEUE_LIST)
         return queue_show_jobs(edit, &queue);
     if (kind == AREG_CALL_QUEUE_PUSH)

@@ -4,6 +4,7 @@
  */
 #include "client/call/inside.h"
 
+#include "client/call/coordination/pushes.h"
 #include "client/call/coordination/stored.h"
 #include "client/call/coordination/transaction.h"
 #include "core/key.h"
@@ -41,6 +42,7 @@ struct transact {
     uint64_t reply_end_ns;  /* until then, the reply of a commit with an unknown outcome cannot expire */
     bool may_write_late;    /* a write without a lock had an unknown outcome, which no read can settle */
     bool has_unknown_write; /* an operation of `op` has ended with AREG_EMAYBE before the deadline */
+    struct pushes *pushes;  /* NULL: no commit with jobs runs */
     struct slice turn_key;  /* counted; a key that an earlier try wanted to write */
 
     size_t read_count;
@@ -175,8 +177,15 @@ static void finish(struct machine *machine, enum areg_error error, const char *d
         txn->deadline_ns = u64_max(txn->deadline_ns, machine->deadline_ns);
 }
 
-/* `*plain` is counted. An error sets the call's detail. */
-static enum areg_error reveal(struct machine *machine, struct slice key, struct slice stored, struct slice *plain)
+enum areg_error transact_seal(struct machine *machine, struct slice key, struct slice plain, struct slice *stored)
+{
+    if (machine->options.cipher.arg)
+        return machine->options.cipher.seal(machine->options.cipher.arg, key, plain, stored, machine->detail);
+    *stored = slice_ref(plain);
+    return AREG_OK;
+}
+
+enum areg_error transact_reveal(struct machine *machine, struct slice key, struct slice stored, struct slice *plain)
 {
     if (machine->options.cipher.arg)
         return machine->options.cipher.reveal(machine->options.cipher.arg, key, stored, plain, machine->detail);
@@ -198,7 +207,7 @@ static enum areg_error show_entry(struct machine *machine, size_t index)
     if (key->is_written)
         *value = slice_ref(found->bytes);
     else if (found->exists)
-        error = reveal(machine, key->name, found->bytes, value);
+        error = transact_reveal(machine, key->name, found->bytes, value);
     name_key(machine, key->name, error, machine->detail);
     const void *data = value->bytes > 0 ? (const void *)value->at : "";
     machine->transact->entries[index] = (struct areg_entry){.key = key->name.at,
@@ -269,7 +278,7 @@ static void repeat_reply(struct machine *machine, struct slice stored)
 {
     struct slice plain = {0};
     struct slice reply = {0};
-    enum areg_error error = reveal(machine, machine->transact->request, stored, &plain);
+    enum areg_error error = transact_reveal(machine, machine->transact->request, stored, &plain);
     if (!error && !stored_reply_decode(plain, &reply))
         error =
             machine_detail(machine, AREG_EINVAL,
@@ -390,6 +399,95 @@ static void after_commit(struct machine *machine, enum areg_error error, const c
         finish(machine, error, NULL);
 }
 
+/* ---------------------------------------------------------------- commits with jobs */
+
+static void fetch_queues(struct machine *machine, const struct machine_outcome *outcome);
+
+struct pushes *transact_pushes(const struct machine *machine)
+{
+    return machine->transact->pushes;
+}
+
+static void after_pushes(struct machine *machine, enum areg_error error, struct slice queue)
+{
+    (void)queue;
+    pushes_destroy(machine->transact->pushes);
+    machine->transact->pushes = NULL;
+    after_commit(machine, error, NULL);
+}
+
+static void end_pushes(struct machine *machine, enum areg_error error, const char *detail)
+{
+    machine_detail(machine, error, detail);
+    machine->step.needs_turn = false;
+    if (!error || (error == AREG_EMAYBE && !PLANTED(PLANT_PUSH_FREES_AFTER_MAYBE)))
+        after_pushes(machine, error, (struct slice){0});
+    else
+        pushes_abandon(machine, machine->transact->pushes, error, after_pushes);
+}
+
+static void repeat_commit(struct machine *machine)
+{
+    machine->transact->has_unknown_write = false;
+    if (!machine_back_off(machine, fetch_queues))
+        end_pushes(machine, AREG_EUNAVAIL,
+                   "other writers kept changing the queues or keys of the transaction until the timeout");
+}
+
+/* The next fetch shows whether the conflict was one of the application's reads. */
+static void after_commit_with_jobs(struct machine *machine, enum areg_error error, const char *detail)
+{
+    if ((error == AREG_ESTALE && machine->result.txn->state->has_conflict) ||
+        (error == AREG_EUNAVAIL && machine->transact->has_unknown_write) ||
+        (error == AREG_EMAYBE && PLANTED(PLANT_PUSH_REPEATS_AFTER_MAYBE)))
+        repeat_commit(machine);
+    else
+        end_pushes(machine, error, detail);
+}
+
+static void after_prepare(struct machine *machine, enum areg_error error, struct slice queue)
+{
+    if (is_about_key(error))
+        name_key(machine, queue, error, machine->detail);
+    if (machine->is_canceled)
+        end_pushes(machine, AREG_ECANCELED, "");
+    else if (error == AREG_ESTALE)
+        repeat_commit(machine);
+    else if (error)
+        end_pushes(machine, error, NULL);
+    else
+        run(machine, txn_op_commit(machine->result.txn->state, random_next(&machine->random)), after_commit_with_jobs);
+}
+
+static void after_fetch(struct machine *machine, enum areg_error error, const char *detail)
+{
+    const struct txn_key *request = machine->result.txn->state->request;
+    if (error)
+        end_pushes(machine, error, detail);
+    else if (request && request->old.exists) /* It gets its reply, also if the queue is full by now. */
+        end_pushes(machine, AREG_ESTALE, "the request key has a value, so the transaction had no effect");
+    else
+        pushes_prepare(machine, machine->transact->pushes, after_prepare);
+}
+
+static void fetch_queues(struct machine *machine, const struct machine_outcome *outcome)
+{
+    struct transact *transact = machine->transact;
+    if (outcome->error) {
+        end_pushes(machine, outcome->error, outcome->detail);
+        return;
+    }
+    if (transact->turn_key.bytes == 0) { /* Like other pushes, it takes turns from the start. */
+        slice_unref(&machine->key);
+        machine->key = slice_ref(machine->result.txn->jobs[0].queue);
+        transact->turn_key = slice_ref(machine->key);
+        machine->step.needs_turn = true;
+    }
+    run(machine, txn_op_fetch(machine->result.txn->state), after_fetch);
+}
+
+/* ---------------------------------------------------------------- the beginning of a commit */
+
 static enum areg_error check_pools(struct machine *machine, const struct cluster *cluster)
 {
     const struct txn *state = machine->result.txn->state;
@@ -413,8 +511,7 @@ static enum areg_error seal(struct machine *machine, const struct txn_key *key)
 {
     struct txn_value value = key->next;
     const char *detail = "";
-    enum areg_error error = machine->options.cipher.seal(machine->options.cipher.arg, key->name, key->next.bytes,
-                                                         &value.bytes, machine->detail);
+    enum areg_error error = transact_seal(machine, key->name, key->next.bytes, &value.bytes);
     if (error)
         return error;
     error = txn_write(machine->result.txn->state, key->name, value, &detail);
@@ -433,6 +530,8 @@ static void after_pool(struct machine *machine, const struct machine_outcome *ou
             error = seal(machine, &state->keys[i]);
     if (error)
         finish(machine, error, NULL);
+    else if (machine->transact->pushes)
+        fetch_queues(machine, outcome);
     else
         run(machine, txn_op_commit(state, random_next(&machine->random)), after_commit);
 }
@@ -446,10 +545,12 @@ static void commit_begin(struct machine *machine, enum areg_error error)
         transact->written = calloc(TXN_KEY_COUNT_MAX, sizeof *transact->written);
     if (!error && !transact->written)
         error = machine_detail(machine, AREG_ENOMEM, error_sentence(AREG_ENOMEM));
+    if (!error && machine->result.txn->job_count > 0)
+        error = pushes_create(machine, &transact->pushes);
     if (!error && transact->request.bytes > 0)
         error = write_request(machine);
     if (error) {
-        after_commit(machine, error, NULL);
+        after_pushes(machine, error, (struct slice){0});
     } else if (!machine->options.uses_pool) {
         machine_sleep(machine, machine->deadline_ns, after_pool);
         machine->step.kind = MACHINE_GET_CLUSTER;
@@ -609,6 +710,7 @@ void transact_fini(struct machine *machine)
     if (!transact)
         return;
     txn_op_destroy(transact->op);
+    pushes_destroy(transact->pushes);
     if (transact->has_txn) { /* The call was dropped, perhaps between a read and its check. */
         machine->result.txn->failure = AREG_ECANCELED;
         machine->result.txn->is_busy = false;

@@ -10,10 +10,20 @@
 
 #include <stdio.h>
 
+/** A job that the commit pushes. */
+struct txn_job {
+    struct slice queue; /* counted */
+    struct slice data;  /* counted, unless empty */
+    uint32_t delay_ms;
+    bool makes_long;
+};
+
 struct areg_txn {
     atomic_uint reference_count;
     struct areg_client *client; /* for the blocking functions; or NULL */
     struct txn *state;
+    struct txn_job *jobs; /* in the order of their pushes */
+    unsigned job_count;
     struct slice reply;      /* counted, in its stored form; empty: none was set */
     uint64_t deadline_ns;    /* of the AREG_CALL_TRANSACT that owns it; 0: the application commits it */
     uint32_t timeout_ms;     /* of the same call */
@@ -38,5 +48,13 @@ enum areg_error transaction_check(struct areg_txn *txn) MUST_USE;
 struct slice transaction_reply(const struct areg_txn *txn);
 /** The counted value of an entry of an AREG_CALL_TXN_GET; lent like that entry. */
 struct slice transact_value(const struct machine *machine, size_t index);
+
+/* For pushes.c. The first two apply the handle's encryption, if any, to a counted value, or set the call's detail. */
+enum areg_error transact_seal(struct machine *machine, struct slice key, struct slice plain,
+                              struct slice *stored) MUST_USE;
+enum areg_error transact_reveal(struct machine *machine, struct slice key, struct slice stored,
+                                struct slice *plain) MUST_USE;
+/** The jobs of the commit that runs. */
+struct pushes *transact_pushes(const struct machine *machine);
 
 #endif

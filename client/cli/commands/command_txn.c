@@ -16,15 +16,16 @@
 #include <string.h>
 #include <unistd.h>
 
-enum verb { VERB_IF, VERB_ABSENT, VERB_GET, VERB_PUT, VERB_DEL };
-static const char *const verbs[] = {"if", "absent", "get", "put", "del", NULL};
+enum verb { VERB_IF, VERB_ABSENT, VERB_GET, VERB_PUT, VERB_DEL, VERB_PUSH };
+static const char *const verbs[] = {"if", "absent", "get", "put", "del", "push", NULL};
 
 struct step {
     enum verb verb;
     const char *key;
     struct areg_tag tag;      /* of the condition, or of the result */
-    struct areg_value *value; /* to put, or that was read */
-    uint64_t ttl_ms;
+    struct areg_value *value; /* to put or push, or that was read */
+    uint64_t time_ms;         /* the TTL of a put, or the delay of a push */
+    bool makes_long;
 };
 
 struct plan {
@@ -53,23 +54,48 @@ static enum exit_code check_bytes(const struct call *call, const struct plan *pl
     return call_fail_error(call, AREG_ETOOBIG, "a transaction may write at most 4 MiB; nothing was written. Split it");
 }
 
-static enum exit_code parse_put(const struct call *call, struct plan *plan, struct step *step, unsigned *at)
+static bool skip_word(const struct call *call, unsigned *at, const char *word)
+{
+    const bool is_there = *at < call->word_count && strcmp(call->words[*at], word) == 0;
+    *at += is_there;
+    return is_there;
+}
+
+/* The words after the value of a put or a push. */
+static enum exit_code parse_options(const struct call *call, struct step *step, unsigned *at)
+{
+    const bool is_push = step->verb == VERB_PUSH;
+    const char *name = is_push ? "delay" : "ttl";
+    step->makes_long = is_push && skip_word(call, at, "long");
+    if (!skip_word(call, at, name))
+        return EXIT_CODE_OK;
+    uint64_t time_ns = 0;
+    if (*at == call->word_count || units_parse_duration(call->words[(*at)++], &time_ns) || (time_ns == 0 && !is_push))
+        return call_fail_usage(call, "%s takes a time%s with one of the units ms, s, m, h and d, like 30s", name,
+                               is_push ? "" : " above 0");
+    step->time_ms = time_ns / MS + (time_ns % MS > 0);
+    step->makes_long |= is_push && skip_word(call, at, "long");
+    if (is_push && step->time_ms >= AREG_FOREVER)
+        return call_fail_usage(call, "a job can be delayed by up to 49 days");
+    return EXIT_CODE_OK;
+}
+
+static enum exit_code parse_value(const struct call *call, struct plan *plan, struct step *step, unsigned *at)
 {
     char why[CONTENT_WHY_BYTES];
+    const bool is_push = step->verb == VERB_PUSH;
     const char *word = call->words[(*at)++];
     if (strcmp(word, "-") == 0 && plan->reads_stdin)
         return call_fail_usage(call, "only one value can come from stdin");
     plan->reads_stdin |= strcmp(word, "-") == 0;
-    if (*at < call->word_count && strcmp(call->words[*at], "ttl") == 0) {
-        uint64_t ttl_ns = 0;
-        if (*at + 1 == call->word_count || units_parse_duration(call->words[*at + 1], &ttl_ns) || ttl_ns == 0)
-            return call_fail_usage(call, "ttl takes a time above 0 with one of the units ms, s, m, h and d, like 30s");
-        step->ttl_ms = (ttl_ns - 1) / MS + 1;
-        *at += 2;
-    }
-    const enum areg_error error = content_read_within(word, AREG_TXN_BYTES_MAX, &step->value, why);
+    const enum exit_code code = parse_options(call, step, at);
+    if (code)
+        return code;
+    const enum areg_error error =
+        content_read_within(word, is_push ? AREG_JOB_BYTES_MAX : AREG_TXN_BYTES_MAX, &step->value, why);
+    const char *limit = is_push ? ", the limit of a job" : ", the limit of a transaction";
     if (error)
-        return call_fail_error(call, error, "%s%s", why, error == AREG_ETOOBIG ? ", the limit of a transaction" : "");
+        return call_fail_error(call, error, "%s%s", why, error == AREG_ETOOBIG ? limit : "");
     return word[0] == '@' ? check_bytes(call, plan) : EXIT_CODE_OK;
 }
 
@@ -78,8 +104,9 @@ static enum exit_code parse_step(const struct call *call, struct plan *plan, uns
     const char *word = call->words[(*at)++];
     const int verb = text_find(word, verbs);
     if (verb < 0)
-        return call_fail_usage(call, "expected if, absent, get, put or del, not \"%s\"", word);
-    const char *second = verb == VERB_IF ? " TAG" : verb == VERB_PUT ? " VALUE" : "";
+        return call_fail_usage(call, "expected if, absent, get, put, del or push, not \"%s\"", word);
+    const bool has_value = verb == VERB_PUT || verb == VERB_PUSH;
+    const char *second = verb == VERB_IF ? " TAG" : has_value ? " VALUE" : "";
     if (*at + (second[0] ? 2 : 1) > call->word_count)
         return call_fail_usage(call, "missing argument; usage: %s KEY%s", word, second);
     struct step *step = &plan->steps[plan->count++];
@@ -89,7 +116,7 @@ static enum exit_code parse_step(const struct call *call, struct plan *plan, uns
                                "a repeated --request reads nothing, so it takes no get; read the keys afterwards");
     if (verb == VERB_IF && areg_tag_parse(call->words[(*at)++], &step->tag) != AREG_OK)
         return call_fail_usage(call, "if takes a key and a tag as stat prints it, not \"%s\"", call->words[*at - 1]);
-    return verb == VERB_PUT ? parse_put(call, plan, step, at) : EXIT_CODE_OK;
+    return has_value ? parse_value(call, plan, step, at) : EXIT_CODE_OK;
 }
 
 /* ---------------------------------------------------------------- the transaction */
@@ -103,7 +130,10 @@ static enum areg_error apply(struct areg_txn *txn, struct step *step)
         return areg_txn_del(txn, step->key, key_bytes);
     if (step->verb == VERB_PUT)
         return areg_txn_put(txn, step->key, key_bytes, areg_value_data(step->value), areg_value_bytes(step->value),
-                            step->ttl_ms);
+                            step->time_ms);
+    if (step->verb == VERB_PUSH)
+        return areg_txn_push(txn, step->key, key_bytes, areg_value_data(step->value), areg_value_bytes(step->value),
+                             (uint32_t)step->time_ms, step->makes_long ? AREG_PUSH_LONG : 0);
     areg_value_free(step->value);
     const enum areg_error error = areg_txn_get(txn, step->key, key_bytes, &step->value, &step->tag);
     return error == AREG_ENOTFOUND ? AREG_OK : error;
@@ -297,14 +327,16 @@ static enum exit_code run_txn(struct call *call)
 
 const struct command command_txn = {
     .name = "txn",
-    .synopsis = "txn [FLAG...] if|absent|get|put|del KEY [TAG|VALUE|@FILE] [STEP...]",
+    .synopsis = "txn [FLAG...] if|absent|get|put|del|push KEY [TAG|VALUE|@FILE] [STEP...]",
     .summary = "read and write several keys at one instant",
     .text = "Run the steps as one transaction, on up to 128 keys of a transactional pool. The steps are:\n\n"
             "  if KEY TAG                require that the key has this tag\n"
             "  absent KEY                require that the key has no value\n"
             "  get KEY                   print KEY, a tab and the value; nothing if it has none\n"
             "  put KEY VALUE [ttl TIME]  write VALUE, @FILE or stdin (-); print KEY, a tab and the tag\n"
-            "  del KEY                   delete the value; print the same\n\n"
+            "  del KEY                   delete the value; print the same\n"
+            "  push KEY VALUE [long] [delay TIME]\n"
+            "                            add a job to the queue KEY, like areg queue push; print the same\n\n"
             "Exit code 5: a condition has failed, and nothing was written. Exit code 6: the outcome is unknown.\n"
             "With --request, the command is then safe to repeat; such a command takes no get.\n\n"
             "If a key or value begins with a dash, give the flags first, then --, then the steps.\n"
@@ -312,6 +344,7 @@ const struct command command_txn = {
     .examples = "  areg txn get stock get order/7 --json\n"
                 "  areg txn if stock 12.9f3a7c52e1000000 absent order/7 put stock 41 put order/7 apple\n"
                 "  areg txn del cart/anna put login/7 anna ttl 30m --request req/4711\n"
+                "  areg txn absent order/8 put order/8 pear push mail order/8 long\n"
                 "  areg txn -- put balance/anna -5 put balance/ben 5\n",
     .is_write = true,
     .word_count_min = 1,
