@@ -57,6 +57,14 @@ struct sim_calls *calls_create(struct sim *sim)
         if (sim->options.calls != SIM_CALLS_ON)
             return calls;
     }
+    if (sim->options.transactions == SIM_CALLS_ON && sim->options.seed % 2 == 1) {
+        void *orders = subject_orders.create(sim);
+        for (unsigned i = 0; i < ORDERS_FINAL_CALL_COUNT; i++) {
+            calls->used[calls->used_count] = &subject_orders;
+            calls->states[calls->used_count++] = orders;
+        }
+        return calls;
+    }
     if (sim->options.seed % 5 == 0) { /* A backlog needs all calls of a run to grow and to drain. */
         calls->used[calls->used_count] = &subject_long_queue;
         calls->states[calls->used_count++] = subject_long_queue.create(sim);
@@ -77,7 +85,8 @@ void calls_free(struct sim_calls *calls)
         if (calls->of[i].subject)
             machine_fini(&calls->of[i].machine);
     for (unsigned i = 0; calls && i < calls->used_count; i++)
-        free(calls->states[i]);
+        if (i + 1 == calls->used_count || calls->states[i] != calls->states[i + 1])
+            free(calls->states[i]);
     free(calls);
 }
 

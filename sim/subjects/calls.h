@@ -1,7 +1,7 @@
 /*
  * Runs the calls of client/call/ as libareg does, one at a time for each client, with random limits and cancellations.
  * A *subject* chooses the calls on some registers and checks their results: see leases.c, elections.c,
- * updates.c, logs.c, transactions.c and objects.c.
+ * updates.c, logs.c, transactions.c, orders.c and objects.c.
  */
 #ifndef SIM_SUBJECTS_CALLS_H
 #define SIM_SUBJECTS_CALLS_H
@@ -49,7 +49,10 @@ struct call_subject {
 };
 
 extern const struct call_subject subject_log, subject_lock, subject_queue, subject_long_queue, subject_counter,
-    subject_names, subject_election;
+    subject_names, subject_election, subject_orders;
+
+/* A subject has one call at the end of a run, so this one is used several times, with one state. */
+enum { ORDERS_FINAL_CALL_COUNT = 3 };
 
 struct sim_calls *calls_create(struct sim *sim);
 /** NULL is allowed. */
