@@ -1,6 +1,6 @@
 /*
  * Handles the requests "req/0" to "req/99" in the transactional pool at $AREG_SEEDS, and prints their replies. Each
- * request counts itself in two keys. test_transactions.py runs several copies at once.
+ * request counts itself in two keys, and pushes a job. test_transactions.py runs several copies at once.
  */
 #include "program.h"
 
@@ -30,6 +30,8 @@ static enum areg_error count(struct areg_txn *txn, void *arg)
     const size_t text_bytes = (size_t)snprintf(text, sizeof text, "%ld", number + 1);
     error = areg_txn_put(txn, "count/a", 7, text, text_bytes, 0);
     error = error ? error : areg_txn_put(txn, "count/b", 7, text, text_bytes, 0);
+    MUST(error || areg_txn_push(txn, "count/jobs", 10, text, text_bytes, 0, AREG_PUSH_LONG << 1) == AREG_EINVAL);
+    error = error ? error : areg_txn_push(txn, "count/jobs", 10, text, text_bytes, 0, 0);
     return error ? error : areg_txn_reply(txn, text, text_bytes);
 }
 

@@ -153,6 +153,18 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
                 printed = self.old_python(cluster, *calls, library=library)
                 self.assertEqual(printed, ["True", "b'v'", str(count), "[b'k']", str(count)])
 
+    def test_an_old_worker_takes_the_jobs_of_a_transaction_but_cannot_load_one_that_has_jobs(self):
+        with harness.Cluster(1, "repl:1", "upgrade-jobs", self.old, sync="none", transactional=True) as cluster:
+            with areg.Client(cluster.seeds, timeout=30) as client, client.transaction() as txn:
+                txn["order"] = b"placed"
+                saved = [txn.save()]
+                for size in 5000, 5001, 10:
+                    txn.push("mail", bytes(size), long=True)
+                saved.append(txn.save())
+            calls = [f"client.transaction({one!r}).save() == {one!r}" for one in saved]
+            printed = self.old_python(cluster, *calls, *["len(client.queue('mail', lease=600).take().data)"] * 3)
+            self.assertEqual(printed, ["True", "InvalidArgument", "5000", "5001", "10"])
+
 
 if __name__ == "__main__":
     upgrades.main(RELEASE)

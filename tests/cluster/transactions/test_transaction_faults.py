@@ -303,6 +303,23 @@ class FullHosts(Faults):
         self.assertIn(b"full", self.commit(0, "a=new", "b=new").stderr)
         self.assertEqual((self.client.stat("a").tag, self.client.get("b")), (tag, None))
 
+    def test_a_job_is_refused_with_its_order_and_workers_go_on(self) -> None:
+        self.start("s1")
+        queue = self.client.queue("mail", long=True)
+        ids = [queue.push(bytes(5000)) for _ in range(2)]
+        self.client["order"] = b"old"
+        self.restart_full("s1")
+        for size in 10, 5000:
+            txn = self.client.transaction()
+            txn["order"] = b"new"
+            txn.push("mail", bytes(size))
+            self.assertRaises(areg.Full, txn.commit)
+        self.assertEqual(self.client["order"], b"old")
+        for job_id in ids:
+            with queue.take() as job:
+                self.assertEqual(job.id, job_id)
+        self.assertIsNone(queue.take())
+
     def test_the_clean_up_succeeds_also_on_a_host_that_has_missed_the_locks(self) -> None:
         self.start("s1", "s2", "s3")
         self.prepare("full")

@@ -34,6 +34,8 @@ class Transactions(unittest.TestCase):
             replies = harness.must(harness.finish(copy, 60)).stdout.split()
             self.assertEqual(list(map(int, replies)), list(range(1, 101)))
         self.assertEqual(values("count/a", "count/b"), ["100", "100"])
+        jobs = harness.must(cluster.areg("queue", "ls", "count/jobs")).stdout.splitlines()
+        self.assertEqual([int(line.split()[-1]) for line in jobs], list(range(1, 101)))
 
     def test_the_writes_take_effect_only_with_all_conditions(self):
         old = harness.must(cluster.areg("put", "stock", "42")).stdout.decode().strip()
