@@ -311,6 +311,10 @@ void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done
         CHECK(client_join(done->pieces, done->piece_count, done->value_bytes, &value) == AREG_OK);
     if (sim->objects)
         objects_blur(sim, call, done);
+    /* Timeouts alone seldom hide the success of a commit's write. */
+    if (call->subject == &subject_orders && call_is_txn(call->machine.request.kind) && done->kind == CLIENT_PUT &&
+        !done->error && !sim->nemesis.is_over && random_below(&sim->random, 24) == 0)
+        done->error = AREG_EMAYBE;
     /* A transaction or a stream has several puts at once, so its last step need not be this one. */
     if (done->kind == CLIENT_PUT && (!done->error || done->error == AREG_EMAYBE) &&
         !call_is_txn(call->machine.request.kind) && !sim->objects)
