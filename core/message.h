@@ -127,6 +127,18 @@ struct claim {
     bool is_open;          /* the host may choose a larger z. Hosts before 0.3.0 skip it */
 };
 
+/* A hold ends this long after its last request, or after the first claim that it has denied, at the latest. */
+enum { HOLD_MS_MAX = 2000 };
+
+/** See docs/internals/protocol.md, "Holds". Hosts before 0.3.0 skip it. */
+struct key_hold {
+    uint64_t id;      /* of the sender's call; 0: it uses no holds */
+    uint32_t age_ms;  /* GET_DATA: of that call */
+    uint32_t time_ms; /* GET_DATA: hold the key this long; 0: release it */
+    bool has_others;  /* GET_DATA: the call may have holds on other keys, or at other members */
+    bool passes;      /* CLAIM: another call's hold does not deny it */
+};
+
 struct confirm {
     struct tag tag;
 };
@@ -276,6 +288,7 @@ struct request {
         descriptor;        /* WRITE_CONFIG, ACCEPT, JOIN, FINALIZE; TRANSFER: of the configuration before; else empty */
     bool may_exceed_quota; /* GET_TAG, CLAIM, PUT_DATA: the write needs only room on the disk */
     uint32_t due_ms;       /* CLAIM, PUT_DATA: the time until its deadline, at least 1; 0: it has none, or is past it */
+    struct key_hold hold;  /* GET_DATA, CLAIM */
     /* HELLO, JOIN, PREPARE, ACCEPT, READ_MAP. Hosts before 0.2.0 skip both. */
     bool knows_maps;     /* false from releases before 0.2.0; then `map_serial` does not travel, except in READ_MAP */
     uint64_t map_serial; /* of the sender's map; 0: it has none */
@@ -329,8 +342,10 @@ enum reply_status {
     REPLY_CORRUPT = 10, /* the host's record of the register is corrupt */
     REPLY_OLD_MAP = 11, /* JOIN, PREPARE, ACCEPT: the host has seen the later map `map_serial`; nothing was done */
     REPLY_DELETED = 12, /* the shard's pool was deleted: nothing was done */
+    /* This one travels as BUSY, so that releases before 0.3.0 ask again soon. */
+    REPLY_HELD = 13, /* GET_DATA, CLAIM: it is another call's turn on the key; nothing was done */
 };
-enum { REPLY_STATUS_MAX = REPLY_DELETED };
+enum { REPLY_STATUS_MAX = REPLY_HELD };
 
 /** Whether a host may vote (server/replica/fence.h). The numbers are those on the wire, where 4 is taken. */
 enum fence_state {

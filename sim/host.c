@@ -199,6 +199,15 @@ static void answer_read(struct sim *sim, const struct request *request, const st
         host_queue_note(sim, host_index, &note);
 }
 
+static bool answer_held(struct sim *sim, const struct request *request, const struct sim_caller *to)
+{
+    if (!replica_is_held(sim->hosts[to->host_index].replica, host_now(sim, to->host_index), request))
+        return false;
+    const struct reply reply = reply_for(request, REPLY_HELD);
+    connection_answer(sim, to, &reply);
+    return true;
+}
+
 /* False: the request is for the writer. */
 static bool answer_claim(struct sim *sim, const struct request *request, const struct sim_caller *to)
 {
@@ -565,7 +574,7 @@ void host_receive(struct sim *sim, const struct sim_caller *from, struct packet 
         answer_version(sim, from);
     while (error == AREG_OK && (error = packet_next_request(&reader, &request)) == AREG_OK) {
         if (access_intercept(sim, from, &request) || heartbeats_intercept(sim, from, &request) ||
-            reports_intercept(sim, from, &request))
+            reports_intercept(sim, from, &request) || answer_held(sim, &request, from))
             continue;
         if (request.kind == MESSAGE_WATCH)
             watch_hosts_take(sim, from, &request);

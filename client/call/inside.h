@@ -48,6 +48,19 @@ void machine_show(struct machine *machine, struct slice value);
 /** A get, put, delete or stat. */
 void single_op_begin(struct machine *machine);
 
+/* ---------------------------------------------------------------- starving.c */
+
+/** A try that began at `begin_ns` has lost to another writer. Returns whether the next one asks for holds. */
+bool starving_note_loss(struct machine *machine, uint64_t begin_ns);
+/** Keep the holds during the sleeps that begin before this time. */
+void starving_keep_holds(struct machine *machine, uint64_t until_ns);
+/** Forget the losses, because the call has had its turn. */
+void starving_reset(struct machine *machine);
+/** The call's holds, for reads that follow. */
+struct hold_use starving_use_holds(struct machine *machine);
+/** Tell an operation of the call how to deal with holds. */
+void starving_mark(struct machine *machine, struct client_op *op);
+
 /* ---------------------------------------------------------------- watch.c */
 
 /**
@@ -83,7 +96,8 @@ struct edit {
     struct slice next; /* counted; no owner: there is nothing to write */
     bool deletes;
     const char *detail;
-    uint32_t left_ms; /* until a lease or a delay ends that the call may wait for; AREG_FOREVER: there is none */
+    uint64_t busy_token; /* of the lease that keeps the call from obtaining a lock or a key; 0: none */
+    uint32_t left_ms;    /* until a lease or a delay ends that the call may wait for; AREG_FOREVER: there is none */
 };
 
 /** Read, edit and write the register, and repeat that after a conflict. */

@@ -13,8 +13,13 @@
 enum {
     /* A longer try has met an outage or a slow application. It does not lengthen the pauses. */
     TRY_NS_USUAL_MAX = 20 * MS,
-    /* A pause after a conflict lasts at most as long as so many tries. */
-    PAUSE_TRY_COUNT_MAX = 8,
+    /* A pause after a conflict lasts at most as long as so many tries, at first and in the end. */
+    PAUSE_TRY_COUNT_FIRST = 8,
+    PAUSE_TRY_COUNT_MAX = 32,
+    /* A slow call gains nothing from a long first pause, since it will need holds. */
+    PAUSE_NS_FIRST_MAX = 40 * MS,
+    /* A call with holds pauses only before one of so many tries. */
+    HELD_TRY_COUNT = 3,
 };
 
 /* A waiting client looks again after 1 to 2 ms at first, and after 32 to 64 ms in the end. */
@@ -40,6 +45,7 @@ void machine_submit(struct machine *machine, struct client_op op, machine_then_f
     if (pool > op.access.least_pool && pool != POOL_OBJECTS) /* `is_of_object` asks for an object pool. */
         op.access.least_pool = pool;
     op.stall_ns = machine->kind->traits & CALL_SHARES_LINK ? (uint64_t)machine->request.timeout_ms * MS : 0;
+    starving_mark(machine, &op);
     machine->step.op = op;
     machine->submitted = NULL;
     set_step(machine, MACHINE_SUBMIT, op.deadline_ns, then);
@@ -105,7 +111,20 @@ bool machine_back_off(struct machine *machine, machine_then_fn *then)
         machine_detail(machine, AREG_EUNAVAIL, "other writers kept changing the register until the timeout");
         return false;
     }
-    const struct backoff backoff = {.first_ns = 2 * try_ns, .max_ns = PAUSE_TRY_COUNT_MAX * try_ns};
+    /*
+     * With holds, the members order the calls. The first try may lose to writes that were under way. After a second
+     * loss the call backs off, because the members may be too old to grant holds.
+     */
+    if (starving_note_loss(machine, machine->try_ns) &&
+        machine->starving.held_loss_count % HELD_TRY_COUNT + 1 < HELD_TRY_COUNT) {
+        starving_keep_holds(machine, now_ns + 1);
+        machine->conflict_count++;
+        machine->try_ns = now_ns;
+        machine_sleep(machine, now_ns, then);
+        return true;
+    }
+    const struct backoff backoff = {.first_ns = u64_min(PAUSE_TRY_COUNT_FIRST * try_ns, PAUSE_NS_FIRST_MAX),
+                                    .max_ns = PAUSE_TRY_COUNT_MAX * try_ns};
     const uint64_t spread_ns =
         u64_min(backoff_ns(backoff, machine->conflict_count++), (machine->deadline_ns - now_ns) / 16);
     machine->try_ns = now_ns + random_below(&machine->random, spread_ns + 1);

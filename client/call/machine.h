@@ -117,6 +117,8 @@ struct update_state {
     uint32_t next_ttl_ms;    /* of the value that is being written; 0: none */
     enum areg_error verdict; /* the outcome if that write succeeds */
     const char *verdict_detail;
+    uint64_t busy_token; /* of the holder that a call that waits for a lease has found last; 0: none */
+    uint64_t busy_ns;    /* when it has found that holder */
 };
 
 /** The holder of a lease (coordination/lease.c). */
@@ -125,6 +127,17 @@ struct holder_state {
     struct machine_time begin; /* of the lease that is being written */
     unsigned late_count;
     uint32_t extra_ms; /* added to a lease that is too short to outlast its own write */
+};
+
+/** The losses of a call to other writers, and its holds (starving.c). */
+struct starving {
+    struct hold_use hold; /* without an id: it asks for none */
+    unsigned loss_count;
+    unsigned held_loss_count; /* of these, since it asks for holds */
+    uint64_t try_ns_min;      /* of the lost tries before that */
+    uint64_t try_ns_max;
+    uint64_t keep_ns;       /* a sleep that begins before this time keeps the holds */
+    uint64_t unreleased_id; /* 0: there is nothing to release */
 };
 
 struct queue_state {
@@ -173,6 +186,7 @@ struct machine {
     uint64_t try_ns; /* when the current try began */
     unsigned conflict_count;
     unsigned poll_count;
+    struct starving starving;
     bool is_canceled;
     bool is_aborted;
     bool cleans_up;       /* the steps go on after a cancellation */
@@ -215,6 +229,10 @@ void machine_resume(struct machine *machine, struct machine_time time, enum areg
 bool machine_take_news(struct machine *machine, struct machine_time time);
 /** Allowed without a watch. Only machine_fini() and machine_cancel() may follow. */
 void machine_close_watch(struct machine *machine, struct client *engine);
+/** Whether the call sleeps or has ended, and still has holds. Unless the driver releases them, they end with their
+ * time. */
+bool machine_has_idle_holds(const struct machine *machine);
+void machine_release_holds(struct machine *machine, struct client *engine);
 /** `change` and `value` (counted) answer an AREG_CALL_UPDATE, and `change` an AREG_CALL_TRANSACT. */
 void machine_continue(struct machine *machine, struct machine_time time, enum areg_change change, struct slice value);
 /** As areg_call_write() and its like, for a paused call; errors have a detail. machine_continue() must follow. */

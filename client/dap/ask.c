@@ -538,12 +538,15 @@ static enum areg_error decide(struct ask *ask, uint64_t now_ns)
 static void receive_refusal(struct ask *ask, uint64_t now_ns, unsigned member_index, enum reply_status status)
 {
     struct ask_member *member = &ask->members[member_index];
-    member->status = status;
+    member->status = status == REPLY_HELD ? REPLY_BUSY : status;
     ask_spared(ask, now_ns);
     const uint64_t soon_ns = ASK_BUSY_NS + random_below(ask->random, ASK_BUSY_NS);
     /* A member may register soon, or stay full or silent for ever. */
     const struct backoff backoff = {.first_ns = soon_ns, .max_ns = 128 * soon_ns};
-    if (status == REPLY_BUSY)
+    if (status == REPLY_HELD)
+        member->retry_ns =
+            now_ns + backoff_ns((struct backoff){ASK_HELD_NS_MIN, ASK_HELD_NS_MAX}, member->sent_count - 1);
+    else if (status == REPLY_BUSY)
         member->retry_ns = now_ns + soon_ns;
     else if (status == REPLY_UNKNOWN_CONFIG || status == REPLY_FULL)
         member->retry_ns = now_ns + backoff_ns(backoff, member->sent_count);
@@ -665,6 +668,7 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     const bool is_sound = next_is_sound(ask, reply);
     const enum reply_status status = is_sound ? reply->status : REPLY_INVALID;
     member->status = status;
+    member->is_held = status == REPLY_HELD;
     member->denial = status == REPLY_DENIED ? reply->denial : DENIAL_NONE;
     member->is_awaited = false;
     member->retry_ns = UINT64_MAX;

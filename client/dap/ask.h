@@ -60,6 +60,9 @@ enum ask_state {
  * starts at twice this and doubles, because a new host usually registers within moments.
  */
 #define ASK_BUSY_NS UINT64_C(20000000)
+/* Retry delay after HELD, doubling. It has no jitter, so that all members are asked again together. */
+#define ASK_HELD_NS_MIN UINT64_C(1000000)
+#define ASK_HELD_NS_MAX UINT64_C(16000000)
 /* Retry delay after any other refusal, or an invalid reply. */
 #define ASK_REFUSED_NS UINT64_C(4000000000)
 /* How long a worker waits for members beyond the quorum, so that they get their fragments, too. */
@@ -118,6 +121,7 @@ struct ask_member {
     uint32_t sent_count;      /* requests so far */
     enum reply_status status; /* of the last reply */
     enum denial denial;       /* of the last reply, if that was REPLY_DENIED */
+    bool is_held;             /* the last reply was REPLY_HELD, whose `status` is BUSY */
     bool is_awaited;          /* a request is unanswered */
     bool lacks_link;          /* the member lacks the successor in ask->link: send that first */
     struct get_data wanted;   /* GET_DATA: of the last request */

@@ -2,6 +2,7 @@
 
 #include "client/engine/engine.h"
 #include "client/engine/follow_up.h"
+#include "client/engine/key_holds.h"
 #include "client/engine/listing.h"
 #include "client/engine/moved.h"
 #include "codec/checksum.h"
@@ -71,6 +72,7 @@ void client_destroy(struct client *client)
         return;
     watches_fini(client);
     follow_up_fini(client);
+    key_holds_drop_all(client);
     for (uint32_t i = 0; i < client->slot_count; i++) {
         ask_destroy(&client->operations[i]->ask); /* First: the ask points into the operation's configuration. */
         release(client->operations[i]);
@@ -300,6 +302,7 @@ static struct operation *create_operation(struct client *client, uint64_t now_ns
     operation->takes_any_pool = op->takes_any_pool;
     operation->timer_tag =
         access->is_expiry || (access->sees_intents && !operation_is_write(operation)) ? access->tag_floor : TAG_ZERO;
+    key_holds_submit(operation, op, now_ns);
     reset_outcome(operation, op);
     operation->outcome.begin_ns = now_ns;
     return operation;
@@ -685,7 +688,7 @@ bool client_next_send(struct client *client, uint64_t now_ns, struct client_send
 {
     if (confirm_next_send(client, send) || peer_next_hello(client, now_ns, send) || peer_next_greeting(client, send) ||
         locate_next_send(client, now_ns, send) || pool_next_send(client, send) ||
-        mapless_next_send(client, now_ns, send)) {
+        mapless_next_send(client, now_ns, send) || key_holds_next_send(client, send)) {
         client->counters.messages_sent++;
         return true;
     }

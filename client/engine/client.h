@@ -108,6 +108,16 @@ void client_cut_fini(struct client_cut *cut);
 /** The code now in use for this key; n is 0 if it is not known yet. */
 struct code client_code(const struct client *client, struct slice key);
 
+/** How an operation deals with holds (docs/internals/protocol.md, "Holds"). With all zero, a write waits for them. */
+struct hold_use {
+    uint64_t id;          /* random. A read asks for a hold, and a write uses and ends that one; 0: neither */
+    uint64_t since_ns;    /* when the call's first lost try began */
+    uint64_t wait_end_ns; /* from then on, it ignores holds; 0, or too late: after half of its time */
+    uint32_t time_ms;     /* of the hold, at least 1 */
+    bool passes;          /* a write ignores other calls' holds */
+    bool yields;          /* a write ends with AREG_EBUSY instead of waiting */
+};
+
 /** For GET, STAT, PUT and DEL. */
 struct client_access {
     struct slice value;           /* PUT: counted; one more reference is held while needed */
@@ -123,6 +133,7 @@ struct client_access {
     bool is_renewal;              /* conditional PUT with a TTL, of the value that the key has: its tag stays */
     bool is_expiry;               /* conditional DEL on the version of a host's entry, whose tag is in `tag_floor` */
     uint64_t due_ns;              /* hosts write in the order of this time; 0: none */
+    struct hold_use hold;
     /*
      * For transactions. Without `sees_intents` or `is_on_version`, an operation that finds an intent waits until it is
      * gone. Writes with one of them run in order among themselves, but pass the handle's other writes.
@@ -237,6 +248,8 @@ enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t i
 void client_cancel_all(struct client *client, uint64_t now_ns);
 /** Whether a write with `may_trail` is still under way. */
 bool client_is_trailing(const struct client *client);
+/** End the holds that reads with this id have asked for. Those reads should have ended. */
+void client_release_holds(struct client *client, uint64_t id);
 /** Send all queued confirmations now. For a handle that is about to close. */
 void client_flush(struct client *client, uint64_t now_ns);
 

@@ -15,6 +15,7 @@
 #include "client/dap/excuse.h"
 #include "client/engine/follow_up.h"
 #include "client/engine/found.h"
+#include "client/engine/key_holds.h"
 #include "codec/checksum.h"
 #include "core/backoff.h"
 #include "core/check.h"
@@ -119,7 +120,8 @@ static struct ask_options prepare(struct client *client, struct operation *opera
 
 static void look(struct client *client, struct operation *operation, uint64_t now_ns)
 {
-    const struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
+    struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
+    options.asks_all |= key_holds_ask(client, operation, now_ns);
     const bool wants_value = operation->decision.wants_value || operation->decision.must_fetch;
     const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
@@ -343,6 +345,7 @@ static void finish(struct client *client, struct operation *operation, struct ta
         report_own(operation, applied);
     if (!tag_is_zero(applied) && tag_equal(applied, found_version(operation)))
         follow_up_remember(client, operation);
+    key_holds_note_end(client, operation, now_ns);
     if (operation_is_write(operation)) {
         operation_end(client, operation, tag_is_zero(applied) ? AREG_ESTALE : AREG_OK);
     } else if (operation->kind == CLIENT_MOVE) {
@@ -358,6 +361,7 @@ static void finish(struct client *client, struct operation *operation, struct ta
     }
 }
 
+/* With a hold, a larger promise is mostly that of a claim which the other members have denied. */
 static void write_own(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     if (operation_is_measuring(operation))
@@ -366,7 +370,7 @@ static void write_own(struct client *client, struct operation *operation, uint64
         put_own(client, operation, now_ns);
     else if (holds_claim(operation))
         put_empty(client, operation, now_ns);
-    else if (has_rival(&operation->decision) || operation->decision.denied_count > 1)
+    else if ((has_rival(&operation->decision) && !operation->hold.id) || operation->decision.denied_count > 1)
         pause_before(client, operation, DECISION_CLAIM, now_ns);
     else
         claim(client, operation, now_ns);
@@ -450,6 +454,14 @@ static bool must_wait(const struct client *client, const struct operation *opera
     return !PLANTED(PLANT_TXN_GET_OLD_WHILE_PENDING) || (operation->kind == CLIENT_GET && !intent.was_absent);
 }
 
+/* A claim that was granted before the hold is about to outdate what the read has found. */
+static bool is_hold_late(const struct operation *operation)
+{
+    return operation->hold.id && !operation_is_write(operation) && !operation->sees_intents &&
+           operation->decision.step == DECISION_LOOK && !operation->decision.has_looked_again &&
+           has_rival(&operation->decision);
+}
+
 static void choose_step(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct decision *decision = &operation->decision;
@@ -480,8 +492,9 @@ static void choose_step(struct client *client, struct operation *operation, uint
         wait_for_intent(client, operation, now_ns);
     } else if (decision->will_write || (!is_write && !carried->view && found_is_below_timer(operation))) {
         write_own(client, operation, now_ns);
-    } else if (operation->kind == CLIENT_GET && !decision->wants_value) {
-        decision->wants_value = true;
+    } else if ((operation->kind == CLIENT_GET && !decision->wants_value) || is_hold_late(operation)) {
+        decision->has_looked_again = is_hold_late(operation) || decision->has_looked_again;
+        decision->wants_value |= operation->kind == CLIENT_GET;
         decision->is_inherited = false;
         look(client, operation, now_ns);
     } else if (!carried->view || is_hasty ||

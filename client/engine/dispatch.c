@@ -4,6 +4,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "client/engine/key_holds.h"
 #include "core/ablation.h"
 #include "core/check.h"
 #include "core/minmax.h"
@@ -297,9 +298,13 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
         return;
     }
     count_moved(operation, (unsigned)member_index, reply->payload);
+    if (reply->status == REPLY_HELD) /* The wait is no part of the round, by which pauses are measured. */
+        operation->decision.step_ns = operation->ask.members[member_index].posted_ns;
     proceed(client, operation, ask_receive(&operation->ask, now_ns, (unsigned)member_index, reply), now_ns);
     if (reply->status == REPLY_DENIED)
         dispatch_denied(client, operation, now_ns);
+    else if (reply->status == REPLY_HELD && key_holds_stop(operation))
+        dispatch_give_up(client, operation, AREG_EBUSY, now_ns);
 }
 
 /* The time is relative, so the clocks of client and host need not agree. */
@@ -333,6 +338,7 @@ bool dispatch_next_send(struct client *client, struct operation *operation, uint
         send->request.op = operation->id;
         send->request.key = request_has_key(&send->request) ? operation->key : (struct slice){0};
         send->request.due_ms = due_ms_of(operation, now_ns);
+        send->request.hold = key_holds_field(client, operation, send->request.kind, now_ns);
         if (ask->is_new_value)
             operation->write.may_have_effect = true;
         count_moved(operation, member_index, send->request.payload);

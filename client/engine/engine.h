@@ -14,6 +14,7 @@
  *   rebuild.c      computes a member's fragment of the value that a repair has found
  *   decide.c       reads, writes and moves inside one decided configuration
  *   follow_up.c    remembers the handle's own intents, whose next puts need no claim
+ *   key_holds.c    asks for holds, and releases them
  *   found.c        what the value that decide.c has found means for the operation
  *   settle.c       asks a host for the helping steps that the client's role forbids
  *   operation.c    common parts of all operations: states, timers, completion
@@ -211,16 +212,17 @@ struct decision {
     struct tag version_floor; /* of a rescue: a value with a smaller version gets a new one */
     struct tag base_floor;    /* the floor of the last configuration in which the base has matched an absent key */
     struct attempts attempts;
-    bool is_granted;   /* the last step was a claim that a quorum has granted */
-    bool is_inherited; /* `carried` is the predecessor's value, or shows that it has none */
-    bool is_lost;      /* the register's value cannot be read, and this write replaces it */
-    bool has_leapt;    /* `newest` was raised, because too few records are intact */
-    bool wants_value;  /* get-data fetches the fragments */
-    bool has_value;    /* `carried` has them */
-    bool must_fetch;   /* in this configuration, even without `wants_value`: see decide_note_unreadable() */
-    bool has_listed;   /* a member has listed an entry, whose tag only a put with fragments can declare dead */
-    bool must_send;    /* of a move: a member could not adopt its fragment, and is still without it */
-    bool will_write;   /* as far as is known, the operation's own value has yet to be put */
+    bool is_granted;       /* the last step was a claim that a quorum has granted */
+    bool is_inherited;     /* `carried` is the predecessor's value, or shows that it has none */
+    bool is_lost;          /* the register's value cannot be read, and this write replaces it */
+    bool has_leapt;        /* `newest` was raised, because too few records are intact */
+    bool wants_value;      /* get-data fetches the fragments */
+    bool has_value;        /* `carried` has them */
+    bool must_fetch;       /* in this configuration, even without `wants_value`: see decide_note_unreadable() */
+    bool has_listed;       /* a member has listed an entry, whose tag only a put with fragments can declare dead */
+    bool has_looked_again; /* a read with a hold has given a granted claim the time for its put */
+    bool must_send;        /* of a move: a member could not adopt its fragment, and is still without it */
+    bool will_write;       /* as far as is known, the operation's own value has yet to be put */
     enum { COMPARISON_NONE, COMPARISON_RUNS, COMPARISON_DONE } comparison; /* of a found value with the predecessor's */
     unsigned denied_count;
     unsigned pause_count;
@@ -256,6 +258,7 @@ struct operation {
     uint64_t deadline_ns;
     uint64_t stall_ns; /* as in struct client_op, like the next one */
     uint64_t due_ns;
+    struct hold_use hold;
     enum pool_kind least_pool;
     bool is_of_transaction;
     bool takes_any_pool;
@@ -403,6 +406,14 @@ struct client_watches {
     struct timer_heap news;
 };
 
+struct asked_holds {
+    struct asked_hold *at;
+    size_t count;
+    size_t room;
+    size_t due_count;      /* of those that have releases to send */
+    struct slice sent_key; /* counted; of the last release */
+};
+
 enum { CHAIN_BUCKET_COUNT = 4096 };
 
 /*
@@ -469,6 +480,7 @@ struct client {
     struct timer_heap timers;     /* their subjects are operations; there is room for every slot */
     struct confirmations confirmations;
     struct client_watches watches;
+    struct asked_holds holds;
     struct client_counters counters;
     struct seen_tag seen_tags[SEEN_TAG_COUNT]; /* by the hash of the key */
     struct own_put **own_puts;                 /* likewise; NULL before the first intent */

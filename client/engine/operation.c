@@ -203,6 +203,7 @@ static const char *silence_of(enum reply_status status)
     case REPLY_RETIRED:
         return "has retired the configuration";
     case REPLY_BUSY:
+    case REPLY_HELD:
         return "is busy";
     case REPLY_FULL:
         return "is full";

@@ -179,6 +179,11 @@ static bool take_step(struct handle_call *call, struct machine_time *time)
     set_locking(call, step->has_locks);
     if (!step->needs_turn)
         admission_leave_turn(call);
+    if (machine_has_idle_holds(&call->machine) && !hub_is_inherited(call->client)) {
+        hub_lock(call->client);
+        machine_release_holds(&call->machine, call->client->engine);
+        hub_unlock(call->client);
+    }
     if (step->kind == MACHINE_GET_CLUSTER && !calls->cluster) {
         ring_insert(&calls->mapless, &call->queued);
         return false;

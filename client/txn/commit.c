@@ -4,11 +4,16 @@
 #include "core/key.h"
 #include "core/minmax.h"
 #include "core/plant.h"
+#include "core/time_units.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { SPARE_REPLY_BYTES_MAX = 4096 };
+enum {
+    SPARE_REPLY_BYTES_MAX = 4096,
+    BATCH_ROUND_COUNT = 5,   /* a lock takes up to three, and a check and an apply one each */
+    PRIMARY_ROUND_COUNT = 2, /* the commit, and the last apply */
+};
 
 static void end(struct txn_op *op)
 {
@@ -164,7 +169,7 @@ static void plan_fetch(struct txn_op *op)
 
 struct txn_op *txn_op_fetch(struct txn *txn)
 {
-    txn->is_spent = txn->has_conflict = false;
+    txn->is_spent = txn->has_conflict = txn->has_met_hold = false;
     for (struct txn_key *key = txn->keys; key < txn->keys + txn->key_count; key++) {
         key->is_blind |= !key->is_read;
         if (key->is_blind) {
@@ -284,6 +289,13 @@ static enum areg_error list_others(struct txn_op *op)
     return AREG_OK;
 }
 
+/* Twice the time from the first lock to the last apply, if each batch of keys needs all its rounds. */
+static uint64_t expected_ms(const struct txn_op *op)
+{
+    const uint64_t batch_count = (op->item_count + TXN_SLOT_COUNT - 1) / TXN_SLOT_COUNT;
+    return 2 * (batch_count * BATCH_ROUND_COUNT + PRIMARY_ROUND_COUNT) * op->txn->round_ns / MS;
+}
+
 /* Large values take longer to send, both for the commit and for a clean-up. */
 static uint32_t choose_timer_ms(struct txn_op *op)
 {
@@ -291,7 +303,8 @@ static uint32_t choose_timer_ms(struct txn_op *op)
     for (const struct txn_item *item = op->items; item < txn_items_end(op); item++)
         bytes += item->intent.old.bytes.bytes + item->intent.next.bytes.bytes;
     const uint64_t more_ms = bytes * (TXN_TIMER_MS_MAX - TXN_TIMER_MS_MIN) / TXN_VALUE_BYTES_MAX;
-    return (uint32_t)u64_min(op->txn->timer_ms + more_ms, TXN_TIMER_MS_MAX);
+    const uint64_t timer_ms = u64_max(expected_ms(op), TXN_TIMER_MS_MIN) * op->txn->timer_ms / TXN_TIMER_MS_MIN;
+    return (uint32_t)u64_min(timer_ms + more_ms, TXN_TIMER_MS_MAX);
 }
 
 /* The reply in a request key expires, so a small one does not stand in the way of deletes. */

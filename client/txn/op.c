@@ -116,6 +116,14 @@ static struct client_op write_of(const struct txn_value *value)
                               .access = {.value = value->bytes, .ttl_ms = value->ttl_ms}};
 }
 
+static bool has_other_locks(const struct txn_op *op, const struct txn_item *item)
+{
+    for (const struct txn_item *other = op->items; other < op->items + op->item_count; other++)
+        if (other != item && (other->action == TXN_LOCK || other->lock != TXN_UNLOCKED))
+            return true;
+    return false;
+}
+
 static struct client_op write_on_version(const struct txn_op *op, const struct txn_item *item)
 {
     const struct stored_intent *intent = &item->intent;
@@ -123,7 +131,8 @@ static struct client_op write_on_version(const struct txn_op *op, const struct t
     if (item->action == TXN_RESTORE && intent->old.ttl_ms == TTL_MS_OVER)
         return (struct client_op){
             .kind = CLIENT_DEL,
-            .access = {.is_conditional = true, .is_on_version = true, .expected_tag = item->version}};
+            .access = {
+                .is_conditional = true, .is_on_version = true, .expected_tag = item->version, .hold.passes = true}};
     struct client_op write = {
         .kind = CLIENT_PUT,
         .access = {.value = item->sent, .intent = {.timer_ms = item->timer_ms, .was_absent = !intent->old.exists}}};
@@ -134,6 +143,9 @@ static struct client_op write_on_version(const struct txn_op *op, const struct t
     write.access.expected_tag = item->version;
     write.access.visible_tag = item->action == TXN_APPLY ? lock_version(item) : item->old_tag;
     write.access.is_unlocking = write.kind == CLIENT_PUT && (item->action != TXN_LOCK || op->needs_no_room);
+    /* A call with a hold may be waiting for the other locks. */
+    write.access.hold.yields = item->action == TXN_LOCK && has_other_locks(op, item);
+    write.access.hold.passes = item->action != TXN_LOCK;
     return write;
 }
 
@@ -233,7 +245,7 @@ static enum areg_error note_read(struct txn_op *op, struct txn_item *item, const
     return error || item->action == TXN_GET ? error : note_intent(op, item, done);
 }
 
-static enum areg_error note_write(struct txn_item *item, const struct client_done *done)
+static enum areg_error note_write(struct txn_op *op, struct txn_item *item, const struct client_done *done)
 {
     slice_unref(&item->sent);
     if (item->action == TXN_WRITE && (!done->error || done->error == AREG_EMAYBE))
@@ -244,7 +256,10 @@ static enum areg_error note_write(struct txn_item *item, const struct client_don
         item->lock = item->action == TXN_LOCK || item->action == TXN_MARK ? TXN_LOCKED : TXN_UNLOCKED;
         item->version = done->version;
     }
-    return done->error;
+    if (item->action != TXN_LOCK || done->error != AREG_EBUSY || !done->is_decided)
+        return done->error;
+    op->txn->has_met_hold = true;
+    return AREG_ESTALE;
 }
 
 static void take(struct txn_op *op, unsigned slot, const struct client_done *done)
@@ -255,7 +270,9 @@ static void take(struct txn_op *op, unsigned slot, const struct client_done *don
     op->running_count--;
     const bool is_read =
         item->action == TXN_GET || item->action == TXN_STAT || item->action == TXN_CHECK || item->action == TXN_INSPECT;
-    item->error = is_read ? note_read(op, item, done) : note_write(item, done);
+    item->error = is_read ? note_read(op, item, done) : note_write(op, item, done);
+    if (op->txn && done->round_ns_min && (!op->txn->round_ns || done->round_ns_min < op->txn->round_ns))
+        op->txn->round_ns = done->round_ns_min;
     /* A stop has come too late, unless it is the reason why the write had no effect. */
     if (op->is_deciding && (!item->error || item->error == AREG_EMAYBE))
         op->result = (struct txn_result){0};

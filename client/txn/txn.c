@@ -23,7 +23,7 @@ void txn_reset(struct txn *txn)
     }
     txn->key_count = 0;
     txn->request = NULL;
-    txn->has_conflict = txn->is_spent = false;
+    txn->has_conflict = txn->has_met_hold = txn->is_spent = false;
 }
 
 void txn_destroy(struct txn *txn)

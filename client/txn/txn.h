@@ -56,7 +56,9 @@ struct txn {
     unsigned key_count;
     const struct txn_key *request; /* NULL: none */
     bool has_conflict;             /* this try cannot go on; another one may succeed */
+    bool has_met_hold;             /* it may be the only conflict, so the same commit may succeed later */
     bool is_spent;                 /* a commit has begun */
+    uint64_t round_ns;             /* the shortest round trip of its operations; 0: none is known */
     /* What earlier tries have taught. */
     bool locks_smallest_first;
     uint32_t timer_ms;

@@ -276,6 +276,22 @@ static bool may_show_fence(const struct reply *reply)
 /* In the place of FENCE_NONE, this number stands for `hello.is_outvoted`. */
 enum { OUTVOTED_NUMBER = 4 };
 
+/* REPLY_HELD travels as BUSY, followed by FENCE_NONE and a flag. */
+enum { HELD_FIELD_COUNT = 2 };
+
+static void put_held(struct bytes_writer *writer)
+{
+    field_put_number(writer, FENCE_NONE);
+    field_put_bool(writer, true);
+}
+
+static void get_held(struct field_reader *reader, struct reply *reply)
+{
+    if (reply->status == REPLY_BUSY && reply->fence == FENCE_NONE && field_has_more(reader) &&
+        field_get_bool(reader, "`is held` is not a boolean"))
+        reply->status = REPLY_HELD;
+}
+
 static unsigned fence_field_count(const struct reply *reply)
 {
     if (!may_show_fence(reply))
@@ -311,7 +327,12 @@ static void get_fence(struct field_reader *reader, struct reply *reply)
 /* A status after UNSUPPORTED travels as INVALID, followed by the status, and for OLD_MAP by the serial number. */
 static unsigned late_status_field_count(const struct reply *reply)
 {
-    return (reply->status > REPLY_UNSUPPORTED) + (reply->status == REPLY_OLD_MAP);
+    return (reply->status > REPLY_UNSUPPORTED && reply->status != REPLY_HELD) + (reply->status == REPLY_OLD_MAP);
+}
+
+static enum reply_status status_on_wire(const struct reply *reply)
+{
+    return reply->status == REPLY_HELD ? REPLY_BUSY : late_status_field_count(reply) ? REPLY_INVALID : reply->status;
 }
 
 static void get_late_status(struct field_reader *reader, struct reply *reply)
@@ -319,7 +340,7 @@ static void get_late_status(struct field_reader *reader, struct reply *reply)
     if (reply->status != REPLY_INVALID || !field_has_more(reader))
         return;
     const uint64_t status = field_get_number(reader, UINT64_MAX, "the status is not a number");
-    if (status > REPLY_UNSUPPORTED && status <= REPLY_STATUS_MAX)
+    if (status > REPLY_UNSUPPORTED && status <= REPLY_DELETED)
         reply->status = (enum reply_status)status;
     if (reply->status == REPLY_OLD_MAP)
         reply->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");
@@ -392,13 +413,14 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
     const bool is_denied = reply->status == REPLY_DENIED;
     const unsigned late_count = late_status_field_count(reply);
     const unsigned fence_count = fence_field_count(reply);
+    const unsigned held_count = reply->status == REPLY_HELD ? HELD_FIELD_COUNT : 0;
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
                                 late_count + kind->has_payload_seal + has_flag(reply) + has_ttl(reply) + fence_count +
-                                has_empty_vote_field(reply) + shows_run(reply) + shows_ceiling(reply));
+                                has_empty_vote_field(reply) + shows_run(reply) + shows_ceiling(reply) + held_count);
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
-    field_put_number(writer, late_count > 0 ? REPLY_INVALID : reply->status);
+    field_put_number(writer, status_on_wire(reply));
     field_put_number(writer, reply->next.status);
     field_put_bin_or_nil(writer, reply->next.descriptor);
     field_put_size_or_nil(writer, reply->payload.bytes);
@@ -424,6 +446,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_number(writer, reply->settle.ttl_left_ms);
     if (shows_run(reply))
         field_put_number(writer, reply->run);
+    if (held_count > 0)
+        put_held(writer);
     if (fence_count > 0)
         field_put_number(writer,
                          reply->fence == FENCE_NONE && reply->hello.is_outvoted ? OUTVOTED_NUMBER : reply->fence);
@@ -473,6 +497,7 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     if (may_show_run(reply) && field_has_more(reader))
         reply->run = field_get_number(reader, UINT64_MAX, "the run is not a number");
     get_fence(reader, reply);
+    get_held(reader, reply);
     get_empty_vote(reader, reply);
     field_close_array(reader);
     const char *problem = reader->why ? NULL : reply_problem(reply);

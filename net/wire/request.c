@@ -243,13 +243,37 @@ static bool may_be_due(enum message_kind kind)
     return kind == MESSAGE_CLAIM || kind == MESSAGE_PUT_DATA;
 }
 
+/* A get-data and a claim may end with these fields, which older releases skip. */
+static const struct body_field *hold_body_of(enum message_kind kind)
+{
+    static const struct body_field of_get_data[] = {
+        FIELD(hold.id, "the id of a hold is not a number"),
+        FIELD(hold.age_ms, "the age in a hold is not a 32-bit number"),
+        FIELD(hold.time_ms, "the time of a hold is not a 32-bit number"),
+        FIELD(hold.has_others, "`has others` is not a boolean"),
+        {0},
+    };
+    static const struct body_field of_claim[] = {
+        FIELD(hold.id, "the id of a hold is not a number"),
+        FIELD(hold.passes, "`passes` is not a boolean"),
+        {0},
+    };
+    return kind == MESSAGE_GET_DATA ? of_get_data : kind == MESSAGE_CLAIM ? of_claim : NULL;
+}
+
+static const struct body_field *hold_of(const struct request *request)
+{
+    const struct body_field *body = hold_body_of(request->kind);
+    return body && (request->hold.id || request->hold.passes) ? body : NULL;
+}
+
 /*
  * Two flags, a deadline and a claim's own flag may follow the tail, and are left out from the end if they are not set.
  * Older releases skip them.
  */
 static bool has_open_flag(const struct request *request)
 {
-    return request->kind == MESSAGE_CLAIM && request->claim.is_open;
+    return request->kind == MESSAGE_CLAIM && (request->claim.is_open || hold_of(request));
 }
 
 static bool has_due(const struct request *request)
@@ -351,7 +375,8 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     field_put_array(writer, REQUEST_HEAD_FIELD_COUNT + body_field_count(kind->body) + has_tail(request) +
                                 has_corrupt_flag(request) + has_quota_flag(request) + has_due(request) +
                                 body_field_count(parts_of(request)) + body_field_count(objects_of(request)) +
-                                has_open_flag(request) + shows_map(request) + has_bounds(request) + names_run(request));
+                                has_open_flag(request) + body_field_count(hold_of(request)) + shows_map(request) +
+                                has_bounds(request) + names_run(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -373,6 +398,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
         field_put_number(writer, request->due_ms);
     if (has_open_flag(request))
         field_put_bool(writer, request->claim.is_open);
+    body_put(writer, hold_of(request), request);
     if (shows_map(request))
         field_put_number(writer, request->map_serial);
     if (has_bounds(request))
@@ -422,6 +448,8 @@ void request_get(struct field_reader *reader, struct request *request)
         request->due_ms = (uint32_t)field_get_number(reader, UINT32_MAX, "the deadline is not a 32-bit number");
     if (request->kind == MESSAGE_CLAIM && field_has_more(reader))
         request->claim.is_open = field_get_bool(reader, "`is open` is not a boolean");
+    if (field_has_more(reader))
+        body_get(reader, hold_body_of(request->kind), request);
     request->knows_maps = may_show_map(request) && field_has_more(reader);
     if (request->knows_maps)
         request->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");

@@ -364,6 +364,12 @@ static void answer_unsupported(struct service *service, struct peer *from, const
     add_reply(service, from, &reply);
 }
 
+static void answer_held(struct service *service, struct peer *from, const struct request *request)
+{
+    const struct reply reply = reply_for(request, REPLY_HELD);
+    add_reply(service, from, &reply);
+}
+
 static void take_request(struct service *service, const struct sender *from, const struct request *request)
 {
     const struct message_row row = message_row(request->kind);
@@ -385,6 +391,8 @@ static void take_request(struct service *service, const struct sender *from, con
         answer_fenced(service, from->peer, request);
     else if (!service->is_confirmed && !(row.traits & TRAIT_EARLY))
         answer_busy(service, from->peer, request);
+    else if (replica_is_held(service->host->replica, service->now_ns, request))
+        answer_held(service, from->peer, request);
     else if (HANDLERS[request->kind])
         HANDLERS[request->kind](service, from, request);
     else if (row.thread == THREAD_NETWORK)

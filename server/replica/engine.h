@@ -8,6 +8,7 @@
 #define SERVER_REPLICA_ENGINE_H
 
 #include "server/replica/hints.h"
+#include "server/replica/key_holds.h"
 #include "server/replica/memberships.h"
 #include "server/replica/promises.h"
 #include "server/replica/replica.h"
@@ -92,6 +93,7 @@ struct replica {
     struct counters *counters; /* the only part that replica_read() changes */
     struct promises promises;
     struct bounds bounds;
+    struct key_holds holds;
     struct suspects suspects;
     struct hint_feed hints;
     struct running_time time;

@@ -92,6 +92,7 @@ void replica_destroy(struct replica *replica)
     sweep_fini(&replica->sweep);
     promises_fini(&replica->promises);
     slice_unref(&replica->bounds.own);
+    key_holds_fini(&replica->holds);
     suspects_fini(&replica->suspects);
     hint_feed_fini(&replica->hints);
     slice_unref(&replica->cluster_map);
@@ -255,6 +256,11 @@ enum areg_error replica_read(const struct replica *replica, struct store_txn *tx
     const enum areg_error error = answer_read(replica, txn, request, reply);
     memberships_leave(&replica->memberships);
     return error;
+}
+
+bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct request *request)
+{
+    return !key_holds_admit(&replica->holds, now_ns, request);
 }
 
 /* ---------------------------------------------------------------- mutating */

@@ -69,6 +69,8 @@ void replica_destroy(struct replica *replica);
 enum areg_error replica_read(const struct replica *replica, struct store_txn *txn, const struct request *request,
                              struct reply *reply) MUST_USE;
 
+/** The reading thread shows each permitted request to this first. True: answer it with REPLY_HELD, and drop it. */
+bool replica_is_held(struct replica *replica, uint64_t now_ns, const struct request *request);
 /**
  * The reading thread: try to answer a CLAIM from a read transaction, and from memory. False: the writer must answer it.
  * The reply's slices are lent until the transaction ends.

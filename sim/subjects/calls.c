@@ -258,7 +258,10 @@ static bool take_step(struct sim *sim, struct sim_call *call)
     const enum machine_step_kind kind = machine->step.kind;
     const struct machine_time time = calls_now(sim, call->client_index);
     struct client *engine = sim->clients[call->client_index].engine;
-    if (time.now_ns >= call->cancel_ns || (machine_has_lease(machine) && random_below(&sim->random, 10) == 0)) {
+    if (machine_has_idle_holds(machine))
+        machine_release_holds(machine, engine);
+    if (time.now_ns >= call->cancel_ns ||
+        (machine_has_lease(machine) && !call->is_final && random_below(&sim->random, 10) == 0)) {
         cancel(sim, call);
     } else if (kind == MACHINE_DONE) {
         end_call(sim, call);
@@ -370,6 +373,22 @@ void calls_begin_inner(struct sim *sim, const struct sim_call *outer, struct are
         return;
     call->begin = outer->begin; /* It has inherited the deadline. */
     call->machine.request.timeout_ms = options.timeout_ms;
+}
+
+void calls_begin_given(struct sim *sim, uint32_t client_index, const struct call_subject *subject, void *state,
+                       struct areg_call_request *request)
+{
+    struct sim_call *call = &sim->calls->of[client_index];
+    CHECK(!call->subject);
+    *call = (struct sim_call){.subject = subject,
+                              .state = state,
+                              .client_index = client_index,
+                              .begin_ns = sim->now_ns,
+                              .begin = calls_now(sim, client_index),
+                              .cancel_ns = UINT64_MAX,
+                              .is_final = true};
+    start(sim, call, request, &(struct machine_options){.may_watch = true, .random_seed = random_next(&sim->random)});
+    process_drain(sim, client_index);
 }
 
 static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_index, bool is_final)

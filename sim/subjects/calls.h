@@ -63,6 +63,9 @@ bool calls_try_next(struct sim *sim, uint32_t client_index);
 bool calls_read_next(struct sim *sim);
 /** Begin the subject's next call, with `is_final`. The client must have no other one. */
 void calls_begin_final(struct sim *sim, uint32_t client_index, const struct call_subject *subject);
+/** The same for a test's own subject, of which only `check` is used. The request needs a timeout. */
+void calls_begin_given(struct sim *sim, uint32_t client_index, const struct call_subject *subject, void *state,
+                       struct areg_call_request *request);
 /** Take the outcome of an operation whose context is `sim->calls`. */
 void calls_done(struct sim *sim, uint32_t client_index, struct client_done *done);
 /** Run the client's call, if it has one, until it has to wait. */

@@ -376,7 +376,8 @@ void transactions_submitted(struct sim *sim, const struct sim_call *call, const 
     if (op->access.is_renewal)
         return;
     struct txn_record *write = txn_log_record(&sim->txns->log, txn_log_try(&sim->txns->log, open->try)->writes[key]);
-    if (write->step == 0 || sim->ops[write->step - 1].error == AREG_ESTALE)
+    const bool is_lock = op->access.intent.timer_ms > 0 && !op->access.hold.passes; /* again, after a hold */
+    if (write->step == 0 || is_lock || sim->ops[write->step - 1].error == AREG_ESTALE)
         write->step = sim->op_count;
 }
 

@@ -32,7 +32,7 @@ static void check_promises(const struct reply *reply)
 {
     CHECK(reply->kind >= MESSAGE_HELLO && reply->kind < MESSAGE_MARK);
     CHECK(reply->kind <= MESSAGE_WATCH || reply->status == REPLY_UNSUPPORTED || reply->status == REPLY_BUSY);
-    CHECK(reply->status <= REPLY_DELETED);
+    CHECK(reply->status <= REPLY_HELD);
     check_next(reply);
     CHECK(reply->payload.bytes == 0 || (reply->status == REPLY_OK && reply->payload.owner));
     if (reply->status == REPLY_OK && (reply->kind == MESSAGE_PREPARE || reply->kind == MESSAGE_ACCEPT))

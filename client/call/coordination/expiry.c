@@ -31,6 +31,7 @@ enum areg_error edit_expiring(struct edit *edit)
     struct machine *machine = edit->machine;
     const enum lease_action action = lease_action_of(machine);
     machine->update.next_ttl_ms = 0;
+    edit->busy_token = action == LEASE_OBTAIN && edit->has_ttl ? edit->tag.z : 0;
     if (action == LEASE_OBTAIN && edit->has_value)
         return edit_refuse(edit, AREG_EBUSY,
                            edit->has_ttl ? "the lease is held; try again later"

@@ -110,6 +110,7 @@ static void plan_renewal(struct machine *machine, enum areg_error last_error)
     const uint64_t retry_ms = u64_min(whole_ms(machine) / KEEP_RETRY_SHARE + 1, KEEP_RETRY_MS_MAX);
     const uint64_t pause_ms = last_error ? u64_min(retry_ms, left_ms) : left_ms - u64_min(left_ms, due_ms);
     machine->conflict_count = 0;
+    starving_reset(machine);
     machine->step.needs_turn = false;
     machine_sleep(machine, left_ms == AREG_FOREVER ? UINT64_MAX : machine->time.now_ns + pause_ms * MS, renew_kept);
 }

@@ -13,8 +13,10 @@ enum areg_error edit_lock(struct edit *edit)
             edit, AREG_EINVAL,
             "the register holds something other than a lock (or it is encrypted), and is unchanged; use another key");
     edit->left_ms = lease_running_ms(&lease, machine->time.wall_ms);
-    if (action == LEASE_OBTAIN && lease_is_running(&lease, machine->time.wall_ms))
+    if (action == LEASE_OBTAIN && lease_is_running(&lease, machine->time.wall_ms)) {
+        edit->busy_token = lease.token;
         return edit_refuse(edit, AREG_EBUSY, "the lock is held, and its lease has not ended; try again later");
+    }
     if (action == LEASE_OBTAIN)
         machine->token = edit_next_token(edit, lease.token);
     else if (!lease_is_held_by(&lease, machine->token))

@@ -358,6 +358,7 @@ static void after_planted_put(struct machine *machine, const struct machine_outc
 /* ---------------------------------------------------------------- commits */
 
 static void try_again(struct machine *machine);
+static void after_commit(struct machine *machine, enum areg_error error, const char *detail);
 
 static void show_written(struct machine *machine)
 {
@@ -371,11 +372,31 @@ static void show_written(struct machine *machine)
                 (struct areg_key){key->name.at, key->name.bytes, public_tag(key->next_tag)};
 }
 
+static void commit_again(struct machine *machine, enum areg_error error, const char *detail)
+{
+    if (error)
+        after_commit(machine, error, detail);
+    else
+        run(machine, txn_op_commit(machine->result.txn->state, random_next(&machine->random)), after_commit);
+}
+
+/* A commit has given its locks back for another call's hold. That is no conflict, unless its reads have changed. */
+static void after_yielding(struct machine *machine, const struct machine_outcome *outcome)
+{
+    if (outcome->error)
+        finish(machine, outcome->error, outcome->detail);
+    else
+        run(machine, txn_op_fetch(machine->result.txn->state), commit_again);
+}
+
 static void after_commit(struct machine *machine, enum areg_error error, const char *detail)
 {
     const struct areg_txn *txn = machine->result.txn;
     const struct slice request = machine->transact->request;
     const bool may_look = request.bytes > 0 && !machine->is_canceled && machine->time.now_ns < machine->deadline_ns;
+    if (error == AREG_ESTALE && txn->state->has_met_hold && !has_tries(machine) && txn->job_count == 0 &&
+        machine_back_off(machine, after_yielding))
+        return;
     /* A lock of unknown outcome has no effect, and need not mean an outage: a compaction can cause it. */
     if (error == AREG_EUNAVAIL && machine->transact->has_unknown_write) {
         error = AREG_ESTALE;
@@ -619,6 +640,7 @@ static void try_begin(struct machine *machine)
         txn->state->timer_ms = last->state->timer_ms;
     }
     areg_txn_free(last);
+    txn->hold = starving_use_holds(machine);
     machine->result.txn = txn;
     machine->result.count = 0;
     machine->try_ns = machine->time.now_ns;
@@ -679,6 +701,7 @@ static void call_begin(struct machine *machine, struct areg_txn *txn)
         return;
     }
     machine->transact->has_txn = txn->is_busy = true;
+    machine->starving.hold = txn->hold;
     machine->deadline_ns = u64_min(machine->deadline_ns, txn->deadline_ns ? txn->deadline_ns : UINT64_MAX);
     txn->has_ended = kind == AREG_CALL_TXN_COMMIT;
     if (kind == AREG_CALL_TXN_COMMIT)

@@ -27,6 +27,7 @@ struct areg_txn {
     struct slice reply;      /* counted, in its stored form; empty: none was set */
     uint64_t deadline_ns;    /* of the AREG_CALL_TRANSACT that owns it; 0: the application commits it */
     uint32_t timeout_ms;     /* of the same call */
+    struct hold_use hold;    /* of the same call, for the reads of this try */
     bool is_busy;            /* a call uses it */
     bool has_ended;          /* its commit has begun, or its try is over */
     enum areg_error failure; /* AREG_ESTALE: a condition has failed; AREG_ECANCELED: a read was canceled */

@@ -154,9 +154,27 @@ static void after_change(struct machine *machine, const struct machine_outcome *
     write_next(machine, outcome->change == AREG_WRITE ? CLIENT_PUT : CLIENT_DEL);
 }
 
+/*
+ * If the lease has changed hands since the last look, the call has lost. Its hold then outlasts the sleep: the release
+ * passes it, and until then the other candidates could not write anyway.
+ */
+static void note_busy(struct machine *machine, uint64_t token)
+{
+    struct update_state *update = &machine->update;
+    const uint64_t now_ns = machine->time.now_ns;
+    if (token && update->busy_token && token != update->busy_token && starving_note_loss(machine, update->busy_ns)) {
+        starving_keep_holds(machine, ns_after(now_ns, machine->starving.hold.time_ms));
+        machine->poll_count = 0; /* Look again soon, since the others may be waiting. */
+    }
+    if (token != update->busy_token)
+        update->busy_ns = now_ns;
+    update->busy_token = token;
+}
+
 static void wait_for_change(const struct edit *edit)
 {
     struct machine *machine = edit->machine;
+    note_busy(machine, edit->busy_token);
     machine_detail(machine, machine->update.verdict, machine->update.verdict_detail);
     machine_wait_change(machine, machine->key, edit->tag, edit->left_ms, after_sleep);
 }

@@ -276,6 +276,18 @@ static void random_request_body(struct message_source *source, size_t payload_by
     }
 }
 
+static struct key_hold random_hold(struct message_source *source, enum message_kind kind)
+{
+    if (kind == MESSAGE_CLAIM)
+        return (struct key_hold){.id = random_number(source, UINT64_MAX), .passes = random_bool(source)};
+    if (kind != MESSAGE_GET_DATA)
+        return (struct key_hold){0};
+    return (struct key_hold){.id = random_number(source, UINT64_MAX) | 1,
+                             .age_ms = (uint32_t)random_number(source, UINT32_MAX),
+                             .time_ms = (uint32_t)random_number(source, UINT32_MAX),
+                             .has_others = random_bool(source)};
+}
+
 void random_request(struct message_source *source, enum message_kind kind, size_t payload_bytes_max,
                     struct request *request)
 {
@@ -294,6 +306,8 @@ void random_request(struct message_source *source, enum message_kind kind, size_
     if (kind == MESSAGE_FINALIZE && random_bool(source))
         request->finalize = (struct finalize){.names_run = true, .run = random_number(source, UINT64_MAX)};
     random_request_body(source, payload_bytes_max, request);
+    if (random_bool(source))
+        request->hold = random_hold(source, kind);
 }
 
 static void random_hello(struct message_source *source, struct hello_reply *hello)
@@ -612,6 +626,9 @@ void assert_request_equal(const struct request *actual, const struct request *ex
     assert_slice_equal(actual->payload, expected->payload);
     assert_int_equal(actual->knows_maps, expected->knows_maps);
     assert_true(actual->map_serial == expected->map_serial);
+    assert_true(actual->hold.id == expected->hold.id && actual->hold.passes == expected->hold.passes);
+    assert_true(actual->hold.age_ms == expected->hold.age_ms && actual->hold.time_ms == expected->hold.time_ms);
+    assert_int_equal(actual->hold.has_others, expected->hold.has_others);
     assert_request_body_equal(actual, expected);
 }
 

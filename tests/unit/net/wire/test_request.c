@@ -139,7 +139,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
     (void)state;
     static const char *const good[] = {
         "[1 0 0 0 #16 #0 - - t]",
-        "[1 0 0 0 #16 #0 - - t - 5 -7 ~ ! \"new\" [[]] {}]",
+        "[1 0 0 0 #16 #0 - - t - 5 #0 -7 ~ ! \"new\" [[]] {}]",
         "[1 0xffffffffffffffff 0xffffffff 0xffffffff #16 #0 - - f]",
         "[1 0 0 0 #16 #0 - - f #40]", /* with commit numbers */
         "[2 1 2 3 #16 #1 - - 0]",
@@ -148,7 +148,7 @@ static void what_is_right_is_accepted_also_with_unknown_trailing_fields(void **s
         "[3 1 2 3 #16 #1 - - 0 -]",
         "[3 1 2 3 #16 #1 - - 1 -]",
         "[3 1 2 3 #16 #1 - - 2 [0 1]]",
-        "[3 1 2 3 #16 #1 - - 2 [0 1 2 3] 4]",
+        "[3 1 2 3 #16 #1 - - 2 [0 1 2 3] 4 5 6 t 7]",
         "[4 1 2 3 #16 #1 - - [[1 0] 0 0 0 0]]",
         "[4 1 2 3 #16 #1 - 16777216 [[1 0] 0xffffffffffffffff 16777216 0xffffffff 2]]",
         "[4 1 2 3 #16 #1 - - [[1 0 5] 0 0 0 3 - [6]] f f 0xffffffff [7]]",

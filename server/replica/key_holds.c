@@ -1,0 +1,185 @@
+#include "server/replica/key_holds.h"
+
+#include "core/key.h"
+#include "core/map.h"
+#include "core/minmax.h"
+#include "core/time_units.h"
+
+#include <stdlib.h>
+
+/* A key has one of a few places. If other keys use them all, its reads pass without a hold. */
+enum { PLACE_COUNT = 4096, PROBE_COUNT = 16 };
+
+/* A call that waits keeps its place for the time of its hold, and for the pause before its next request. */
+#define PAUSE_NS_MAX (20 * MS)
+/* A key that owes more free time gets no hold. */
+#define DEBT_NS_MAX (500 * MS)
+
+/** A call that has a hold, or waits for one. */
+struct asker {
+    uint64_t id;       /* 0: there is none */
+    uint64_t age_ms;   /* at its last request, */
+    uint64_t asked_ns; /* which came at this time */
+    uint64_t end_ns;   /* of its hold, or of its wait */
+};
+
+struct held_key {
+    struct slice key; /* counted */
+    uint32_t shard;
+    struct asker holder;
+    struct asker next;  /* of the calls that wait, the one with the highest rank */
+    uint64_t w;         /* of the holder's last claim; 0: none */
+    uint64_t denied_ns; /* when the first claim was denied since the key was last free; 0: none was */
+    uint64_t free_ns;   /* until then, the key is to stay free */
+};
+
+void key_holds_fini(struct key_holds *holds)
+{
+    for (unsigned i = 0; holds->keys && i < PLACE_COUNT; i++)
+        slice_unref(&holds->keys[i].key);
+    free(holds->keys);
+}
+
+/* ---------------------------------------------------------------- the end of a hold */
+
+/* The key owes writers as much free time as they have waited for it. The rest of an earlier debt is still due. */
+static void end_hold(struct held_key *held, uint64_t end_ns)
+{
+    if (held->denied_ns)
+        held->free_ns = u64_max(held->free_ns, held->denied_ns) + 2 * (end_ns - held->denied_ns);
+    held->holder.id = held->w = held->denied_ns = 0;
+}
+
+static void end_if_over(struct held_key *held, uint64_t now_ns)
+{
+    const uint64_t limit_ns = held->denied_ns ? held->denied_ns + HOLD_MS_MAX * (uint64_t)MS : UINT64_MAX;
+    const uint64_t end_ns = u64_min(held->holder.end_ns, limit_ns);
+    if (held->holder.id && now_ns >= end_ns)
+        end_hold(held, end_ns);
+    if (now_ns >= held->next.end_ns)
+        held->next.id = 0;
+}
+
+/* ---------------------------------------------------------------- the table */
+
+static struct held_key *place_of(const struct key_holds *holds, uint64_t hash, unsigned probe)
+{
+    return &holds->keys[(hash / PLACE_COUNT + probe) % PLACE_COUNT];
+}
+
+static struct held_key *find(const struct key_holds *holds, uint64_t now_ns, const struct request *request)
+{
+    const uint64_t hash = key_hash(request->key);
+    for (unsigned i = 0; holds->keys && i < PROBE_COUNT; i++) {
+        struct held_key *held = place_of(holds, hash, i);
+        if (held->shard == request->shard && slice_equal(held->key, request->key)) {
+            end_if_over(held, now_ns);
+            return held;
+        }
+    }
+    return NULL;
+}
+
+/* NULL: there is no room. */
+static struct held_key *add(struct key_holds *holds, uint64_t now_ns, const struct request *request)
+{
+    if (!holds->keys)
+        holds->keys = calloc(PLACE_COUNT, sizeof *holds->keys);
+    const uint64_t hash = key_hash(request->key);
+    for (unsigned i = 0; holds->keys && i < PROBE_COUNT; i++) {
+        struct held_key *held = place_of(holds, hash, i);
+        end_if_over(held, now_ns);
+        if (held->holder.id || held->next.id || now_ns < held->free_ns)
+            continue;
+        slice_unref(&held->key);
+        *held = (struct held_key){.key = slice_copy(request->key), .shard = request->shard};
+        return held->key.owner ? held : NULL;
+    }
+    return NULL;
+}
+
+/* ---------------------------------------------------------------- requests */
+
+/* Only the first three bits of an age count, so that members mostly agree, although requests reach them at other times.
+ */
+static uint64_t rounded(uint64_t age_ms)
+{
+    const int shift = 64 - __builtin_clzll(age_ms | 4) - 3;
+    return age_ms >> shift << shift;
+}
+
+static bool outranks(const struct asker *asker, const struct asker *other)
+{
+    const uint64_t age_ms = rounded(asker->age_ms);
+    const uint64_t other_ms = rounded(other->age_ms + (asker->asked_ns - other->asked_ns) / MS);
+    return age_ms != other_ms ? age_ms > other_ms : asker->id > other->id;
+}
+
+static bool ask(struct key_holds *holds, uint64_t now_ns, const struct request *request)
+{
+    const struct key_hold *hold = &request->hold;
+    struct asker asker = {hold->id, hold->age_ms, now_ns, now_ns + u64_min(hold->time_ms, HOLD_MS_MAX) * MS};
+    struct held_key *held = find(holds, now_ns, request);
+    if (!held)
+        held = add(holds, now_ns, request);
+    if (!held)
+        return true;
+    holds->idle_ns = u64_max(holds->idle_ns, asker.end_ns + PAUSE_NS_MAX);
+    const bool is_next = !held->next.id || held->next.id == asker.id || outranks(&asker, &held->next);
+    /*
+     * A call with other holds blocks writers while it waits, and may be part of a deadlock. So it replaces a lower
+     * holder, and may put off the key's free time. Any other call waits for both.
+     */
+    const bool is_granted = held->holder.id
+                                ? held->holder.id == asker.id || (hold->has_others && outranks(&asker, &held->holder))
+                                : is_next && now_ns + (hold->has_others ? DEBT_NS_MAX : 0) >= held->free_ns;
+    if (is_granted) {
+        held->w = held->holder.id == asker.id ? held->w : 0;
+        held->holder = asker;
+        held->next.id = held->next.id == asker.id ? 0 : held->next.id;
+    } else if (is_next) {
+        asker.end_ns += PAUSE_NS_MAX;
+        held->next = asker;
+    }
+    return is_granted;
+}
+
+static bool claim(struct held_key *held, uint64_t now_ns, const struct request *request)
+{
+    if (held->next.id == request->hold.id) /* The other members have let it read. */
+        held->next.id = 0;
+    if (!held->holder.id)
+        return true;
+    if (request->hold.id == held->holder.id)
+        held->w = request->claim.ballot.w;
+    else if (!request->hold.passes && !held->denied_ns)
+        held->denied_ns = now_ns;
+    return request->hold.id == held->holder.id || request->hold.passes;
+}
+
+static void release(struct held_key *held, uint64_t now_ns, uint64_t id)
+{
+    if (held->holder.id == id)
+        end_hold(held, now_ns);
+    if (held->next.id == id)
+        held->next.id = 0;
+}
+
+bool key_holds_admit(struct key_holds *holds, uint64_t now_ns, const struct request *request)
+{
+    const bool is_about_hold = request->kind == MESSAGE_GET_DATA && request->hold.id != 0;
+    /* Every key may read the map, and must not delay the admins by that. */
+    if (is_about_hold && request->hold.time_ms > 0)
+        return request->shard == MAP_SHARD || ask(holds, now_ns, request);
+    if (now_ns >= holds->idle_ns ||
+        !(is_about_hold || request->kind == MESSAGE_CLAIM || request->kind == MESSAGE_PUT_DATA))
+        return true;
+    struct held_key *held = find(holds, now_ns, request);
+    if (held && request->kind == MESSAGE_CLAIM)
+        return claim(held, now_ns, request);
+    if (held && is_about_hold)
+        release(held, now_ns, request->hold.id);
+    else if (held && held->w && held->w == request->put_data.entry.tag.w)
+        release(held, now_ns, held->holder.id);
+    return true;
+}

@@ -1,0 +1,20 @@
+/*
+ * The holds that a host has granted (docs/internals/protocol.md, "Holds"). They only delay requests, so safety does not
+ * depend on them, and a host may forget them. Only the thread that receives requests uses the table.
+ */
+#ifndef SERVER_REPLICA_KEY_HOLDS_H
+#define SERVER_REPLICA_KEY_HOLDS_H
+
+#include "core/message.h"
+
+/** All zero: empty. */
+struct key_holds {
+    struct held_key *keys; /* NULL before the first hold */
+    uint64_t idle_ns;      /* from then on, no key is held */
+};
+
+void key_holds_fini(struct key_holds *holds);
+/** Take note of a permitted request of any kind, in the order of arrival. False: answer it with REPLY_HELD. */
+bool key_holds_admit(struct key_holds *holds, uint64_t now_ns, const struct request *request);
+
+#endif
