@@ -1,0 +1,137 @@
+/* The rules by which a host grants holds (docs/internals/protocol.md, "Holds"). */
+#include "core/map.h"
+#include "core/time_units.h"
+#include "server/replica/key_holds.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { RIVAL = 0, YOUNG = 9, OLD = 7 };
+
+struct host {
+    struct key_holds holds;
+    uint64_t now_ms;
+    uint32_t shard;
+    char key[16];
+};
+
+static bool admits(struct host *host, struct request request)
+{
+    request.shard = host->shard;
+    request.key = slice_borrow(host->key, strlen(host->key));
+    return key_holds_admit(&host->holds, SECOND + host->now_ms * MS, &request);
+}
+
+static struct key_hold hold_of(uint64_t id)
+{
+    return (struct key_hold){.id = id, .age_ms = id == OLD ? 100000 : 100, .time_ms = 100};
+}
+
+static bool reads(struct host *host, struct key_hold hold)
+{
+    return admits(host, (struct request){.kind = MESSAGE_GET_DATA, .hold = hold});
+}
+
+static bool claims(struct host *host, uint64_t id)
+{
+    return admits(host, (struct request){.kind = MESSAGE_CLAIM, .hold.id = id, .claim.ballot = {10, 100 + id}});
+}
+
+static bool puts_value(struct host *host, uint64_t id)
+{
+    return admits(host, (struct request){.kind = MESSAGE_PUT_DATA, .put_data.entry.tag = {10, 100 + id}});
+}
+
+static void a_hold_denies_only_other_claims_of_its_key_until_its_put(void **state)
+{
+    (void)state;
+    struct host host = {.key = "a"};
+    assert_true(reads(&host, hold_of(OLD)));
+    assert_true(reads(&host, (struct key_hold){0}) && puts_value(&host, RIVAL) && claims(&host, OLD));
+    assert_true(admits(&host, (struct request){.kind = MESSAGE_CLAIM, .hold.passes = true}));
+    assert_false(claims(&host, RIVAL));
+    host.shard = 1; /* perhaps of another pool */
+    assert_true(claims(&host, RIVAL));
+    host.shard = 0;
+    assert_true(puts_value(&host, OLD) && claims(&host, RIVAL));
+    key_holds_fini(&host.holds);
+}
+
+static void a_hold_ends_with_its_time_or_its_own_release(void **state)
+{
+    (void)state;
+    struct host host = {.key = "a"};
+    assert_true(reads(&host, hold_of(OLD)) && reads(&host, (struct key_hold){.id = YOUNG}));
+    assert_false(claims(&host, RIVAL));
+    assert_true(reads(&host, (struct key_hold){.id = OLD}) && claims(&host, RIVAL));
+    assert_true(reads(&host, hold_of(OLD)));
+    host.now_ms += hold_of(OLD).time_ms;
+    assert_true(claims(&host, RIVAL));
+    key_holds_fini(&host.holds);
+}
+
+static void the_older_call_is_next_and_replaces_a_holder_only_if_it_has_other_holds(void **state)
+{
+    (void)state;
+    struct host host = {.key = "a"};
+    struct key_hold wide = hold_of(OLD);
+    wide.has_others = true;
+    assert_true(reads(&host, hold_of(YOUNG)));
+    assert_false(reads(&host, hold_of(OLD)));
+    assert_true(reads(&host, (struct key_hold){.id = YOUNG}));
+    assert_false(reads(&host, hold_of(YOUNG)));
+    assert_true(reads(&host, (struct key_hold){.id = OLD}) && reads(&host, hold_of(YOUNG)) && reads(&host, wide));
+    assert_false(claims(&host, YOUNG));
+    key_holds_fini(&host.holds);
+}
+
+static void a_reader_that_asks_without_end_leaves_writers_half_of_the_time(void **state)
+{
+    (void)state;
+    enum { RUN_MS = 60000 };
+    struct host host = {.key = "a"};
+    unsigned denied_ms = 0;
+    unsigned wait_ms = 0;
+    for (; host.now_ms < RUN_MS; host.now_ms++) {
+        reads(&host, (struct key_hold){1 + host.now_ms, UINT32_MAX, UINT32_MAX, .has_others = true});
+        wait_ms = claims(&host, RIVAL) ? 0 : wait_ms + 1;
+        denied_ms += wait_ms > 0;
+        assert_true(wait_ms <= HOLD_MS_MAX);
+    }
+    assert_in_range(denied_ms, 1, RUN_MS / 2 + HOLD_MS_MAX);
+    key_holds_fini(&host.holds);
+}
+
+static void reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full(void **state)
+{
+    (void)state;
+    enum { KEY_COUNT = 10000 };
+    struct host host = {.key = "a", .shard = MAP_SHARD};
+    assert_true(reads(&host, hold_of(OLD)) && claims(&host, RIVAL));
+    host.shard = 0;
+    unsigned held_count = 0;
+    for (unsigned i = 0; i < KEY_COUNT; i++) {
+        snprintf(host.key, sizeof host.key, "%u", i);
+        assert_true(reads(&host, hold_of(OLD)));
+        held_count += !claims(&host, RIVAL);
+    }
+    assert_in_range(held_count, 1000, KEY_COUNT / 2);
+    key_holds_fini(&host.holds);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_hold_denies_only_other_claims_of_its_key_until_its_put),
+        cmocka_unit_test(a_hold_ends_with_its_time_or_its_own_release),
+        cmocka_unit_test(the_older_call_is_next_and_replaces_a_holder_only_if_it_has_other_holds),
+        cmocka_unit_test(a_reader_that_asks_without_end_leaves_writers_half_of_the_time),
+        cmocka_unit_test(reads_pass_without_a_hold_in_the_map_and_when_the_table_is_full),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
