@@ -230,7 +230,6 @@ static void random_request_body(struct message_source *source, size_t payload_by
         request->claim.ballot.z = 1 + random_number(source, TAG_Z_MAX - 2);
         request->claim.ballot.w = random_number(source, UINT64_MAX);
         request->claim.newest_max = random_tag(source);
-        request->claim.is_open = random_bool(source);
         request->claim.needed_bytes = (uint32_t)random_number(source, UINT32_MAX);
         break;
     case MESSAGE_TRANSFER:
@@ -306,6 +305,8 @@ void random_request(struct message_source *source, enum message_kind kind, size_
     if (kind == MESSAGE_FINALIZE && random_bool(source))
         request->finalize = (struct finalize){.names_run = true, .run = random_number(source, UINT64_MAX)};
     random_request_body(source, payload_bytes_max, request);
+    if (kind == MESSAGE_CLAIM)
+        request->claim.is_open = random_bool(source);
     if (random_bool(source))
         request->hold = random_hold(source, kind);
 }
