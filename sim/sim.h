@@ -126,6 +126,7 @@ struct sim_options {
     enum sim_call_use calls;
     enum sim_call_use watchers;     /* some clients watch keys (sim/subjects/watching.h), in any pool */
     enum sim_call_use transactions; /* with `has_ttls`, clients run transactions (sim/subjects/transactions.h) */
+    bool has_early_holds;           /* half of the calls ask for holds before they have lost a try */
     bool has_sessions;              /* clients have caches, and chains of sessions use them (sim/subjects/sessions.h) */
     bool has_disaster;     /* one fault beyond the fault model, and an admin who recovers from it; one shard, no map */
     bool has_map_disaster; /* the same for a run with a map, at its end */

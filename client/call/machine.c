@@ -430,6 +430,8 @@ enum areg_error machine_init(struct machine *machine, const struct areg_call_req
     if (init_error)
         return init_error;
     machine_restart_timeout(machine);
+    if (options->holds_at_once)
+        starving_note_loss(machine, time.now_ns - u64_min(time.now_ns, TRY_NS_USUAL_MAX));
     (kind->family->prepare ? kind->family->prepare : kind->begin)(machine);
     settle(machine);
     return AREG_OK;

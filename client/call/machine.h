@@ -92,8 +92,9 @@ struct value_cipher {
 struct machine_options {
     uint32_t timeout_ms; /* if the request has none */
     uint64_t random_seed;
-    bool uses_pool; /* client_use_pool() has named one */
-    bool may_watch; /* the driver knows MACHINE_CONSULT; otherwise waiting calls poll */
+    bool uses_pool;     /* client_use_pool() has named one */
+    bool may_watch;     /* the driver knows MACHINE_CONSULT; otherwise waiting calls poll */
+    bool holds_at_once; /* for the simulator, whose calls rarely starve: the first try asks for holds */
     struct list_options listing;
     struct log_sizes log;
     struct object_settings object;

@@ -20,6 +20,8 @@ enum {
 static bool is_starving(const struct machine *machine, uint64_t age_ns)
 {
     const uint64_t timeout_ns = machine->request.timeout_ms * (uint64_t)MS;
+    if (machine->options.holds_at_once)
+        return true;
     return age_ns >= AGE_NS_MIN &&
            (machine->starving.loss_count >= LOSS_COUNT_MIN || age_ns >= timeout_ns / TIMEOUT_SHARE);
 }

@@ -405,6 +405,7 @@ static bool begin_call(struct sim *sim, uint32_t client_index, unsigned used_ind
     struct machine_options options = {.timeout_ms = is_final ? AREG_FOREVER : TIMEOUT_MS,
                                       .may_watch = true,
                                       .random_seed = random_next(&sim->random)};
+    options.holds_at_once = sim->options.has_early_holds && random_below(&sim->random, 2);
     const bool reads_only = is_final || sim->clients[client_index].access.grant.role == ROLE_READ;
     if (!calls->used[used_index]->draw(sim, call, reads_only, &request, &options))
         return false;

@@ -7,6 +7,6 @@ endforeach()
 target_link_options(test_sim_quorums PRIVATE LINKER:--wrap=code_is_quorum)
 target_link_options(test_sim_decisions PRIVATE LINKER:--wrap=log_op_found,--wrap=log_op_result)
 foreach(name plant plant_reconfig decisions expiry calls floors restores roles watching transactions sessions
-        objects listings backups orders ceilings)
+        objects listings backups turns orders ceilings)
     target_sources(test_sim_${name} PRIVATE history/search.c plant_find.c)
 endforeach()

@@ -1,6 +1,8 @@
 /* A slow client gets its turn beside nonstop near rivals (docs/internals/protocol.md, "Holds"). */
 #include "calm.h"
 #include "client/call/coordination/transaction.h"
+#include "plant_find.h"
+#include "tests/unit/sim/history/search.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -312,6 +314,22 @@ static void contention_at_most_doubles_the_messages_of_a_transfer(void **state)
     assert_true(count_messages_of_a_transfer(32) <= 2 * count_messages_of_a_transfer(1));
 }
 
+static void calls_and_transactions_with_holds_are_right_under_random_faults(void **state)
+{
+    (void)state;
+    const struct sim_options options = {.seed = search_seed(),
+                                        .pool = SIM_POOL_DECIDED,
+                                        .is_transactional = true,
+                                        .has_ttls = true,
+                                        .roles = SIM_ROLES_ANY,
+                                        .calls = SIM_CALLS_ON,
+                                        .transactions = SIM_CALLS_ON,
+                                        .has_early_holds = true,
+                                        .client_count = 5,
+                                        .op_count = 100};
+    plant_assert_none_found(&options, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +338,7 @@ int main(void)
         cmocka_unit_test(a_commit_that_meets_a_hold_locks_again),
         cmocka_unit_test(one_commit_of_128_keys_succeeds_at_150_ms),
         cmocka_unit_test(contention_at_most_doubles_the_messages_of_a_transfer),
+        cmocka_unit_test(calls_and_transactions_with_holds_are_right_under_random_faults),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
