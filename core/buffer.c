@@ -117,16 +117,16 @@ static size_t padding_bytes(size_t bytes)
 
 struct buffer *buffer_create(size_t bytes)
 {
-    const size_t head_bytes = round_up(sizeof(struct buffer));
     if (bytes > SIZE_MAX / 2)
         return NULL;
     const size_t padded_bytes = bytes + padding_bytes(bytes);
     struct buffer *buffer = find_kept(padded_bytes);
     const size_t room_bytes = buffer ? buffer->room_bytes : round_up(padded_bytes);
-    if (!buffer)
-        buffer = aligned_alloc(BUFFER_ALIGNMENT, head_bytes + room_bytes);
+    if (!buffer) /* aligned_alloc() is several times slower, because it bypasses the thread's cache. */
+        buffer = malloc(sizeof *buffer + BUFFER_ALIGNMENT - 1 + room_bytes);
     if (!buffer)
         return NULL;
+    const size_t head_bytes = round_up((uintptr_t)(buffer + 1)) - (uintptr_t)buffer;
     *buffer = (struct buffer){.memory = (uint8_t *)buffer + head_bytes, .bytes = bytes, .room_bytes = room_bytes};
     memset(buffer->memory + bytes, 0, padding_bytes(bytes));
     atomic_init(&buffer->reference_count, 1);
@@ -181,11 +181,6 @@ struct slice slice_of(struct buffer *buffer, size_t offset, size_t bytes)
 {
     CHECK(offset <= buffer->bytes && bytes <= buffer->bytes - offset);
     return (struct slice){.at = buffer->memory + offset, .bytes = bytes, .owner = buffer};
-}
-
-struct slice slice_borrow(const void *at, size_t bytes)
-{
-    return (struct slice){.at = at, .bytes = bytes};
 }
 
 struct slice slice_ref(struct slice slice)

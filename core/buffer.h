@@ -40,7 +40,11 @@ size_t buffer_bytes(const struct buffer *buffer);
 /** A window on `buffer`; takes over no reference: use slice_ref() for that. */
 struct slice slice_of(struct buffer *buffer, size_t offset, size_t bytes);
 /** A borrowed slice. */
-struct slice slice_borrow(const void *at, size_t bytes);
+static inline struct slice slice_borrow(const void *at, size_t bytes)
+{
+    return (struct slice){.at = at, .bytes = bytes};
+}
+
 /** The same slice with one more reference to its owner, which must exist unless the slice is empty. */
 struct slice slice_ref(struct slice slice);
 /** Drop the slice's reference and empty it. */

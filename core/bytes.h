@@ -9,6 +9,7 @@
 #include "core/buffer.h"
 
 #include <stdbool.h>
+#include <string.h>
 
 struct bytes_writer {
     uint8_t *at;
@@ -23,21 +24,93 @@ struct bytes_reader {
     bool failed;
 };
 
-struct bytes_writer bytes_writer_on(void *at, size_t room_bytes);
-void bytes_put_u8(struct bytes_writer *writer, uint8_t value);
-void bytes_put_u16(struct bytes_writer *writer, uint16_t value);
-void bytes_put_u32(struct bytes_writer *writer, uint32_t value);
-void bytes_put_u64(struct bytes_writer *writer, uint64_t value);
+/** Convert between host byte order and little-endian. */
+static inline uint64_t bytes_little_endian(uint64_t value)
+{
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? value : __builtin_bswap64(value);
+}
+
+/* Inline, so that a constant size compiles to a comparison and a move: a store record has hundreds of fields. */
+
+static inline void bytes_put_little_endian(struct bytes_writer *writer, uint64_t value, size_t bytes)
+{
+    if (writer->failed || bytes > writer->room_bytes - writer->used_bytes) {
+        writer->failed = true;
+        return;
+    }
+    value = bytes_little_endian(value);
+    memcpy(writer->at + writer->used_bytes, &value, bytes);
+    writer->used_bytes += bytes;
+}
+
+static inline uint64_t bytes_get_little_endian(struct bytes_reader *reader, size_t bytes)
+{
+    if (reader->failed || reader->left_bytes < bytes) {
+        reader->failed = true;
+        return 0;
+    }
+    uint64_t value = 0;
+    memcpy(&value, reader->at, bytes);
+    reader->at += bytes;
+    reader->left_bytes -= bytes;
+    return bytes_little_endian(value);
+}
+
+static inline struct bytes_writer bytes_writer_on(void *at, size_t room_bytes)
+{
+    return (struct bytes_writer){.at = at, .room_bytes = room_bytes};
+}
+
+static inline void bytes_put_u8(struct bytes_writer *writer, uint8_t value)
+{
+    bytes_put_little_endian(writer, value, 1);
+}
+
+static inline void bytes_put_u16(struct bytes_writer *writer, uint16_t value)
+{
+    bytes_put_little_endian(writer, value, 2);
+}
+
+static inline void bytes_put_u32(struct bytes_writer *writer, uint32_t value)
+{
+    bytes_put_little_endian(writer, value, 4);
+}
+
+static inline void bytes_put_u64(struct bytes_writer *writer, uint64_t value)
+{
+    bytes_put_little_endian(writer, value, 8);
+}
+
 /** Exactly these bytes, without a length. */
 void bytes_put_raw(struct bytes_writer *writer, const void *at, size_t bytes);
 /** A 16-bit length and the bytes; more than 65,535 bytes fail. */
 void bytes_put_text(struct bytes_writer *writer, const void *at, size_t bytes);
 
-struct bytes_reader bytes_reader_on(const void *at, size_t left_bytes);
-uint8_t bytes_get_u8(struct bytes_reader *reader);
-uint16_t bytes_get_u16(struct bytes_reader *reader);
-uint32_t bytes_get_u32(struct bytes_reader *reader);
-uint64_t bytes_get_u64(struct bytes_reader *reader);
+static inline struct bytes_reader bytes_reader_on(const void *at, size_t left_bytes)
+{
+    return (struct bytes_reader){.at = at, .left_bytes = left_bytes};
+}
+
+static inline uint8_t bytes_get_u8(struct bytes_reader *reader)
+{
+    return (uint8_t)bytes_get_little_endian(reader, 1);
+}
+
+static inline uint16_t bytes_get_u16(struct bytes_reader *reader)
+{
+    return (uint16_t)bytes_get_little_endian(reader, 2);
+}
+
+static inline uint32_t bytes_get_u32(struct bytes_reader *reader)
+{
+    return (uint32_t)bytes_get_little_endian(reader, 4);
+}
+
+static inline uint64_t bytes_get_u64(struct bytes_reader *reader)
+{
+    return bytes_get_little_endian(reader, 8);
+}
+
 /** Exactly `bytes` bytes into `to`; zeroes after a failure. */
 void bytes_get_raw(struct bytes_reader *reader, void *to, size_t bytes);
 /** Borrowed from the reader's memory; empty after a failure. */

@@ -28,14 +28,17 @@ static bool has_valid_end(struct slice lineage)
            tag_compare(attributes.visible_tag, lineage_version(lineage, TAG_ZERO)) < 0;
 }
 
-/* Zero beyond the end. */
-static struct tag tag_at(struct slice lineage, size_t index)
+static inline struct tag read_tag(struct slice lineage, size_t index)
 {
-    if (index >= tag_count(lineage))
-        return TAG_ZERO;
     struct bytes_reader reader = bytes_reader_on(lineage.at + index * LINEAGE_TAG_BYTES, LINEAGE_TAG_BYTES);
     const uint64_t z = bytes_get_u64(&reader);
     return (struct tag){z, bytes_get_u64(&reader)};
+}
+
+/* Zero beyond the end. */
+static struct tag tag_at(struct slice lineage, size_t index)
+{
+    return index < tag_count(lineage) ? read_tag(lineage, index) : TAG_ZERO;
 }
 
 static void append(struct lineage *lineage, struct tag tag)
@@ -51,11 +54,12 @@ bool lineage_is_valid(struct slice lineage, struct tag tag)
 {
     if (lineage.bytes == 0)
         return true;
-    if (tag_count(lineage) <= FIRST_VERSION || tag_count(lineage) > LINEAGE_TAG_COUNT_MAX || !has_valid_end(lineage))
+    const size_t count = tag_count(lineage);
+    if (count <= FIRST_VERSION || count > LINEAGE_TAG_COUNT_MAX || !has_valid_end(lineage))
         return false;
-    struct tag last = tag_at(lineage, HORIZON);
-    for (size_t i = FIRST_VERSION; i < tag_count(lineage); i++) {
-        const struct tag version = tag_at(lineage, i);
+    struct tag last = read_tag(lineage, HORIZON);
+    for (size_t i = FIRST_VERSION; i < count; i++) {
+        const struct tag version = read_tag(lineage, i);
         if (tag_compare(version, last) <= 0)
             return false;
         last = version;

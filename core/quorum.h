@@ -4,6 +4,9 @@
 #ifndef CORE_QUORUM_H
 #define CORE_QUORUM_H
 
+#include "core/check.h"
+#include "core/limits.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -12,15 +15,50 @@ struct voters {
     uint32_t bits;
 };
 
-void voters_add(struct voters *voters, unsigned member_index);
-void voters_remove(struct voters *voters, unsigned member_index);
-bool voters_has(struct voters voters, unsigned member_index);
-unsigned voters_count(struct voters voters);
+static inline void voters_add(struct voters *voters, unsigned member_index)
+{
+    CHECK(member_index < MEMBER_COUNT_MAX);
+    voters->bits |= UINT32_C(1) << member_index;
+}
+
+static inline void voters_remove(struct voters *voters, unsigned member_index)
+{
+    CHECK(member_index < MEMBER_COUNT_MAX);
+    voters->bits &= ~(UINT32_C(1) << member_index);
+}
+
+static inline bool voters_has(struct voters voters, unsigned member_index)
+{
+    CHECK(member_index < MEMBER_COUNT_MAX);
+    return (voters.bits >> member_index) & 1u;
+}
+
+static inline unsigned voters_count(struct voters voters)
+{
+    return (unsigned)__builtin_popcount(voters.bits);
+}
+
 /** The first `count` members. */
-struct voters voters_all(unsigned count);
-struct voters voters_minus(struct voters a, struct voters b);
-struct voters voters_union(struct voters a, struct voters b);
-struct voters voters_common(struct voters a, struct voters b);
+static inline struct voters voters_all(unsigned count)
+{
+    CHECK(count <= MEMBER_COUNT_MAX);
+    return (struct voters){count == 32 ? UINT32_MAX : (UINT32_C(1) << count) - 1};
+}
+
+static inline struct voters voters_minus(struct voters a, struct voters b)
+{
+    return (struct voters){a.bits & ~b.bits};
+}
+
+static inline struct voters voters_union(struct voters a, struct voters b)
+{
+    return (struct voters){a.bits | b.bits};
+}
+
+static inline struct voters voters_common(struct voters a, struct voters b)
+{
+    return (struct voters){a.bits & b.bits};
+}
 
 /** floor(n/2) + 1: any two share a member. For `next`, consensus and ABD. */
 unsigned quorum_majority(unsigned n);

@@ -2,28 +2,6 @@
 
 #include "core/check.h"
 
-int tag_compare(struct tag a, struct tag b)
-{
-    if (a.z != b.z)
-        return a.z < b.z ? -1 : 1;
-    return (a.w > b.w) - (a.w < b.w);
-}
-
-bool tag_equal(struct tag a, struct tag b)
-{
-    return a.z == b.z && a.w == b.w;
-}
-
-bool tag_is_zero(struct tag tag)
-{
-    return tag.z == 0 && tag.w == 0;
-}
-
-struct tag tag_max(struct tag a, struct tag b)
-{
-    return tag_compare(a, b) >= 0 ? a : b;
-}
-
 struct tag tag_before(struct tag tag)
 {
     return (struct tag){tag.z - (tag.w == 0), tag.w - 1};

@@ -20,10 +20,28 @@ struct tag {
 #define TAG_Z_MAX (UINT64_C(1) << 62)
 #define TAG_ABOVE_ALL ((struct tag){UINT64_MAX, UINT64_MAX})
 
-int tag_compare(struct tag a, struct tag b);
-bool tag_equal(struct tag a, struct tag b);
-bool tag_is_zero(struct tag tag);
-struct tag tag_max(struct tag a, struct tag b);
+static inline int tag_compare(struct tag a, struct tag b)
+{
+    if (a.z != b.z)
+        return a.z < b.z ? -1 : 1;
+    return (a.w > b.w) - (a.w < b.w);
+}
+
+static inline bool tag_equal(struct tag a, struct tag b)
+{
+    return a.z == b.z && a.w == b.w;
+}
+
+static inline bool tag_is_zero(struct tag tag)
+{
+    return tag.z == 0 && tag.w == 0;
+}
+
+static inline struct tag tag_max(struct tag a, struct tag b)
+{
+    return tag_compare(a, b) >= 0 ? a : b;
+}
+
 /** The largest tag below this one, which must not be zero. */
 struct tag tag_before(struct tag tag);
 

@@ -1,7 +1,7 @@
 #include "server/replica/sweep.h"
 
+#include "codec/checksum.h"
 #include "core/check.h"
-#include "core/key.h"
 #include "core/limits.h"
 
 #include <stdlib.h>
@@ -18,7 +18,7 @@ static struct sweep_item *item_at(const struct sweep_queue *queue, uint32_t posi
 
 static uint32_t *head_of(const struct sweep_queue *queue, uint32_t slot, struct slice key)
 {
-    return &queue->heads[(key_hash(key) + slot) % SWEEP_PENDING_MAX];
+    return &queue->heads[(checksum_value(key) + slot) % SWEEP_PENDING_MAX];
 }
 
 bool sweep_init(struct sweep_queue *queue)

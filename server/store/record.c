@@ -172,7 +172,7 @@ size_t register_head_encode(struct slice key, const struct stored_register *from
 
 /* ---------------------------------------------------------------- decoding a register */
 
-/* A start decodes every record. So these are inline, unlike the functions of core/bytes.h. */
+/* A start decodes every record. So these are inline, and do not stop at an earlier failure as core/bytes.h does. */
 
 static inline struct slice slice_get(struct bytes_reader *reader, uint64_t bytes)
 {

@@ -1,5 +1,5 @@
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 areg_unit_tests(LIBRARIES areg_codec PkgConfig::XXHASH)
-# The test's own aligned_alloc() fails when it is told to.
-target_link_options(test_codec_codec PRIVATE -Wl,--wrap=aligned_alloc)
+# The test's own malloc() fails when it is told to.
+target_link_options(test_codec_codec PRIVATE -Wl,--wrap=malloc)

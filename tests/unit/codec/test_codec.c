@@ -535,20 +535,20 @@ static void a_fragment_is_rebuilt_without_a_look_at_its_damaged_self(void **stat
 
 /* ---------------------------------------------------------------- without memory */
 
-/* How many allocations of buffers succeed before one fails; negative: all do. The linker's --wrap leaves no other way
+/* How many allocations succeed before one fails; negative: all do. The linker's --wrap leaves no other way
  * to pass it. */
 static int allocations_left = -1;
 
-void *__real_aligned_alloc(size_t alignment, size_t bytes);
-void *__wrap_aligned_alloc(size_t alignment, size_t bytes);
+void *__real_malloc(size_t bytes);
+void *__wrap_malloc(size_t bytes);
 
-void *__wrap_aligned_alloc(size_t alignment, size_t bytes)
+void *__wrap_malloc(size_t bytes)
 {
     if (allocations_left == 0)
         return NULL;
     if (allocations_left > 0)
         allocations_left--;
-    return __real_aligned_alloc(alignment, bytes);
+    return __real_malloc(bytes);
 }
 
 static void without_memory_nothing_is_left_to_drop(void **state)

@@ -4,4 +4,4 @@ foreach(test field request reply packet line seal)
     target_sources(test_net_wire_${test} PRIVATE messages.c notation.c)
 endforeach()
 # So that the test decides which allocation of a buffer fails.
-target_link_options(test_net_wire_packet PRIVATE LINKER:--wrap=aligned_alloc)
+target_link_options(test_net_wire_packet PRIVATE LINKER:--wrap=malloc)

@@ -27,18 +27,18 @@ struct fixture {
     uint8_t room[ROOM_BYTES];
 };
 
-/* Allocations of buffers until one fails; less than 0: none fails. (The linker puts this in the place of the C
+/* Allocations until one fails; less than 0: none fails. (The linker puts this in the place of the C
  * library's function: see CMakeLists.txt.) */
 static int allocations_left = -1;
 
-void *__real_aligned_alloc(size_t alignment, size_t bytes);
-void *__wrap_aligned_alloc(size_t alignment, size_t bytes);
-void *__wrap_aligned_alloc(size_t alignment, size_t bytes)
+void *__real_malloc(size_t bytes);
+void *__wrap_malloc(size_t bytes);
+void *__wrap_malloc(size_t bytes)
 {
     if (allocations_left == 0)
         return NULL;
     allocations_left -= allocations_left > 0;
-    return __real_aligned_alloc(alignment, bytes);
+    return __real_malloc(bytes);
 }
 
 static size_t random_count(struct fixture *fixture, size_t max)
