@@ -26,6 +26,7 @@ prepare() {
 start_servers() {
     local pid flags
     read -ra flags <<<"${UP:-}"
+    [[ ! -d $data/cluster ]] || flags=() # A cluster that was kept has its settings.
     "$prefix/bin/areg-lab" up -q -n "$host_count" --code "$CODE" --sync "$SYNC" --timeout 300s "${flags[@]}" \
         --dir "$data/cluster" >"$run/seeds"
     for pid in $("$prefix/bin/areg-lab" host --dir "$data/cluster" | awk '$2 == "up" { print $3 }'); do

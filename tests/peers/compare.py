@@ -60,7 +60,7 @@ def make_parser() -> argparse.ArgumentParser:
     add("--prefix", type=Path, metavar="DIR", help="the build directory to measure (default: build build/release)")
     add("--release", metavar="REVISION|DIR", help="release 0.1.0, for the case replace")
     add("--long", type=float, default=600, metavar="S", help="seconds of the case bytes (default: 600)")
-    add("--keys", type=int, default=10**6, metavar="N", help="of the cases with many keys (default: 1000000)")
+    add("--keys", type=int, default=10**6, metavar="N", help="of cases with many keys (default: 1000000)")
     add("--registers", type=int, default=10**7, metavar="N", help="of the case host (default: 10000000)")
     loads, peers = list(stores.S3_LOADS), list(stores.S3_PEERS)
     add("--s3-sizes", nargs="+", choices=loads, default=loads, help="of the case s3 (default: all)")
@@ -73,7 +73,8 @@ def lacking_cases(options: argparse.Namespace) -> dict[str, str]:
     """The cases that cannot run, with what each one needs."""
     lacking = {} if options.release else {"replace": "--release"}
     if not shutil.which("etcd"):
-        lacking |= dict.fromkeys(("small", "mib", "keys", "headline", "million"), "the packages etcd-server and etcd-client")
+        with_etcd = ("small", "mib", "keys", "headline", "million")
+        lacking |= dict.fromkeys(with_etcd, "the packages etcd-server and etcd-client")
     if missing := [stores.S3_PEERS[peer] for peer in options.s3_peers if not shutil.which(stores.S3_PEERS[peer])]:
         lacking["s3"] = f"{' and '.join(missing)} in PATH; see {HERE / 'README.md'}"
     return lacking
