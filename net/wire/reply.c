@@ -6,6 +6,8 @@
 #include "net/wire/entry.h"
 #include "net/wire/seal.h"
 
+#include <string.h>
+
 enum { REPLY_HEAD_FIELD_COUNT = 7, DATA_FIELD_COUNT = 4 };
 
 /* ---------------------------------------------------------------- checks, and the bodies without a list */
@@ -461,9 +463,23 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_bool(writer, true);
 }
 
+#define FITS_HELLO(body) (sizeof(struct body) <= sizeof(struct hello_reply))
+_Static_assert(FITS_HELLO(consensus_reply) && FITS_HELLO(transfer_progress) && FITS_HELLO(settle_reply) &&
+                   FITS_HELLO(watch_reply),
+               "clear_without_entries() clears these");
+
+/* The entries take 4 KiB, and few of them are used. */
+static void clear_without_entries(struct reply *reply)
+{
+    memset(reply, 0, offsetof(struct reply, hello) + sizeof reply->hello);
+    reply->data.has_fragment = false;
+    reply->data.fragment_tag = TAG_ZERO;
+    reply->payload = (struct slice){0};
+}
+
 void reply_get(struct field_reader *reader, struct reply *reply, struct payload_seal *payload_seal)
 {
-    *reply = (struct reply){0};
+    clear_without_entries(reply);
     *payload_seal = (struct payload_seal){0};
     field_open_array(reader, "a reply is not an array");
     const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is not a number");
