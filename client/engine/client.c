@@ -194,6 +194,7 @@ static void reset_outcome(struct operation *operation, const struct client_op *o
     outcome->value_bytes = 0;
     outcome->piece_count = 0;
     outcome->rounds = 0;
+    outcome->round_ns_min = 0;
     outcome->configuration = 0;
     outcome->wrote_back = false;
     outcome->denial = DENIAL_NONE;

@@ -210,7 +210,11 @@ static void pause_before(struct client *client, struct operation *operation, enu
     const uint64_t round_ns = u64_min(decision->round_ns, ROUND_NS_USUAL_MAX + peer_hedge_ns(client));
     const struct backoff backoff = {.first_ns = 2 * round_ns, .max_ns = PAUSE_ROUND_COUNT_MAX * round_ns};
     const uint64_t spread_ns = u64_min(backoff_ns(backoff, decision->pause_count), left_ns / 8);
-    const uint64_t patience_ns = has_rival(decision) ? u64_min(patience_ns_of(decision->promised.z), left_ns / 2) : 0;
+    const bool is_awaited = has_rival(decision) && !tag_equal(decision->promised, decision->outwaited);
+    const uint64_t asked_ns = is_awaited ? patience_ns_of(decision->promised.z) : 0;
+    const uint64_t patience_ns = u64_min(asked_ns, left_ns / 2);
+    if (patience_ns == asked_ns && is_awaited)
+        decision->outwaited = decision->promised;
     operation->again_ns = now_ns + 1 + round_ns + patience_ns + random_below(&client->random, 1 + spread_ns);
     decision->pause_count++;
     decision->step = step;
@@ -418,9 +422,12 @@ static void complete_found(struct client *client, struct operation *operation, u
         return;
     }
     decision->wants_value = true;
+    /* If only a bound forbids the put, there is no writer to wait for. */
+    const bool is_below_bound =
+        tag_is_floor(decision->promised) && tag_compare(decision->promised, found_tag(operation)) > 0;
     if (decision->is_inherited && !can_put_found(operation))
         inherit(client, operation, now_ns);
-    else if (holds_claim(operation) || (decision->step == DECISION_INHERIT && !has_rival(decision)))
+    else if (holds_claim(operation) || is_below_bound || (decision->step == DECISION_INHERIT && !has_rival(decision)))
         claim(client, operation, now_ns);
     else if (can_help)
         look(client, operation, now_ns);

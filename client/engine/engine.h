@@ -207,6 +207,7 @@ struct decision {
     enum decision_step step;  /* during a pause: the next step */
     struct tag ballot;        /* of the last claim */
     struct tag promised;      /* the largest promise that the last get-data has shown */
+    struct tag outwaited;     /* a promise whose put has had all the time that its ballot asks for */
     struct tag newest;        /* the largest tag of an entry that was seen */
     struct tag dead_min;      /* after a granted claim: the tag that follows the one it has found */
     struct tag version_floor; /* of a rescue: a value with a smaller version gets a new one */
