@@ -203,7 +203,9 @@ static void take_orders(struct sim *sim, const struct sim_call *call)
 
 static void check(struct sim *sim, struct sim_call *call)
 {
-    struct clerk *clerk = &((struct orders *)call->state)->clerks[call->client_index];
+    struct orders *orders = call->state;
+    CHECK(orders != NULL);
+    struct clerk *clerk = &orders->clerks[call->client_index];
     const struct areg_call *result = &call->machine.result;
     const enum areg_call_kind kind = call->machine.request.kind;
     if (kind == AREG_CALL_LIST) {

@@ -11,6 +11,7 @@ modes=(
     "--transactional"
     "--transactional --map --nemesis all"
     "--transactions --nemesis all"
+    "--transactions --calls"
     "--objects"
     "--objects --nemesis all"
     "--backups --ops 60"

@@ -44,7 +44,7 @@ static void a_run_commits_reads_lists_and_collects_and_can_be_repeated(void **st
     struct sim_options options = busy_options(SIM_OBJECTS_ALL);
     struct sim_report first;
     struct sim_report second;
-    options.seed = 1;
+    options.seed = 8;
     sim_run(&options, &first);
     sim_run(&options, &second);
     assert_int_equal(first.trace_digest, second.trace_digest);
