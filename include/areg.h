@@ -291,9 +291,9 @@ struct areg_request {
  *           PUT, DEL: AREG_OK, AREG_EMAYBE, AREG_EFULL, and the same errors except AREG_ENOTFOUND and AREG_ECORRUPT;
  *           with `base` also AREG_ESTALE and AREG_ECORRUPT.
  * Cost      GET: one round of messages and one value received, two rounds when hosts disagree. PUT: two
- *           rounds, n/k values sent. DEL, STAT: no value. Outside plain pools, hosts flush in both rounds of a write,
- *           and a third round is needed if the handle has not seen the register's latest tag. Concurrent writers
- *           of one register take turns there, which costs further rounds.
+ *           rounds, n/k values sent. DEL, STAT: no value. Outside plain pools, concurrent writers of one register
+ *           take turns, which costs further rounds. In a decided pool, hosts flush in both rounds of a write, and a
+ *           third round is needed if the handle has not seen the register's latest tag.
  */
 AREG_API enum areg_error areg_submit(struct areg_client *client, const struct areg_request *requests, size_t count,
                                      uint64_t *ids) AREG_MUST_USE;

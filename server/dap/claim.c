@@ -22,26 +22,33 @@ static bool is_closed(const struct reply *reply)
 /** What a register shows. */
 struct standing {
     struct tag promised;
-    struct tag newest; /* of its entries */
+    const struct entry *newest; /* NULL: it has no entry */
 };
+
+static bool is_intent(const struct entry *entry)
+{
+    return entry && lineage_attributes(entry->lineage).intent.timer_ms > 0;
+}
 
 static struct tag choose(const struct claim *claim, struct standing now)
 {
     const bool is_low = tag_compare(claim->ballot, now.promised) <= 0;
-    if (tag_compare(now.newest, claim->newest_max) > 0 || (is_low && !claim->is_open))
+    const struct tag newest = now.newest ? now.newest->tag : TAG_ZERO;
+    if (tag_compare(newest, claim->newest_max) > 0 || (is_low && !claim->is_open))
         return TAG_ZERO;
     if (!is_low && !(claim->is_open && PLANTED(PLANT_OPEN_BELOW_FLOOR)))
         return claim->ballot;
-    /* A repeated request gets the same answer, and a slow put is not overtaken. */
+    /* A repeated request gets the same answer, and neither a slow put nor a follow-up put is overtaken. */
     const bool is_repeated = now.promised.w - claim->ballot.w <= FOLLOW_UP_COUNT;
-    const bool has_rival = !tag_is_floor(now.promised) && tag_compare(now.promised, now.newest) > 0;
+    const bool has_rival =
+        !tag_is_floor(now.promised) && (tag_compare(now.promised, newest) > 0 || is_intent(now.newest));
     const uint64_t z = (now.promised.z / BALLOT_STEP_Z + 1) * BALLOT_STEP_Z;
     return is_repeated || has_rival || z >= TAG_Z_MAX ? TAG_ZERO : (struct tag){z, claim->ballot.w};
 }
 
 struct tag claim_choose(const struct claim *claim, const struct data_reply *shown)
 {
-    const struct tag newest = shown->entry_count > 0 ? shown->entries[shown->entry_count - 1].tag : TAG_ZERO;
+    const struct entry *newest = shown->entry_count > 0 ? &shown->entries[shown->entry_count - 1] : NULL;
     return choose(claim, (struct standing){shown->promised, newest});
 }
 
@@ -58,7 +65,8 @@ enum areg_error claim_promise(const struct seat *seat, const struct request *req
     const enum areg_error error = store_register_get(seat->txn, seat->slot, request->key, &held);
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
-    const struct tag chosen = choose(claim, (struct standing){claim_promised(seat, &held), newest_listed(&held)});
+    const struct entry *newest = held.entry_count > 0 ? &held.entries[held.entry_count - 1].entry : NULL;
+    const struct tag chosen = choose(claim, (struct standing){claim_promised(seat, &held), newest});
     if (is_closed(reply) || tag_is_zero(chosen))
         return AREG_OK;
     /* Clients add one byte to the size of the fragment, so that an empty value is checked, too. */

@@ -14,10 +14,13 @@
 
 /* The busiest key needs a flush for about every 400th promise, and a crash lifts tags by this much. */
 #define STEP_Z UINT64_C(10000)
-/* A ballot that is further above the ceiling does not raise it, so that one key cannot raise the tokens of all. */
-#define REACH_Z (UINT64_C(1) << 36)
-/* The ceiling follows so many keys beyond its reach nevertheless, as after an import. */
-enum { FAR_COUNT_MIN = 16 };
+/*
+ * The ceiling follows any ballot up to the first distance above the floor. A forced rescue and an import leap further,
+ * so their tokens rise even if they know no ceiling. Beyond that it follows only steps that writers take, so that a
+ * wrong base on one key cannot raise the tokens of all.
+ */
+#define LEAP_Z_MAX (UINT64_C(1) << 35)
+#define RISE_Z_MAX (UINT64_C(1) << 20)
 /* Tokens must stay exact in JSON. */
 #define CEILING_Z_MAX (UINT64_C(1) << 52)
 
@@ -151,28 +154,15 @@ static bool all_know_the_rules(const struct replica *replica, const struct membe
 
 /* ---------------------------------------------------------------- raising */
 
-/* The ballot that the ceiling should follow after this one, which is out of reach; 0: none. */
-static uint64_t note_far(struct ceiling *ceiling, const struct promise *promise)
-{
-    ceiling->far_z = ceiling->far_keys ? u64_min(ceiling->far_z, promise->ballot.z) : promise->ballot.z;
-    ceiling->far_keys |= UINT64_C(1) << checksum_value(promise->key) % 64;
-    if (__builtin_popcountll(ceiling->far_keys) < FAR_COUNT_MIN)
-        return 0;
-    ceiling->far_keys = 0;
-    return ceiling->far_z;
-}
-
 enum areg_error ceilings_follow(struct replica *replica, struct store_txn *txn, const struct promise *promise)
 {
     struct membership *membership = memberships_from(&replica->memberships, promise->slot);
     struct ceiling *ceiling = &membership->ceiling;
     ceiling->is_allowed = ceiling->is_allowed || all_know_the_rules(replica, membership);
-    if (!ceiling->is_allowed || promise->ballot.z + STEP_Z > CEILING_Z_MAX)
-        return AREG_OK;
-    const uint64_t present_z = u64_max(atomic_load(&ceiling->z), ceiling->raised_z);
-    const uint64_t level_z = u64_max(u64_max(present_z, membership->config.floor_z), atomic_load(&ceiling->bound_z));
-    const uint64_t z = promise->ballot.z <= level_z + REACH_Z ? promise->ballot.z : note_far(ceiling, promise);
-    if (z == 0 || z < present_z)
+    const uint64_t z = promise->ballot.z;
+    const uint64_t reach_z =
+        u64_max(membership->config.floor_z + LEAP_Z_MAX, ceilings_shown_z(membership) + RISE_Z_MAX);
+    if (!ceiling->is_allowed || z < ceiling->raised_z || z > reach_z || z + STEP_Z > CEILING_Z_MAX)
         return AREG_OK;
     /* Its last digit would ask clients to wait, as for a slow rival. */
     const uint64_t raised_z = z - z % BALLOT_STEP_Z + STEP_Z;

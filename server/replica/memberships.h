@@ -29,8 +29,6 @@ struct ceiling {
     /* Used only by the writer thread. */
     bool is_allowed;   /* all members know the rules */
     uint64_t raised_z; /* by the open transaction; 0: it is not */
-    uint64_t far_keys; /* a bit for the hash of each key whose ballot was out of reach */
-    uint64_t far_z;    /* the smallest of those ballots */
 };
 
 struct membership {

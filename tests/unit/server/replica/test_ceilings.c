@@ -4,7 +4,6 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -188,19 +187,16 @@ static void a_member_adopts_the_bound_of_another(void **state)
     test_host_close(&other);
 }
 
-static void the_ceiling_follows_many_keys_far_above_it_but_not_one(void **state)
+static void the_ceiling_follows_leaps_only_near_the_floor_and_small_steps_everywhere(void **state)
 {
     (void)state;
-    const uint64_t far_z = UINT64_C(10) << 40;
-    for (uint64_t i = 0; i < 100; i++)
-        answer(claim_of("k", tag_of(far_z + 10 * i)));
-    assert_int_equal(shown_ceiling_z(), 10 + STEP_Z);
-    for (unsigned i = 0; i < 40; i++) {
-        char key[16];
-        snprintf(key, sizeof key, "imported%u", i);
-        answer(claim_of(key, tag_of(far_z)));
-    }
-    assert_int_equal(shown_ceiling_z(), far_z + STEP_Z);
+    const uint64_t near_z = (UINT64_C(1) << 35) / 10 * 10;
+    for (uint64_t i = 1; i <= 100; i++)
+        answer(claim_of("wrong", tag_of(i * near_z)));
+    assert_false(reply.needs_no_flush);
+    assert_int_equal(shown_ceiling_z(), near_z + STEP_Z);
+    answer(claim_of("busy", tag_of(near_z + 2 * STEP_Z)));
+    assert_int_equal(shown_ceiling_z(), near_z + 3 * STEP_Z);
 }
 
 static void a_full_host_leaves_the_claim_of_a_put_to_the_writer(void **state)
@@ -238,6 +234,20 @@ static void an_open_claim_passes_a_bound_but_not_the_promise_to_another_write(vo
     assert_true(tag_equal(answer_open("k", (struct tag){30, OWN_W}), (struct tag){510, OTHER_W}));
 }
 
+static void an_open_claim_overtakes_no_follow_up_put_of_a_transaction(void **state)
+{
+    (void)state;
+    struct lineage lineage;
+    const struct tag lock = {50, OTHER_W};
+    struct request put = put_of_tag("k", lock);
+    lineage_init_child(&lineage, (struct slice){0}, lock);
+    lineage_add_attributes(&lineage, &(struct attributes){.has_visible_tag = true, .intent.timer_ms = 1000});
+    put.put_data.entry.lineage = lineage_slice(&lineage);
+    assert_int_equal(write_one(&host, put), REPLY_OK);
+    assert_true(tag_equal(answer_open("k", (struct tag){20, OWN_W}), lock));
+    assert_int_equal(write_one(&host, put_of_tag("k", (struct tag){50, OTHER_W + 1})), REPLY_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_with_ceiling, close_host)
 
 int main(void)
@@ -249,10 +259,11 @@ int main(void)
         TEST(a_claim_passes_no_put_that_is_queued_or_missing_from_its_snapshot),
         TEST(a_crash_lifts_all_keys_to_the_ceiling_and_clean_stops_lift_none),
         TEST(a_member_adopts_the_bound_of_another),
-        TEST(the_ceiling_follows_many_keys_far_above_it_but_not_one),
+        TEST(the_ceiling_follows_leaps_only_near_the_floor_and_small_steps_everywhere),
         TEST(a_full_host_leaves_the_claim_of_a_put_to_the_writer),
         TEST(an_open_claim_gets_its_ballot_or_the_next_one_and_then_the_same_answer),
         TEST(an_open_claim_passes_a_bound_but_not_the_promise_to_another_write),
+        TEST(an_open_claim_overtakes_no_follow_up_put_of_a_transaction),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
