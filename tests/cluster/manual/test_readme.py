@@ -185,6 +185,8 @@ class Readme(unittest.TestCase):
                 servers.append(self.start_server(line.removesuffix(" &")))
             elif line.startswith(("export ", ". ")):
                 variables.append(line)
+            elif line.startswith("areg-reconfig status"):  # A host that is ready may still wait for a slow member.
+                harness.wait_until(lambda: self.run_script([*variables, line]).returncode == 0, 60, "a healthy cluster")
             else:
                 self.must_run([*variables, line])
         return variables, servers

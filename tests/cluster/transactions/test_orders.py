@@ -252,7 +252,8 @@ class Kills(unittest.TestCase):
         command = [sys.executable, "-Bc", code, self.cluster.seeds, str(next(self.numbers))]
         variables = harness.environment() | dict(variable.split("=", 1) for variable in PYTHON_VARIABLES)
         with open(self.cluster.dir / output, "ab") as file:
-            process = self.enterContext(subprocess.Popen(command, stdout=file, env=variables))
+            process = subprocess.Popen(command, stdout=file, env=variables, preexec_fn=harness._end_with_parent)
+        self.enterContext(process)
         self.addCleanup(process.kill)
         return process
 

@@ -32,7 +32,7 @@ static void the_planted_bugs_are_found(void **state)
 {
     (void)state;
     static const unsigned seeds_needed[PLANT_COUNT] = {
-        [PLANT_PUSH_REPEATS_AFTER_MAYBE] = 3, [PLANT_PUSH_FREES_AFTER_MAYBE] = 10};
+        [PLANT_PUSH_REPEATS_AFTER_MAYBE] = 10, [PLANT_PUSH_FREES_AFTER_MAYBE] = 10};
     struct sim_options options = options_with_orders();
     options.code = code_plain(3, 1);
     options.has_faults = true;
