@@ -17,6 +17,8 @@ SLOW_DISK = {
     "DISK_BYTES_PER_S": "20000000",
 }
 BULK = ["--mix", "w", "--clients", 32, "--keys", 1000, "--value", "300KiB", "--run", "60s"]
+# Bulk writes wait about 0.5 s, and count as due after 1 s. A write passes only those that are due later.
+DUE_SECONDS = 0.4
 STRAGGLER_COUNT = 4  # Of 32 writes, deadlines pass about 24. Without them, one or two end late by chance.
 
 
@@ -49,11 +51,11 @@ class Deadlines(unittest.TestCase):
                 client.put("k", b"v")
 
         def transact():
-            with client.due(0.9):
+            with client.due(DUE_SECONDS):
                 client.transact(lambda txn: txn.put("a", b"1") or txn.put("b", b"2"))
 
         # In the order of arrival, a write can end just after a later one, but not after two that follow each other.
-        pairs = spans_of(lambda: put(0.9) or put(0.9), 9)
+        pairs = spans_of(lambda: put(DUE_SECONDS) or put(DUE_SECONDS), 9)
         transactions = spans_of(transact, 6)
         put(0.001)
         self.assertEqual(cluster.bench_end(bulk)["write"]["failed"], 0)

@@ -233,6 +233,7 @@ CASES: dict[str, list[Case]] = {
     "Transaction.expect": [Case(("fixed/1", None), areg.Stale)],
     "Transaction.put": [Case((NEW, b""))],
     "Transaction.delete": [Case((NEW,))],
+    "Transaction.push": [Case((NEW, b""))],
     "Transaction.save": [Case((), is_a("bytes"))],
     "Transaction.commit": [Case((b"reply",), b"reply")],
     "Transaction.__enter__": [Case((), is_a("Transaction"))],

@@ -118,7 +118,10 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
             with host.running(harness.BIN_DIR):
                 switch = [harness.program("areg-reconfig"), "pool", "set", "default", "--transactional", "--force"]
                 must(harness.run(switch, host.address))
+            with host.running(self.old):
                 must(harness.run([harness.program("areg"), "put", "a", "1", "b", "1", "--ttl", "1h"], host.address))
+            with host.running(harness.BIN_DIR):
+                self.assert_values(host.address, {b"a": b"1", b"b": b"1"})
             with host.running(self.old):
                 self.assert_values(host.address, {b"a": b"1", b"b": b"1"})
             with host.running(harness.BIN_DIR):
@@ -154,7 +157,7 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
                 self.assertEqual(printed, ["True", "b'v'", str(count), "[b'k']", str(count)])
 
     def test_an_old_worker_takes_the_jobs_of_a_transaction_but_cannot_load_one_that_has_jobs(self):
-        with harness.Cluster(1, "repl:1", "upgrade-jobs", self.old, sync="none", transactional=True) as cluster:
+        with harness.Cluster(1, "repl:1", "upgrade-jobs", sync="none", transactional=True) as cluster:
             with areg.Client(cluster.seeds, timeout=30) as client, client.transaction() as txn:
                 txn["order"] = b"placed"
                 saved = [txn.save()]
