@@ -52,6 +52,8 @@ void single_op_begin(struct machine *machine);
 
 /** A try that began at `begin_ns` has lost to another writer. Returns whether the next one asks for holds. */
 bool starving_note_loss(struct machine *machine, uint64_t begin_ns);
+/** A lock of the call has given way to a hold. */
+void starving_note_yield(struct machine *machine);
 /** Keep the holds during the sleeps that begin before this time. */
 void starving_keep_holds(struct machine *machine, uint64_t until_ns);
 /** Forget the losses, because the call has had its turn. */

@@ -138,6 +138,7 @@ struct starving {
     uint64_t try_ns_min;      /* of the lost tries before that */
     uint64_t try_ns_max;
     uint64_t keep_ns;       /* a sleep that begins before this time keeps the holds */
+    uint64_t yield_end_ns;  /* from then on, its locks ignore holds; 0: none has yielded */
     uint64_t unreleased_id; /* 0: there is nothing to release */
 };
 
@@ -233,7 +234,8 @@ void machine_close_watch(struct machine *machine, struct client *engine);
 /** Whether the call sleeps or has ended, and still has holds. Unless the driver releases them, they end with their
  * time. */
 bool machine_has_idle_holds(const struct machine *machine);
-void machine_release_holds(struct machine *machine, struct client *engine);
+/** The driver has given `starving.unreleased_id` to client_release_holds(). */
+void machine_note_released(struct machine *machine);
 /** `change` and `value` (counted) answer an AREG_CALL_UPDATE, and `change` an AREG_CALL_TRANSACT. */
 void machine_continue(struct machine *machine, struct machine_time time, enum areg_change change, struct slice value);
 /** As areg_call_write() and its like, for a paused call; errors have a detail. machine_continue() must follow. */

@@ -22,8 +22,10 @@ static bool is_starving(const struct machine *machine, uint64_t age_ns)
     const uint64_t timeout_ns = machine->request.timeout_ms * (uint64_t)MS;
     if (machine->options.holds_at_once)
         return true;
-    return age_ns >= AGE_NS_MIN &&
-           (machine->starving.loss_count >= LOSS_COUNT_MIN || age_ns >= timeout_ns / TIMEOUT_SHARE);
+    /* The shortest try says little about a transaction, which may lose early in one try and late in the next. */
+    const uint64_t lost_ns = machine->transact ? machine->time.now_ns - machine->starving.hold.since_ns : age_ns;
+    return (age_ns >= AGE_NS_MIN && machine->starving.loss_count >= LOSS_COUNT_MIN) ||
+           lost_ns >= u64_max(AGE_NS_MIN, timeout_ns / TIMEOUT_SHARE);
 }
 
 bool starving_note_loss(struct machine *machine, uint64_t begin_ns)
@@ -38,6 +40,9 @@ bool starving_note_loss(struct machine *machine, uint64_t begin_ns)
     }
     if (hold->id) {
         starving->held_loss_count++;
+        /* With holds, a transaction gets further than before. The next hold is twice as long as this try. */
+        if (machine->transact && now_ns - begin_ns > hold->time_ms * (uint64_t)MS)
+            starving->try_ns_max = u64_max(starving->try_ns_max, 2 * (now_ns - begin_ns) / HOLD_TRY_COUNT);
     } else {
         /* Later tries also wait for holds, and would lengthen each other. */
         starving->try_ns_max = u64_max(starving->try_ns_max, now_ns - begin_ns);
@@ -49,6 +54,14 @@ bool starving_note_loss(struct machine *machine, uint64_t begin_ns)
     const uint64_t more_ms = HOLD_MS_PER_LOSS * (starving->held_loss_count + UINT64_C(1));
     hold->time_ms = (uint32_t)u64_min(HOLD_TRY_COUNT * starving->try_ns_max / MS + more_ms, HOLD_MS_MAX);
     return true;
+}
+
+void starving_note_yield(struct machine *machine)
+{
+    const uint64_t now_ns = machine->time.now_ns;
+    const uint64_t left_ns = machine->deadline_ns - u64_min(machine->deadline_ns, now_ns);
+    if (!machine->starving.yield_end_ns)
+        machine->starving.yield_end_ns = now_ns + u64_min(left_ns / 2, HOLD_WAIT_NS_MAX);
 }
 
 void starving_keep_holds(struct machine *machine, uint64_t until_ns)
@@ -73,6 +86,9 @@ void starving_mark(struct machine *machine, struct client_op *op)
 {
     struct hold_use *use = &op->access.hold;
     use->passes |= lease_action_of(machine) > LEASE_OBTAIN;
+    const uint64_t yield_end_ns = machine->starving.yield_end_ns;
+    if (use->yields && yield_end_ns && machine->time.now_ns >= yield_end_ns)
+        *use = (struct hold_use){.wait_end_ns = yield_end_ns};
     if (!machine->starving.hold.id || !(machine->transact || slice_equal(op->key, machine->key)))
         return;
     const struct hold_use hold = starving_use_holds(machine);
@@ -91,8 +107,7 @@ bool machine_has_idle_holds(const struct machine *machine)
            (kind == MACHINE_DONE || (kind == MACHINE_SLEEP && machine->time.now_ns >= machine->starving.keep_ns));
 }
 
-void machine_release_holds(struct machine *machine, struct client *engine)
+void machine_note_released(struct machine *machine)
 {
-    client_release_holds(engine, machine->starving.unreleased_id);
     machine->starving.unreleased_id = 0;
 }

@@ -345,6 +345,13 @@ enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t i
     return AREG_OK;
 }
 
+void client_ignore_holds(struct client *client, uint64_t id)
+{
+    struct operation *operation = find(client, id);
+    if (operation)
+        key_holds_ignore(operation);
+}
+
 void client_cancel_all(struct client *client, uint64_t now_ns)
 {
     for (uint32_t i = 0; i < client->slot_count; i++)

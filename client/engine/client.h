@@ -108,13 +108,16 @@ void client_cut_fini(struct client_cut *cut);
 /** The code now in use for this key; n is 0 if it is not known yet. */
 struct code client_code(const struct client *client, struct slice key);
 
+/* The longest wait for holds: longer than a hold denies claims, and than a key stays free afterwards. */
+#define HOLD_WAIT_NS_MAX ((HOLD_MS_MAX + 500) * UINT64_C(1000000))
+
 /** How an operation deals with holds (docs/internals/protocol.md, "Holds"). With all zero, a write waits for them. */
 struct hold_use {
     uint64_t id;          /* random. A read asks for a hold, and a write uses and ends that one; 0: neither */
     uint64_t since_ns;    /* when the call's first lost try began */
     uint64_t wait_end_ns; /* from then on, it ignores holds; 0, or too late: after half of its time */
     uint32_t time_ms;     /* of the hold, at least 1 */
-    bool passes;          /* a write ignores other calls' holds */
+    bool passes;          /* a write ignores other calls' holds, and a read waits only briefly */
     bool yields;          /* a write ends with AREG_EBUSY instead of waiting */
 };
 
@@ -248,6 +251,8 @@ enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t i
 void client_cancel_all(struct client *client, uint64_t now_ns);
 /** Whether a write with `may_trail` is still under way. */
 bool client_is_trailing(const struct client *client);
+/** Let a running operation wait for no more holds. */
+void client_ignore_holds(struct client *client, uint64_t id);
 /** End the holds that reads with this id have asked for. Those reads should have ended. */
 void client_release_holds(struct client *client, uint64_t id);
 /** Send all queued confirmations now. For a handle that is about to close. */

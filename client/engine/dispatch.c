@@ -303,7 +303,7 @@ void dispatch_reply(struct client *client, struct operation *operation, unsigned
     proceed(client, operation, ask_receive(&operation->ask, now_ns, (unsigned)member_index, reply), now_ns);
     if (reply->status == REPLY_DENIED)
         dispatch_denied(client, operation, now_ns);
-    else if (reply->status == REPLY_HELD && key_holds_stop(operation))
+    else if (reply->status == REPLY_HELD && key_holds_stop(client, operation))
         dispatch_give_up(client, operation, AREG_EBUSY, now_ns);
 }
 

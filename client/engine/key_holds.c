@@ -6,8 +6,10 @@
 
 #include <stdlib.h>
 
-/* Longer than a hold denies claims, and than a key stays free afterwards. */
-#define WAIT_NS_MAX ((HOLD_MS_MAX + UINT64_C(500)) * MS)
+/* The id of a denied claim whose call has none. It shows that the client knows holds. The ids of calls are odd. */
+enum { WAITER_ID = 2 };
+/* A read for a renewal or a release waits for this share of its own hold, which is about one try. */
+enum { PASSING_WAIT_SHARE = 4 };
 
 /** A key on which a call may have a hold. */
 struct asked_hold {
@@ -28,9 +30,16 @@ void key_holds_submit(struct operation *operation, const struct client_op *op, u
     *use = op->access.hold;
     /* So holds cause no timeout. */
     const uint64_t left_ns = op->deadline_ns - u64_min(op->deadline_ns, now_ns);
-    const uint64_t end_ns = now_ns + u64_min(left_ns / 2, WAIT_NS_MAX);
+    const uint64_t wait_ns = use->passes ? use->time_ms * (uint64_t)MS / PASSING_WAIT_SHARE : HOLD_WAIT_NS_MAX;
+    const uint64_t end_ns = now_ns + u64_min(left_ns / 2, wait_ns);
     use->wait_end_ns = use->wait_end_ns ? u64_min(use->wait_end_ns, end_ns) : end_ns;
     use->passes |= op->access.is_expiry;
+}
+
+void key_holds_ignore(struct operation *operation)
+{
+    operation->hold.passes = true;
+    operation->hold.wait_end_ns = 0;
 }
 
 /* A commit that checks its keys has locks, and must not wait. */
@@ -40,10 +49,29 @@ static bool wants_hold(const struct operation *operation, uint64_t now_ns)
            !operation->sees_intents && now_ns < operation->hold.wait_end_ns;
 }
 
+static bool is_held(const struct ask *ask)
+{
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (ask->members[i].is_held)
+            return true;
+    return false;
+}
+
+/* Whether a write that must not wait is queued behind this one. It may even be the holder. */
+static bool is_in_the_way(const struct operation *operation)
+{
+    for (const struct operation *next = operation->write.behind; next; next = next->write.behind)
+        if (next->hold.passes || next->hold.id)
+            return true;
+    return false;
+}
+
 /* A claim that only completes a value changes nothing. A lock that may be stored has to find out whether it is. */
 static bool passes(const struct operation *operation, uint64_t now_ns)
 {
     if (!operation_is_write(operation) || !operation->decision.will_write || operation->hold.passes)
+        return true;
+    if (is_held(&operation->ask) && is_in_the_way(operation))
         return true;
     return operation->hold.yields ? operation->write.may_have_effect : now_ns >= operation->hold.wait_end_ns;
 }
@@ -61,7 +89,8 @@ struct key_hold key_holds_field(const struct client *client, const struct operat
 {
     const struct hold_use *use = &operation->hold;
     if (kind == MESSAGE_CLAIM)
-        return (struct key_hold){.id = use->id, .passes = passes(operation, now_ns)};
+        return (struct key_hold){.id = !use->id && is_held(&operation->ask) ? WAITER_ID : use->id,
+                                 .passes = passes(operation, now_ns)};
     if (kind != MESSAGE_GET_DATA || !wants_hold(operation, now_ns) || operation->state != OP_DECIDING ||
         operation->decision.step != DECISION_LOOK)
         return (struct key_hold){0};
@@ -72,15 +101,15 @@ struct key_hold key_holds_field(const struct client *client, const struct operat
                              .has_others = operation->ask.replied.bits || has_granted(&client->holds, use->id)};
 }
 
-bool key_holds_stop(const struct operation *operation)
+bool key_holds_stop(const struct client *client, const struct operation *operation)
 {
     const struct ask *ask = &operation->ask;
-    if (!operation->hold.yields || !operation_is_asking(operation) || !ask->config || !ask->is_claim ||
-        operation->write.may_have_effect)
+    if (!operation->hold.yields || operation->hold.passes || !operation_is_asking(operation) || !ask->config ||
+        !ask->is_claim || operation->write.may_have_effect)
         return false;
     struct voters others = ask->replied;
     for (unsigned i = 0; i < ask->config->member_count; i++)
-        if (!ask->members[i].is_held)
+        if (!ask->members[i].is_held && peer_is_reachable(client, operation->view, i))
             voters_add(&others, i);
     return !ask->dap->is_quorum(ask, others);
 }
@@ -121,7 +150,7 @@ bool key_holds_ask(struct client *client, const struct operation *operation, uin
                                                         .key = slice_ref(operation->key),
                                                         .view = view_ref(operation->view),
                                                         .operation_id = operation->id,
-                                                        .end_ns = now_ns + 2 * WAIT_NS_MAX,
+                                                        .end_ns = now_ns + 2 * HOLD_WAIT_NS_MAX,
                                                         .is_granted = is_granted};
     return true;
 }

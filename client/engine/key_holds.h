@@ -9,6 +9,8 @@
 
 /** For a new operation. */
 void key_holds_submit(struct operation *operation, const struct client_op *op, uint64_t now_ns);
+/** From now on, the operation waits for no hold. */
+void key_holds_ignore(struct operation *operation);
 /** Before a look in operation->view. Returns whether it asks for a hold, and then remembers the key. */
 bool key_holds_ask(struct client *client, const struct operation *operation, uint64_t now_ns);
 /** The operation has its result. */
@@ -16,8 +18,8 @@ void key_holds_note_end(struct client *client, const struct operation *operation
 /** The field `hold` of a request that the operation sends now. */
 struct key_hold key_holds_field(const struct client *client, const struct operation *operation, enum message_kind kind,
                                 uint64_t now_ns);
-/** Whether holds leave a write with `yields_to_holds` no quorum. */
-bool key_holds_stop(const struct operation *operation);
+/** Whether holds leave a write with `hold.yields` no quorum. */
+bool key_holds_stop(const struct client *client, const struct operation *operation);
 bool key_holds_next_send(struct client *client, struct client_send *send);
 void key_holds_drop_all(struct client *client);
 

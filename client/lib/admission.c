@@ -42,6 +42,20 @@ static struct handle_call **turn_of(const struct handle_call *call)
     return place;
 }
 
+bool admission_delays_lease(const struct handle_call *call)
+{
+    const struct handle_call *next = ring_first(&call->turn_waiters);
+    return next && next->machine.step.op.access.hold.passes;
+}
+
+static void ignore_holds(const struct handle_call *call)
+{
+    const struct runner *runner = &call->machine.runner;
+    for (unsigned slot = 0; runner->running_slots >> slot; slot++)
+        if (runner_is_running(runner, slot))
+            ticket_ignore_holds(call->client, runner->ids[slot]);
+}
+
 bool admission_take_turn(struct handle_call *call)
 {
     if (!call->machine.step.needs_turn || call->has_turn || call->skips_turns)
@@ -53,6 +67,8 @@ bool admission_take_turn(struct handle_call *call)
         enqueue(&(*place)->turn_waiters, call);
         if (is_urgent(call) && (*place)->lane)
             enqueue(&(*place)->lane->waiting, *place);
+        if (call->machine.step.op.access.hold.passes)
+            ignore_holds(*place);
         return false;
     }
     *place = call;

@@ -134,14 +134,30 @@ static void take_outcome(struct areg_client *client, struct client_done *done, v
         advance(call, time);
 }
 
+/* The call keeps its `unreleased_id`, since its next operation may ask again. */
+static void release_holds(const struct handle_call *call)
+{
+    struct areg_client *client = call->client;
+    if (!call->machine.starving.unreleased_id || hub_is_inherited(client))
+        return;
+    hub_lock(client);
+    client_release_holds(client->engine, call->machine.starving.unreleased_id);
+    if (!client->is_in_turn) /* The application may not come back for a long time. */
+        hub_send(client);
+    hub_unlock(client);
+}
+
 /* False: the call is queued. */
 static bool submit(struct runner *runner, struct client *engine, struct submission *submission)
 {
     (void)engine;
     struct handle_call *call = runner->driver.arg;
     const struct machine *machine = &call->machine;
-    if (!admission_take_turn(call))
+    if (!admission_take_turn(call)) {
+        release_holds(call); /* The call with the turn may be waiting for them. */
         return false;
+    }
+    submission->op.access.hold.passes |= admission_delays_lease(call);
     const bool is_outdated = call->has_waited_for_turn && submission->op.access.is_conditional;
     call->has_waited_for_turn = false;
     if (is_outdated) {
@@ -179,10 +195,9 @@ static bool take_step(struct handle_call *call, struct machine_time *time)
     set_locking(call, step->has_locks);
     if (!step->needs_turn)
         admission_leave_turn(call);
-    if (machine_has_idle_holds(&call->machine) && !hub_is_inherited(call->client)) {
-        hub_lock(call->client);
-        machine_release_holds(&call->machine, call->client->engine);
-        hub_unlock(call->client);
+    if (machine_has_idle_holds(&call->machine)) {
+        release_holds(call);
+        machine_note_released(&call->machine);
     }
     if (step->kind == MACHINE_GET_CLUSTER && !calls->cluster) {
         ring_insert(&calls->mapless, &call->queued);

@@ -162,6 +162,8 @@ void admission_take_cluster(struct calls *calls);
 void admission_forget_cluster(struct calls *calls);
 /** Whether the call has its turn, or needs none. Otherwise it is queued, and becomes ready when it has the turn. */
 bool admission_take_turn(struct handle_call *call);
+/** Whether a renewal or a release waits for the turn that this call has. */
+bool admission_delays_lease(const struct handle_call *call);
 void admission_leave_turn(struct handle_call *call);
 /** The lane in which the call may submit its operation now. NULL: the call is queued. */
 struct lane *admission_enter(struct handle_call *call);

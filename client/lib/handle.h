@@ -142,6 +142,8 @@ enum areg_error ticket_try_register(struct areg_client *client, struct client_op
 struct ticket *ticket_find(struct areg_client *client, uint64_t id);
 /** Cancel an operation. Its outcome is delivered as usual. */
 void ticket_cancel(struct areg_client *client, uint64_t id);
+/** See client_ignore_holds(). */
+void ticket_ignore_holds(struct areg_client *client, uint64_t id);
 /** Cancel an operation and discard its outcome, because the call that waited for it has ended. */
 void ticket_abandon(struct areg_client *client, uint64_t id);
 /** Drop the outcomes that areg_next() has not returned. */

@@ -88,6 +88,8 @@ bool hub_take_interrupt(struct areg_client *client);
 
 /** Queue the engine's requests for their hosts. */
 void hub_post(struct areg_client *client);
+/** The same, and send them at once. */
+void hub_send(struct areg_client *client);
 /** Wake the handle at this time, in place of its last alarm. */
 void hub_set_alarm(struct areg_client *client, uint64_t alarm_ns);
 /** An operation begins: the throttle must leave it time to finish. */

@@ -194,6 +194,12 @@ void hub_post(struct areg_client *client)
     seat->hub->wake_ns = u64_min(seat->hub->wake_ns, seat->wake_ns);
 }
 
+void hub_send(struct areg_client *client)
+{
+    hub_post(client);
+    hub_flush(client->seat.hub);
+}
+
 void hub_set_alarm(struct areg_client *client, uint64_t alarm_ns)
 {
     client->seat.alarm_ns = alarm_ns;

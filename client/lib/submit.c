@@ -387,6 +387,16 @@ void ticket_cancel(struct areg_client *client, uint64_t id)
         (void)cancel(client, ticket); /* fails if it has just ended */
 }
 
+void ticket_ignore_holds(struct areg_client *client, uint64_t id)
+{
+    const struct ticket *ticket = ticket_find(client, id);
+    if (!ticket || ticket->is_kept)
+        return;
+    hub_lock(client);
+    client_ignore_holds(client->engine, ticket->engine_id);
+    hub_unlock(client);
+}
+
 void ticket_abandon(struct areg_client *client, uint64_t id)
 {
     struct ticket *ticket = ticket_find(client, id);

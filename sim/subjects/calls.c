@@ -258,8 +258,10 @@ static bool take_step(struct sim *sim, struct sim_call *call)
     const enum machine_step_kind kind = machine->step.kind;
     const struct machine_time time = calls_now(sim, call->client_index);
     struct client *engine = sim->clients[call->client_index].engine;
-    if (machine_has_idle_holds(machine))
-        machine_release_holds(machine, engine);
+    if (machine_has_idle_holds(machine)) {
+        client_release_holds(engine, machine->starving.unreleased_id);
+        machine_note_released(machine);
+    }
     if (time.now_ns >= call->cancel_ns ||
         (machine_has_lease(machine) && !call->is_final && random_below(&sim->random, 10) == 0)) {
         cancel(sim, call);

@@ -92,6 +92,8 @@ static void after_operation(struct machine *machine, const struct machine_outcom
     if (outcome->done) {
         transact->may_write_late |= outcome->error == AREG_EMAYBE && !machine->step.has_locks;
         transact->has_unknown_write |= outcome->error == AREG_EMAYBE && machine->time.now_ns < machine->deadline_ns;
+        if (outcome->error == AREG_EBUSY)
+            starving_note_yield(machine);
         if (is_about_key(outcome->error))
             name_key(machine, transact->slot_keys[outcome->slot], outcome->error, outcome->done->detail);
         runner_take_slot(txn_op_runner(transact->op), machine->time, outcome->slot, outcome->done);
@@ -452,7 +454,8 @@ static void repeat_commit(struct machine *machine)
     machine->transact->has_unknown_write = false;
     if (!machine_back_off(machine, fetch_queues))
         end_pushes(machine, AREG_EUNAVAIL,
-                   "other writers kept changing the queues or keys of the transaction until the timeout");
+                   "until the timeout, other writers kept changing the queues or keys of the transaction, or too few "
+                   "hosts answered");
 }
 
 /* The next fetch shows whether the conflict was one of the application's reads. */

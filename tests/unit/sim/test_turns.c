@@ -1,6 +1,8 @@
 /* A slow client gets its turn beside nonstop near rivals (docs/internals/protocol.md, "Holds"). */
 #include "calm.h"
 #include "client/call/coordination/transaction.h"
+#include "client/call/inside.h"
+#include "client/engine/key_holds.h"
 #include "plant_find.h"
 #include "tests/unit/sim/history/search.h"
 
@@ -41,6 +43,9 @@ struct load {
     uint64_t near_ns;
     uint64_t run_ns;
     uint64_t processing_ns;
+    uint32_t timeout_ms; /* default: TIMEOUT_MS */
+    unsigned held_count; /* of the hosts on which a stranger holds the first account at the start */
+    bool has_outage;     /* of the last host */
 };
 
 struct stage {
@@ -140,7 +145,7 @@ static struct areg_call_request request_of(struct sim *sim, struct actor *actor)
                                       .key = call_is_txn(kind)   ? ""
                                              : actor->job == PUT ? actor->keys[0].key
                                                                  : "busy",
-                                      .timeout_ms = TIMEOUT_MS,
+                                      .timeout_ms = stage->load.timeout_ms ? stage->load.timeout_ms : TIMEOUT_MS,
                                       .wait_ms = call_has(kind, CALL_WAITS) ? TIMEOUT_MS : 0,
                                       .lease_ms = 60000,
                                       .token = actor->token,
@@ -165,6 +170,14 @@ static void begin_calls(struct stage *stage)
 
 /* ---------------------------------------------------------------- a run */
 
+/* Another client's hold of the longest time, on the first hosts. */
+static void hold(struct sim *sim, struct slice key, unsigned host_count)
+{
+    const struct request read = {.kind = MESSAGE_GET_DATA, .key = key, .hold = {1, UINT32_MAX, HOLD_MS_MAX}};
+    for (uint32_t i = 0; i < host_count; i++)
+        assert_false(replica_is_held(sim->hosts[i].replica, host_now(sim, i), &read));
+}
+
 static void set_up(struct stage *stage)
 {
     const struct load *load = &stage->load;
@@ -186,6 +199,9 @@ static void set_up(struct stage *stage)
         snprintf(stage->accounts[i], sizeof stage->accounts[i], "account/%u", i);
     for (unsigned i = 0; i <= load->rival_count; i++)
         stage->actors[i] = (struct actor){.stage = stage, .job = i == SLOW ? load->slow_job : load->rival_job};
+    hold(sim, slice_borrow(stage->accounts[0], strlen(stage->accounts[0])), load->held_count);
+    if (load->has_outage)
+        calm_crash_host(&stage->calm, sim->host_count - 1);
 }
 
 static struct counts run(struct load load)
@@ -281,6 +297,77 @@ static void a_commit_that_meets_a_hold_locks_again(void **state)
     assert_int_equal(counts.failed, 0);
 }
 
+static void a_commit_ignores_a_hold_after_half_of_its_timeout_also_in_an_outage(void **state)
+{
+    (void)state;
+    for (unsigned i = 0; i < 2; i++) {
+        const struct counts counts = run((struct load){.slow_job = COMMIT,
+                                                       .account_count = 2,
+                                                       .slow_ns = 2 * MS,
+                                                       .near_ns = 2 * MS,
+                                                       .run_ns = 1100 * MS,
+                                                       .timeout_ms = 1000,
+                                                       .held_count = i ? 1 : 5,
+                                                       .has_outage = i});
+        assert_true(counts.slow >= 1);
+        assert_int_equal(counts.failed, 0);
+    }
+}
+
+static void a_write_waits_for_a_hold_unless_a_renewal_or_a_holder_is_behind_it(void **state)
+{
+    (void)state;
+    const struct hold_use uses[] = {{0}, {.passes = true}, {.id = 1}};
+    for (unsigned i = 0; i < 3; i++) {
+        struct calm calm;
+        calm_init(&calm, &(struct calm_options){.code = "repl:3", .pool = SIM_POOL_DECIDED});
+        const struct client *engine = calm.sim->clients[0].engine;
+        const uint64_t begin_ns = calm.sim->now_ns;
+        calm_begin(&calm, 0, CLIENT_PUT, 0, 8);
+        const uint32_t second = calm_begin(&calm, 0, CLIENT_PUT, 0, 8);
+        for (uint32_t slot = 0; slot < engine->slot_count; slot++) {
+            struct operation *operation = engine->operations[slot];
+            if (operation->state == OP_WAITING && operation->is_queued) {
+                operation->hold = uses[i];
+                hold(calm.sim, operation->key, 3);
+            }
+        }
+        assert_int_equal(calm_await(&calm, second)->error, AREG_OK);
+        assert_int_equal(calm.sim->now_ns - begin_ns > 100 * MS, i == 0);
+        calm_fini(&calm);
+    }
+}
+
+static void the_read_of_a_renewal_waits_for_a_hold_only_as_long_as_one_try(void **state)
+{
+    (void)state;
+    static struct operation operation;
+    const struct client_op get = {.deadline_ns = 10 * SECOND, .access.hold = {.id = 1, .time_ms = 40, .passes = true}};
+    key_holds_submit(&operation, &get, SECOND);
+    assert_int_equal(operation.hold.wait_end_ns, SECOND + 10 * MS);
+}
+
+/* Returns whether the next try asks for holds. */
+static bool loses_after(struct machine *machine, uint64_t try_ns)
+{
+    machine->time.now_ns += try_ns;
+    return starving_note_loss(machine, machine->time.now_ns - try_ns);
+}
+
+static void a_transaction_that_loses_early_and_late_gets_holds_that_outlast_its_work(void **state)
+{
+    (void)state;
+    static struct machine machine;
+    char transact; /* only its presence counts */
+    const struct machine fresh = {.transact = (void *)&transact, .request.timeout_ms = TIMEOUT_MS};
+    machine = fresh;
+    assert_false(loses_after(&machine, MS / 2) || loses_after(&machine, 400 * MS));
+    assert_true(loses_after(&machine, 400 * MS));
+    machine = fresh;
+    assert_true(!loses_after(&machine, 40 * MS) && loses_after(&machine, 40 * MS) && loses_after(&machine, 400 * MS));
+    assert_in_range(machine.starving.hold.time_ms, 600, 1000);
+}
+
 static void one_commit_of_128_keys_succeeds_at_150_ms(void **state)
 {
     (void)state;
@@ -336,6 +423,10 @@ int main(void)
         cmocka_unit_test(a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third),
         cmocka_unit_test(a_read_of_128_busy_keys_ends_within_its_timeout),
         cmocka_unit_test(a_commit_that_meets_a_hold_locks_again),
+        cmocka_unit_test(a_commit_ignores_a_hold_after_half_of_its_timeout_also_in_an_outage),
+        cmocka_unit_test(a_write_waits_for_a_hold_unless_a_renewal_or_a_holder_is_behind_it),
+        cmocka_unit_test(the_read_of_a_renewal_waits_for_a_hold_only_as_long_as_one_try),
+        cmocka_unit_test(a_transaction_that_loses_early_and_late_gets_holds_that_outlast_its_work),
         cmocka_unit_test(one_commit_of_128_keys_succeeds_at_150_ms),
         cmocka_unit_test(contention_at_most_doubles_the_messages_of_a_transfer),
         cmocka_unit_test(calls_and_transactions_with_holds_are_right_under_random_faults),
