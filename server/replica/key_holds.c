@@ -144,6 +144,22 @@ static bool ask(struct key_holds *holds, uint64_t now_ns, const struct request *
     return is_granted;
 }
 
+/*
+ * A client before 0.3.0 cannot say that a lease depends on its claim, so it passes when it asks again. A later release
+ * repeats a denied claim with an id.
+ */
+static bool is_of_old_client(struct key_holds *holds, const struct request *request)
+{
+    if (request->hold.id)
+        return false;
+    const struct tag ballot = request->claim.ballot;
+    const uint64_t digest = (key_hash(request->key) + ballot.w) * 31 + ballot.z + request->phase;
+    uint64_t *place = &holds->denied[digest % DENIED_CLAIM_COUNT];
+    const bool is_repeated = *place == digest;
+    *place = digest;
+    return is_repeated;
+}
+
 static bool claim(struct held_key *held, uint64_t now_ns, const struct request *request)
 {
     if (held->next.id == request->hold.id) /* The other members have let it read. */
@@ -176,7 +192,7 @@ bool key_holds_admit(struct key_holds *holds, uint64_t now_ns, const struct requ
         return true;
     struct held_key *held = find(holds, now_ns, request);
     if (held && request->kind == MESSAGE_CLAIM)
-        return claim(held, now_ns, request);
+        return claim(held, now_ns, request) || is_of_old_client(holds, request);
     if (held && is_about_hold)
         release(held, now_ns, request->hold.id);
     else if (held && held->w && held->w == request->put_data.entry.tag.w)

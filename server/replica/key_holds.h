@@ -7,10 +7,13 @@
 
 #include "core/message.h"
 
+enum { DENIED_CLAIM_COUNT = 512 };
+
 /** All zero: empty. */
 struct key_holds {
-    struct held_key *keys; /* NULL before the first hold */
-    uint64_t idle_ns;      /* from then on, no key is held */
+    struct held_key *keys;               /* NULL before the first hold */
+    uint64_t idle_ns;                    /* from then on, no key is held */
+    uint64_t denied[DENIED_CLAIM_COUNT]; /* digests of recently denied claims that had no id */
 };
 
 void key_holds_fini(struct key_holds *holds);

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-enum { RIVAL = 0, YOUNG = 9, OLD = 7 };
+enum { RIVAL = 2, YOUNG = 9, OLD = 7 };
 
 struct host {
     struct key_holds holds;
@@ -59,6 +59,21 @@ static void a_hold_denies_only_other_claims_of_its_key_until_its_put(void **stat
     assert_true(claims(&host, RIVAL));
     host.shard = 0;
     assert_true(puts_value(&host, OLD) && claims(&host, RIVAL));
+    key_holds_fini(&host.holds);
+}
+
+static void a_claim_of_an_old_client_passes_when_it_is_repeated(void **state)
+{
+    (void)state;
+    struct host host = {.key = "a"};
+    struct request claim = {.kind = MESSAGE_CLAIM, .claim.ballot = {10, 1}};
+    assert_true(reads(&host, hold_of(OLD)));
+    assert_false(admits(&host, claim));
+    claim.claim.ballot.w = 2;
+    assert_false(admits(&host, claim));
+    claim.hold.id = RIVAL;
+    assert_false(admits(&host, claim));
+    assert_true(admits(&host, (struct request){.kind = MESSAGE_CLAIM, .claim.ballot = {10, 1}}));
     key_holds_fini(&host.holds);
 }
 
@@ -128,6 +143,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_hold_denies_only_other_claims_of_its_key_until_its_put),
+        cmocka_unit_test(a_claim_of_an_old_client_passes_when_it_is_repeated),
         cmocka_unit_test(a_hold_ends_with_its_time_or_its_own_release),
         cmocka_unit_test(the_older_call_is_next_and_replaces_a_holder_only_if_it_has_other_holds),
         cmocka_unit_test(a_reader_that_asks_without_end_leaves_writers_half_of_the_time),
