@@ -13,6 +13,14 @@ KEY_COUNT = 1024
 ALONE = ("-c", 1, "-a", 0)
 PROCESSES = ("-c", 64, "-a", 0, "-p")
 OUTSTANDING = ("-c", 64, "-a", 64)
+# The operation, the load and its flags, and the goal for the CPU time beside each other side; 0: none.
+SMALL_LOADS: list[tuple[str, str, tuple[object, ...], dict[str, float]]] = [
+    ("put", "one at a time", ALONE, {"plain": 1.15, "etcd": 1}),
+    ("get", "one at a time", ALONE, {"etcd": 0}),
+    ("get", "64 outstanding", OUTSTANDING, {"etcd": 0}),
+    ("put", "64 processes", PROCESSES, {"floor": 1.8, "plain": 0, "etcd": 0}),
+    ("get", "64 processes", PROCESSES, {"floor": 1.4}),
+]
 
 
 def stores(bench: Comparison, name: str) -> dict[str, Cluster]:
@@ -37,13 +45,7 @@ def case_headline(bench: Comparison) -> None:
 
         for cluster in clusters.values():
             cluster.measure("fill", SMALL_BYTES, KEY_COUNT, "-c", 8)
-        for op, load, flags, cpu_goals in (
-            ("put", "one at a time", ALONE, {"plain": 1.15, "etcd": 1}),
-            ("get", "one at a time", ALONE, {"etcd": 0}),
-            ("get", "64 outstanding", OUTSTANDING, {"etcd": 0}),
-            ("put", "64 processes", PROCESSES, {"floor": 1.8, "plain": 0, "etcd": 0}),
-            ("get", "64 processes", PROCESSES, {"floor": 1.4}),
-        ):
+        for op, load, flags, cpu_goals in SMALL_LOADS:
             results = bench.load(among(*cpu_goals), op, SMALL_BYTES, KEY_COUNT, *flags)
             add_goals(bench, f"{op} 256 B, {load}", results, cpu_goals)
             if flags is ALONE:
