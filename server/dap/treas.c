@@ -3,9 +3,9 @@
  *
  * The paper keeps (tag, nothing) for every trimmed tag for ever. We keep only the largest tag that was dropped,
  * `trimmed`; clients assume that the member had every tag up to it (rule R). An entry goes when it is below `confirmed`
- * and there are more than delta + 1 entries, or when it has been superseded for the grace time (sweep). Entries at or
- * above `confirmed` stay, whatever delta says: otherwise crashed writers block every reader (S3). Only past the hard
- * limits of entries and bytes does the paper's rule apply.
+ * and there are more than delta + 1 entries or too many lineages, or when it has been superseded for the grace time
+ * (sweep). Entries at or above `confirmed` stay, whatever delta says: otherwise crashed writers block every reader
+ * (S3). Only past the hard limits of entries and bytes does the paper's rule apply.
  */
 #include "core/ablation.h"
 #include "core/check.h"
@@ -19,6 +19,11 @@
  * acknowledgements that the copies lack, so it may be confirmed although fewer than k members have it.
  */
 enum { RESTORED_ENTRY_COUNT = 4 };
+/*
+ * Each reply and each commit has all entries of a register. With many writers of small values, lineages make up most of
+ * these bytes, so superseded entries go early. Larger values stay: a reader would lose the fragments that it has.
+ */
+enum { LINEAGES_BYTES_MAX = 768 };
 
 /* I7: ascending tags, and nothing listed twice. */
 static void check_register(const struct stored_register *list)
@@ -66,9 +71,18 @@ static uint64_t fragment_bytes_of(const struct stored_register *list)
     return bytes;
 }
 
+static bool has_too_many(const struct seat *seat, const struct stored_register *list)
+{
+    size_t lineage_bytes = 0;
+    for (unsigned i = 0; i < list->entry_count; i++)
+        lineage_bytes += list->entries[i].entry.lineage.bytes;
+    return list->entry_count > seat->config->delta + 1u ||
+           (lineage_bytes > LINEAGES_BYTES_MAX && lineage_bytes > fragment_bytes_of(list));
+}
+
 static void trim(const struct seat *seat, struct stored_register *list, struct answer_effect *effect)
 {
-    while (list->entry_count > seat->config->delta + 1u && may_drop_smallest(seat, list))
+    while (has_too_many(seat, list) && may_drop_smallest(seat, list))
         drop_smallest(list, effect);
     while (list->entry_count > 1 && fragment_bytes_of(list) > ENTRY_FRAGMENT_BYTES_MAX)
         drop_smallest(list, effect);

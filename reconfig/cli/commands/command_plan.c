@@ -53,7 +53,7 @@ const struct command command_plan = {
         "  replace HOST HOST@ADDRESS  put another host in its place; the same host, if it lost its data\n"
         "  host move HOST@ADDRESS...  give members new addresses; see areg-reconfig host --help\n"
         "  recode CODE                " CODE_FORMS "\n"
-        "  delta NUMBER               superseded values that hosts keep for reads still in progress\n"
+        "  delta NUMBER               the most superseded values that hosts keep for reads still in progress\n"
         "  transactional              switch to a transactional pool; this cannot be undone\n"
         "  decided                    the same with only compare-and-set, which clients of 0.1.0 can use\n"
         "  compact                    drop the tombstones of a transactional pool, as every change does\n"

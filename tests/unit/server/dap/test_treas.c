@@ -3,6 +3,7 @@
  */
 #include "codec/checksum.h"
 #include "core/check.h"
+#include "core/lineage.h"
 #include "tests/unit/fixture/member.h"
 #include "tests/unit/seed.h"
 
@@ -260,6 +261,32 @@ static void delta_superseded_entries_stay_beside_the_newest(void **state)
         member_get_data("k", TAGS, &reply);
         assert_int_equal(reply.entry_count, delta + 1);
         assert_true(tag_equal(reply.entries[0].tag, tag_of(10 - delta)));
+        world_close();
+    }
+}
+
+static void superseded_entries_go_early_if_lineages_outweigh_their_fragments(void **state)
+{
+    (void)state;
+    static const struct {
+        unsigned writer_count, value_bytes, confirmed_z, kept_count;
+    } cases[] = {{1, 30, 50, 9}, {32, 30, 50, 1}, {32, 30, 47, 4}, {32, 3000, 50, 9}};
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        static struct data_reply reply;
+        struct lineage lineage = {0};
+        member_open("rs:5,3", 8);
+        for (uint64_t z = 1; z <= 50; z++) {
+            const struct lineage parent = lineage;
+            const struct tag tag = {z, (1 + z % cases[i].writer_count) << TAG_WRITE_COUNT_BITS};
+            struct entry entry = member_entry(tag, cases[i].value_bytes);
+            lineage_init_child(&lineage, lineage_slice(&parent), tag);
+            entry.lineage = lineage_slice(&lineage);
+            member_put_entry("k", &entry, member_fragment(tag, cases[i].value_bytes));
+            if (z <= cases[i].confirmed_z)
+                member_confirm("k", tag);
+        }
+        member_get_data("k", TAGS, &reply);
+        assert_int_equal(reply.entry_count, cases[i].kept_count);
         world_close();
     }
 }
@@ -595,6 +622,7 @@ int main(void)
         cmocka_unit_test(a_late_old_tag_never_evicts_a_newer_one),
         cmocka_unit_test(entries_at_or_above_confirmed_stay_whatever_delta_says),
         cmocka_unit_test(delta_superseded_entries_stay_beside_the_newest),
+        cmocka_unit_test(superseded_entries_go_early_if_lineages_outweigh_their_fragments),
         cmocka_unit_test(past_the_limit_of_entries_the_smallest_goes_and_is_counted),
         cmocka_unit_test(past_the_limit_of_bytes_the_smallest_goes_and_is_counted),
         cmocka_unit_test(a_put_at_or_below_trimmed_stores_nothing_and_is_acknowledged),
