@@ -189,8 +189,8 @@ static void ask_spared(struct ask *ask, uint64_t now_ns)
         ask->hedge_count++;
         missing_count--;
     }
-    /* A get-tag asks these members only if another one is late. That is no second round. */
-    ask->round_count += ask->kind != ASK_GET_TAG && ask->spared.bits && !ask->due.bits;
+    /* A get-tag or a claim asks these members if another one is late. That is no second round. */
+    ask->round_count += ask->kind != ASK_GET_TAG && !ask->is_claim && ask->spared.bits && !ask->due.bits;
     ask->due = voters_union(ask->due, ask->spared);
     ask->spared = (struct voters){0};
 }
@@ -313,7 +313,7 @@ enum areg_error ask_begin_claim(struct ask *ask, const struct ask_options *optio
     ask->is_claim = true;
     ask->claim = *claim;
     ask->granted = claim->is_open ? TAG_ZERO : claim->ballot;
-    return ask->dap->begin(ask, now_ns);
+    return begin_with_quorum(ask, now_ns);
 }
 
 enum areg_error ask_begin_put_data(struct ask *ask, const struct ask_options *options, struct coded_value *value,

@@ -46,7 +46,7 @@ static void ask_all(struct ask *ask)
     if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && ask->wants_value)
         fragment_from = voters_all(ask->config->member_count);
     if (ask->is_claim)
-        fragment_from = (struct voters){0}; /* The host's writer thread answers, and reads no fragments. */
+        fragment_from = (struct voters){0}; /* The host's writer thread may answer, and it reads no fragments. */
     for (unsigned i = 0; i < ask->config->member_count; i++) {
         ask->members[i].wanted = (struct get_data){.want = voters_has(fragment_from, i) ? WANT_NEWEST : WANT_TAGS};
         if (voters_has(code_holders(ask->config->code), i))

@@ -190,7 +190,9 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
         operation_give_up(client, operation, AREG_ECORRUPT);
         return;
     }
-    const struct ask_options options = prepare(client, operation, DECISION_CLAIM, now_ns);
+    struct ask_options options = prepare(client, operation, DECISION_CLAIM, now_ns);
+    /* Writes stay together as in a get-tag. And members recognise a holder's put by its claim. */
+    options.asks_all |= client->inflight_count > 1 || operation->hold.id != 0;
     struct claim wanted = {.ballot = decision->ballot, .newest_max = TAG_ABOVE_ALL};
     wanted.is_open = is_first && decision->will_write && options.config->kind >= POOL_TRANSACTIONAL;
     if (decision->will_write && operation->write.is_conditional)
@@ -622,6 +624,7 @@ static void end_step(struct client *client, struct operation *operation, uint64_
         operation->outcome.round_ns_min = round_ns;
     if (is_overtaken) {
         decision->put_ns = round_ns;
+        operation->view->slow = (struct voters){0}; /* The promise may be on a member that claims have spared. */
     } else if (operation->ask.state == ASK_FAILED) {
         keep_lost(operation);
     } else {

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-/* Returns the commits on each host. The pause is too short for the commit of a confirmation. */
+/* Returns the commits of all hosts. The pause is too short for the commit of a confirmation. */
 static uint64_t put_in_two_rounds(struct calm *calm, uint32_t client_index, uint32_t key_index)
 {
     calm_idle(calm, 2 * SECOND);
@@ -17,7 +17,7 @@ static uint64_t put_in_two_rounds(struct calm *calm, uint32_t client_index, uint
     assert_int_equal(op->error, AREG_OK);
     assert_int_equal(op->rounds, 2);
     calm_idle(calm, MS);
-    return (calm->report.commit_count - before_count) / calm->sim->host_count;
+    return calm->report.commit_count - before_count;
 }
 
 static void a_write_takes_two_rounds_and_one_commit_also_of_an_unseen_key_and_after_crashes(void **state)
@@ -30,9 +30,11 @@ static void a_write_takes_two_rounds_and_one_commit_also_of_an_unseen_key_and_af
             &(struct calm_options){
                 .code = *code, .pool = SIM_POOL_DECIDED, .is_transactional = true, .client_count = 3, .key_count = 3});
         for (uint32_t round = 0; round < 3; round++) {
-            assert_int_equal(put_in_two_rounds(&calm, 0, 0), 2); /* This raises the ceiling. */
-            for (uint32_t i = 0; i < 6; i++)
-                assert_int_equal(put_in_two_rounds(&calm, i % 3, round), 1);
+            uint64_t commit_count = 0;
+            for (uint32_t i = 0; i < 7; i++)
+                commit_count += put_in_two_rounds(&calm, i % 3, i ? round : 0);
+            /* A host raises its ceiling once, at the first claim that it gets. */
+            assert_in_range(commit_count, 7 * calm.sim->host_count + 1, 8 * calm.sim->host_count);
             host_crash(calm.sim, round % calm.sim->host_count);
             host_start(calm.sim, round % calm.sim->host_count);
         }
