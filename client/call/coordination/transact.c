@@ -41,6 +41,7 @@ struct transact {
     uint64_t freeing_end_ns;                /* 0: the commit is not freeing its keys */
     uint64_t reply_end_ns;  /* until then, the reply of a commit with an unknown outcome cannot expire */
     bool may_write_late;    /* a write without a lock had an unknown outcome, which no read can settle */
+    bool was_refused;       /* the commit has found a queue or the hosts full */
     bool has_unknown_write; /* an operation of `op` has ended with AREG_EMAYBE before the deadline */
     struct pushes *pushes;  /* NULL: no commit with jobs runs */
     struct slice turn_key;  /* counted; a key that an earlier try wanted to write */
@@ -312,7 +313,7 @@ static void after_look(struct machine *machine, const struct machine_outcome *ou
 {
     if (outcome->error == AREG_ENOTFOUND) {
         note_no_reply(machine);
-        finish(machine, AREG_ESTALE, NULL);
+        finish(machine, machine->transact->was_refused ? AREG_EFULL : AREG_ESTALE, NULL);
     } else if (outcome->error) {
         machine_detail(machine, outcome->error, outcome->detail);
         if (is_about_key(outcome->error))
@@ -407,6 +408,7 @@ static void after_commit(struct machine *machine, enum areg_error error, const c
     }
     machine_detail(machine, error, detail);
     machine->may_have_effect |= error == AREG_EMAYBE;
+    machine->transact->was_refused = error == AREG_EFULL; /* A copy of this request may have taken the last room. */
     if (!error || error == AREG_EMAYBE)
         show_written(machine);
     if (!error)
@@ -416,7 +418,7 @@ static void after_commit(struct machine *machine, enum areg_error error, const c
                        after_planted_put);
     else if (has_tries(machine) && (error == AREG_EMAYBE ? may_look : error == AREG_ESTALE && txn->state->has_conflict))
         try_again(machine);
-    else if (may_look && (error == AREG_EMAYBE || error == AREG_ESTALE))
+    else if (may_look && (error == AREG_EMAYBE || error == AREG_ESTALE || error == AREG_EFULL))
         machine_submit(machine, (struct client_op){.kind = CLIENT_GET, .key = request}, after_look);
     else
         finish(machine, error, NULL);

@@ -1,4 +1,6 @@
 /* Jobs that are pushed inside transactions keep X6 under random faults (sim/subjects/orders.c). */
+#include "calm.h"
+#include "client/call/coordination/transaction.h"
 #include "plant_find.h"
 #include "tests/unit/sim/history/search.h"
 
@@ -44,11 +46,54 @@ static void the_planted_bugs_are_found(void **state)
     assert_int_equal(plant_find_all(&options, seeds_needed), 0);
 }
 
+static void count_success(struct sim *sim, struct sim_call *call)
+{
+    (void)sim;
+    *(unsigned *)call->state += call->machine.result.error == AREG_OK;
+}
+
+/* Two clients commit one request, whose jobs fit their queue only once. */
+static unsigned count_successes_of_copies(uint64_t lead_ns)
+{
+    static const struct call_subject subject = {.check = count_success};
+    static const char job[AREG_JOB_BYTES_MAX];
+    struct calm calm;
+    struct areg_txn *txns[2];
+    unsigned success_count = 0;
+    calm_init(&calm, &(struct calm_options){.code = "repl:1",
+                                            .pool = SIM_POOL_DECIDED,
+                                            .is_transactional = true,
+                                            .has_transactions = true,
+                                            .client_count = 2});
+    for (uint32_t i = 0; i < 2; i++) {
+        assert_int_equal(transaction_create(NULL, (struct slice){0}, &txns[i]), AREG_OK);
+        for (size_t bytes = 0; bytes < AREG_QUEUE_BYTES_MAX / 2; bytes += sizeof job)
+            assert_int_equal(areg_txn_push(txns[i], "mail", 4, job, sizeof job, 0, 0), AREG_OK);
+        txns[i]->state->locks_smallest_first = true; /* The queue is locked before the request key. */
+        struct areg_call_request commit = {
+            .kind = AREG_CALL_TXN_COMMIT, .key = "request", .timeout_ms = 5000, .txn = txns[i]};
+        calls_begin_given(calm.sim, i, &subject, &success_count, &commit);
+        calm_idle(&calm, i == 0 ? lead_ns : SECOND);
+    }
+    areg_txn_free(txns[0]);
+    areg_txn_free(txns[1]);
+    sim_destroy(calm.sim);
+    return success_count;
+}
+
+static void a_copy_of_a_request_gets_its_reply_although_its_jobs_have_filled_the_queue(void **state)
+{
+    (void)state;
+    for (uint64_t lead_ns = 0; lead_ns < 2 * MS; lead_ns += 100 * US)
+        assert_int_equal(count_successes_of_copies(lead_ns), 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_committed_order_has_its_jobs_once_and_a_failed_one_has_none),
         cmocka_unit_test(the_planted_bugs_are_found),
+        cmocka_unit_test(a_copy_of_a_request_gets_its_reply_although_its_jobs_have_filled_the_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
