@@ -86,6 +86,7 @@ struct mender {
     unsigned turn;        /* the ward that is served first */
     struct map *map;      /* counted */
     struct place_list surveys;
+    struct survey_pace pace;
     bool lacks_place; /* a survey that is due */
     struct place_list repairs;
     struct job jobs[JOB_COUNT_MAX];
@@ -276,7 +277,7 @@ static void take_ask(struct mender *mender)
 static void begin_survey(struct mender *mender, struct ward *ward)
 {
     activate(mender, ward);
-    survey_begin(&ward->survey);
+    survey_begin(&ward->survey, &mender->pace);
     ward->survey.is_filling = !ward->is_final;
     place_list_take(&mender->surveys, ward->post.shard);
     ward->failed = ward->stray = (struct lacks){0};
@@ -676,10 +677,10 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
         return;
     bool has_room = submit_repairs(mender, client, now_ns);
     for (unsigned i = 0; i < mender->active_count && has_room; i++) {
-        struct ward *ward = mender->active[i];
+        struct ward *ward = mender->active[(mender->pace.turn + i) % mender->active_count];
         const uint64_t patience_ns = backoff_ns(listing_backoff, ward->listing_failure_count);
-        if (ward->survey.state == SURVEY_DUE && ward->survey.rested_ns > now_ns)
-            task_wake_at(&mender->task, ward->survey.rested_ns);
+        if (ward->survey.state == SURVEY_DUE && survey_due_ns(&ward->survey) > now_ns)
+            task_wake_at(&mender->task, survey_due_ns(&ward->survey));
         else if (ward->survey.state == SURVEY_DUE)
             has_room = survey_submit(&ward->survey, &ward->post, client, now_ns, patience_ns);
     }

@@ -5,10 +5,12 @@
 #include <string.h>
 
 #define REST_NS_MAX UINT64_C(50000000)
+/* A page of about a hundred keys. Shorter ones hold up no client, and a host may have thousands of them. */
+enum { LONG_PAGE_BYTES_MIN = 4096 };
 
-void survey_begin(struct survey *survey)
+void survey_begin(struct survey *survey, struct survey_pace *pace)
 {
-    *survey = (struct survey){.state = SURVEY_DUE, .is_counting = true};
+    *survey = (struct survey){.state = SURVEY_DUE, .pace = pace, .is_counting = true};
 }
 
 static void drop_pages(struct survey *survey)
@@ -26,6 +28,11 @@ void survey_fini(struct survey *survey)
     *survey = (struct survey){0};
 }
 
+uint64_t survey_due_ns(const struct survey *survey)
+{
+    return survey->is_counting ? survey->pace->next_ns : 0;
+}
+
 bool survey_submit(struct survey *survey, const struct post *post, struct client *client, uint64_t now_ns,
                    uint64_t patience_ns)
 {
@@ -38,6 +45,9 @@ bool survey_submit(struct survey *survey, const struct post *post, struct client
     if (client_submit(client, now_ns, &op, &survey->id) != AREG_OK)
         return false;
     survey->state = SURVEY_LISTING;
+    /* The others do not wait for the end of this listing: its shard may have no quorum. */
+    if (survey->is_counting)
+        survey->pace->next_ns = now_ns + survey->pace->rest_ns;
     return true;
 }
 
@@ -47,14 +57,25 @@ static void add_page(struct survey *survey, struct slice page)
     survey->pages[survey->page_count++] = slice_ref(page);
 }
 
+static void plan_rest(struct survey_pace *pace, const struct post *post, uint64_t now_ns,
+                      const struct client_done *done)
+{
+    if (!done->has_more && done->page.bytes < LONG_PAGE_BYTES_MIN) {
+        pace->rest_ns /= 2; /* Other shards may have more pages. */
+        return;
+    }
+    pace->rest_ns = u64_min(post->code.n * (now_ns - done->begin_ns), REST_NS_MAX);
+    pace->next_ns = u64_max(pace->next_ns, now_ns + pace->rest_ns);
+    pace->turn++;
+}
+
 void survey_done(struct survey *survey, const struct post *post, uint64_t now_ns, const struct client_done *done)
 {
     survey->state = done->error == AREG_OK ? SURVEY_READING : SURVEY_FAILED;
     if (done->error != AREG_OK)
         return;
-    /* After a change or a power cut all members survey at once. They take turns, or clients would queue behind them. */
-    if (survey->is_counting && done->has_more)
-        survey->rested_ns = now_ns + u64_min(post->code.n * (now_ns - done->begin_ns), REST_NS_MAX);
+    if (survey->is_counting)
+        plan_rest(survey->pace, post, now_ns, done);
     survey->has_more = done->has_more;
     survey->page_end = slice_ref(done->more_after);
     add_page(survey, done->page);

@@ -19,13 +19,23 @@ enum survey_state {
     SURVEY_FAILED,
 };
 
+/**
+ * After a change or a power cut, all members survey all their shards at once, and clients would queue behind the
+ * listings. So the surveys of a host take turns while they count, with a rest after each long page. All zero at first.
+ */
+struct survey_pace {
+    uint64_t next_ns; /* no page is listed before this time */
+    uint64_t rest_ns;
+    unsigned turn; /* the number of rests so far */
+};
+
 /** All zero is SURVEY_OFF. */
 struct survey {
     enum survey_state state;
+    struct survey_pace *pace;
     bool is_counting;
     bool is_filling;                   /* a transfer fills the configuration, so no register counts as missing */
     uint64_t id;                       /* LISTING: of the engine's operation */
-    uint64_t rested_ns;                /* DUE: the page is not listed before this time */
     uint64_t key_count;                /* looked up in both walks */
     uint64_t ahead_counts[LACK_COUNT]; /* counted, and not handed out yet */
     /* All slices are counted. */
@@ -40,11 +50,14 @@ struct survey {
     struct bytes_reader readers[1 + MEMBER_COUNT_MAX];
 };
 
-void survey_begin(struct survey *survey);
+/** `pace` must outlive the survey. */
+void survey_begin(struct survey *survey, struct survey_pace *pace);
 /** Make it SURVEY_OFF again. */
 void survey_fini(struct survey *survey);
 
-/** List the page that is DUE. False: the engine has no room for that now. */
+/** When the page that is DUE may be listed. */
+uint64_t survey_due_ns(const struct survey *survey);
+/** List that page. False: the engine has no room for that now. */
 bool survey_submit(struct survey *survey, const struct post *post, struct client *client, uint64_t now_ns,
                    uint64_t patience_ns);
 /** Take the outcome of that operation. */

@@ -1,6 +1,7 @@
-/* The stat with which a repair completes a value. */
+/* The stat with which a repair completes a value, and the pace of surveys. */
 #include "server/tasks/repair.h"
 
+#include "server/tasks/survey.h"
 #include "tests/unit/fixture/world.h"
 
 #include <setjmp.h>
@@ -60,12 +61,32 @@ static void the_stat_does_not_wait_for_a_transaction(void **state)
     assert_int_equal(complete(0), AREG_OK);
 }
 
+static void the_surveys_of_a_host_take_turns_after_a_long_page(void **state)
+{
+    (void)state;
+    const struct post post = {.code = code_plain(3, 1), .descriptor = world.descriptors[0]};
+    const uint64_t begin_ns = world.now_ns;
+    struct survey_pace pace = {0};
+    struct survey surveys[3];
+    for (unsigned i = 0; i < 3; i++)
+        survey_begin(&surveys[i], &pace);
+    survey_done(&surveys[0], &post, begin_ns + MS, &(struct client_done){.begin_ns = begin_ns});
+    assert_true(survey_due_ns(&surveys[1]) <= begin_ns);
+    survey_done(&surveys[0], &post, begin_ns + MS, &(struct client_done){.begin_ns = begin_ns, .has_more = true});
+    assert_int_equal(survey_due_ns(&surveys[1]), begin_ns + 4 * MS);
+    assert_true(survey_submit(&surveys[1], &post, world.client, begin_ns + 4 * MS, SECOND));
+    assert_int_equal(survey_due_ns(&surveys[2]), begin_ns + 7 * MS);
+    for (unsigned i = 0; i < 3; i++)
+        survey_fini(&surveys[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_stat_is_for_the_shard_of_the_repair_whatever_the_cluster_file_gives_the_key,
                                         open_world, close_world),
         cmocka_unit_test_setup_teardown(the_stat_does_not_wait_for_a_transaction, open_world, close_world),
+        cmocka_unit_test_setup_teardown(the_surveys_of_a_host_take_turns_after_a_long_page, open_world, close_world),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
