@@ -11,7 +11,7 @@ add_library(libareg SHARED allocations.c bindings.c version.c)
 add_library(areg::areg ALIAS libareg)
 set_target_properties(libareg PROPERTIES OUTPUT_NAME areg EXPORT_NAME areg VERSION ${AREG_VERSION}
                       SOVERSION ${version_major} LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib
-                      LINK_DEPENDS ${export_map})
+                      LINK_DEPENDS ${export_map} AREG_LTO ON)
 target_include_directories(libareg PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                                           $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
 target_link_libraries(libareg PRIVATE "$<LINK_LIBRARY:WHOLE_ARCHIVE,areg_client_lib>")
