@@ -369,6 +369,8 @@ void hub_take_events(struct hub *hub)
         has_more = dealers_receive(hub->dealers, &line_index, &packet);
         if (has_more)
             take_packet(hub, (uint16_t)line_index, &packet);
+        /* Another poll would mostly find nothing. But a timer must not fire while its reply is there. */
+        has_more = has_more && (dealers_have_input(hub->dealers) || clock_now_ns() >= hub->wake_ns);
     }
     hub->turn_end_ns = clock_now_ns();
 }

@@ -284,7 +284,7 @@ static bool gate_wait(struct tcp_server *server, int wait_ms)
     const int count = epoll_wait(gate->epoll_fd, gate->events, EVENTS_MAX, wait_ms);
     tcp_server_set_asleep(server, false);
     const bool is_woken = take_events(gate, count);
-    gate->has_more = true; /* more may come before the caller receives */
+    gate->has_more |= gate->event_count == 0; /* Packets may come before the caller receives. */
     return is_woken;
 }
 

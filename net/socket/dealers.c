@@ -655,6 +655,11 @@ bool dealers_receive(struct dealers *dealers, unsigned *peer_index, struct packe
     return false;
 }
 
+bool dealers_have_input(const struct dealers *dealers)
+{
+    return dealers->ready_count > 0;
+}
+
 void dealers_offer(struct dealers *dealers, unsigned peer_index, struct slice place)
 {
     CHECK(peer_index < dealers->count);

@@ -82,6 +82,8 @@ bool dealers_queue(struct dealers *dealers, unsigned peer_index, struct packet *
 void dealers_flush(struct dealers *dealers, unsigned peer_index);
 /** The next packet of any peer; the caller owns it (packet_fini). False: there is none at present. */
 bool dealers_receive(struct dealers *dealers, unsigned *peer_index, struct packet *packet);
+/** Whether the last poll has shown input that is not received yet. Otherwise dealers_receive() polls again. */
+bool dealers_have_input(const struct dealers *dealers);
 /**
  * After a packet from this peer: receive the next packet's first payload into `place`, if it fits. Takes the reference.
  */

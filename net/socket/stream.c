@@ -451,9 +451,10 @@ static enum stream_news fill(struct stream *stream, struct inbox *inbox)
         is_sealed ? sealed_reader_room(&stream->sealed, &body_bytes) : zmtp_reader_room(&stream->reader, &body_bytes);
     rooms[0] = (struct iovec){body, body_bytes};
     rooms[1] = (struct iovec){inbox->at, sizeof inbox->at};
+    struct msghdr message = {.msg_iov = rooms, .msg_iovlen = 2};
     ssize_t come;
     do
-        come = body_bytes ? readv(stream->fd, rooms, 2) : recv(stream->fd, inbox->at, sizeof inbox->at, 0);
+        come = body_bytes ? recvmsg(stream->fd, &message, 0) : recv(stream->fd, inbox->at, sizeof inbox->at, 0);
     while (come < 0 && errno == EINTR);
     stream->is_drained = come < (ssize_t)(body_bytes + sizeof inbox->at);
     if (come <= 0)
