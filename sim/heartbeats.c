@@ -168,7 +168,7 @@ static void answer(struct sim *sim, uint32_t host_index, const struct request *r
     else if (request->kind == MESSAGE_HELLO)
         reply.hello = (struct hello_reply){.host = host->id, .incarnation = host->incarnation};
     if (request->kind == MESSAGE_HELLO && host->replica && heartbeat)
-        replica_adopt_bounds(host->replica, request->hello.bounds);
+        replica_adopt_bounds(host->replica, ROLE_HOST, request->hello.bounds);
     if (request->kind == MESSAGE_HELLO && heartbeat)
         fence_answer(heartbeat->fence, host_now(sim, host_index), ROLE_HOST, request, &reply);
     else if (request->kind == MESSAGE_WRITE_MAP || (request->kind != MESSAGE_HELLO && !host->replica))
@@ -382,8 +382,8 @@ static void exchange_bounds(struct sim *sim, uint32_t host_index)
     for (uint32_t i = 0; i < sim->host_count && is_of_this_release(sim, host_index); i++) {
         if (!host_is_up(sim, i) || !is_of_this_release(sim, i))
             continue;
-        replica_adopt_bounds(sim->hosts[i].replica, replica_bounds(own));
-        replica_adopt_bounds(own, replica_bounds(sim->hosts[i].replica));
+        replica_adopt_bounds(sim->hosts[i].replica, ROLE_HOST, replica_bounds(own));
+        replica_adopt_bounds(own, ROLE_HOST, replica_bounds(sim->hosts[i].replica));
     }
 }
 

@@ -20,7 +20,7 @@
 /** What the network thread has counted. */
 struct service_figures {
     uint64_t read_count, get_count, read_failed_count, write_count, settle_count;
-    uint64_t busy_count, confirm_dropped_count, malformed_count, version_count, unsupported_count;
+    uint64_t busy_count, held_count, confirm_dropped_count, malformed_count, version_count, unsupported_count;
     struct latency reads, writes;
 };
 
@@ -221,6 +221,8 @@ static const struct metric METRICS[] = {
     COUNTER("service.settles", "", service.settle_count, "requests to take a helping step for a reader or a writer"),
     COUNTER("service.busy", "", service.busy_count,
         "requests refused because too many were waiting, or the allow-list was not confirmed yet; clients retry"),
+    COUNTER("service.held", "", service.held_count,
+        "requests put off because a slow call had its turn on the key; clients retry; since 0.3.0"),
     COUNTER("service.confirms_dropped", "", service.confirm_dropped_count,
         "notices (`replica.confirms`) dropped for the reasons of `service.busy`, without harm"),
     COUNTER("service.malformed", "", service.malformed_count, "malformed packets"),

@@ -315,8 +315,7 @@ static void answer_hello(struct service *service, const struct sender *from, con
 {
     struct reply reply;
     CHECK(replica_read(service->host->replica, NULL, request, &reply) == AREG_OK);
-    if (SENDERS_HOSTS & 1u << from->grant->role)
-        replica_adopt_bounds(service->host->replica, request->hello.bounds);
+    replica_adopt_bounds(service->host->replica, from->grant->role, request->hello.bounds);
     fence_answer(heartbeat_lock(service->heartbeat)->fence, clock_now_ns(), from->grant->role, request, &reply);
     const bool has_numbers = reply.hello.numbers.bytes > 0;
     reply.hello.numbers = slice_copy(reply.hello.numbers);
@@ -367,6 +366,7 @@ static void answer_unsupported(struct service *service, struct peer *from, const
 static void answer_held(struct service *service, struct peer *from, const struct request *request)
 {
     const struct reply reply = reply_for(request, REPLY_HELD);
+    service->figures.held_count++;
     add_reply(service, from, &reply);
 }
 
@@ -513,11 +513,11 @@ static void finish(struct service *service)
 
 static void wait_for_packets(struct service *service)
 {
-    const int wait_ms = peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1;
-    tcp_server_wait(service->server, watch_driver_wait_ms(&service->watches, wait_ms));
-    const uint64_t pause_ns = peers_pause_ns(service->peers, clock_now_ns());
+    const uint64_t pause_ns = peers_pause_ns(service->peers, service->now_ns);
     if (pause_ns > 0)
         nanosleep(&(struct timespec){.tv_nsec = (long)pause_ns}, NULL);
+    const int wait_ms = peers_are_waiting(service->peers) ? ROOM_WAIT_MS : -1;
+    tcp_server_wait(service->server, watch_driver_wait_ms(&service->watches, wait_ms));
 }
 
 static void *run(void *arg)

@@ -120,11 +120,11 @@ static void adopt(struct membership *membership, uint64_t bound_z)
         atomic_store(&membership->ceiling.bound_z, bound_z);
 }
 
-void replica_adopt_bounds(struct replica *replica, struct slice bounds)
+void replica_adopt_bounds(struct replica *replica, enum role sender, struct slice bounds)
 {
     struct bytes_reader reader = bytes_reader_on(bounds.at, bounds.bytes);
     const struct slice id = bytes_get_text(&reader);
-    if (reader.failed || reader.left_bytes % BOUND_BYTES != 0)
+    if (!(SENDERS_HOSTS & 1u << sender) || reader.failed || reader.left_bytes % BOUND_BYTES != 0)
         return;
     const unsigned host_count = atomic_load(&replica->bounds.host_count);
     if (host_count < HEARD_COUNT_MAX && !has_heard(&replica->bounds, id)) {

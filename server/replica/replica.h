@@ -44,7 +44,7 @@ struct replica_options {
 };
 
 /* Far more than a batch has, so that few claims find their place taken. */
-enum { REPLICA_PROMISE_COUNT = 4096 };
+enum { REPLICA_PROMISE_COUNT = 16384 };
 #define REPLICA_GRACE_NS UINT64_C(500000000)
 /* How long a retired configuration answers RETIRED. Afterwards the answer is UNKNOWN_CONFIG, with the same `next`. */
 #define REPLICA_LINGER_NS UINT64_C(5000000000)
@@ -81,8 +81,8 @@ void replica_note_queued(struct replica *replica, const struct request *request)
 
 /** For the HELLO that begins a connection to another host. Counted, and lent for the life of the replica. */
 struct slice replica_bounds(const struct replica *replica);
-/** The reading thread: take the bounds in another host's HELLO. Malformed ones are ignored. */
-void replica_adopt_bounds(struct replica *replica, struct slice bounds);
+/** The reading thread: take the bounds in a HELLO. They are ignored if they are malformed, or not from a host. */
+void replica_adopt_bounds(struct replica *replica, enum role sender, struct slice bounds);
 
 /**
  * Handle a mutating message. `*has_reply` tells whether there is a reply, to be sent after the commit.

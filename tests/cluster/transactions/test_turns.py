@@ -7,10 +7,10 @@ import subprocess
 import sys
 import time
 import unittest
-from typing import Any, Awaitable, Callable
+from typing import Any
 
 import harness
-from harness import admit, wait_until
+from harness import admit, must, wait_until
 from library import PYTHON_VARIABLES, areg
 
 RIVAL = """
@@ -72,17 +72,17 @@ class Turns(unittest.TestCase):
 
 
 class NeedlessWaits(unittest.IsolatedAsyncioTestCase):
-    """Each test measures a wait that a hold of 2 s must not lengthen. A busy machine may, so one short wait counts."""
+    """A request that waited for a hold of 2 s would be put off hundreds of times. One that passes it may be once."""
 
     async def asyncSetUp(self) -> None:
         self.client = await self.enterAsyncContext(areg.AsyncClient(cluster.seeds, timeout=60))
         self.other = self.enterContext(areg.Client(cluster.seeds, timeout=60))
 
-    async def assert_short(self, measure: Callable[[str], Awaitable[float]]) -> None:
-        for number in range(10):
-            if await measure(f"{self.id()}/{number}") < 1:
-                return
-        self.fail("it waited for the hold every time")
+    def count_held(self) -> int:
+        return sum(host["status"]["service"]["held"] for host in cluster.status().values())
+
+    def assert_no_wait(self, held_count: int) -> None:
+        self.assertLess(held_count, 20)
 
     def lose(self, key: str, attempt: int) -> None:
         """Two such tries of a call give its third one the longest hold."""
@@ -90,79 +90,74 @@ class NeedlessWaits(unittest.IsolatedAsyncioTestCase):
         self.other.increment(key)
 
     async def test_a_blocking_call_releases_its_holds_before_its_handle_idles(self) -> None:
-        async def measure(key: str) -> float:
-            tries = []
+        key, tries = self.id(), []
 
-            def read(txn: Any) -> None:
-                txn.get(key)
-                tries.append(txn)
-                if len(tries) < 3:
-                    self.lose(key, len(tries))
-                    txn.put(key, b"0")
-
-            with areg.Client(cluster.seeds, timeout=60) as idle:
-                idle.transact(read)
-                begin = time.monotonic()
-                # Handles of one process share their connections, so a call of any other one might send the release.
-                cluster.areg("put", key, "0")
-                return time.monotonic() - begin
-
-        await self.assert_short(measure)
-
-    async def test_a_renewal_does_not_wait_behind_a_push_of_its_handle(self) -> None:
-        async def measure(key: str) -> float:
-            queue = self.client.queue(key, lease=600)
-            await queue.push(b"first")
-            job = await queue.take()
-            tries, waits, pushes = [], [], []
-
-            async def hold(txn: Any) -> None:
-                await txn.get(key)
-                await txn.get(key + "/lost")
-                tries.append(txn)
-                if len(tries) < 3:
-                    self.lose(key + "/lost", len(tries))
-                    txn.put(key + "/lost", b"0")
-                    return
-                pushes.append(asyncio.create_task(queue.push(b"second")))
-                await asyncio.wait(pushes, timeout=0.1)
-                begin = time.monotonic()
-                await job.renew()
-                waits.append(time.monotonic() - begin)
-
-            async with areg.AsyncClient(cluster.seeds, timeout=60) as holder:
-                await holder.transact(hold)
-            await asyncio.gather(*pushes)
-            return waits[0]
-
-        await self.assert_short(measure)
-
-    async def test_a_call_that_waits_for_its_turn_releases_its_holds(self) -> None:
-        async def measure(key: str) -> float:
-            tries, increments = [], []
-            lock = self.other.lock(key + "/lock", lease=600)
-            lock.acquire()
-
-            async def write(txn: Any) -> None:
-                await txn.get(key)
-                tries.append(time.monotonic())
-                if len(tries) < 3:
-                    self.lose(key, len(tries))
-                elif len(tries) == 3:
-                    # The function gives up its turn, and the increment takes it. Then this try loses, too.
-                    increments.append(asyncio.create_task(self.client.increment(key)))
-                    await asyncio.wait(increments, timeout=0.25)
-                    await txn.get(key + "/lock")
-                    tries[-1] = time.monotonic()
-                    lock.release()  # It passes holds.
-                    await txn.get(key + "/more")
+        def read(txn: Any) -> None:
+            txn.get(key)
+            tries.append(txn)
+            if len(tries) < 3:
+                self.lose(key, len(tries))
                 txn.put(key, b"0")
 
-            await self.client.transact(write)
-            await asyncio.gather(*increments)
-            return tries[3] - tries[2]
+        with areg.Client(cluster.seeds, timeout=60) as idle:
+            before = self.count_held()
+            idle.transact(read)
+            # Handles of one process share their connections, so a call of any other one might send the release.
+            must(cluster.areg("put", key, "0"))
+            self.assert_no_wait(self.count_held() - before)
 
-        await self.assert_short(measure)
+    async def test_a_renewal_does_not_wait_behind_a_push_of_its_handle(self) -> None:
+        key, tries, counts, pushes = self.id(), [], [], []
+        queue = self.client.queue(key, lease=600)
+        await queue.push(b"first")
+        job = await queue.take()
+
+        async def hold(txn: Any) -> None:
+            await txn.get(key)
+            await txn.get(key + "/lost")
+            tries.append(txn)
+            if len(tries) < 3:
+                self.lose(key + "/lost", len(tries))
+                txn.put(key + "/lost", b"0")
+                return
+            pushes.append(asyncio.create_task(queue.push(b"second")))
+            await asyncio.wait(pushes, timeout=0.1)
+            before = self.count_held()
+            await job.renew()
+            counts.append(self.count_held() - before)
+
+        async with areg.AsyncClient(cluster.seeds, timeout=60) as holder:
+            await holder.transact(hold)
+        await asyncio.gather(*pushes)
+        self.assert_no_wait(counts[0])
+
+    async def test_a_call_that_waits_for_its_turn_releases_its_holds(self) -> None:
+        key, tries, counts, increments = self.id(), [], [], []
+        lock = self.other.lock(key + "/lock", lease=600)
+        lock.acquire()
+
+        async def increment() -> None:
+            await self.client.increment(key)
+            counts.append(self.count_held())
+
+        async def write(txn: Any) -> None:
+            await txn.get(key)
+            tries.append(txn)
+            if len(tries) < 3:
+                self.lose(key, len(tries))
+            elif len(tries) == 3:
+                # The function gives up its turn, and the increment takes it. Then this try loses, too.
+                increments.append(asyncio.create_task(increment()))
+                await asyncio.wait(increments, timeout=0.25)
+                await txn.get(key + "/lock")
+                counts.append(self.count_held())
+                lock.release()  # It passes holds.
+                await txn.get(key + "/more")
+            txn.put(key, b"0")
+
+        await self.client.transact(write)
+        await asyncio.gather(*increments)
+        self.assert_no_wait(counts[1] - counts[0])
 
 
 if __name__ == "__main__":

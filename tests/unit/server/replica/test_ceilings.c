@@ -1,5 +1,6 @@
 /* Promises without a flush, and open claims, on one member of a transactional configuration. */
 #include "core/bytes.h"
+#include "server/store/backend.h"
 #include "tests/unit/fixture/requests.h"
 
 #include <setjmp.h>
@@ -22,7 +23,7 @@ static void greet_from(const char *id, uint64_t bound_z)
     bytes_put_u32(&writer, 0);
     bytes_put_raw(&writer, &genesis[0].config.id, sizeof genesis[0].config.id);
     bytes_put_u64(&writer, bound_z);
-    replica_adopt_bounds(host.replica, slice_borrow(room, writer.used_bytes));
+    replica_adopt_bounds(host.replica, ROLE_HOST, slice_borrow(room, writer.used_bytes));
 }
 
 static struct request claim_of(const char *key, struct tag ballot)
@@ -179,9 +180,11 @@ static void a_member_adopts_the_bound_of_another(void **state)
     open_host(&other, TWO_POOLS_FIRST_TRANSACTIONAL, 2);
     const struct slice bounds = replica_bounds(host.replica);
     for (size_t bytes = 0; bytes < bounds.bytes; bytes++)
-        replica_adopt_bounds(other.replica, slice_borrow(bounds.at, bytes));
+        replica_adopt_bounds(other.replica, ROLE_HOST, slice_borrow(bounds.at, bytes));
+    for (enum role role = ROLE_READ; role <= ROLE_ADMIN; role++)
+        replica_adopt_bounds(other.replica, role, bounds);
     assert_true(tag_is_zero(list(&other, 0, "k")->promised));
-    replica_adopt_bounds(other.replica, bounds);
+    replica_adopt_bounds(other.replica, ROLE_HOST, bounds);
     assert_int_equal(list(&other, 0, "k")->promised.z, 10 + STEP_Z);
     assert_true(tag_is_zero(list(&other, 1, "k")->promised));
     test_host_close(&other);
@@ -197,6 +200,35 @@ static void the_ceiling_follows_leaps_only_near_the_floor_and_small_steps_everyw
     assert_int_equal(shown_ceiling_z(), near_z + STEP_Z);
     answer(claim_of("busy", tag_of(near_z + 2 * STEP_Z)));
     assert_int_equal(shown_ceiling_z(), near_z + 3 * STEP_Z);
+}
+
+static uint32_t stored_format(void)
+{
+    struct store_txn *txn = test_host_begin(&host, STORE_WRITE);
+    const uint32_t format = txn->state.format;
+    store_abort(txn);
+    return format;
+}
+
+static void put_over(struct lineage *lineage, struct tag tag, const struct attributes *attributes)
+{
+    const struct lineage parent = *lineage;
+    struct request put = put_to(0, "k", tag, 100);
+    lineage_init_child(lineage, lineage_slice(&parent), tag);
+    lineage_add_attributes(lineage, attributes);
+    put.put_data.entry.lineage = lineage_slice(lineage);
+    assert_int_equal(write_one(&host, put), REPLY_OK);
+}
+
+static void without_a_ceiling_only_a_locked_ttl_raises_the_format(void **state)
+{
+    (void)state;
+    struct lineage lineage = {0};
+    put_over(&lineage, tag_of(10), &(struct attributes){.ttl_ms = 60000});
+    assert_true(stored_format() < STORE_FORMAT_LOCKED_DUE);
+    put_over(&lineage, tag_of(20),
+             &(struct attributes){.has_visible_tag = true, .visible_tag = tag_of(10), .intent.timer_ms = 1000});
+    assert_int_equal(stored_format(), STORE_FORMAT_LOCKED_DUE);
 }
 
 static void a_full_host_leaves_the_claim_of_a_put_to_the_writer(void **state)
@@ -254,6 +286,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(every_promise_is_flushed_until_all_members_know_the_rules, open_without_ceiling,
+                                        close_host),
+        cmocka_unit_test_setup_teardown(without_a_ceiling_only_a_locked_ttl_raises_the_format, open_without_ceiling,
                                         close_host),
         TEST(a_promise_in_memory_is_shown_and_kept_also_when_another_key_takes_its_place),
         TEST(a_claim_passes_no_put_that_is_queued_or_missing_from_its_snapshot),
