@@ -50,7 +50,7 @@ uint16_t hub_take_line(struct areg_client *client, const char *address)
         }
     }
     struct peer_link *link = free_line == LINE_NONE ? NULL : link_create_client();
-    if (!link || dealers_add_sealed(hub->dealers, address, client->keyring) != AREG_OK) {
+    if (!link || dealers_add(hub->dealers, address, client->keyring) != AREG_OK) {
         link_destroy(link);
         return LINE_NONE;
     }

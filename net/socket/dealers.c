@@ -381,12 +381,7 @@ static void take_numbers(struct dealers *dealers, unsigned peer_index)
 
 /* ---------------------------------------------------------------- peers */
 
-enum areg_error dealers_add(struct dealers *dealers, const char *address)
-{
-    return dealers_add_sealed(dealers, address, NULL);
-}
-
-enum areg_error dealers_add_sealed(struct dealers *dealers, const char *address, struct keyring *keyring)
+enum areg_error dealers_add(struct dealers *dealers, const char *address, struct keyring *keyring)
 {
     unsigned peer_index = 0;
     while (peer_index < dealers->count && dealers->peers[peer_index].is_in_use)

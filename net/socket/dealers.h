@@ -44,11 +44,10 @@ void dealers_free(struct dealers *dealers);
 
 /**
  * Begin to connect to one more host, "tcp://HOST:PORT". Returns at once; an attempt that fails is repeated.
+ * With a keyring, which is referenced, the connection is sealed; with NULL it is open.
  * AREG_EINVAL (no such address), AREG_EBUSY (DEALER_COUNT_MAX peers).
  */
-enum areg_error dealers_add(struct dealers *dealers, const char *address) MUST_USE;
-/** The same for a sealed connection; the keyring is referenced. NULL: an open one. */
-enum areg_error dealers_add_sealed(struct dealers *dealers, const char *address, struct keyring *keyring) MUST_USE;
+enum areg_error dealers_add(struct dealers *dealers, const char *address, struct keyring *keyring) MUST_USE;
 /** Close a connection, and drop what is queued for it. */
 void dealers_remove(struct dealers *dealers, unsigned peer_index);
 /** The peer has been silent for too long: connect to it anew. */

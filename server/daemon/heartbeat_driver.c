@@ -124,7 +124,7 @@ static void follow_contacts(struct heartbeat_driver *driver)
     }
     FOR_EACH_CONTACT (contact, &driver->host->heartbeat->contacts) {
         if (!contact->address[0] || contact->connection != 0 ||
-            dealers_add_sealed(driver->dealers, address_of(driver, contact), driver->host->keyring) != AREG_OK)
+            dealers_add(driver->dealers, address_of(driver, contact), driver->host->keyring) != AREG_OK)
             continue;
         unsigned index = 0;
         while (driver->connections[index].contact)

@@ -85,7 +85,7 @@ static unsigned dial(const struct tcp_server *server, uint8_t key, uint8_t trust
 {
     const struct key_pair own = pair_of(key), host = pair_of(trusted_key);
     struct keyring *keyring = key == KEY_NONE ? NULL : keyring_create(&own, &host.public, 1);
-    assert_int_equal(dealers_add_sealed(world.dealers, tcp_server_address(server), keyring), AREG_OK);
+    assert_int_equal(dealers_add(world.dealers, tcp_server_address(server), keyring), AREG_OK);
     keyring_unref(keyring);
     if (lent)
         *lent = keyring;
@@ -277,7 +277,7 @@ static void an_unknown_host_is_not_reported_while_another_seed_may_still_send_it
     int mute_fd;
     assert_int_equal(listener_open(&mute_fd, "tcp://127.0.0.1:*", address, why), AREG_OK);
     const unsigned unknown = dial(world.server, KEY_WRITER, KEY_NEXT_HOST, &keyring);
-    assert_int_equal(dealers_add_sealed(world.dealers, address, keyring), AREG_OK);
+    assert_int_equal(dealers_add(world.dealers, address, keyring), AREG_OK);
     AWAIT(figures().handshake_count == 1);
     AWAIT(figures().handshake_count == 0);
     assert_int_equal(world.denials[unknown], DENIAL_NONE);

@@ -122,7 +122,7 @@ static void a_reply_to_a_peer_that_is_gone_is_dropped_and_counted(void **state)
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, tcp_server_address(server)), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(server), NULL), AREG_OK);
     await_change(dealers, 0, true);
     struct packet packet;
     struct peer_id from;
@@ -201,7 +201,7 @@ static void both_ends_may_end_amid_large_replies(void **state)
         struct peer_id from;
         pthread_t thread;
         assert_int_equal(dealers_create(&dealers), AREG_OK);
-        assert_int_equal(dealers_add(dealers, tcp_server_address(server)), AREG_OK);
+        assert_int_equal(dealers_add(dealers, tcp_server_address(server), NULL), AREG_OK);
         await_change(dealers, 0, true);
         make_packet(&packet, 10, 0, 0);
         assert_true(dealers_send(dealers, 0, &packet));
@@ -327,7 +327,7 @@ static void without_descriptors_no_connection_keeps_waiting_and_an_old_one_is_se
     struct packet packet;
     struct peer_id from;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, tcp_server_address(server)), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(server), NULL), AREG_OK);
     await_change(dealers, 0, true);
     struct pollfd callers[CALLER_COUNT];
     for (unsigned i = 0; i < CALLER_COUNT; i++)

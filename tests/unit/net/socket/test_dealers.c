@@ -16,7 +16,7 @@ static struct dealers *dealers_to(struct tcp_server *server)
 {
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, tcp_server_address(server)), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(server), NULL), AREG_OK);
     await_change(dealers, 0, true);
     return dealers;
 }
@@ -151,7 +151,7 @@ static void a_stalled_host_pins_a_bounded_number_of_bytes(void **state)
     assert_int_equal(zmq_getsockopt(stalled, ZMQ_LAST_ENDPOINT, address, &address_bytes), 0);
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, address), AREG_OK);
+    assert_int_equal(dealers_add(dealers, address, NULL), AREG_OK);
     await_change(dealers, 0, true);
 
     struct slice payload = filled_slice(STALL_PAYLOAD_BYTES, 7);
@@ -251,7 +251,7 @@ static void no_packet_is_overlooked_in_bursts(void **state)
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     for (unsigned i = 0; i < HOST_COUNT; i++) {
         servers[i] = server_on_free_port();
-        assert_int_equal(dealers_add(dealers, tcp_server_address(servers[i])), AREG_OK);
+        assert_int_equal(dealers_add(dealers, tcp_server_address(servers[i]), NULL), AREG_OK);
         await_change(dealers, i, true);
     }
     for (unsigned round = 0; round < ROUND_COUNT; round++) {
@@ -306,7 +306,7 @@ static void a_lingering_end_does_not_read_from_a_connection_that_it_has_closed(v
     struct dealers *dealers = dealers_to(servers[0]);
     struct packet packet;
     struct peer_id from;
-    assert_int_equal(dealers_add(dealers, tcp_server_address(servers[1])), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(servers[1]), NULL), AREG_OK);
     await_change(dealers, 1, true);
     make_packet(&packet, 100, 0, 0);
     assert_true(dealers_send(dealers, 0, &packet));
@@ -330,7 +330,7 @@ static void a_host_is_found_by_its_name(void **state)
     char address[ADDRESS_BYTES_MAX + 1];
     snprintf(address, sizeof address, "tcp://localhost%s", strrchr(tcp_server_address(server), ':'));
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, address), AREG_OK);
+    assert_int_equal(dealers_add(dealers, address, NULL), AREG_OK);
     await_change(dealers, 0, true);
     dealers_destroy(dealers, 0);
     tcp_server_close(server, 0);
@@ -372,7 +372,7 @@ static void an_unknown_name_is_looked_up_again(void **state)
     char address[ADDRESS_BYTES_MAX + 1];
     snprintf(address, sizeof address, "tcp://soon.example%s", strrchr(tcp_server_address(server), ':'));
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, address), AREG_OK);
+    assert_int_equal(dealers_add(dealers, address, NULL), AREG_OK);
     await_change(dealers, 0, true);
     assert_int_equal(unknown_count, 2);
     dealers_destroy(dealers, 0);
@@ -387,7 +387,7 @@ static void a_host_that_is_connected_lacks_no_descriptor(void **state)
     char address[ADDRESS_BYTES_MAX + 1];
     snprintf(address, sizeof address, "tcp://starved.example%s", strrchr(tcp_server_address(server), ':'));
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, address), AREG_OK);
+    assert_int_equal(dealers_add(dealers, address, NULL), AREG_OK);
     await_change(dealers, 0, true);
     usleep(1100000); /* names are looked up once a second at most */
     dealers_renew(dealers, 0);
@@ -444,7 +444,7 @@ static void a_host_is_found_again_after_a_protocol_error(void **state)
 
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, address), AREG_OK);
+    assert_int_equal(dealers_add(dealers, address, NULL), AREG_OK);
     const int caller = accept(listener, NULL, NULL);
     static const char garbage[] = "HTTP/1.1 400 Bad Request: this is no host of areg, whoever asks. Go away, please.";
     char greeting[256];
@@ -469,7 +469,7 @@ static void a_closed_socket_that_a_child_still_has_signals_nothing(void **state)
     struct tcp_server *server = server_on_free_port();
     struct dealers *dealers = NULL;
     assert_int_equal(dealers_create(&dealers), AREG_OK);
-    assert_int_equal(dealers_add(dealers, tcp_server_address(server)), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(server), NULL), AREG_OK);
     const pid_t child = fork();
     if (child == 0) {
         alarm(PATIENCE_MS / 1000);
@@ -493,12 +493,12 @@ static void a_new_host_takes_the_lowest_free_number(void **state)
     assert_int_equal(dealers_create(&dealers), AREG_OK);
     for (unsigned i = 0; i < 3; i++) {
         servers[i] = server_on_free_port();
-        assert_int_equal(dealers_add(dealers, tcp_server_address(servers[i])), AREG_OK);
+        assert_int_equal(dealers_add(dealers, tcp_server_address(servers[i]), NULL), AREG_OK);
         await_change(dealers, i, true);
     }
     dealers_remove(dealers, 1);
     assert_int_equal(dealers_count(dealers), 3);
-    assert_int_equal(dealers_add(dealers, tcp_server_address(servers[1])), AREG_OK);
+    assert_int_equal(dealers_add(dealers, tcp_server_address(servers[1]), NULL), AREG_OK);
     await_change(dealers, 1, true);
     for (unsigned i = 0; i < 3; i++) {
         struct packet packet;
@@ -521,10 +521,10 @@ static void bad_addresses_are_refused(void **state)
     static const char *const bad[] = {"",           "tcp://",         "127.0.0.1:7600", "tcp://h1",
                                       "tcp://h1:0", "tcp://h1:70000", "ipc://x"};
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++)
-        assert_int_equal(dealers_add(dealers, bad[i]), AREG_EINVAL);
+        assert_int_equal(dealers_add(dealers, bad[i], NULL), AREG_EINVAL);
     assert_int_equal(dealers_count(dealers), 0);
     /* A port where nobody listens is no mistake. */
-    assert_int_equal(dealers_add(dealers, "tcp://127.0.0.1:1"), AREG_OK);
+    assert_int_equal(dealers_add(dealers, "tcp://127.0.0.1:1", NULL), AREG_OK);
     assert_int_equal(dealers_count(dealers), 1);
     dealers_destroy(dealers, 0);
 }

@@ -135,7 +135,7 @@ static enum denial reach(struct world *world, enum who who, enum who host)
     if (!*dealers) {
         struct keyring *keyring = keyring_create(&world->pairs[who], &world->pairs[host].public, 1);
         assert_int_equal(dealers_create(dealers), AREG_OK);
-        assert_int_equal(dealers_add_sealed(*dealers, world->sites[host].address, keyring), AREG_OK);
+        assert_int_equal(dealers_add(*dealers, world->sites[host].address, keyring), AREG_OK);
         keyring_unref(keyring);
     }
     for (const uint64_t end_ns = clock_now_ns() + PATIENCE_NS;; dealers_wait(*dealers, 100)) {

@@ -66,7 +66,7 @@ static void world_start(void **state, struct world *world, const char *quota, un
     if (service_start(&world->service, &world->host, "tcp://127.0.0.1:*", why) != AREG_OK)
         fail_msg("%s", why);
     assert_int_equal(dealers_create(&world->dealers), AREG_OK);
-    assert_int_equal(dealers_add(world->dealers, service_address(world->service)), AREG_OK);
+    assert_int_equal(dealers_add(world->dealers, service_address(world->service), NULL), AREG_OK);
     await_up(world->dealers);
 }
 
