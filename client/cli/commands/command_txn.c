@@ -336,7 +336,7 @@ const struct command command_txn = {
             "  put KEY VALUE [ttl TIME]  write VALUE, @FILE or stdin (-); print KEY, a tab and the tag\n"
             "  del KEY                   delete the value; print the same\n"
             "  push KEY VALUE [long] [delay TIME]\n"
-            "                            add a job to the queue KEY, like areg queue push; print the same\n\n"
+            "                            add a job to the queue KEY; print KEY, a tab and the queue's tag\n\n"
             "Exit code 5: a condition has failed, and nothing was written. Exit code 6: the outcome is unknown.\n"
             "With --request, the command is then safe to repeat; such a command takes no get.\n\n"
             "If a key or value begins with a dash, give the flags first, then --, then the steps.\n"
