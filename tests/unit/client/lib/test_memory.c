@@ -5,6 +5,8 @@
 #include "local_hosts.h"
 
 #include "client/lib/value.h"
+#include "core/os/clock.h"
+#include "core/time_units.h"
 #include "tests/unit/net/crypto/files.h"
 
 #include <areg.h>
@@ -22,6 +24,7 @@
 static _Thread_local unsigned countdown; /* the allocation after so many fails; 0: none does */
 static _Thread_local bool is_for_good;   /* and all after it */
 static _Thread_local bool has_failed;
+static _Thread_local uint64_t first_failure_ns;
 static _Thread_local bool spares_engine; /* allocations under the hub's lock do not count; tests/fault has those */
 
 static bool fails_now(void)
@@ -29,6 +32,7 @@ static bool fails_now(void)
     if (countdown == 0 || (spares_engine && value_is_held()) || --countdown > 0)
         return false;
     countdown = is_for_good;
+    first_failure_ns = has_failed ? first_failure_ns : clock_now_ns();
     has_failed = true;
     return true;
 }
@@ -426,11 +430,12 @@ static void cloning_fails_cleanly(void **state)
 /* ---------------------------------------------------------------- no memory at all */
 
 enum call { CALL_GET, CALL_PUT, CALL_LIST, CALL_PING, CALL_COUNT };
+enum { SOON_MS = 30 };
 
 static enum areg_error make_call(struct areg_client *client, enum call call)
 {
     static const uint8_t bytes[100000];
-    const struct areg_op_options soon = {.timeout_ms = 30};
+    const struct areg_op_options soon = {.timeout_ms = SOON_MS};
     struct areg_value *value = NULL;
     unsigned count = 0;
     const enum areg_error error = call == CALL_GET    ? areg_get(client, "k", 1, &soon, &value, NULL)
@@ -447,11 +452,14 @@ static bool fail_a_call(const struct local_hosts *hosts, enum call call, unsigne
     struct areg_client *client;
     assert_int_equal(areg_open(&client, local_hosts_seeds(hosts), NULL), AREG_OK);
     assert_int_equal(areg_put(client, "k", 1, "v", 1, NULL, NULL), AREG_OK);
+    const uint64_t deadline_ns = clock_now_ns() + SOON_MS * MS;
     fail_allocations_from(nth);
     const enum areg_error error = make_call(client, call);
     const bool has_failed_now = failure_came();
     const bool may_be = error == AREG_OK || error == AREG_ENOMEM || (error == AREG_EMAYBE && call == CALL_PUT);
-    if (has_failed_now && !may_be)
+    /* On a busy machine, the hosts may really be too slow, and the memory runs out only afterwards. */
+    const bool were_hosts_late = error == AREG_EUNAVAIL && first_failure_ns >= deadline_ns;
+    if (has_failed_now && !may_be && !were_hosts_late)
         fail_msg("call %d, allocation %u: %s", call, nth, areg_error_name(error));
     areg_close(client);
     return has_failed_now;
