@@ -50,6 +50,7 @@ void single_op_begin(struct machine *machine);
 
 /* ---------------------------------------------------------------- starving.c */
 
+void starving_note_done(struct machine *machine, const struct client_done *done);
 /** A try that began at `begin_ns` has lost to another writer. Returns whether the next one asks for holds. */
 bool starving_note_loss(struct machine *machine, uint64_t begin_ns);
 /** A lock of the call has given way to a hold. */

@@ -202,6 +202,7 @@ void machine_take_done(struct machine *machine, struct machine_time time, unsign
         .error = done->error, .detail = done->detail, .tag = done->tag, .slot = slot, .done = done};
     if (!done->error && done->kind == CLIENT_GET && !transact_has_op(machine) && !machine->object)
         outcome.error = client_join(done->pieces, done->piece_count, done->value_bytes, &outcome.value);
+    starving_note_done(machine, done);
     take(machine, time, &outcome);
     slice_unref(&outcome.value);
 }

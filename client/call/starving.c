@@ -10,8 +10,9 @@ enum {
     /* Backoff is cheaper than holds, so a call asks only after so many losses, which have lasted so long. */
     LOSS_COUNT_MIN = 2,
     AGE_NS_MIN = 75 * MS,
-    /* One loss is enough if it has taken this share of the timeout. */
+    /* One loss is enough if it has taken this share of the timeout, or if its read has needed so many rounds. */
     TIMEOUT_SHARE = 8,
+    OVERRUN_ROUND_COUNT = 4,
     /* A lost try may have ended early. A hold lasts as long as so many of them, and a little more for each loss. */
     HOLD_TRY_COUNT = 4,
     HOLD_MS_PER_LOSS = 5,
@@ -24,8 +25,14 @@ static bool is_starving(const struct machine *machine, uint64_t age_ns)
         return true;
     /* The shortest try says little about a transaction, which may lose early in one try and late in the next. */
     const uint64_t lost_ns = machine->transact ? machine->time.now_ns - machine->starving.hold.since_ns : age_ns;
-    return (age_ns >= AGE_NS_MIN && machine->starving.loss_count >= LOSS_COUNT_MIN) ||
+    return (age_ns >= AGE_NS_MIN &&
+            (machine->starving.loss_count >= LOSS_COUNT_MIN || machine->starving.was_overrun)) ||
            lost_ns >= u64_max(AGE_NS_MIN, timeout_ns / TIMEOUT_SHARE);
+}
+
+void starving_note_done(struct machine *machine, const struct client_done *done)
+{
+    machine->starving.was_overrun |= done->kind == CLIENT_GET && done->rounds >= OVERRUN_ROUND_COUNT;
 }
 
 bool starving_note_loss(struct machine *machine, uint64_t begin_ns)

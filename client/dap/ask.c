@@ -268,6 +268,7 @@ static void begin(struct ask *ask, enum ask_kind kind, const struct ask_options 
         ask->members[i] = (struct ask_member){.retry_ns = UINT64_MAX};
     ask->round_count = 1;
     ask->bent_round_count = ask->same_round_count = 0;
+    ask->was_overrun = false;
     ask->hedge_count = 0;
     ask->retransmit_count = 0;
     ask->ceiling_z = 0;

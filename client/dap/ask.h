@@ -185,6 +185,7 @@ struct ask {
     struct ask_member members[MEMBER_COUNT_MAX];
     uint32_t round_count;
     uint32_t bent_round_count; /* GET_DATA: rounds in which a fragment was damaged in transit */
+    bool was_overrun;          /* GET_DATA: in an earlier round, writers were faster than the fetches */
     uint32_t same_round_count; /* GET_DATA: whole rounds since a member's list has last changed */
     uint64_t same_since_ns;    /* the end of the first of those rounds */
     uint64_t same_ns;          /* from then to the end of the last one */

@@ -43,7 +43,9 @@ static struct voters preferred(const struct ask *ask)
 static void ask_all(struct ask *ask)
 {
     struct voters fragment_from = ask->wants_value ? preferred(ask) : ask->donors;
-    if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && ask->wants_value)
+    /* Members that are asked at one moment mostly have the same newest entry, and any k of them will do. */
+    const bool needs_any_k = ask->was_overrun && ask->config->code.k > 1;
+    if ((needs_any_k || SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA)) && ask->wants_value)
         fragment_from = voters_all(ask->config->member_count);
     if (ask->is_claim)
         fragment_from = (struct voters){0}; /* The host's writer thread may answer, and it reads no fragments. */
@@ -350,6 +352,18 @@ static bool promises(struct ask *ask, unsigned member_index, const struct candid
 }
 
 /*
+ * Whether members drop their entries before a request for one of them arrives. Each such reply lists newer ones, which
+ * a distant client would chase for as long as the writers go on. A single loss may be bad luck.
+ */
+static bool is_overrun(const struct ask *ask)
+{
+    unsigned lost_count = ask->was_overrun;
+    for (unsigned i = 0; i < ask->candidate_count; i++)
+        lost_count += ask->candidates[i].gone.bits != 0;
+    return lost_count >= 2;
+}
+
+/*
  * Restart the get-data, but keep the fragments received, and T0 as an upper bound. New replies may lower T0, since it
  * may stem from an abandoned write that reached too few of the members that are still up.
  */
@@ -357,6 +371,7 @@ static void begin_again(struct ask *ask, uint64_t now_ns)
 {
     unsigned kept_count = 0;
     list_count_round(ask, now_ns);
+    ask->was_overrun |= is_overrun(ask);
     for (unsigned i = 0; i < ask->candidate_count; i++) {
         struct candidate *candidate = &ask->candidates[i];
         if (candidate->value.present.bits == 0 && candidate->damaged.bits == 0)
@@ -390,7 +405,8 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
             is_hedge = is_hedge || ask->members[i].is_awaited;
     }
     unsigned asked_count = 0;
-    const struct voters holders = voters_minus(sources_of(target), target->value.present);
+    const struct voters holders =
+        is_overrun(ask) ? (struct voters){0} : voters_minus(sources_of(target), target->value.present);
     for (int is_slow = 0; is_slow <= 1; is_slow++) {
         for (unsigned i = 0; i < ask->config->member_count && count < target->needed_count; i++) {
             if (!voters_has(holders, i) || voters_has(ask->slow, i) != (is_slow == 1) ||
@@ -408,6 +424,8 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
     const unsigned missing_count = target->needed_count - voters_count(target->value.present);
     if (count >= target->needed_count)
         ask->again_ns = UINT64_MAX;
+    else if (is_overrun(ask) && !ask->was_overrun)
+        begin_again(ask, now_ns);
     else if (!list_awaits_late(ask, missing_count, candidate_fragment_bytes(ask, target), now_ns))
         list_plan_again(ask, now_ns);
 }

@@ -463,11 +463,13 @@ static bool must_wait(const struct client *client, const struct operation *opera
     return !PLANTED(PLANT_TXN_GET_OLD_WHILE_PENDING) || (operation->kind == CLIENT_GET && !intent.was_absent);
 }
 
-/* A claim that was granted before the hold is about to outdate what the read has found. */
+/* A claim that was granted before the hold is about to outdate or to complete what the look has found. */
 static bool is_hold_late(const struct operation *operation)
 {
-    return operation->hold.id && !operation_is_write(operation) && !operation->sees_intents &&
-           operation->decision.step == DECISION_LOOK && !operation->decision.has_looked_again &&
+    const bool needs_look = operation->is_overrun
+                                ? !operation->carried.is_complete
+                                : operation->hold.id && !operation_is_write(operation) && !operation->sees_intents;
+    return needs_look && operation->decision.step == DECISION_LOOK && !operation->decision.has_looked_again &&
            has_rival(&operation->decision);
 }
 
@@ -668,10 +670,24 @@ static void measure(struct client *client, struct operation *operation, uint64_t
     look(client, operation, now_ns);
 }
 
+/* The writers have also overtaken a claim, and only a look can ask for a hold. */
+static void meet_overrun(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    key_holds_note_overrun(client, operation, now_ns);
+    if (operation->ask.is_claim) {
+        operation_close_ask(client, operation);
+        look(client, operation, now_ns);
+    } else {
+        operation_settle(client, operation);
+    }
+}
+
 void decide_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     const struct ask *ask = &operation->ask;
-    if (ask->config ? ask->state == ASK_WAITING : now_ns < operation->again_ns)
+    if (ask->config && ask->state == ASK_WAITING && ask->was_overrun && operation->decision.step != DECISION_INHERIT)
+        meet_overrun(client, operation, now_ns);
+    else if (ask->config ? ask->state == ASK_WAITING : now_ns < operation->again_ns)
         operation_settle(client, operation);
     else if (!ask->config && operation->decision.step == DECISION_CLAIM)
         claim(client, operation, now_ns);

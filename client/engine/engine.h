@@ -260,6 +260,8 @@ struct operation {
     uint64_t stall_ns; /* as in struct client_op, like the next one */
     uint64_t due_ns;
     struct hold_use hold;
+    bool is_overrun;   /* by writers, so its looks ask for a hold, but wait for none */
+    bool has_own_hold; /* `hold.id` is not that of a call */
     enum pool_kind least_pool;
     bool is_of_transaction;
     bool takes_any_pool;

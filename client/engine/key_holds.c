@@ -10,6 +10,8 @@
 enum { WAITER_ID = 2 };
 /* A read for a renewal or a release waits for this share of its own hold, which is about one try. */
 enum { PASSING_WAIT_SHARE = 4 };
+/* For a near client, another round is cheaper than a hold. So an overrun look asks for one only after this time. */
+enum { OVERRUN_NS_MIN = 50 * MS };
 
 /** A key on which a call may have a hold. */
 struct asked_hold {
@@ -28,6 +30,7 @@ void key_holds_submit(struct operation *operation, const struct client_op *op, u
 {
     struct hold_use *use = &operation->hold;
     *use = op->access.hold;
+    operation->is_overrun = operation->has_own_hold = false;
     /* So holds cause no timeout. */
     const uint64_t left_ns = op->deadline_ns - u64_min(op->deadline_ns, now_ns);
     const uint64_t wait_ns = use->passes ? use->time_ms * (uint64_t)MS / PASSING_WAIT_SHARE : HOLD_WAIT_NS_MAX;
@@ -42,19 +45,21 @@ void key_holds_ignore(struct operation *operation)
     operation->hold.wait_end_ns = 0;
 }
 
-/* A commit that checks its keys has locks, and must not wait. */
-static bool wants_hold(const struct operation *operation, uint64_t now_ns)
-{
-    return operation->hold.id && (operation->kind == CLIENT_GET || operation->kind == CLIENT_STAT) &&
-           !operation->sees_intents && now_ns < operation->hold.wait_end_ns;
-}
-
 static bool is_held(const struct ask *ask)
 {
     for (unsigned i = 0; i < ask->config->member_count; i++)
         if (ask->members[i].is_held)
             return true;
     return false;
+}
+
+/* A commit that checks its keys has locks, and must not wait. */
+static bool wants_hold(const struct operation *operation, uint64_t now_ns)
+{
+    if (operation->is_overrun)
+        return !operation->ask.config || !is_held(&operation->ask);
+    return operation->hold.id && (operation->kind == CLIENT_GET || operation->kind == CLIENT_STAT) &&
+           !operation->sees_intents && now_ns < operation->hold.wait_end_ns;
 }
 
 /* Whether a write that must not wait is queued behind this one. It may even be the holder. */
@@ -153,6 +158,22 @@ bool key_holds_ask(struct client *client, const struct operation *operation, uin
                                                         .end_ns = now_ns + 2 * HOLD_WAIT_NS_MAX,
                                                         .is_granted = is_granted};
     return true;
+}
+
+void key_holds_note_overrun(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const uint64_t begin_ns = operation->decision.step_ns;
+    if (operation->is_overrun || wants_hold(operation, now_ns) || operation->kind == CLIENT_MOVE ||
+        now_ns < begin_ns + OVERRUN_NS_MIN)
+        return;
+    operation->is_overrun = true;
+    operation->has_own_hold = !operation->hold.id;
+    if (operation->has_own_hold) {
+        operation->hold.id = random_next(&client->random) | 1;
+        operation->hold.since_ns = begin_ns;
+        operation->hold.time_ms = (uint32_t)u64_min((now_ns - begin_ns) / MS, HOLD_MS_MAX);
+    }
+    key_holds_ask(client, operation, now_ns);
 }
 
 void key_holds_note_end(struct client *client, const struct operation *operation, uint64_t now_ns)

@@ -13,6 +13,8 @@ void key_holds_submit(struct operation *operation, const struct client_op *op, u
 void key_holds_ignore(struct operation *operation);
 /** Before a look in operation->view. Returns whether it asks for a hold, and then remembers the key. */
 bool key_holds_ask(struct client *client, const struct operation *operation, uint64_t now_ns);
+/** Writers are faster than the fetches of the present look. */
+void key_holds_note_overrun(struct client *client, struct operation *operation, uint64_t now_ns);
 /** The operation has its result. */
 void key_holds_note_end(struct client *client, const struct operation *operation, uint64_t now_ns);
 /** The field `hold` of a request that the operation sends now. */

@@ -449,6 +449,8 @@ void operation_end(struct client *client, struct operation *operation, enum areg
     if (operation->ask.config)
         operation_close_ask(client, operation);
     change_state(operation, OP_ENDED);
+    if (operation->has_own_hold)
+        client_release_holds(client, operation->hold.id);
     outcome->is_decided =
         operation->decision.view || (operation->source && operation->source->config.kind >= POOL_DECIDED);
     release_means(operation);

@@ -16,8 +16,8 @@
 
 enum { CLIENT_COUNT_MAX = 33, WIDE_COUNT = AREG_TXN_KEYS_MAX, TIMEOUT_MS = 5000, SLOW = 0 };
 
-enum job { INCREMENT, LOCK, QUEUE, APPEND, TRANSFER, PUT, WIDE_READ, COMMIT, JOB_NONE };
-static const char *const job_names[] = {"increment", "lock", "queue", "append", "transfer"};
+enum job { INCREMENT, LOCK, QUEUE, APPEND, TRANSFER, GET, PUT, WIDE_READ, COMMIT, JOB_NONE };
+static const char *const job_names[] = {"increment", "lock", "queue", "append", "transfer", "get"};
 
 /** A client that repeats one job, which has up to three calls. */
 struct actor {
@@ -41,6 +41,7 @@ struct load {
     unsigned account_count;
     uint64_t slow_ns; /* round trips */
     uint64_t near_ns;
+    uint64_t skew_ns; /* the slow client's round trip grows by this from host to host */
     uint64_t run_ns;
     uint64_t processing_ns;
     uint32_t timeout_ms; /* default: TIMEOUT_MS */
@@ -108,9 +109,10 @@ static void take_result(struct sim *sim, struct sim_call *call)
     const unsigned call_count = actor->job == QUEUE ? 3 : actor->job == LOCK ? 2 : 1;
     actor->is_busy = false;
     actor->token = result->token;
-    actor->failed_count += result->error != AREG_OK;
-    actor->call_index = result->error ? 0 : (actor->call_index + 1) % call_count;
-    actor->done_count += !result->error && actor->call_index == 0;
+    const bool has_failed = result->error && !(actor->job == GET && result->error == AREG_ENOTFOUND);
+    actor->failed_count += has_failed;
+    actor->call_index = has_failed ? 0 : (actor->call_index + 1) % call_count;
+    actor->done_count += !has_failed && actor->call_index == 0;
     areg_txn_free(actor->txn);
     actor->txn = NULL;
 }
@@ -123,6 +125,7 @@ static struct areg_call_request request_of(struct sim *sim, struct actor *actor)
         [QUEUE] = {AREG_CALL_QUEUE_PUSH, AREG_CALL_QUEUE_TAKE, AREG_CALL_QUEUE_FINISH},
         [APPEND] = {AREG_CALL_LOG_APPEND},
         [TRANSFER] = {AREG_CALL_TRANSACT},
+        [GET] = {AREG_CALL_GET},
         [PUT] = {AREG_CALL_PUT},
         [WIDE_READ] = {AREG_CALL_TRANSACT},
         [COMMIT] = {AREG_CALL_TXN_COMMIT},
@@ -192,7 +195,7 @@ static void set_up(struct stage *stage)
     sim->weather.reorders = false;
     sim->capacity.processing_ns = load->processing_ns;
     for (uint32_t i = 0; i < sim->host_count; i++) {
-        link_of(sim, SLOW, i)->slowness = (uint32_t)(16 * load->slow_ns / load->near_ns);
+        link_of(sim, SLOW, i)->slowness = (uint32_t)(16 * (load->slow_ns + i * load->skew_ns) / load->near_ns);
         sim->hosts[i].disk_min_ns = sim->hosts[i].disk_max_ns = load->near_ns / 2;
     }
     for (unsigned i = 0; i < WIDE_COUNT; i++)
@@ -263,6 +266,52 @@ static void a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third(void **state)
                                    .run_ns = (i & 1 || job == QUEUE || job == TRANSFER ? 100 : 50) * slow_ns});
     }
     assert_int_equal(unfair_count, 0);
+}
+
+/* These rivals write more often in one round trip than the hosts keep entries. */
+static void a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads(void **state)
+{
+    (void)state;
+    unsigned unfair_count = 0;
+    for (unsigned i = 0; i < 2 * (GET + 1); i++) {
+        const enum job job = (enum job)(i / 2);
+        unfair_count += !is_fair((struct load){.slow_job = job,
+                                               .rival_job = job == GET ? INCREMENT : job,
+                                               .rival_count = 1,
+                                               .account_count = 2,
+                                               .slow_ns = 20 * MS,
+                                               .near_ns = 400 * US,
+                                               .skew_ns = i & 1 ? 4 * MS : 0,
+                                               .run_ns = 2 * SECOND});
+    }
+    assert_int_equal(unfair_count, 0);
+}
+
+static void a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer(void **state)
+{
+    (void)state;
+    const char *const codes[] = {"rs:5,3", "repl:3"};
+    for (unsigned i = 0; i < 2; i++) {
+        struct calm calm;
+        calm_init(&calm, &(struct calm_options){.code = codes[i],
+                                                .pool = SIM_POOL_PLAIN,
+                                                .client_count = 2,
+                                                .delay_min_ns = 97 * US,
+                                                .delay_max_ns = 103 * US});
+        calm.sim->weather.reorders = false;
+        for (uint32_t host = 0; host < calm.sim->host_count; host++)
+            link_of(calm.sim, SLOW, host)->slowness = 16 * 100;
+        for (unsigned count = 0; count < 10; count++) {
+            calm_do(&calm, 1, CLIENT_PUT, 0, 8);
+            const uint32_t get = calm_begin(&calm, SLOW, CLIENT_GET, 0, 0);
+            for (const uint64_t end_ns = calm.sim->now_ns + 2 * SECOND; !calm.sim->ops[get].has_ended;) {
+                assert_true(calm.sim->now_ns < end_ns);
+                calm_do(&calm, 1, CLIENT_PUT, 0, 8);
+            }
+            assert_int_equal(calm.sim->ops[get].error, AREG_OK);
+        }
+        calm_fini(&calm);
+    }
 }
 
 static void a_read_of_128_busy_keys_ends_within_its_timeout(void **state)
@@ -421,6 +470,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_client_gets_a_tenth_and_its_rivals_keep_a_third),
+        cmocka_unit_test(a_slow_client_gets_its_share_beside_rivals_that_overrun_its_reads),
+        cmocka_unit_test(a_slow_read_in_a_plain_pool_does_not_chase_a_fast_writer),
         cmocka_unit_test(a_read_of_128_busy_keys_ends_within_its_timeout),
         cmocka_unit_test(a_commit_that_meets_a_hold_locks_again),
         cmocka_unit_test(a_commit_ignores_a_hold_after_half_of_its_timeout_also_in_an_outage),
