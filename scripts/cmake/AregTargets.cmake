@@ -62,9 +62,10 @@ else()
     endif()
 endif()
 # Optimisation across files saves a twentieth of a small operation. It makes links slow, so the objects also have
-# ordinary code, and only targets with the property AREG_LTO use it.
+# ordinary code, and only targets with the property AREG_LTO use it. Without -fexceptions in all files, it would drop
+# the clean-ups of a thread that is cancelled in another file's system call.
 if(PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_C_COMPILER_ID STREQUAL GNU)
-    set(AREG_LTO_OPTIONS -flto -ffat-lto-objects -fno-plt)
+    set(AREG_LTO_OPTIONS -flto -ffat-lto-objects -fno-plt -fexceptions)
     add_link_options($<IF:$<BOOL:$<TARGET_PROPERTY:AREG_LTO>>,-flto=auto,-fno-lto>)
 endif()
 if(AREG_FUZZ)
