@@ -6,6 +6,7 @@
 #include "codec/checksum.h"
 #include "core/array.h"
 #include "core/envelope.h"
+#include "core/floor.h"
 #include "core/key.h"
 
 #include <inttypes.h>
@@ -231,6 +232,9 @@ bool inner_table_list(struct backup *backup, struct inner_table *table, struct s
     if (!list_below(backup, name, &prefix, &listing))
         return false;
     while (backup_next_key(backup, &listing, &listed)) {
+        /* The key is absent, but perhaps only because its first write is still under way. */
+        if (listed.is_tombstone && tag_is_floor(listed.tag))
+            continue;
         struct slice same_name;
         struct inner_row *row =
             inner_parse(listed.key, &same_name, &inner) ? inner_table_get(backup, table, inner) : NULL;
