@@ -116,7 +116,8 @@ static struct remedy leave_to_rebalancer(const struct cluster_view *view, const 
     if (!map || (!is_about_hosts && remedy.step != REMEDY_RESUME) || !map_wanted_config(map, shard->shard, &wanted))
         return remedy;
     const struct shard_health health = shard_health(shard, view->hosts, view->host_count, NULL, 0);
-    if (health.health == HEALTH_STOPPED || health.change == CHANGE_BLOCKED)
+    /* A shard with lost values or full hosts counts as stopped, but only one with its quorum gets a replacement. */
+    if ((health.health == HEALTH_STOPPED && remedy.step != REMEDY_REPLACE_HOSTS) || health.change == CHANGE_BLOCKED)
         return remedy;
     const struct config *last = shard->has_pending ? &shard->pending : &shard->current;
     unsigned count = 0;

@@ -288,6 +288,8 @@ static void a_rebuild_that_the_map_has_already_is_not_advised_again(void **state
     map_pool_named(map, "media")->shards[0].index_min = 1;
     map->is_paused = true;
     assert_string_equal(advised(), "resume");
+    shard_at(MEDIA)->has_lost = true;
+    assert_string_equal(advised(), "resume");
 }
 
 static void a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_shard(void **state)
