@@ -4,24 +4,38 @@ set -euo pipefail
 
 usage() {
     cat <<'EOT'
-usage: tests/model/check.sh [MODEL | BUG]
+usage: tests/model/check.sh [MODEL | handoff-quick | BUG]
 
 Without an argument, or with the name of one model: visit every state, and fail if an assertion is violated or the
 search is incomplete. With the name of a bug: plant it, and fail unless the search finds it.
+handoff-quick visits every state of the model handoff without forced trims.
 
 MODEL    BUG
 decided  put-below-claim, cas-open-parent
+handoff  no-handoffs, handoff-not-stored, handoffs-on-f, handoff-dropped-early, handoff-not-seen, confirmed-not-seen,
+         trimmed-has-no-handoffs, handoff-after-promise, hand-back-incomplete, trimmed-passes-promise,
+         larger-tag-confirms
 host     ceiling-after-reply, start-forgets-ceiling, stop-forgets-bound, evicts-promise, claim-passes-a-commit
 open     open-twice, forgets-promise
 EOT
 }
 
-# `violated` is a word in the assertion that must find the bug.
-violated=
+# `violated` is a word in the assertion that must find the bug. `bug_case` is the line of cases() to plant it in.
+violated='' bug_case=1 has_forced_trims=true has_get_data=true
 case $* in
-'') models=(decided host open) ;;
-decided | host | open) models=("$1") ;;
+'') models=(decided handoff host open) ;;
+decided | handoff | host | open) models=("$1") ;;
+handoff-quick) models=(handoff) has_forced_trims=false ;;
 put-below-claim | cas-open-parent) models=(decided) violated=decided ;;
+no-handoffs | handoff-not-stored | handoffs-on-f | handoff-dropped-early)
+    models=(handoff) violated=keeps_k_fragments has_forced_trims=false has_get_data=false
+    ;;
+handoff-not-seen | confirmed-not-seen) models=(handoff) violated=read_finds_tag has_forced_trims=false ;;
+trimmed-has-no-handoffs) models=(handoff) violated=read_finds_tag ;;
+handoff-after-promise | hand-back-incomplete | trimmed-passes-promise)
+    models=(handoff) violated=claim_finds_tag bug_case=2 has_forced_trims=false
+    ;;
+larger-tag-confirms) models=(handoff) violated=is_known_rightly bug_case=2 has_forced_trims=false ;;
 ceiling-after-reply | start-forgets-ceiling | stop-forgets-bound | evicts-promise | claim-passes-a-commit)
     models=(host) violated=ruled_out
     ;;
@@ -41,6 +55,9 @@ cd "$work"
 cases() {
     case $1 in
     decided) printf '%s\n' -DBASE={INITIAL,NONE}' '-DIS_2_BLIND={false,true} ;;
+    handoff)
+        printf '%s\n' -DIS_DECIDED={false,true}" -DHAS_FORCED_TRIMS=$has_forced_trims -DHAS_GET_DATA=$has_get_data"
+        ;;
     host) echo ;;
     open) printf '%s\n' -DRIVAL={1,4}' '-DIS_RIVAL_BLIND={false,true} ;;
     esac
@@ -57,7 +74,7 @@ search() {
 
 if [[ -n $violated ]]; then
     optimization=-O0 hash_bits=18
-    read -ra definitions <<<"$(cases "${models[0]}")"
+    read -ra definitions <<<"$(cases "${models[0]}" | sed -n "${bug_case}p")"
     search "${models[0]}" "${definitions[@]}" "-DPLANT_$(tr a-z- A-Z_ <<<"$1")"
     grep -q "assertion violated.*$violated" report || { echo "model: $1 was not found" >&2 && exit 1; }
     echo "model: $1 was found"
