@@ -148,6 +148,11 @@ struct voters code_least_quorum(struct code code, enum quorum quorum, struct vot
     return members;
 }
 
+bool code_hands_off(struct code code)
+{
+    return rules_of(code)->hands_off;
+}
+
 unsigned code_quorum(struct code code)
 {
     return voters_count(code_least_quorum(code, QUORUM_WRITE, voters_all(code.n)));
@@ -188,6 +193,12 @@ struct code code_like(struct code code, unsigned n)
 {
     CHECK(n >= 1 && n <= MEMBER_COUNT_MAX);
     return rules_of(code)->like(code, n);
+}
+
+struct code code_handing_off(unsigned n, unsigned k)
+{
+    CHECK(k <= n && n <= MEMBER_COUNT_MAX);
+    return code_ec.make(k, n - k);
 }
 
 struct code code_plain(unsigned n, unsigned k)

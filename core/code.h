@@ -21,6 +21,7 @@
  */
 #define CODE_KINDS(KIND)                                                                                               \
     KIND(DAP_TREAS, 2, code_rs, "rs:N,K")                                                                              \
+    KIND(DAP_EC, 5, code_ec, ", ec:K+M")                                                                               \
     KIND(DAP_ABD, 1, code_repl, ", repl:N")                                                                            \
     KIND(DAP_LDR, 3, code_ldr, ", ldr:D,R")                                                                            \
     KIND(DAP_GRID, 4, code_grid, " or grid:RxC")
@@ -39,8 +40,8 @@ struct code {
 };
 
 /**
- * The kinds of quorums. Every write quorum shares k members with every read quorum, and one with every deciding quorum.
- * Every deciding quorum shares a member with every other deciding quorum and with every read quorum.
+ * The kinds of quorums. Every write quorum shares k members with every read quorum; if the code hands off, only one.
+ * Every deciding quorum shares a member with every quorum of any kind.
  */
 enum quorum {
     QUORUM_READ,   /* get-tag, get-data, list-keys */
@@ -85,6 +86,8 @@ bool code_same_fragment(struct code a, unsigned a_index, struct code b, unsigned
 bool code_is_quorum(struct code code, enum quorum quorum, struct voters members);
 /** Reduce `members` to a minimal quorum, dropping the highest positions first. */
 struct voters code_least_quorum(struct code code, enum quorum quorum, struct voters members);
+/** Whether a put-data also needs handoffs for the members outside its quorum (core/handoffs.h). */
+bool code_hands_off(struct code code);
 /** The fewest members that a put-data must reach. */
 unsigned code_quorum(struct code code);
 /** Whether quorums depend only on size: all members hold data, and any code_quorum() of them can read and write. */
@@ -101,6 +104,8 @@ struct code_costs code_costs(struct code code, unsigned delta);
 struct code code_like(struct code code, unsigned n);
 /** The standard code for 1 <= k <= n <= MEMBER_COUNT_MAX: all n members have the same role, and any k can decode. */
 struct code code_plain(unsigned n, unsigned k);
+/** ec:k+(n-k), which need not be possible. */
+struct code code_handing_off(unsigned n, unsigned k);
 
 /** Sample codes of every kind, for tests and the simulator; NULL after the last one. */
 const char *code_sample(unsigned index);

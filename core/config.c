@@ -11,6 +11,9 @@
 enum { CONFIG_FORMAT = 1, CONFIG_FORMAT_DECIDED = 2, CONFIG_FORMAT_WITH_KIND = 3 };
 enum { KIND_TRANSACTIONAL = 1, KIND_OBJECTS = 2 };
 
+/* Marks the result of config_stand_in(). */
+#define STAND_IN_TIME_NS UINT64_MAX
+
 enum {
     MEMBER_ENCODED_BYTES_MAX = 2 + HOST_ID_BYTES_MAX + 2 + ADDRESS_BYTES_MAX + 32 + 8,
     CONFIG_FIXED_BYTES_MAX = 2 + 8 + 16 + 4 + 4 + 16 + 4 + 2 + 8 + 2 + HOST_ID_BYTES_MAX + 2 + REASON_BYTES_MAX,
@@ -196,10 +199,22 @@ enum areg_error config_decode(struct slice encoded, struct config *config)
     config->time_ns = bytes_get_u64(&reader);
     bytes_get_string(&reader, config->author, HOST_ID_BYTES_MAX);
     bytes_get_string(&reader, config->reason, REASON_BYTES_MAX);
-    if (!bytes_reader_is_done(&reader) || !members_are_possible(config))
+    if (!bytes_reader_is_done(&reader) || !members_are_possible(config) || config->time_ns == STAND_IN_TIME_NS)
         return AREG_EINVAL;
     digest_of(encoded, config->id.bytes);
     return AREG_OK;
+}
+
+size_t config_stand_in(struct slice encoded, uint8_t to[CONFIG_ENCODED_BYTES_MAX])
+{
+    struct config config;
+    if (config_decode(encoded, &config) != AREG_OK || !code_hands_off(config.code))
+        return 0;
+    config.code = code_plain(config.code.n, 1);
+    config.index = 0;
+    config.parent = (struct config_id){0};
+    config.time_ns = STAND_IN_TIME_NS;
+    return config_encode(&config, to, CONFIG_ENCODED_BYTES_MAX);
 }
 
 bool config_same_shard(const struct config *a, const struct config *b)

@@ -73,6 +73,12 @@ bool address_is_valid(const char *text);
 size_t config_encode(struct config *config, uint8_t *to, size_t room_bytes);
 /** Decode a descriptor. AREG_EINVAL unless it is canonical and describes a valid configuration. */
 enum areg_error config_decode(struct slice encoded, struct config *config) MUST_USE;
+/**
+ * Release 0.2.0 cannot decode a descriptor whose code has handoffs. For such a one, write a stand-in that it can: the
+ * shard's c0 with the same members and whole copies. No host ever has it, and config_decode() rejects it.
+ * Returns its size; 0: the descriptor needs none.
+ */
+size_t config_stand_in(struct slice encoded, uint8_t to[CONFIG_ENCODED_BYTES_MAX]);
 /** Whether both belong to the same shard of the same cluster. */
 bool config_same_shard(const struct config *a, const struct config *b);
 /** The position of a host among the members; -1 if it is not a member. */

@@ -63,6 +63,9 @@
 #define FIGURE_OPEN_CALLERS "security.open_callers"
 #define FIGURE_TRANSFERS "transfers"
 
+/* Since 0.3.0. A host without it does not know the code ec. */
+#define FIGURE_HANDOFF_BYTES "store.handoff_bytes"
+
 /* Since 0.2.0. */
 #define FIGURE_IS_READY "is_ready"
 #define FIGURE_METRICS_ADDRESS "metrics_address"

@@ -37,6 +37,8 @@ enum {
     ENTRY_COUNT_MAX = 64,
     /* The same limit in bytes of fragments. */
     ENTRY_FRAGMENT_BYTES_MAX = 256 << 20,
+    /* And in handoffs of all its entries, without the hollow ones. Those of two entries always fit. */
+    HANDOFF_COUNT_MAX = 2 * MEMBER_COUNT_MAX,
 
     /* Handles whose last write a decided register remembers. With more at once, a write may end with AREG_EMAYBE. */
     LINEAGE_WRITER_COUNT_MAX = 32,

@@ -30,6 +30,13 @@ enum pool_flag {
     FLAG_OBJECTS = 1 << 4,
 };
 
+/*
+ * Release 0.2.0 rejects a whole map with a code that it does not know. So ec:K+M is encoded as repl:K+M, with K in the
+ * top bits of the first shard's `index_min`. Its clients then keep their other pools.
+ */
+enum { EC_K_SHIFT = 27, INDEX_MIN_MASK = (1 << EC_K_SHIFT) - 1 };
+_Static_assert(MEMBER_COUNT_MAX - 1 <= UINT32_MAX >> EC_K_SHIFT, "every K must fit");
+
 /* ---------------------------------------------------------------- life */
 
 static struct map *map_create(void)
@@ -73,6 +80,7 @@ struct map *map_copy(const struct map *map)
             return NULL;
         }
         copy->pools[i] = *pool;
+        copy->pools[i].stale_ec_k = 0;
         copy->pools[i].shards = shards ? memcpy(shards, pool->shards, bytes) : NULL;
     }
     return copy;
@@ -141,6 +149,8 @@ static bool members_are_valid(const struct map *map, const struct map_pool *pool
             return false;
     for (unsigned i = 0; pool->shards && i < pool->pool.shard_count; i++) {
         struct host_set seen = {0};
+        if (pool->shards[i].index_min > INDEX_MIN_MASK)
+            return false;
         for (unsigned j = 0; j < pool->pool.code.n; j++) {
             const unsigned member = pool->shards[i].members[j];
             if (member >= map->host_count || host_set_has(&seen, member))
@@ -219,9 +229,11 @@ static void put_string(struct bytes_writer *writer, const char *text)
 static void put_pool(struct bytes_writer *writer, const struct map_pool *entry)
 {
     const struct pool *pool = &entry->pool;
+    const bool is_disguised = entry->shards && code_hands_off(pool->code);
+    const uint32_t ec_k = is_disguised ? pool->code.k : entry->stale_ec_k;
     put_string(writer, pool->name);
     put_string(writer, pool->prefix);
-    code_put(writer, pool->code);
+    code_put(writer, is_disguised ? code_plain(pool->code.n, 1) : pool->code);
     bytes_put_u16(writer, pool->delta);
     bytes_put_u32(writer, pool->shard_first);
     bytes_put_u16(writer, pool->shard_count);
@@ -233,7 +245,7 @@ static void put_pool(struct bytes_writer *writer, const struct map_pool *entry)
     for (unsigned i = 0; i < HOST_COUNT_MAX / 64 && !entry->is_on_all; i++)
         bytes_put_u64(writer, entry->on.words[i]);
     for (unsigned i = 0; entry->shards && i < pool->shard_count; i++) {
-        bytes_put_u32(writer, entry->shards[i].index_min);
+        bytes_put_u32(writer, entry->shards[i].index_min | (i == 0 ? ec_k << EC_K_SHIFT : 0));
         bytes_put_raw(writer, entry->shards[i].members, pool->code.n);
     }
 }
@@ -315,11 +327,20 @@ static enum areg_error get_pool(struct bytes_reader *reader, struct map_pool *en
     if (reader->left_bytes / (sizeof(uint32_t) + pool->code.n) < pool->shard_count)
         return AREG_EINVAL;
     entry->shards = calloc(pool->shard_count, sizeof *entry->shards);
-    for (unsigned i = 0; entry->shards && i < pool->shard_count; i++) {
+    if (!entry->shards)
+        return AREG_ENOMEM;
+    for (unsigned i = 0; i < pool->shard_count; i++) {
         entry->shards[i].index_min = bytes_get_u32(reader);
         bytes_get_raw(reader, entry->shards[i].members, pool->code.n);
     }
-    return entry->shards ? AREG_OK : AREG_ENOMEM;
+    const unsigned ec_k = entry->shards[0].index_min >> EC_K_SHIFT;
+    entry->shards[0].index_min &= INDEX_MIN_MASK;
+    const unsigned n = pool->code.n;
+    if (ec_k < n && code_is_possible(code_handing_off(n, ec_k)) && code_equal(pool->code, code_plain(n, 1)))
+        pool->code = code_handing_off(n, ec_k);
+    else
+        entry->stale_ec_k = (uint8_t)ec_k;
+    return AREG_OK;
 }
 
 static enum areg_error get_map(struct bytes_reader *reader, struct map *map)

@@ -72,6 +72,7 @@ struct map_pool {
     bool is_on_all;           /* it spreads over all hosts, also later ones; otherwise over `on` */
     struct host_set on;       /* empty with `is_on_all` */
     struct map_shard *shards; /* pool.shard_count of them, owned; NULL: the map wants no members for this pool */
+    uint8_t stale_ec_k;       /* only for the encoding: release 0.2.0 has recoded an ec pool, and left its K there */
 };
 
 struct map {

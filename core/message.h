@@ -16,6 +16,7 @@
 #include "core/digest.h"
 #include "core/limits.h"
 #include "core/lineage.h"
+#include "core/quorum.h"
 #include "core/tag.h"
 
 /* Every connection begins in version 1. Version 2 has the same messages, and adds a line (net/wire/line.h) to packets.
@@ -62,6 +63,7 @@ enum message_kind {
     /* Only to hosts whose HELLO shows `knows_watch`. It ignores `config`. */
     MESSAGE_WATCH = 28, /* what has changed since a cursor, in the reply's payload (core/watch_page.h) */
     /* Never on the wire: notes, which a host's background work hands to its own writer. They have no reply. */
+    MESSAGE_HAND_BACK = 247,   /* a tag is complete, and these members no longer need their handoffs */
     MESSAGE_RELEASE = 248,     /* a quorum serves `config`, so the kept data of its predecessors may be deleted */
     MESSAGE_HOLDS_PUT = 249,   /* the object pools of a restored directory have been put on hold */
     MESSAGE_TIMER_ENDED = 250, /* delete the timer whose id is in `key` */
@@ -104,14 +106,31 @@ enum want {
 
 struct get_data {
     enum want want;
-    struct tag tag; /* WANT_TAG only */
+    struct tag tag;        /* WANT_TAG only */
+    struct voters handoff; /* WANT_TAG only: one position whose handoff is wanted; empty: the member's own fragment */
 };
 
-/** The payload is the member's own fragment. */
+/** Why handoffs are sent. This decides what a full host does with them. The numbers are those on the wire. */
+enum handoff_cause {
+    HANDOFF_OF_WRITE = 0,      /* they may exceed the quota. Without room on the disk, they are refused */
+    HANDOFF_OF_WRITE_BACK = 1, /* the same, but without that room, they are stored hollow */
+    HANDOFF_OF_MOVE = 2,       /* beyond the quota, they are stored hollow */
+};
+
+/** The handoffs in a PUT_DATA (core/handoffs.h). The other fields count only if there are positions. */
+struct put_handoffs {
+    struct voters positions;
+    uint32_t checksum; /* handoffs_checksum() of their fragments */
+    enum handoff_cause cause;
+    bool lacks_own; /* the member lists the entry already, so its own fragment is left out */
+};
+
+/** The payload is the member's own fragment, and then the handoffs in the order of their positions. */
 struct put_data {
     struct entry entry;
     struct tag dead_min;   /* the claim has shown that tags from this to below the entry's never complete; zero: none */
     bool replaces_corrupt; /* if the member's record of the register is corrupt, begin a new one */
+    struct put_handoffs handoffs;
 };
 
 /* A write that puts an intent reserves so many counts of `w` above its own, for its follow-up puts. */
@@ -244,6 +263,12 @@ struct scrub {
 struct mark {
     struct tag tag;
     bool is_damaged;
+    struct voters handoff; /* one position: that handoff is damaged; empty: the mark is for the host's own fragment */
+};
+
+struct hand_back {
+    struct tag tag;
+    struct voters members; /* they list the tag */
 };
 
 /** The payload is the member's own fragment. */
@@ -318,6 +343,7 @@ struct request {
         struct scrub scrub;
         struct mark mark;
         struct mend mend;
+        struct hand_back hand_back;
         struct read_history read_history;
         struct roll_call roll_call;
         struct write_map write_map;
@@ -382,6 +408,11 @@ struct data_reply {
     struct entry entries[ENTRY_COUNT_MAX];
     bool has_fragment;
     struct tag fragment_tag; /* of the payload */
+    /* Only for codes with handoffs. */
+    bool has_handoffs;                       /* otherwise `handoffs` is not set */
+    struct voters handoffs[ENTRY_COUNT_MAX]; /* of each entry, hollow or not */
+    struct voters handoff;                   /* as in the request. The payload, if there is one, is this fragment */
+    uint32_t handoff_checksum;               /* of that payload */
 };
 
 struct keys_reply {
@@ -451,8 +482,9 @@ struct reply {
         struct settle_reply settle;
         struct allow_reply allow;
         struct watch_reply watch;
-        bool is_restored;    /* READ_CONFIG: the host's data of this configuration comes from an accepted copy */
-        uint64_t map_serial; /* REPLY_OLD_MAP */
+        struct voters handoffs; /* PUT_DATA: all that the member has of this tag, or HANDOFFS_ALL */
+        bool is_restored;       /* READ_CONFIG: the host's data of this configuration comes from an accepted copy */
+        uint64_t map_serial;    /* REPLY_OLD_MAP */
         uint64_t run; /* of the host. JOIN: 0 before 0.3.0. FINALIZE: 0 if it is recorded; else it must name this */
         enum denial denial; /* REPLY_DENIED; DENIAL_NONE: REGISTER names another incarnation than the recorded one */
     };
@@ -543,6 +575,7 @@ static inline struct message_row message_row(enum message_kind kind)
     case MESSAGE_READ_MAP:      return ROW("read-map", READERS, NETWORK, ALWAYS, "0.2.0", TRAIT_EARLY);
     case MESSAGE_WRITE_MAP:     return ROW("write-map", ADMINS, WRITER, NO_VOTE, "0.2.0", 0);
     case MESSAGE_WATCH:         return ROW("watch", READERS, NETWORK, JUDGED, "0.2.0", 0);
+    case MESSAGE_HAND_BACK:     return ROW("hand-back", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_KEY | TRAIT_NO_REPLY);
     case MESSAGE_RELEASE:       return ROW("release", NOBODY, WRITER, JUDGED, "0.3.0", TRAIT_NO_REPLY);
     case MESSAGE_HOLDS_PUT:     return ROW("holds-put", NOBODY, WRITER, JUDGED, "0.2.0", TRAIT_NO_REPLY);
     case MESSAGE_TIMER_ENDED:   return ROW("timer-ended", NOBODY, WRITER, JUDGED, "0.2.0", TRAIT_NO_REPLY);

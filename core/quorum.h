@@ -38,6 +38,22 @@ static inline unsigned voters_count(struct voters voters)
     return (unsigned)__builtin_popcount(voters.bits);
 }
 
+/** Remove the lowest position from a set that is not empty, and return it. */
+static inline unsigned voters_take_first(struct voters *voters)
+{
+    CHECK(voters->bits != 0);
+    const unsigned member_index = (unsigned)__builtin_ctz(voters->bits);
+    voters->bits &= voters->bits - 1;
+    return member_index;
+}
+
+static inline struct voters voters_only(unsigned member_index)
+{
+    struct voters voters = {0};
+    voters_add(&voters, member_index);
+    return voters;
+}
+
 /** The first `count` members. */
 static inline struct voters voters_all(unsigned count)
 {

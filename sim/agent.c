@@ -3,6 +3,7 @@
  * for them, it starts and stops with its host, uses the host's clock, and passes their notes to the host's writer.
  */
 #include "sim/inside.h"
+#include "sim/subjects/handoffs.h"
 
 /* Tasks that take this many steps without waiting are in an endless loop. */
 enum { STEP_COUNT_MAX = 10000 };
@@ -85,6 +86,7 @@ void agent_done(struct sim *sim, uint32_t client_index, struct client_done *done
 {
     access_watch_read(sim, done);
     repairs_watch_rebuild(sim, done);
+    handoffs_watch_move(sim, done);
     tasks_done(process_now(sim, client_index), done);
 }
 

@@ -246,8 +246,8 @@ static void watch_reply(struct sim *sim, uint32_t host_index, const struct host_
     const bool is_adopted = request->kind == MESSAGE_ADOPT && item->is_granted;
     if ((request->kind == MESSAGE_PUT_DATA || is_adopted) && item->status == REPLY_OK) {
         const struct entry *entry = is_adopted ? &request->adopt.entry : &request->put_data.entry;
-        watch_put_reply(sim, host_index, number, key_index, entry->tag);
-        ledger_stored(sim, host_index, number, request->key, entry);
+        watch_put_reply(sim, host_index, number, key_index, accepted_tag_of(entry, item->handoffs));
+        ledger_stored(sim, host_index, number, request->key, entry, item->handoffs);
     }
     if (request->kind == MESSAGE_PUT_DATA && item->status == REPLY_OK && maps_is_register(request))
         maps_stored(sim, host_index, number, &request->put_data.entry);
@@ -291,6 +291,7 @@ static void note_reply(struct sim *sim, uint32_t host_index, struct host_job_ite
     const enum message_kind kind = item->request.kind;
     item->status = reply->status;
     item->is_granted = false;
+    item->handoffs = reply->status == REPLY_OK && kind == MESSAGE_PUT_DATA ? reply->handoffs : (struct voters){0};
     item->needs_flush = replica_needs_durability(&item->request, reply);
     watch_touch(sim, host_index, &item->request);
     const uint32_t key_index = message_has_key(kind) ? host_key_index(sim, item->request.key) : UINT32_MAX;
@@ -314,6 +315,7 @@ static void watch_refusal(struct sim *sim, const struct sim_host *host, const st
     uint32_t slot;
     struct stored_register held;
     if ((request->kind != MESSAGE_PUT_DATA && request->kind != MESSAGE_CLAIM) ||
+        (request->kind == MESSAGE_PUT_DATA && request->put_data.handoffs.lacks_own) ||
         store_config_find(host->txn, request->config, &slot) != AREG_OK ||
         store_register_get(host->txn, slot, request->key, &held) != AREG_OK)
         return;

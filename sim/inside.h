@@ -22,6 +22,7 @@
  *
  * In subjects/:
  *
+ *   handoffs.c      the invariants of codes with handoffs
  *   repairs.c       a host's scrub and repair, and the check that they restore every fragment
  *   allow_lists.c   changes of the allow-list, and their invariants
  *   access.c        roles, forged requests, misled and refused connections
@@ -299,8 +300,9 @@ struct host_job_item {
     struct request request;
     /* The remaining fields describe the reply. */
     enum reply_status status;
-    bool is_granted;     /* PREPARE, ACCEPT, ADOPT */
-    struct tag promised; /* CLAIM */
+    bool is_granted;        /* PREPARE, ACCEPT, ADOPT */
+    struct tag promised;    /* CLAIM */
+    struct voters handoffs; /* PUT_DATA */
     bool needs_flush;
     uint32_t told;    /* the configuration in the reply's `next`, or CONFIG_NONE */
     bool was_dropped; /* the host had dropped the request's pool before this commit */

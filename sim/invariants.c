@@ -6,6 +6,7 @@
 
 #include "core/ablation.h"
 #include "sim/subjects/floors.h"
+#include "sim/subjects/handoffs.h"
 
 #include <stdarg.h>
 #include <stdlib.h>
@@ -90,11 +91,10 @@ struct named *watch_name(struct sim *sim, uint32_t key_index, const struct entry
 /* ---------------------------------------------------------------- I6: a value has one fragment at each position */
 
 /* Compares the checksums stored with the entries, so later bit rot does not matter. */
-static void watch_piece(struct sim *sim, uint32_t host_index, uint32_t number, struct named *named,
+static void watch_piece(struct sim *sim, uint32_t host_index, uint32_t number, struct named *named, int position,
                         const struct stored_entry *stored)
 {
     const struct sim_config *config = sim->configs[number];
-    const int position = sequence_member(config, host_index);
     /* A directory stores the value's location instead of a fragment. */
     if (stored->fragment_bytes == 0 || position < 0 ||
         !voters_has(code_holders(config->config.code), (unsigned)position))
@@ -179,7 +179,8 @@ static void watch_dropped(struct sim *sim, struct register_place place, const st
                           const struct stored_register *found)
 {
     /* A list at the hard limit drops its smallest entry without a confirmation, and stays full. */
-    const bool is_at_limit = found->entry_count == ENTRY_COUNT_MAX;
+    const bool is_at_limit = found->entry_count == ENTRY_COUNT_MAX ||
+                             found->handoff_count + sim->configs[place.number]->config.code.n > HANDOFF_COUNT_MAX;
     if (tag_compare(found->trimmed, shadow->trimmed) < 0)
         accuse(sim, "I7", "has replaced a larger `trimmed`", place, found->trimmed);
     if (tag_compare(found->confirmed, shadow->confirmed) < 0)
@@ -221,7 +222,8 @@ static void watch_decided(struct sim *sim, struct register_place place, struct s
         accuse(sim, "D1", "has replaced a larger promise", place, promised);
     shadow->promised = promised;
     for (uint32_t i = 0; i < found->entry_count; i++)
-        decisions_stored(sim, place.host_index, place.number, place.key_index, found->entries[i].entry.tag);
+        decisions_stored(sim, place.host_index, place.number, place.key_index,
+                         accepted_tag_of(&found->entries[i].entry, found->entries[i].handoffs));
 }
 
 void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
@@ -238,6 +240,7 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
         watch_decided(sim, place, shadow, found);
     if (tag_compare(found->confirmed, shadow->confirmed) > 0)
         watch_confirmed(sim, place, found->confirmed);
+    handoffs_watch_register(sim, number, key_index, shadow, found);
     shadow->trimmed = found->trimmed;
     shadow->confirmed = found->confirmed;
     shadow->entry_count = found->entry_count;
@@ -248,8 +251,12 @@ void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint3
             accuse(sim, "I7", "is listed, but is not above `trimmed`", place, entry->tag);
         if (i > 0 && tag_compare(found->entries[i - 1].entry.tag, entry->tag) >= 0)
             accuse(sim, "I7", "is listed out of order", place, entry->tag);
-        watch_piece(sim, host_index, number, watch_name(sim, key_index, entry), &found->entries[i]);
+        watch_piece(sim, host_index, number, watch_name(sim, key_index, entry),
+                    sequence_member(sim->configs[number], host_index), &found->entries[i]);
     }
+    for (const struct stored_entry *row = found->handoffs; row < found->handoffs + found->handoff_count; row++)
+        watch_piece(sim, host_index, number, names_find(&sim->names, key_index, row->entry.tag),
+                    __builtin_ctz(row->handoffs.bits), row);
 }
 
 /* ---------------------------------------------------------------- I8: what is acknowledged is on disk */
@@ -259,11 +266,13 @@ static bool is_retired_on(const struct sim *sim, uint32_t host_index, uint32_t n
     return sim->configs[number]->sequence->is_dropped || shadow_of(sim, host_index, number)->link == LINK_FINALIZED;
 }
 
-void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag)
+void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+                     struct accepted_tag accepted)
 {
     static struct stored_register found;
     const struct register_place place = {.host_index = host_index, .number = number, .key_index = key_index};
-    decisions_stored(sim, host_index, number, key_index, tag); /* A later put of its batch may have replaced it. */
+    const struct tag tag = accepted.tag;
+    decisions_stored(sim, host_index, number, key_index, accepted); /* A later put of its batch may have replaced it. */
     if (key_index == UINT32_MAX || number == CONFIG_NONE || is_retired_on(sim, host_index, number))
         return;
     if (!host_register(sim, host_index, number, key_index, &found) ||
@@ -307,6 +316,8 @@ static bool has_quorum(struct sim *sim, uint32_t number, uint32_t key_index, str
         return tag_compare(decisions_chosen(sim, number, key_index), tag) >= 0 ||
                floors_may_drop(sim, number, key_index, tag);
     const struct code code = sim->configs[number]->config.code;
+    if (code_hands_off(code))
+        return handoffs_are_complete(sim, number, key_index, tag);
     const struct voters holders = watch_holders(sim, number, key_index, tag);
     struct voters others = voters_minus(voters_all(code.n), holders);
     for (unsigned i = 0, count = 1; i < code.n && count < code.k; i++) {

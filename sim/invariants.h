@@ -6,6 +6,7 @@
 
 #include "core/quorum.h"
 #include "server/store/store.h"
+#include "sim/acceptances.h"
 #include "sim/subjects/decisions.h"
 
 struct sim;
@@ -48,7 +49,8 @@ void watch_cluster(struct sim *sim, uint32_t client_index);
 void watch_register(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
                     const struct stored_register *found);
 /** Check that a tag is on disk before the host acknowledges it (I8). */
-void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag);
+void watch_put_reply(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+                     struct accepted_tag accepted);
 /** Members of a configuration that have a tag, or may have had it: listed, or covered by `trimmed`. */
 struct voters watch_holders(struct sim *sim, uint32_t number, uint32_t key_index, struct tag tag);
 /** Whether a quorum has this tag, or has a newer one. */

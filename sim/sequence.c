@@ -494,8 +494,8 @@ static void watch_registers(struct sim *sim, uint32_t host_index, uint32_t numbe
         CHECK(error == AREG_OK || error == AREG_ENOTFOUND || error == AREG_ECORRUPT);
         shadow->registers[place].was_corrupt |= error == AREG_ECORRUPT;
         watch_register(sim, host_index, number, i, error == AREG_OK ? &found : NULL);
-        for (uint32_t j = 0; j < found.entry_count; j++)
-            if (!store_memory_has_fragment(txn, &found.entries[j]))
+        for (uint32_t j = 0; j < store_fragment_count(&found); j++)
+            if (!store_memory_has_fragment(txn, store_fragment_at(&found, j)))
                 broken(sim, "P2", "host %s freed a fragment of %s that %s still names", host_name(sim, host_index),
                        sim->keys[i].text, sequence_describe(sim, number).text);
         is_empty = is_empty && error != AREG_OK;

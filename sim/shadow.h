@@ -12,6 +12,7 @@ struct shadow {
     struct tag told;  /* the largest promise in a reply to a claim, stored or not */
     bool was_corrupt; /* the host has forgotten what it had acknowledged */
     uint32_t entry_count;
+    uint32_t handoff_count; /* with the hollow ones */
     struct tag tags[ENTRY_COUNT_MAX];
 };
 

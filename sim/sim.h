@@ -314,6 +314,7 @@ struct sim_report {
     uint64_t write_back_count;
     uint64_t commit_count;
     uint64_t rebuilt_count; /* fragments, by repairs */
+    uint64_t handoff_count; /* that hosts have stored */
     struct sim_reconfigurations reconfigurations;
     struct sim_decided decided;
     struct sim_watch_counts watches;

@@ -204,15 +204,28 @@ void sim_pass(struct sim *sim, uint64_t time_ns)
 
 /* ---------------------------------------------------------------- creation */
 
-/* Runs with a disaster prefer the codes that can be rescued without force. */
+static struct code sample_at(unsigned index)
+{
+    struct code code;
+    CHECK(code_parse(code_sample(index), &code) == AREG_OK);
+    return code;
+}
+
+/*
+ * The codes with handoffs are the last samples. Only a run that begins with one draws them, in two of three cases.
+ * Runs with a disaster prefer the codes that can be rescued without force.
+ */
 struct code draw_code(struct sim *sim)
 {
     struct code code;
     unsigned count = 0;
-    while (code_sample(count))
-        count++;
+    unsigned all_count = 0;
+    for (; code_sample(all_count); all_count++)
+        count += !code_hands_off(sample_at(all_count));
+    if (sim->options.code.n > 0 && code_hands_off(sim->options.code) && random_below(&sim->random, 3) > 0)
+        return sample_at((unsigned)draw_between(sim, count, all_count - 1));
     do
-        CHECK(code_parse(code_sample((unsigned)random_below(&sim->random, count)), &code) == AREG_OK);
+        code = sample_at((unsigned)random_below(&sim->random, count));
     while (sim->options.has_disaster && code.k < 3 && random_below(&sim->random, code_counts(code) ? 2 : 6));
     return code;
 }

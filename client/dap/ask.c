@@ -1,6 +1,7 @@
 #include "client/dap/ask.h"
 
 #include "client/dap/excuse.h"
+#include "client/dap/handoff.h"
 #include "client/dap/list.h"
 #include "client/dap/room.h"
 #include "core/backoff.h"
@@ -74,6 +75,7 @@ void ask_fini(struct ask *ask)
     slice_unref(&ask->next);
     slice_unref(&ask->later);
     slice_unref(&ask->location);
+    slice_unref(&ask->joined);
     ask->replied = (struct voters){0};
     ask->due = (struct voters){0};
     ask->chosen = -1;
@@ -293,7 +295,7 @@ enum areg_error ask_begin_get_tag(struct ask *ask, const struct ask_options *opt
                                   uint64_t now_ns)
 {
     begin(ask, ASK_GET_TAG, options);
-    ask->fragment_bytes = (uint32_t)codec_fragment_bytes(value_bytes, options->config->code.k);
+    ask->fragment_bytes = room_needed_bytes(options, value_bytes);
     return begin_with_quorum(ask, now_ns);
 }
 
@@ -414,7 +416,7 @@ static enum areg_error fill_in(struct ask *ask, unsigned member_index, struct re
             request->descriptor = ask->link;
         return AREG_OK;
     }
-    if (voters_has(ask->adopters, member_index)) {
+    if (voters_has(voters_minus(ask->adopters, ask->replied), member_index)) {
         request->kind = MESSAGE_ADOPT;
         request->adopt.entry = ask->value.entry;
         request->adopt.entry.lineage = lineage_slice(&ask->value.lineage);
@@ -482,7 +484,8 @@ void ask_lost(struct ask *ask, unsigned member_index)
     /* A send time of 0 makes the reply count as late. */
     ask->members[member_index].sent_ns = 0;
     ask_spared(ask, 0);
-    if (ask->kind == ASK_SETTLE || (ask->has_floor && ask->members[member_index].wanted.want != WANT_TAGS))
+    if (ask->kind == ASK_SETTLE || handoff_is_awaited(ask) ||
+        (ask->has_floor && ask->members[member_index].wanted.want != WANT_TAGS))
         ask->wake_ns = 0;
 }
 
@@ -683,7 +686,8 @@ enum areg_error ask_receive(struct ask *ask, uint64_t now_ns, unsigned member_in
     enum areg_error error = is_sound ? note_next(ask, member_index, reply) : AREG_OK;
     if (error != AREG_OK)
         return error;
-    if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->kind >= POOL_DECIDED) {
+    if (status == REPLY_OVERTAKEN && ask->kind == ASK_PUT_DATA && ask->config->kind >= POOL_DECIDED &&
+        !handoff_can_replace(ask, member_index)) {
         ask_fail(ask, AREG_ESTALE);
     } else if (status == REPLY_INVALID && reply->kind == MESSAGE_ADOPT && ask->config->kind >= POOL_DECIDED) {
         member->status = REPLY_OK; /* Release 0.1.0 adopts only in plain configurations. Wait for its put. */
@@ -755,15 +759,16 @@ struct voters ask_chosen_holders(const struct ask *ask)
 /*
  * If another operation completed the tag, that operation sends the confirmations. Then remind only the members that
  * still list an older tag, which they can drop, and in that case also the members that were not asked. Where reads ask
- * fewer members than writes (code_counts() is false), remind all that lack the confirmation: otherwise each read would
- * have to ask the other members, too.
+ * fewer members than a complete tag needs, remind all that lack the confirmation: otherwise each read would have to ask
+ * the other members, too.
  */
 struct voters ask_unconfirmed(const struct ask *ask)
 {
     CHECK(ask->chosen >= 0);
     if (!ask->is_complete || ask->writes_back)
         return voters_all(ask->config->member_count);
-    struct voters unconfirmed = code_counts(ask->config->code) ? (struct voters){0} : ask->replied;
+    const struct code code = ask->config->code;
+    struct voters unconfirmed = code_counts(code) && !code_hands_off(code) ? (struct voters){0} : ask->replied;
     for (int i = 0; i < ask->chosen; i++)
         if (tag_compare(ask->candidates[i].value.entry.tag, ask->tag) < 0)
             unconfirmed = voters_union(unconfirmed, ask->candidates[i].listed);

@@ -13,6 +13,7 @@
 #define CLIENT_DAP_ASK_H
 
 #include "codec/codec.h"
+#include "core/handoffs.h"
 #include "core/message.h"
 #include "core/quorum.h"
 #include "core/random.h"
@@ -108,6 +109,23 @@ struct candidate {
     struct voters damaged;                /* members whose stored fragment is damaged */
     struct voters bent;                   /* members whose fragment was damaged in transit, in this round */
     unsigned needed_count;                /* fragments needed: k, or k + 1 to identify a wrong one */
+    struct handoffs handoffs;             /* of the members in `listed` */
+    /* For each of `handoffs.positions`, the holders that have answered a request for that fragment. */
+    struct voters spent[MEMBER_COUNT_MAX];
+};
+
+/** How many different fragments the members have listed, intact or not. */
+static inline unsigned candidate_position_count(const struct candidate *candidate)
+{
+    return voters_count(voters_union(candidate->listed, candidate->handoffs.positions));
+}
+
+/** The handoffs of a put-data. */
+struct handoff_plan {
+    struct handoffs stored;
+    struct voters chosen[MEMBER_COUNT_MAX]; /* for each position, the members that are to store its fragment */
+    uint64_t begun_ns;
+    bool has_sent;
 };
 
 /* The needed_count of a candidate whose fragments all match their checksums, but do not decode to the value. */
@@ -239,6 +257,9 @@ struct ask {
     bool is_new_value;
     struct tag dead_min;    /* as in struct put_data; set after ask_begin_put_data() */
     struct voters replaced; /* members that are to replace a corrupt record; set after ask_begin_put_data() */
+
+    struct handoff_plan plan; /* set only if the code has handoffs */
+    struct slice joined;      /* counted: the last payload that had several fragments */
 
     struct slice location; /* LDR: the encoded set of replicas that have the value; counted */
 

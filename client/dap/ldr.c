@@ -128,8 +128,8 @@ static void request_location(const struct ask *ask, unsigned member_index, struc
 {
     request->kind = MESSAGE_PUT_DATA;
     request->payload = ask->location;
-    request->put_data.replaces_corrupt = voters_has(ask->replaced, member_index);
-    request->put_data.entry = ask->value.entry;
+    request->put_data =
+        (struct put_data){.entry = ask->value.entry, .replaces_corrupt = voters_has(ask->replaced, member_index)};
     request->put_data.entry.fragment_checksum = checksum_fragment(ask->location);
 }
 

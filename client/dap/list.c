@@ -3,6 +3,7 @@
  */
 #include "client/dap/list.h"
 #include "client/dap/excuse.h"
+#include "client/dap/handoff.h"
 #include "codec/checksum.h"
 #include "core/backoff.h"
 #include "core/check.h"
@@ -71,6 +72,8 @@ void list_hear(struct ask *ask, unsigned member_index, const struct reply *reply
         hear_keys(ask, member_index, reply);
     } else {
         CHECK(ask->kind == ASK_PUT_DATA);
+        if (code_hands_off(ask->config->code))
+            handoffs_add(&ask->plan.stored, member_index, reply->handoffs);
         voters_add(&ask->replied, member_index);
     }
 }
@@ -164,6 +167,7 @@ enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, st
     added->value.entry.flags &= ENTRY_TOMBSTONE;
     added->value.present = added->value.summed = added->listed = added->gone = (struct voters){0};
     added->damaged = added->bent = (struct voters){0};
+    handoff_forget(added);
     added->needed_count = ask->config->code.k;
     *found = added;
     return AREG_OK;
@@ -174,7 +178,7 @@ enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, st
 bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag tag)
 {
     const struct ask_member *member = &ask->members[member_index];
-    return member->wanted.want == WANT_TAG && tag_equal(member->wanted.tag, tag);
+    return member->wanted.want == WANT_TAG && tag_equal(member->wanted.tag, tag) && !member->wanted.handoff.bits;
 }
 
 /*
@@ -325,29 +329,42 @@ struct slice list_fragment_of(struct code code, const struct reply *reply, const
 
 /* ---------------------------------------------------------------- requests */
 
-static enum areg_error request_put(struct ask *ask, unsigned member_index, struct request *request)
+enum areg_error list_make_fragment(struct ask *ask, unsigned position)
 {
     struct coded_value *value = &ask->value;
     const bool is_empty = value->entry.value_bytes == 0; /* and so are all fragments, at hand or not */
-    if (!is_empty && !voters_has(value->present, member_index)) {
-        const enum areg_error error =
-            codec_rebuild(ask->codec, value->fragments, value->present, value->entry.value_bytes, member_index,
-                          &value->fragments[member_index]);
+    if (!is_empty && !voters_has(value->present, position)) {
+        const enum areg_error error = codec_rebuild(ask->codec, value->fragments, value->present,
+                                                    value->entry.value_bytes, position, &value->fragments[position]);
         if (error != AREG_OK)
             return error;
-        voters_add(&value->present, member_index);
+        voters_add(&value->present, position);
     }
-    request->payload = is_empty ? (struct slice){0} : value->fragments[member_index];
-    request->put_data.dead_min = ask->dead_min;
-    request->put_data.replaces_corrupt = voters_has(ask->replaced, member_index);
-    request->put_data.entry = value->entry;
-    request->put_data.entry.lineage = lineage_slice(&value->lineage);
-    if (!voters_has(value->summed, member_index)) {
-        value->checksums[member_index] = checksum_fragment(request->payload);
-        voters_add(&value->summed, member_index);
+    if (!voters_has(value->summed, position)) {
+        value->checksums[position] = checksum_fragment(is_empty ? (struct slice){0} : value->fragments[position]);
+        voters_add(&value->summed, position);
     }
-    request->put_data.entry.fragment_checksum = value->checksums[member_index];
     return AREG_OK;
+}
+
+/* A request with only handoffs needs neither the member's fragment nor its checksum. */
+static enum areg_error request_put(struct ask *ask, unsigned member_index, struct request *request)
+{
+    const struct coded_value *value = &ask->value;
+    struct put_data *put = &request->put_data;
+    *put = (struct put_data){.entry = value->entry,
+                             .dead_min = ask->dead_min,
+                             .replaces_corrupt = voters_has(ask->replaced, member_index),
+                             .handoffs = handoff_choose(ask, member_index)};
+    put->entry.lineage = lineage_slice(&value->lineage);
+    if (!put->handoffs.lacks_own) {
+        const enum areg_error error = list_make_fragment(ask, member_index);
+        if (error != AREG_OK)
+            return error;
+        put->entry.fragment_checksum = value->checksums[member_index];
+        request->payload = value->entry.value_bytes > 0 ? value->fragments[member_index] : (struct slice){0};
+    }
+    return put->handoffs.positions.bits ? handoff_attach(ask, request) : AREG_OK;
 }
 
 enum areg_error list_request(struct ask *ask, unsigned member_index, struct request *request)

@@ -6,6 +6,8 @@
 
 /** Fill in the usual request of the ask's kind. AREG_ENOMEM only. */
 enum areg_error list_request(struct ask *ask, unsigned member_index, struct request *request) MUST_USE;
+/** PUT_DATA: compute the value's fragment for this position, and its checksum, if they are not there. AREG_ENOMEM. */
+enum areg_error list_make_fragment(struct ask *ask, unsigned position) MUST_USE;
 /** Handle a reply of any kind except GET_DATA. */
 void list_hear(struct ask *ask, unsigned member_index, const struct reply *reply);
 /** GET_DATA: count a sound reply, after its entries have been noted. */
@@ -15,7 +17,7 @@ bool list_is_sound(const struct data_reply *data);
 bool list_is_candidate_of(const struct candidate *candidate, const struct entry *entry);
 /** Find or add the candidate of an entry. The pointer is valid until the next one is added. AREG_ENOMEM only. */
 enum areg_error list_candidate_of(struct ask *ask, const struct entry *entry, struct candidate **found) MUST_USE;
-/** GET_DATA: whether a member's last request was for the fragment of this tag. */
+/** GET_DATA: whether a member's last request was for its own fragment of this tag. */
 bool list_was_asked_for(const struct ask *ask, unsigned member_index, struct tag tag);
 /** GET_DATA: call it at the end of a round, before resetting that. */
 void list_count_round(struct ask *ask, uint64_t now_ns);

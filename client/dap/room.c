@@ -1,7 +1,16 @@
 #include "client/dap/room.h"
 
+#include "core/minmax.h"
+
 /* How often a get-tag that waits for room asks the full members again. */
 #define FULL_AGAIN_NS UINT64_C(250000000)
+
+uint32_t room_needed_bytes(const struct ask_options *options, size_t value_bytes)
+{
+    const struct code code = options->config->code;
+    const uint64_t handoff_count = code_hands_off(code) ? u64_min(voters_count(options->absent), code.n - code.k) : 0;
+    return (uint32_t)u64_min((1 + handoff_count) * codec_fragment_bytes(value_bytes, code.k), AREG_VALUE_BYTES_MAX);
+}
 
 static bool has_quorum_without(const struct ask *ask, struct voters members)
 {

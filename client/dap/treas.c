@@ -15,9 +15,11 @@
  *
  * ABD uses this half too, with k = 1: the quorum is a majority, one intact copy decodes, and each member reports all
  * tags below its own as trimmed. For quorums that are not defined by a count, the rule is stated with sets: a tag may
- * have completed if maybe(t) and the members that have not replied together form a write quorum.
+ * have completed if maybe(t) and the members that have not replied together form a write quorum. If the code has
+ * handoffs, these members must also cover all positions (core/handoffs.h).
  */
 #include "client/dap/excuse.h"
+#include "client/dap/handoff.h"
 #include "client/dap/list.h"
 #include "codec/checksum.h"
 #include "core/ablation.h"
@@ -78,11 +80,12 @@ static bool treas_is_quorum(const struct ask *ask, struct voters members)
 
 static enum areg_error treas_begin(struct ask *ask, uint64_t now_ns)
 {
-    (void)now_ns;
     if (ask->kind == ASK_GET_DATA)
         ask_all(ask);
     else
         ask->due = ask_missing(ask);
+    if (ask->kind == ASK_PUT_DATA)
+        handoff_begin(ask, now_ns);
     return AREG_OK;
 }
 
@@ -121,9 +124,20 @@ static void note_one_of_all(struct ask *ask, struct candidate *candidate, unsign
         note_fragment(ask, candidate, member_index, fragment);
 }
 
-static enum areg_error note_entry(struct ask *ask, unsigned member_index, const struct entry *entry,
-                                  const struct reply *reply)
+/* A tombstone or an empty value needs no fragments. */
+static void fill_in(const struct ask *ask, struct candidate *candidate)
 {
+    coded_value_fini(&candidate->value);
+    candidate->value.present = voters_all(ask->config->member_count);
+    for (unsigned i = 0; i < ask->config->member_count; i++) {
+        candidate->value.fragments[i] = (struct slice){0};
+        candidate->checksums[i] = checksum_fragment((struct slice){0});
+    }
+}
+
+static enum areg_error note_entry(struct ask *ask, unsigned member_index, const struct reply *reply, unsigned index)
+{
+    const struct entry *entry = &reply->data.entries[index];
     struct candidate *candidate;
     const enum areg_error error = list_candidate_of(ask, entry, &candidate);
     if (error != AREG_OK)
@@ -131,11 +145,16 @@ static enum areg_error note_entry(struct ask *ask, unsigned member_index, const 
     voters_add(&candidate->listed, member_index);
     voters_remove(&candidate->gone, member_index);
     candidate->checksums[member_index] = entry->fragment_checksum;
-    if (entry->flags & ENTRY_DAMAGED)
+    handoff_note(ask, candidate, member_index, reply, index);
+    if (candidate->handoffs.whole.bits)
+        fill_in(ask, candidate);
+    else if (reply->data.handoff.bits)
+        return AREG_OK; /* The payload is not the member's own fragment. */
+    else if (entry->flags & ENTRY_DAMAGED)
         voters_add(&candidate->damaged, member_index);
     else if (candidate_fragment_bytes(ask, candidate) == 0)
         note_fragment(ask, candidate, member_index, (struct slice){0});
-    else if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && ask->config->code.dap == DAP_TREAS)
+    else if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && code_speaks(ask->config->code) == DAP_TREAS)
         note_one_of_all(ask, candidate, member_index, list_fragment_of(ask->config->code, reply, entry));
     else if (reply->data.has_fragment &&
              (tag_equal(reply->data.fragment_tag, entry->tag) || PLANTED(PLANT_MIXED_DECODE)))
@@ -171,7 +190,7 @@ static enum areg_error reply_get_data(struct ask *ask, unsigned member_index, co
     if (!list_is_sound(data))
         return AREG_OK;
     for (unsigned i = 0; i < data->entry_count; i++) {
-        const enum areg_error error = note_entry(ask, member_index, &data->entries[i], reply);
+        const enum areg_error error = note_entry(ask, member_index, reply, i);
         if (error != AREG_OK)
             return error;
     }
@@ -195,18 +214,31 @@ static enum areg_error treas_reply(struct ask *ask, uint64_t now_ns, unsigned me
 
 /* ---------------------------------------------------------------- get-data: rule R */
 
-/* Whether a put-data of this tag may have completed: the members that have it or may have had it, together with those
- * that have not replied, are a quorum for writes. */
+/* Whether a put-data of this tag may have completed. A member may have had every fragment of it if it has not replied,
+ * or has trimmed it. So it may if it shows a confirmation, after which it drops handoffs. */
 static bool may_be_complete(const struct ask *ask, struct tag tag)
 {
-    struct voters maybe = ask_missing(ask);
-    for (unsigned i = 0; i < ask->candidate_count; i++)
-        if (tag_equal(ask->candidates[i].value.entry.tag, tag))
-            maybe = voters_union(maybe, ask->candidates[i].listed);
-    for (unsigned i = 0; i < ask->config->member_count && !PLANTED(PLANT_NO_TRIMMED); i++)
-        if (voters_has(ask->replied, i) && tag_compare(ask->members[i].trimmed, tag) >= 0)
-            voters_add(&maybe, i);
-    return code_is_quorum(ask->config->code, QUORUM_WRITE, maybe);
+    static const struct handoffs none;
+    const struct code code = ask->config->code;
+    const bool counts_confirmed = code_hands_off(code) && !PLANTED(PLANT_CONFIRMED_NOT_SEEN);
+    const struct handoffs *handoffs = &none;
+    struct voters listed = {0};
+    struct voters whole = ask_missing(ask);
+    for (const struct candidate *each = ask->candidates; each < ask->candidates + ask->candidate_count; each++) {
+        if (!tag_equal(each->value.entry.tag, tag))
+            continue;
+        listed = voters_union(listed, each->listed);
+        handoffs = &each->handoffs;
+    }
+    for (unsigned i = 0; i < code.n; i++) {
+        const struct ask_member *member = &ask->members[i];
+        if (tag_compare(member->trimmed, tag) >= 0 && !PLANTED(PLANT_NO_TRIMMED))
+            voters_add(PLANTED(PLANT_TRIMMED_HAS_NO_HANDOFFS) ? &listed : &whole, i);
+        if (counts_confirmed && tag_compare(member->confirmed, tag) >= 0)
+            voters_add(&whole, i);
+    }
+    return code_is_quorum(code, QUORUM_WRITE, voters_union(listed, whole)) &&
+           handoffs_uncovered(handoffs, code, listed, whole).bits == 0;
 }
 
 /* T0, by the replies of this round. */
@@ -256,7 +288,7 @@ static struct voters sources_of(const struct candidate *candidate)
 
 static bool is_reachable(const struct candidate *candidate)
 {
-    return voters_count(sources_of(candidate)) >= candidate->needed_count;
+    return voters_count(voters_union(sources_of(candidate), handoff_sources(candidate))) >= candidate->needed_count;
 }
 
 static int oldest_reachable(const struct ask *ask, struct tag floor)
@@ -289,8 +321,8 @@ static int newest_reachable(const struct ask *ask)
 }
 
 /*
- * A tombstone or an empty value needs no fragments. Reads use that only as a last resort, because a write that fewer
- * than k members have accepted may have reported AREG_EFULL. Returns whether there is such a candidate.
+ * Without handoffs, reads use fill_in() only as a last resort, because a write that fewer than k members have accepted
+ * may have reported AREG_EFULL. Returns whether there is such a candidate.
  */
 static bool fill_in_empty(struct ask *ask, struct tag floor)
 {
@@ -300,12 +332,7 @@ static bool fill_in_empty(struct ask *ask, struct tag floor)
         if (candidate->value.entry.value_bytes > 0 || tag_compare(candidate->value.entry.tag, floor) < 0 ||
             is_reachable(candidate) || candidate->needed_count != ask->config->code.k)
             continue;
-        coded_value_fini(&candidate->value);
-        candidate->value.present = voters_all(ask->config->member_count);
-        for (unsigned j = 0; j < ask->config->member_count; j++) {
-            candidate->value.fragments[j] = (struct slice){0};
-            candidate->checksums[j] = checksum_fragment((struct slice){0});
-        }
+        fill_in(ask, candidate);
         has_one = true;
     }
     return has_one;
@@ -329,9 +356,9 @@ static int target_of(const struct ask *ask)
 }
 
 /*
- * Whether this tag is complete: either a member shows it as confirmed, or a write quorum lists it and no member shows a
- * successor, which equals a completed put-data. A larger confirmed tag covers it only in a plain configuration: in a
- * decided one, this tag may belong to a write that lost.
+ * Whether this tag is complete: either a member shows it as confirmed, or the lists equal the acknowledgements of a
+ * completed put-data, and no member shows a successor. A larger confirmed tag covers it only in a plain configuration:
+ * in a decided one, this tag may belong to a write that lost.
  */
 static bool is_complete(const struct ask *ask, const struct candidate *candidate)
 {
@@ -340,7 +367,8 @@ static bool is_complete(const struct ask *ask, const struct candidate *candidate
         if (voters_has(ask->replied, i) && (order == 0 || (order > 0 && ask->config->kind == POOL_PLAIN)))
             return true;
     }
-    return !ask_sees_next(ask) && is_quorum(ask, QUORUM_WRITE, candidate->listed, PLANTED(PLANT_HOLDER_SHORT));
+    return !ask_sees_next(ask) && is_quorum(ask, QUORUM_WRITE, candidate->listed, PLANTED(PLANT_HOLDER_SHORT)) &&
+           !handoffs_uncovered(&candidate->handoffs, ask->config->code, candidate->listed, (struct voters){0}).bits;
 }
 
 /* Whether a member has been asked for a fragment that may be the target's, and may still bring it in time. */
@@ -377,6 +405,7 @@ static void begin_again(struct ask *ask, uint64_t now_ns)
         if (candidate->value.present.bits == 0 && candidate->damaged.bits == 0)
             continue; /* no fragment and no damage to remember */
         candidate->listed = candidate->gone = candidate->bent = (struct voters){0};
+        handoff_forget(candidate);
         if (kept_count < i)
             ask->candidates[kept_count] = *candidate;
         kept_count++;
@@ -420,6 +449,12 @@ static void fetch(struct ask *ask, const struct candidate *target, uint64_t now_
     if (asked_count > 0) {
         ask->round_count++;
         ask->hedge_count += is_hedge ? asked_count : 0;
+    }
+    struct voters handed = is_overrun(ask) ? (struct voters){0} : handoff_sources(target);
+    while (handed.bits && count < target->needed_count) {
+        const unsigned position = voters_take_first(&handed);
+        if (!voters_has(target->value.present, position) && !promises(ask, position, target, now_ns))
+            count += handoff_expect(ask, target, position, now_ns);
     }
     const unsigned missing_count = target->needed_count - voters_count(target->value.present);
     if (count >= target->needed_count)
@@ -542,7 +577,7 @@ static bool expect_from(struct ask *ask, unsigned donor, const struct candidate 
     if (promises(ask, donor, target, now_ns))
         return true;
     if (!voters_has(sources_of(target), donor) || list_was_asked_for(ask, donor, tag))
-        return false;
+        return handoff_expect(ask, target, donor, now_ns);
     ask_want_data(ask, donor, (struct get_data){.want = WANT_TAG, .tag = tag});
     ask->round_count++;
     return true;
@@ -598,13 +633,16 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
     ask->again_ns = UINT64_MAX;
     if (ask->decoded_ns == 0)
         ask->decoded_ns = now_ns;
+    if (ask->patience_ns > 0 && ask_is_patient(ask, voters_all(ask->config->member_count), now_ns))
+        return AREG_OK;
     const bool complete = is_complete(ask, candidate);
     /* After a move's get-data, and after a granted claim, a put follows anyway. */
     const bool will_put = ask->link.bytes > 0 || ask->is_forced || (ask->is_claim && !ask->is_denied);
     const bool may_become = !complete && !ask_sees_next(ask) && !SWITCHED_OFF(ABLATION_ONE_ROUND_READ);
     if (may_become && !will_put && ask_missing(ask).bits && !list_is_late(ask, ask->decoded_ns, now_ns)) {
         /* Where reads ask fewer members than writes, their replies alone cannot show that a write is complete. */
-        if (!code_is_quorum(ask->config->code, QUORUM_WRITE,
+        if (code_hands_off(ask->config->code) ||
+            !code_is_quorum(ask->config->code, QUORUM_WRITE,
                             voters_minus(voters_all(ask->config->member_count), ask->spared)))
             ask->spared_until_ns = now_ns;
         ask_wake_at(ask, ask->decoded_ns + ask->hedge_ns);
@@ -679,7 +717,8 @@ static enum areg_error treas_decide(struct ask *ask, uint64_t now_ns)
     if (ask->kind == ASK_GET_DATA)
         return decide_get_data(ask, now_ns);
     if (excuse_has_quorum(ask) || (PLANTED(PLANT_LOW_TAG) && ask->kind == ASK_GET_TAG)) {
-        ask_finish_patiently(ask, now_ns);
+        if (ask->kind != ASK_PUT_DATA || handoff_complete(ask, now_ns))
+            ask_finish_patiently(ask, now_ns);
         return AREG_OK;
     }
     if (ask->kind == ASK_PUT_DATA && ask->is_new_value) {

@@ -243,9 +243,10 @@ enum areg_error client_submit(struct client *client, uint64_t now_ns, const stru
 unsigned client_room(const struct client *client);
 /**
  * When the client last missed a member of the configuration `source` that is still down, among those that `map` keeps
- * at that address. 0: they are all up.
+ * at that address. 0: they are all up. The members of `target` count, too, if its code has handoffs.
  */
-uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct slice source, const struct map *map);
+uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct slice source, struct slice target,
+                               const struct map *map);
 /** Cancel one operation; AREG_EINVAL if it is not running. Its outcome is AREG_ECANCELED or AREG_EMAYBE. */
 enum areg_error client_cancel(struct client *client, uint64_t now_ns, uint64_t id) MUST_USE;
 void client_cancel_all(struct client *client, uint64_t now_ns);
@@ -385,6 +386,7 @@ struct client_done {
     /* REBUILD: zero if the register has no value. pieces[0] is the fragment, and pieces[1] the lineage. */
     struct entry entry;
     bool is_complete;
+    struct voters members; /* those that list it. LIST for a mender: those whose pages are the pieces */
     /* LIST: keys in order, tombstones left out. For a mender, the pieces are the members' own pages. */
     struct slice page; /* of core/key_page.h; the driver takes over the reference */
     bool has_more;

@@ -13,6 +13,7 @@
 #include "client/engine/engine.h"
 
 #include "client/dap/excuse.h"
+#include "client/dap/room.h"
 #include "client/engine/follow_up.h"
 #include "client/engine/found.h"
 #include "client/engine/key_holds.h"
@@ -198,7 +199,7 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
     if (decision->will_write && operation->write.is_conditional)
         wanted.newest_max = decision->newest;
     if (decision->will_write && operation->kind == CLIENT_PUT)
-        wanted.needed_bytes = 1 + (uint32_t)codec_fragment_bytes(operation->write.value.bytes, options.config->code.k);
+        wanted.needed_bytes = 1 + room_needed_bytes(&options, operation->write.value.bytes);
     const bool wants_value = decision->wants_value || decision->must_fetch;
     const enum areg_error error = ask_begin_claim(&operation->ask, &options, &wanted, wants_value, now_ns);
     operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
@@ -526,7 +527,7 @@ void decide_note_unreadable(struct operation *operation)
 {
     const struct ask *ask = &operation->ask;
     for (unsigned i = 0; i < ask->candidate_count && ask->chosen < 0; i++)
-        operation->decision.must_fetch |= voters_count(ask->candidates[i].listed) >= ask->config->code.k;
+        operation->decision.must_fetch |= candidate_position_count(&ask->candidates[i]) >= ask->config->code.k;
 }
 
 /* Keep the result of a get-data. Any value in this configuration counts before the predecessor's. */

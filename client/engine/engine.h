@@ -90,6 +90,7 @@ struct view {
     struct client_peer *all_peers;    /* the client's */
     struct view *successor;           /* pending, one reference; NULL: none is known */
     struct voters slow;               /* members that were not in the first quorum to answer the last question */
+    bool meets_new_values;            /* ec: the last get-data found a value that was not confirmed yet */
     uint32_t question_count;
     uint64_t ceiling_z; /* the largest that a member has shown */
 };

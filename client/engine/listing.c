@@ -180,7 +180,7 @@ static bool some_page_is_used_up(const struct page_cursor *cursors, unsigned cur
     return false;
 }
 
-/* Whether a write quorum of its configuration lists this cursor's entry. */
+/* Whether enough members of its configuration list this cursor's entry. Pages show no handoffs. */
 static bool is_complete(const struct merging *merging, const struct page_cursor *of)
 {
     const struct code code = of->page->code;
@@ -192,7 +192,10 @@ static bool is_complete(const struct merging *merging, const struct page_cursor 
             tag_equal(listed_stored_tag(&cursor->current), listed_stored_tag(&of->current)))
             voters_add(&holders, cursor->page->member_index);
     }
-    return code_is_quorum(code, QUORUM_WRITE, holders);
+    static const struct handoffs none;
+    const struct voters whole = of->current.is_tombstone ? holders : (struct voters){0};
+    return code_is_quorum(code, QUORUM_WRITE, holders) &&
+           (handoffs_uncovered(&none, code, holders, whole).bits == 0 || PLANTED(PLANT_LIST_TRUSTS_QUORUM));
 }
 
 /* Whether the cursor has the newest entry, or the same value in another configuration. */

@@ -139,9 +139,8 @@ static struct view *view_like_last(struct client *client, struct view **last, st
     return view_ref(*last);
 }
 
-uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct slice source, const struct map *map)
+static uint64_t member_down_ns(struct client *client, uint64_t now_ns, const struct view *view, const struct map *map)
 {
-    struct view *view = view_like_last(client, &client->last_source, source);
     uint64_t down_ns = 0;
     for (unsigned i = 0; view && i < view->config.member_count; i++) {
         const struct member *member = &view->config.members[i];
@@ -150,7 +149,19 @@ uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct sl
             strcmp(map->hosts[position].address, member->address) == 0)
             down_ns = u64_max(down_ns, peer_down_ns(client, view->peers[i], now_ns));
     }
-    view_unref(view);
+    return down_ns;
+}
+
+uint64_t client_member_down_ns(struct client *client, uint64_t now_ns, struct slice source, struct slice target,
+                               const struct map *map)
+{
+    struct view *from = view_like_last(client, &client->last_source, source);
+    struct view *to = view_like_last(client, &client->last_target, target);
+    uint64_t down_ns = member_down_ns(client, now_ns, from, map);
+    if (to && code_hands_off(to->config.code))
+        down_ns = u64_max(down_ns, member_down_ns(client, now_ns, to, map));
+    view_unref(from);
+    view_unref(to);
     return down_ns;
 }
 
@@ -207,13 +218,19 @@ static void ask_members(struct client *client, struct operation *operation, enum
     const int own = options.is_for_repair ? config_member_index(options.config, &operation->move.worker.host) : -1;
     if (own >= 0) /* Do not count on its fragment. */
         voters_add(&options.slow, (unsigned)own);
+    const bool is_with_handoffs = options.is_for_repair && code_hands_off(options.config->code);
+    if (is_with_handoffs && operation->move.needs_value) /* Another member may have that very fragment. */
+        options.donors = voters_only((unsigned)own);
+    const bool wants_value = (operation->move.needs_value && !is_with_handoffs) || is_in_target;
     enum areg_error error;
     if (state == OP_REGISTERING)
         error = config_ask_begin(&operation->ask, &options, ASK_REGISTER, operation->question, now_ns);
     else if (state == OP_LISTING)
         error = ask_begin_list_keys(&operation->ask, &options, &operation->list.keys, now_ns);
     else
-        error = ask_begin_get_data(&operation->ask, &options, operation->move.needs_value || is_in_target, now_ns);
+        error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
+    if (state == OP_LISTING ? operation->list.hears_all : is_with_handoffs && !operation->move.needs_value)
+        operation->ask.patience_ns = ASK_PATIENCE_NS;
     operation_enter_or_give_up(client, operation, state, error, now_ns);
 }
 
@@ -405,6 +422,7 @@ static void after_listing(struct client *client, struct operation *operation, ui
                     : listing_merge(pages, page_count, true, operation->list.keys.key_count_max, &operation->outcome);
     for (unsigned i = 0; i < page_count && error == AREG_OK && !operation->target; i++)
         operation->outcome.pieces[operation->outcome.piece_count++] = slice_ref(pages[i].page);
+    operation->outcome.members = operation->ask.replied;
     operation_end(client, operation, error);
 }
 
@@ -461,6 +479,15 @@ static void after_full_target(struct client *client, struct operation *operation
         put(client, operation, now_ns);
 }
 
+/* With handoffs, a read of a value that is not confirmed needs all members, or it writes the value back. */
+static void end_put(struct client *client, struct operation *operation, uint64_t now_ns)
+{
+    const struct code code = operation->view->config.code;
+    if (operation->state == OP_PUTTING && code_hands_off(code) && !operation->has_order)
+        confirm_later(client, operation->view, operation->key, operation->ask.tag, voters_all(code.n), now_ns);
+    end_with_cost(client, operation, AREG_OK);
+}
+
 void move_proceed(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct ask *ask = &operation->ask;
@@ -479,7 +506,7 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
         move_begin(client, operation, now_ns);
     } else if (ask->config && ask->error == AREG_EBUSY && operation->kind == CLIENT_MOVE &&
                !operation->move.needs_value) {
-        operation_close_ask(client, operation); /* A member could not adopt its fragment. */
+        operation_close_ask(client, operation); /* A member could not adopt its fragment, or needs handoffs. */
         operation->move.needs_value = true;
         operation->decision.must_send = true;
         move_begin(client, operation, now_ns);
@@ -510,6 +537,6 @@ void move_proceed(struct client *client, struct operation *operation, uint64_t n
     } else if (operation->state == OP_LISTING) {
         after_listing(client, operation, now_ns);
     } else {
-        end_with_cost(client, operation, AREG_OK);
+        end_put(client, operation, now_ns);
     }
 }

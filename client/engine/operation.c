@@ -122,15 +122,27 @@ struct ask_options operation_ask_options(struct client *client, struct operation
         .asks_all = operation->source || view != sequence_known(client, operation->shard) ||
                     view->question_count++ % ALL_ASKED_INTERVAL == 0,
     };
+    /* Only all members together can show that such a value is complete. */
+    options.asks_all |= view->meets_new_values && !operation_is_write(operation);
     for (unsigned i = 0; i < view->config.member_count; i++)
         if (leads_elsewhere(client, view, i) || peer_is_slow(client, view->peers[i], now_ns))
             voters_add(&options.slow, i);
     return options;
 }
 
+static bool has_found_unconfirmed(const struct ask *ask)
+{
+    for (unsigned i = 0; i < ask->config->member_count; i++)
+        if (tag_compare(ask->members[i].confirmed, ask->tag) >= 0)
+            return false;
+    return true;
+}
+
 void operation_note_slow(struct operation *operation)
 {
     const struct code code = operation->view->config.code;
+    if (code_hands_off(code) && operation->ask.kind == ASK_GET_DATA && !operation_is_write(operation))
+        operation->view->meets_new_values = has_found_unconfirmed(&operation->ask);
     operation->view->slow =
         voters_minus(code_deciders(code), code_least_quorum(code, QUORUM_READ, operation->ask.first));
 }

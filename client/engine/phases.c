@@ -310,6 +310,9 @@ static void keep_found(struct operation *operation)
     const bool was_complete = order == 0 && carried->is_complete;
     carried_take_chosen(operation);
     carried->is_complete = ask->is_complete || was_complete;
+    /* Rule R would take a confirmation for handoffs that this configuration lacks. */
+    if (!ask->is_complete && code_hands_off(ask->config->code))
+        carried->unconfirmed = (struct voters){0};
 }
 
 /* Before an ask is closed, save its results or the value that it was putting. */

@@ -36,6 +36,7 @@ static enum areg_error take_result(struct operation *operation)
         return AREG_OK;
     const struct coded_value *value = &ask->candidates[ask->chosen].value;
     outcome->entry = value->entry;
+    outcome->members = ask_chosen_holders(ask);
     if (!operation->move.needs_value)
         return AREG_OK;
     const enum areg_error error = make_fragment(operation, value, &outcome->pieces[0]);

@@ -36,6 +36,7 @@ struct host_status {
     /* What its release can do. */
     bool can_decide;       /* serve decided pools */
     bool can_compact;      /* serve transactional pools */
+    bool can_hand_off;     /* serve the code ec */
     bool can_rescue;       /* take part in a rescue, and answer MESSAGE_LIST_LOST */
     bool can_scrub;        /* scrub and repair, and answer MESSAGE_SCRUB */
     bool keeps_history;    /* answer MESSAGE_READ_HISTORY */
@@ -61,6 +62,7 @@ struct host_status {
     struct status_number tombstone_count;
     struct status_number entry_count;
     struct status_number fragment_bytes;
+    struct status_number handoff_bytes; /* part of fragment_bytes */
     struct status_number index_bytes;
     struct status_number used_bytes;
     struct status_number quota_bytes; /* 0: none */

@@ -303,6 +303,13 @@ static double zero_if_unknown(double share)
     return share < 0 ? 0 : share;
 }
 
+/* A change takes no handoffs along. */
+static struct status_number without_handoffs(const struct host_asked *host, struct status_number bytes)
+{
+    bytes.value -= u64_min(host->status.handoff_bytes.value, bytes.value);
+    return bytes;
+}
+
 struct shard_share shard_share(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
 {
     struct shard_share least = {-1, -1, -1, -1, -1};
@@ -314,8 +321,8 @@ struct shard_share shard_share(const struct shard *shard, const struct host_aske
         lower_share(&least.register_count, host->status.register_count, count);
         lower_share(&least.tombstone_count, host->status.tombstone_count, count);
         lower_share(&least.entry_count, host->status.entry_count, count);
-        lower_share(&least.fragment_bytes, host->status.fragment_bytes, count);
-        lower_share(&least.used_bytes, host->status.used_bytes, count);
+        lower_share(&least.fragment_bytes, without_handoffs(host, host->status.fragment_bytes), count);
+        lower_share(&least.used_bytes, without_handoffs(host, host->status.used_bytes), count);
     }
     return (struct shard_share){
         .register_count = zero_if_unknown(least.register_count),

@@ -9,6 +9,7 @@ struct code_rules {
     const char *name;           /* "rs" */
     char separator;             /* between the two numbers in its text; 0: there is only one number */
     bool has_shape;             /* `shape` is used, and is part of the binary form */
+    bool hands_off;             /* see code_hands_off() */
     const char *const *samples; /* ends with a NULL */
     /** Whether code_plain() chooses this kind for `k`; true for exactly one kind. NULL: never. */
     bool (*is_plain_for)(unsigned k);

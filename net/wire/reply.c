@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-enum { REPLY_HEAD_FIELD_COUNT = 7, DATA_FIELD_COUNT = 4 };
+enum { REPLY_HEAD_FIELD_COUNT = 7, DATA_FIELD_COUNT = 4, HANDOFF_FIELD_COUNT = 3 };
 
 /* ---------------------------------------------------------------- checks, and the bodies without a list */
 
@@ -30,7 +30,40 @@ static const char *data_problem(const struct reply *reply)
         if (i > 0 && tag_compare(data->entries[i - 1].tag, data->entries[i].tag) >= 0)
             return "the entries are not in the order of their tags";
     }
+    if (voters_count(data->handoff) > 1)
+        return "the fragment has several positions";
     return !data->has_fragment && reply->payload.bytes > 0 ? "a fragment without a tag" : NULL;
+}
+
+/* The promise and the handoffs are left out from the end. */
+static unsigned data_field_count(const struct data_reply *data)
+{
+    if (data->has_handoffs || data->handoff.bits)
+        return DATA_FIELD_COUNT + 1 + HANDOFF_FIELD_COUNT;
+    return DATA_FIELD_COUNT + !tag_is_zero(data->promised);
+}
+
+static void put_handoffs(struct bytes_writer *writer, const struct data_reply *data)
+{
+    const uint32_t count = data->has_handoffs ? data->entry_count : 0;
+    field_put_array(writer, count);
+    for (uint32_t i = 0; i < count; i++)
+        field_put_number(writer, data->handoffs[i].bits);
+    field_put_number(writer, data->handoff.bits);
+    field_put_number(writer, data->handoff_checksum);
+}
+
+static void get_handoffs(struct field_reader *reader, struct data_reply *data)
+{
+    const uint32_t count = field_open_array(reader, "the handoffs are not an array");
+    if (count != 0 && count != data->entry_count)
+        field_fail(reader, "the handoffs do not match the entries");
+    data->has_handoffs = count > 0;
+    for (uint32_t i = 0; !reader->why && i < count; i++)
+        data->handoffs[i].bits = (uint32_t)field_get_number(reader, UINT32_MAX, "handoffs are not a 32-bit number");
+    field_close_array(reader);
+    data->handoff.bits = (uint32_t)field_get_number(reader, UINT32_MAX, "the position is not a 32-bit number");
+    data->handoff_checksum = (uint32_t)field_get_number(reader, UINT32_MAX, "the checksum is not a 32-bit number");
 }
 
 static void put_data(struct bytes_writer *writer, const struct reply *reply)
@@ -45,8 +78,10 @@ static void put_data(struct bytes_writer *writer, const struct reply *reply)
         field_put_tag(writer, data->fragment_tag);
     else
         field_put_nil(writer);
-    if (!tag_is_zero(data->promised))
+    if (data_field_count(data) > DATA_FIELD_COUNT)
         field_put_tag(writer, data->promised);
+    if (data_field_count(data) > DATA_FIELD_COUNT + 1)
+        put_handoffs(writer, data);
 }
 
 static void get_data(struct field_reader *reader, struct reply *reply)
@@ -65,6 +100,8 @@ static void get_data(struct field_reader *reader, struct reply *reply)
         data->fragment_tag = field_get_tag(reader, "the fragment's tag is malformed");
     if (field_has_more(reader) && !field_take_nil(reader))
         data->promised = field_get_tag(reader, "the promised tag is malformed");
+    if (field_has_more(reader))
+        get_handoffs(reader, data);
 }
 
 static bool is_empty_vote(const struct consensus_reply *consensus)
@@ -407,25 +444,78 @@ static bool shows_run(const struct reply *reply)
     return may_show_run(reply) && reply->run != 0;
 }
 
+/* An acknowledgement ends with the member's handoffs, if it has some. */
+static bool may_show_handoffs(const struct reply *reply)
+{
+    return reply->status == REPLY_OK && reply->kind == MESSAGE_PUT_DATA;
+}
+
+static bool shows_handoffs(const struct reply *reply)
+{
+    return may_show_handoffs(reply) && reply->handoffs.bits != 0;
+}
+
+/* The fields of the head that follow the reply's address. */
+enum { VERDICT_FIELD_COUNT = 4 };
+
+static void put_verdict(struct bytes_writer *writer, enum reply_status status, struct link next, size_t payload_bytes)
+{
+    field_put_number(writer, status);
+    field_put_number(writer, next.status);
+    field_put_bin_or_nil(writer, next.descriptor);
+    field_put_size_or_nil(writer, payload_bytes);
+}
+
+static void get_verdict(struct field_reader *reader, struct reply *reply)
+{
+    reply->status = (enum reply_status)field_get_number(reader, REPLY_UNSUPPORTED, "an unknown status");
+    reply->next.status =
+        (enum link_status)field_get_number(reader, LINK_FINALIZED, "the successor's status is unknown");
+    reply->next.descriptor =
+        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the successor's descriptor is malformed or too long");
+    reply->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
+}
+
+/*
+ * A hint or a refusal may name a configuration that release 0.2.0 cannot decode. Then a verdict for that release comes
+ * first, and it skips the rest. A hint gives it a stand-in, so that it asks the members. Their refusal is UNSUPPORTED,
+ * which it reports as a version error.
+ */
+static size_t stand_in_of(const struct reply *reply, uint8_t stand_in[CONFIG_ENCODED_BYTES_MAX])
+{
+    const bool is_hint_or_refusal = reply->status != REPLY_OK || reply->kind == MESSAGE_HINT;
+    return is_hint_or_refusal && reply->next.status != LINK_NONE ? config_stand_in(reply->next.descriptor, stand_in)
+                                                                 : 0;
+}
+
+static bool may_be_for_former_release(uint64_t kind, enum reply_status status)
+{
+    return status == REPLY_UNSUPPORTED || (status == REPLY_OK && kind == MESSAGE_HINT);
+}
+
 void reply_put(struct bytes_writer *writer, const struct reply *reply)
 {
+    uint8_t stand_in[CONFIG_ENCODED_BYTES_MAX];
+    const size_t stand_in_bytes = stand_in_of(reply, stand_in);
     CHECK(reply_problem(reply) == NULL);
     const struct reply_kind *kind = kind_of(reply->kind, reply->status);
-    const unsigned data_count = kind->has_data ? DATA_FIELD_COUNT + !tag_is_zero(reply->data.promised) : 0;
+    const unsigned data_count = kind->has_data ? data_field_count(&reply->data) : 0;
     const bool is_denied = reply->status == REPLY_DENIED;
     const unsigned late_count = late_status_field_count(reply);
     const unsigned fence_count = fence_field_count(reply);
     const unsigned held_count = reply->status == REPLY_HELD ? HELD_FIELD_COUNT : 0;
     field_put_array(writer, REPLY_HEAD_FIELD_COUNT + body_field_count(kind->body) + data_count + is_denied +
                                 late_count + kind->has_payload_seal + has_flag(reply) + has_ttl(reply) + fence_count +
-                                has_empty_vote_field(reply) + shows_run(reply) + shows_ceiling(reply) + held_count);
+                                has_empty_vote_field(reply) + shows_run(reply) + shows_ceiling(reply) + held_count +
+                                shows_handoffs(reply) + (stand_in_bytes > 0 ? VERDICT_FIELD_COUNT : 0));
     field_put_number(writer, reply->kind);
     field_put_number(writer, reply->op);
     field_put_number(writer, reply->phase);
-    field_put_number(writer, status_on_wire(reply));
-    field_put_number(writer, reply->next.status);
-    field_put_bin_or_nil(writer, reply->next.descriptor);
-    field_put_size_or_nil(writer, reply->payload.bytes);
+    if (stand_in_bytes > 0 && reply->status == REPLY_OK)
+        put_verdict(writer, REPLY_OK, (struct link){LINK_FINALIZED, slice_borrow(stand_in, stand_in_bytes)}, 0);
+    else if (stand_in_bytes > 0)
+        put_verdict(writer, REPLY_UNSUPPORTED, (struct link){0}, 0);
+    put_verdict(writer, status_on_wire(reply), reply->next, reply->payload.bytes);
     if (has_empty_vote_field(reply))
         put_promise(writer, kind->body, reply);
     else
@@ -448,6 +538,8 @@ void reply_put(struct bytes_writer *writer, const struct reply *reply)
         field_put_number(writer, reply->settle.ttl_left_ms);
     if (shows_run(reply))
         field_put_number(writer, reply->run);
+    if (shows_handoffs(reply))
+        field_put_number(writer, reply->handoffs.bits);
     if (held_count > 0)
         put_held(writer);
     if (fence_count > 0)
@@ -472,7 +564,9 @@ _Static_assert(FITS_HELLO(consensus_reply) && FITS_HELLO(transfer_progress) && F
 static void clear_without_entries(struct reply *reply)
 {
     memset(reply, 0, offsetof(struct reply, hello) + sizeof reply->hello);
-    reply->data.has_fragment = false;
+    reply->data.has_fragment = reply->data.has_handoffs = false;
+    reply->data.handoff = (struct voters){0};
+    reply->data.handoff_checksum = 0;
     reply->data.fragment_tag = TAG_ZERO;
     reply->payload = (struct slice){0};
 }
@@ -485,12 +579,9 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     const uint64_t number = field_get_number(reader, UINT64_MAX, "the kind of a reply is not a number");
     reply->op = field_get_number(reader, UINT64_MAX, "the operation is not a number");
     reply->phase = (uint32_t)field_get_number(reader, UINT32_MAX, "the phase is not a 32-bit number");
-    reply->status = (enum reply_status)field_get_number(reader, REPLY_UNSUPPORTED, "an unknown status");
-    reply->next.status =
-        (enum link_status)field_get_number(reader, LINK_FINALIZED, "the successor's status is unknown");
-    reply->next.descriptor =
-        field_get_bin_or_nil(reader, CONFIG_ENCODED_BYTES_MAX, "the successor's descriptor is malformed or too long");
-    reply->payload.bytes = field_get_size_or_nil(reader, "the payload's size is invalid");
+    get_verdict(reader, reply);
+    if (may_be_for_former_release(number, reply->status) && field_has_more(reader))
+        get_verdict(reader, reply);
     const struct reply_kind *kind = kind_of(number, reply->status);
     if (!kind) {
         field_fail(reader, "an unknown kind of reply");
@@ -512,6 +603,8 @@ void reply_get(struct field_reader *reader, struct reply *reply, struct payload_
     get_ttl(reader, reply);
     if (may_show_run(reply) && field_has_more(reader))
         reply->run = field_get_number(reader, UINT64_MAX, "the run is not a number");
+    if (may_show_handoffs(reply) && field_has_more(reader))
+        reply->handoffs.bits = (uint32_t)field_get_number(reader, UINT32_MAX, "handoffs are not a 32-bit number");
     get_fence(reader, reply);
     get_held(reader, reply);
     get_empty_vote(reader, reply);

@@ -24,11 +24,16 @@ static const char *get_data_problem(const struct request *request)
     const struct get_data *get = &request->get_data;
     if (get->want > WANT_TAG)
         return "the choice of fragment is invalid";
+    if (voters_count(get->handoff) > (get->want == WANT_TAG ? 1 : 0))
+        return "the wanted handoff is invalid";
     return get->want == WANT_TAG && tag_is_zero(get->tag) ? "the wanted tag is zero" : NULL;
 }
 
 static const char *put_data_problem(const struct request *request)
 {
+    const struct put_handoffs *handoffs = &request->put_data.handoffs;
+    if (handoffs->cause > HANDOFF_OF_MOVE || (handoffs->lacks_own && handoffs->positions.bits == 0))
+        return "the handoffs are invalid";
     return entry_problem(&request->put_data.entry);
 }
 
@@ -261,10 +266,34 @@ static const struct body_field *hold_body_of(enum message_kind kind)
     return kind == MESSAGE_GET_DATA ? of_get_data : kind == MESSAGE_CLAIM ? of_claim : NULL;
 }
 
+/* In a configuration with handoffs, a get-data and a put-data may end with these fields. */
+static const struct body_field *handoff_body_of(enum message_kind kind)
+{
+    static const struct body_field of_get_data[] = {
+        FIELD(get_data.handoff.bits, "the wanted handoff is not a 32-bit number"),
+        {0},
+    };
+    static const struct body_field of_put_data[] = {
+        FIELD(put_data.handoffs.positions.bits, "the handoffs are not a 32-bit number"),
+        FIELD(put_data.handoffs.checksum, "the checksum of the handoffs is not a 32-bit number"),
+        FIELD_UP_TO(put_data.handoffs.cause, HANDOFF_OF_MOVE, "the cause of the handoffs is invalid"),
+        FIELD(put_data.handoffs.lacks_own, "`lacks own` is not a boolean"),
+        {0},
+    };
+    return kind == MESSAGE_GET_DATA ? of_get_data : kind == MESSAGE_PUT_DATA ? of_put_data : NULL;
+}
+
+static const struct body_field *handoff_of(const struct request *request)
+{
+    const bool has_some = (request->kind == MESSAGE_GET_DATA && request->get_data.handoff.bits) ||
+                          (request->kind == MESSAGE_PUT_DATA && request->put_data.handoffs.positions.bits);
+    return has_some ? handoff_body_of(request->kind) : NULL;
+}
+
 static const struct body_field *hold_of(const struct request *request)
 {
     const struct body_field *body = hold_body_of(request->kind);
-    return body && (request->hold.id || request->hold.passes) ? body : NULL;
+    return body && (request->hold.id || request->hold.passes || handoff_of(request)) ? body : NULL;
 }
 
 /*
@@ -278,7 +307,7 @@ static bool has_open_flag(const struct request *request)
 
 static bool has_due(const struct request *request)
 {
-    return may_be_due(request->kind) && (request->due_ms > 0 || has_open_flag(request));
+    return may_be_due(request->kind) && (request->due_ms > 0 || has_open_flag(request) || handoff_of(request));
 }
 
 static bool has_quota_flag(const struct request *request)
@@ -376,7 +405,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
                                 has_corrupt_flag(request) + has_quota_flag(request) + has_due(request) +
                                 body_field_count(parts_of(request)) + body_field_count(objects_of(request)) +
                                 has_open_flag(request) + body_field_count(hold_of(request)) + shows_map(request) +
-                                has_bounds(request) + names_run(request));
+                                body_field_count(handoff_of(request)) + has_bounds(request) + names_run(request));
     field_put_number(writer, request->kind);
     field_put_number(writer, request->op);
     field_put_number(writer, request->phase);
@@ -399,6 +428,7 @@ void request_put(struct bytes_writer *writer, const struct request *request)
     if (has_open_flag(request))
         field_put_bool(writer, request->claim.is_open);
     body_put(writer, hold_of(request), request);
+    body_put(writer, handoff_of(request), request);
     if (shows_map(request))
         field_put_number(writer, request->map_serial);
     if (has_bounds(request))
@@ -450,6 +480,8 @@ void request_get(struct field_reader *reader, struct request *request)
         request->claim.is_open = field_get_bool(reader, "`is open` is not a boolean");
     if (field_has_more(reader))
         body_get(reader, hold_body_of(request->kind), request);
+    if (field_has_more(reader))
+        body_get(reader, handoff_body_of(request->kind), request);
     request->knows_maps = may_show_map(request) && field_has_more(reader);
     if (request->knows_maps)
         request->map_serial = field_get_number(reader, UINT64_MAX, "the map's serial number is not a number");

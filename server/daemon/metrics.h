@@ -154,6 +154,8 @@ static const struct metric METRICS[] = {
     GAUGE(FIGURE_ENTRY_COUNT, "", store.entry_count, "entries of all registers, one for each tag",
         .series = "store.entries"),
     GAUGE(FIGURE_FRAGMENT_BYTES, "bytes", store.fragment_bytes, "size of all fragments; a shared one counts once"),
+    GAUGE(FIGURE_HANDOFF_BYTES, "bytes", store.handoff_bytes,
+        "the part of that for members of `ec` pools that missed writes; freed when they have caught up; since 0.3.0"),
     GAUGE("store.shared_bytes", "bytes", store.shared_bytes,
         "space saved by sharing fragments between the configurations of a change; since 0.2.0"),
     GAUGE(FIGURE_USED_BYTES, "bytes", store.used_bytes,

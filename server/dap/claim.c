@@ -88,6 +88,9 @@ enum areg_error claim_guard_put(const struct seat *seat, const struct request *r
         return error;
     const bool is_exempt = PLANTED(PLANT_PUT_BELOW_CLAIM) || PLANTED(PLANT_CAS_COVERS) ||
                            (PLANTED(PLANT_CAS_PLAIN_MOVE) && tag.w == PLANTED_MOVE_W);
+    if (request->put_data.handoffs.lacks_own &&
+        (is_closed(reply) ? PLANTED(PLANT_HANDOFF_AFTER_SUCCESSOR) : PLANTED(PLANT_HANDOFF_AFTER_PROMISE)))
+        return AREG_OK;
     if (is_closed(reply) || (tag_compare(tag, claim_promised(seat, &held)) < 0 && !is_exempt))
         reply->status = REPLY_OVERTAKEN;
     return AREG_OK;

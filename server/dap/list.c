@@ -18,6 +18,14 @@ struct tag list_newest(const struct stored_register *held)
     return tag_max(held->trimmed, held->entry_count > 0 ? held->entries[held->entry_count - 1].entry.tag : TAG_ZERO);
 }
 
+struct stored_entry *list_find(struct stored_register *held, struct tag tag)
+{
+    for (unsigned i = 0; i < held->entry_count; i++)
+        if (tag_equal(held->entries[i].entry.tag, tag))
+            return &held->entries[i];
+    return NULL;
+}
+
 struct tag list_believe(const struct seat *seat, const struct stored_register *held, struct tag confirmed)
 {
     bool is_believed = !seat->may_be_old;
@@ -57,6 +65,20 @@ static enum areg_error attach(const struct seat *seat, const struct stored_regis
     return AREG_OK;
 }
 
+/* A damaged handoff is left out like a hollow one. */
+static enum areg_error attach_handoff(const struct seat *seat, const struct stored_register *found, struct tag tag,
+                                      struct data_reply *reply, struct slice *payload)
+{
+    const struct stored_entry *row = store_handoff_find(found, tag, reply->handoff);
+    const enum areg_error error = row ? store_fragment_get(seat->txn, row, payload) : AREG_ECORRUPT;
+    if (error != AREG_OK)
+        return error == AREG_ECORRUPT ? AREG_OK : error;
+    reply->has_fragment = true;
+    reply->fragment_tag = tag;
+    reply->handoff_checksum = row->entry.fragment_checksum;
+    return AREG_OK;
+}
+
 /* Attach the fragments of all entries, concatenated, newest first, as many as fit a message. */
 static enum areg_error attach_all(const struct seat *seat, const struct stored_register *found,
                                   struct data_reply *reply, struct slice *payload)
@@ -91,7 +113,9 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
     reply->trimmed = reply->confirmed = reply->fragment_tag = TAG_ZERO;
     reply->promised = seat->promised;
     reply->entry_count = 0;
-    reply->has_fragment = false;
+    reply->has_fragment = reply->has_handoffs = false;
+    reply->handoff = asked->handoff;
+    reply->handoff_checksum = 0;
     *payload = (struct slice){0};
     const enum areg_error error = store_register_get(seat->txn, seat->slot, key, &found);
     if (error != AREG_OK)
@@ -105,7 +129,11 @@ enum areg_error list_get_data(const struct seat *seat, struct slice key, const s
          * lost value needs no fragment. */
         reply->entries[i] = found.entries[i].entry;
         reply->entries[i].flags &= ~(uint32_t)ENTRY_DAMAGED;
+        reply->handoffs[i] = found.entries[i].handoffs;
+        reply->has_handoffs |= reply->handoffs[i].bits != 0;
     }
+    if (asked->handoff.bits)
+        return attach_handoff(seat, &found, asked->tag, reply, payload);
     if (SWITCHED_OFF(ABLATION_TWO_STEP_GET_DATA) && asked->want != WANT_TAGS)
         return attach_all(seat, &found, reply, payload);
     if (asked->want == WANT_NEWEST && found.entry_count > 0)

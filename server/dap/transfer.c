@@ -159,6 +159,8 @@ static enum areg_error adopt_from(const struct seat *seat, const struct seat *pa
     if (!is_intact)
         return error;
     struct entry entry = from->entry;
+    if (PLANTED(PLANT_ADOPTS_A_HANDOFF) && former.handoff_count > 0)
+        entry.fragment_checksum = former.handoffs[0].entry.fragment_checksum;
     entry.flags &= ~(uint32_t)ENTRY_DAMAGED;
     if (seat->config->kind >= POOL_DECIDED) {
         entry.tag = request->adopt.entry.tag;

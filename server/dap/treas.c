@@ -41,10 +41,13 @@ static void note_drop(struct stored_register *list, struct tag tag, struct answe
         effect->forced_count++;
 }
 
-static void drop_smallest(struct stored_register *list, struct answer_effect *effect)
+void list_drop_smallest(struct stored_register *list, struct answer_effect *effect)
 {
     CHECK(list->entry_count > 0);
     note_drop(list, list->entries[0].entry.tag, effect);
+    for (unsigned i = list->handoff_count; i-- > 0;)
+        if (tag_equal(list->handoffs[i].entry.tag, list->entries[0].entry.tag))
+            list->handoffs[i] = list->handoffs[--list->handoff_count];
     list->entry_count--;
     memmove(&list->entries[0], &list->entries[1], list->entry_count * sizeof list->entries[0]);
 }
@@ -83,9 +86,9 @@ static bool has_too_many(const struct seat *seat, const struct stored_register *
 static void trim(const struct seat *seat, struct stored_register *list, struct answer_effect *effect)
 {
     while (has_too_many(seat, list) && may_drop_smallest(seat, list))
-        drop_smallest(list, effect);
+        list_drop_smallest(list, effect);
     while (list->entry_count > 1 && fragment_bytes_of(list) > ENTRY_FRAGMENT_BYTES_MAX)
-        drop_smallest(list, effect);
+        list_drop_smallest(list, effect);
     check_register(list);
 }
 
@@ -109,7 +112,7 @@ static void insert(struct stored_register *list, unsigned position, const struct
             note_drop(list, added->entry.tag, effect);
             return;
         }
-        drop_smallest(list, effect);
+        list_drop_smallest(list, effect);
         position--;
     }
     memmove(&list->entries[position + 1], &list->entries[position],
@@ -158,7 +161,7 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         list.entry_count--;
     /* A full host has no room for the grace time. */
     while (room != STORE_ROOM_FREE && list.entry_count > 1 && smallest_is_superseded(&list))
-        drop_smallest(&list, effect);
+        list_drop_smallest(&list, effect);
     trim(seat, &list, effect);
     /*
      * An old tag that arrived late may have been trimmed at once. Otherwise report it to the sweep, which already
@@ -187,7 +190,7 @@ enum areg_error list_sweep(const struct seat *seat, struct slice key, struct tag
     list.confirmed = tag_max(list.confirmed, confirmed);
     /* The register's `confirmed` may have been lost in a crash since the sweep was planned: use that of the seat. */
     while (may_drop_smallest(seat, &list) && tag_compare(list.entries[0].entry.tag, tag) < 0)
-        drop_smallest(&list, effect);
+        list_drop_smallest(&list, effect);
     trim(seat, &list, effect);
     return is_news || effect->trim_count > 0 ? store_register_put(seat->txn, seat->slot, key, &list) : AREG_OK;
 }

@@ -40,8 +40,7 @@ static enum areg_error join_genesis(struct replica *replica, struct store_txn *t
         return error;
     uint8_t descriptor[CONFIG_ENCODED_BYTES_MAX];
     const struct slice encoded = slice_borrow(descriptor, config_encode(&config, descriptor, sizeof descriptor));
-    if (config.kind >= POOL_TRANSACTIONAL)
-        store_mark_transactional(txn);
+    store_raise_format_for(txn, &config);
     error = store_config_put(txn, config.id, encoded, &slot);
     if (error == AREG_OK && replica->must_register && config.member_count == 1 && replica->cluster->host_count > 1)
         error = registration_require_alone(txn);
@@ -142,8 +141,7 @@ static enum areg_error join(struct replica *replica, struct store_txn *txn, cons
         reply->status = REPLY_BUSY;
         return AREG_OK;
     }
-    if (joined.kind >= POOL_TRANSACTIONAL)
-        store_mark_transactional(txn);
+    store_raise_format_for(txn, &joined);
     error = store_config_put(txn, joined.id, request->descriptor, &slot);
     if (error != AREG_OK)
         return error;

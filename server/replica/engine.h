@@ -175,7 +175,7 @@ enum areg_error map_copy_forget_some(struct replica *replica, struct store_txn *
 
 /* mend.c */
 
-/** MESSAGE_MARK and MESSAGE_MEND. */
+/** MESSAGE_MARK, MESSAGE_MEND and MESSAGE_HAND_BACK. */
 enum areg_error mend_take_note(struct replica *replica, const struct membership *membership, struct store_txn *txn,
                                uint64_t now_ns, const struct request *note) MUST_USE;
 

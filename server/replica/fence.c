@@ -621,7 +621,7 @@ void fence_note_write(struct fence *fence, const struct request *request, struct
 {
     const enum message_kind kind = request->kind;
     fence->txn.is_numbered |= !reply->needs_no_flush && kind != MESSAGE_CONFIRM && kind != MESSAGE_MARK &&
-                              kind != MESSAGE_SCRUBBED && kind != MESSAGE_TIMER_ENDED;
+                              kind != MESSAGE_HAND_BACK && kind != MESSAGE_SCRUBBED && kind != MESSAGE_TIMER_ENDED;
     if ((kind == MESSAGE_PREPARE || kind == MESSAGE_ACCEPT) && reply->status == REPLY_OK &&
         reply->consensus.is_granted && !note_vote(fence, request))
         *reply = reply_for(request, REPLY_BUSY);

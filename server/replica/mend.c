@@ -1,6 +1,6 @@
 /*
- * Records which fragments are damaged, and stores the ones that the mender has rebuilt (docs/internals/protocol.md,
- * "Repair").
+ * Records which fragments are damaged, stores the ones that the mender has rebuilt, and drops the handoffs of members
+ * that have done so (docs/internals/protocol.md, "Repair").
  */
 #include "core/plant.h"
 #include "server/dap/list.h"
@@ -29,24 +29,41 @@ bool replica_damage_note(const struct request *request, const struct reply *repl
     return true;
 }
 
-static struct stored_entry *find_entry(struct stored_register *held, struct tag tag)
-{
-    for (unsigned i = 0; i < held->entry_count; i++)
-        if (tag_equal(held->entries[i].entry.tag, tag))
-            return &held->entries[i];
-    return NULL;
-}
-
 /* Only a new mark calls the mender. Otherwise the hosts' own reads of a lost value would call each other for ever. */
 static enum areg_error mark(struct replica *replica, const struct seat *seat, const struct request *note,
                             struct stored_register *held)
 {
-    struct stored_entry *stored = find_entry(held, note->mark.tag);
+    struct stored_entry *stored = list_find(held, note->mark.tag);
     if (!stored || ((stored->entry.flags & ENTRY_DAMAGED) != 0) == note->mark.is_damaged)
         return AREG_OK;
     stored->entry.flags ^= ENTRY_DAMAGED;
     if (note->mark.is_damaged)
         suspects_add(&replica->suspects, seat->slot, note->key);
+    return store_register_put(seat->txn, seat->slot, note->key, held);
+}
+
+/* Readers count on the position, so it stays. */
+static enum areg_error make_hollow(const struct seat *seat, const struct request *note, struct stored_register *held)
+{
+    const struct stored_entry *row = store_handoff_find(held, note->mark.tag, note->mark.handoff);
+    if (!row)
+        return AREG_OK;
+    held->handoffs[row - held->handoffs] = held->handoffs[held->handoff_count - 1];
+    held->handoff_count--;
+    return store_register_put(seat->txn, seat->slot, note->key, held);
+}
+
+/* A reader may have heard those members before they had the tag. So the same record shows it as confirmed. */
+static enum areg_error hand_back(struct replica *replica, const struct membership *membership, const struct seat *seat,
+                                 uint64_t now_ns, const struct request *note, struct stored_register *held)
+{
+    struct stored_entry *stored = list_find(held, note->hand_back.tag);
+    if (!stored)
+        return AREG_OK;
+    stored->handoffs = voters_minus(stored->handoffs, note->hand_back.members);
+    held->confirmed = tag_max(held->confirmed, note->hand_back.tag);
+    if (stored > held->entries)
+        upkeep_plan_sweep(replica, membership, note->key, note->hand_back.tag, now_ns);
     return store_register_put(seat->txn, seat->slot, note->key, held);
 }
 
@@ -57,7 +74,9 @@ static enum areg_error replace(const struct seat *seat, const struct request *no
     if (!(stored->entry.flags & ENTRY_DAMAGED))
         return AREG_OK;
     const uint64_t damaged_place = stored->place;
+    const struct voters handoffs = stored->handoffs;
     *stored = list_entry_for(seat, note->key, &note->mend.entry, note->payload);
+    stored->handoffs = handoffs;
     /* Share the predecessor's fragment only if that was repaired, too: the page cache may hide the damage. */
     if (stored->shared_place == damaged_place)
         stored->shared_place = 0;
@@ -76,7 +95,7 @@ static enum areg_error add(struct replica *replica, const struct membership *mem
 {
     const struct mend *mend = &note->mend;
     struct answer_effect effect;
-    if (membership->config.kind >= POOL_DECIDED && !mend->is_complete)
+    if (membership->config.kind >= POOL_DECIDED && !mend->is_complete && !PLANTED(PLANT_HAND_BACK_INCOMPLETE))
         return AREG_OK;
     const enum areg_error error = membership->answer->put_data(seat, note->key, &mend->entry, note->payload, &effect);
     if (error != AREG_OK || effect.is_refused)
@@ -103,11 +122,13 @@ enum areg_error mend_take_note(struct replica *replica, const struct membership 
     if (error != AREG_OK && error != AREG_ENOTFOUND)
         return error;
     if (note->kind == MESSAGE_MARK)
-        return mark(replica, &seat, note, &held);
+        return note->mark.handoff.bits ? make_hollow(&seat, note, &held) : mark(replica, &seat, note, &held);
+    if (note->kind == MESSAGE_HAND_BACK)
+        return hand_back(replica, membership, &seat, now_ns, note, &held);
     if (lineage_attributes(note->mend.entry.lineage).has_unknown ||
         !membership->answer->fragment_fits(&seat, &note->mend.entry, note->payload))
         return AREG_OK;
-    struct stored_entry *stored = find_entry(&held, note->mend.entry.tag);
+    struct stored_entry *stored = list_find(&held, note->mend.entry.tag);
     if (!stored)
         return add(replica, membership, &seat, now_ns, note);
     if (stored->entry.flags & ENTRY_DAMAGED) /* A watcher may have found the value lost. */

@@ -3,6 +3,7 @@
 #include "core/plant.h"
 #include "server/dap/claim.h"
 #include "server/dap/config.h"
+#include "server/dap/handoff.h"
 #include "server/dap/history.h"
 #include "server/dap/list.h"
 #include "server/dap/transfer.h"
@@ -305,11 +306,14 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     struct seat seat = upkeep_seat(replica, membership, txn, request->key, now_ns);
     const struct entry *entry = &request->put_data.entry;
     const bool is_decided = membership->config.kind >= POOL_DECIDED;
+    const bool has_own = !request->put_data.handoffs.lacks_own;
+    struct put_fragments fragments;
+    reply->handoffs = (struct voters){0};
     enum areg_error error = claims_enter(replica, &seat, request->key);
     if (error != AREG_OK || refuse_if_unknown(entry->lineage, reply))
         return error;
-    if (!lineage_fits(&membership->config, entry->lineage) ||
-        !membership->answer->fragment_fits(&seat, entry, request->payload)) {
+    if (!lineage_fits(&membership->config, entry->lineage) || !handoff_cut(&seat, request, &fragments) ||
+        (has_own && !membership->answer->fragment_fits(&seat, entry, fragments.own))) {
         replica->counters->uncommitted.invalid++;
         reply->status = REPLY_INVALID;
         return AREG_OK;
@@ -319,17 +323,17 @@ static enum areg_error put_data(struct replica *replica, const struct membership
         error = claim_guard_put(&seat, request, reply);
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
-    struct answer_effect effect;
+    struct answer_effect effect = {.is_stale = true};
     seat.may_exceed_quota |= request->may_exceed_quota;
     seat.dead_min = is_decided ? request->put_data.dead_min : TAG_ZERO;
-    error = membership->answer->put_data(&seat, request->key, entry, request->payload, &effect);
-    if (error != AREG_OK)
-        return error;
-    if (effect.is_refused) {
-        replica->counters->uncommitted.full++;
+    error = has_own ? membership->answer->put_data(&seat, request->key, entry, fragments.own, &effect) : AREG_OK;
+    if (effect.is_refused)
         reply->status = REPLY_FULL;
-        return AREG_OK;
-    }
+    else if (error == AREG_OK)
+        error = handoff_put(&seat, request, &fragments, reply, &effect);
+    replica->counters->uncommitted.full += reply->status == REPLY_FULL;
+    if (error != AREG_OK || reply->status != REPLY_OK)
+        return error;
     claims_note_stored(replica, &seat, request->key);
     replica->counters->uncommitted.puts++;
     replica->counters->uncommitted.put_bytes += request->payload.bytes;
@@ -432,6 +436,7 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
         break;
     case MESSAGE_MARK:
     case MESSAGE_MEND:
+    case MESSAGE_HAND_BACK:
         error = mend_take_note(replica, membership, txn, now_ns, request);
         break;
     default:

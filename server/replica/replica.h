@@ -99,7 +99,8 @@ enum areg_error replica_write(struct replica *replica, struct store_txn *txn, ui
 /** A transaction without such a message may be committed lazily (I7), also after replica_tick(). */
 static inline bool replica_needs_durability(const struct request *request, const struct reply *reply)
 {
-    return request->kind != MESSAGE_CONFIRM && request->kind != MESSAGE_TIMER_ENDED && !reply->needs_no_flush;
+    return request->kind != MESSAGE_CONFIRM && request->kind != MESSAGE_TIMER_ENDED &&
+           request->kind != MESSAGE_HAND_BACK && !reply->needs_no_flush;
 }
 
 /**

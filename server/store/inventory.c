@@ -20,6 +20,7 @@ struct inventory {
     uint64_t register_count; /* with the timers */
     uint64_t entry_count;
     uint64_t fragment_bytes;
+    uint64_t handoff_bytes;
     struct fragment_name *names;
     size_t name_count;
     size_t name_room;
@@ -32,7 +33,9 @@ static enum areg_error inventory_add(struct inventory *inventory, const struct s
 {
     inventory->register_count++;
     inventory->entry_count += found->entry_count;
-    for (const struct stored_entry *entry = found->entries; entry < found->entries + found->entry_count; entry++) {
+    inventory->handoff_bytes += register_handoff_bytes(found);
+    for (uint32_t i = 0; i < store_fragment_count(found); i++) {
+        const struct stored_entry *const entry = store_fragment_at(found, i);
         inventory->fragment_bytes += entry->fragment_bytes;
         if (entry->place == PLACE_INLINE)
             continue;
@@ -146,6 +149,7 @@ enum areg_error inventory_recount(struct store_txn *txn, struct slice first)
         error = visit_fragments(txn, &inventory, share_correct);
         txn->state.entry_count = inventory.entry_count;
         txn->state.fragment_bytes = inventory.fragment_bytes;
+        txn->state.handoff_bytes = inventory.handoff_bytes;
         txn->state.shared_bytes = inventory.shared_bytes;
         if (error == AREG_OK)
             error = tombstones_set(txn, &inventory.tombstones);
@@ -205,6 +209,7 @@ void store_check_invariants(struct store_txn *txn)
     CHECK(inventory.found_count == inventory.name_count);
     CHECK(inventory.register_count == stats.register_count + stats.timer_count);
     CHECK(inventory.entry_count == stats.entry_count);
+    CHECK(inventory.handoff_bytes == stats.handoff_bytes);
     CHECK(inventory.shared_bytes == stats.shared_bytes);
     CHECK(inventory.fragment_bytes == stats.fragment_bytes + stats.shared_bytes);
     check_tombstones(txn, &inventory.tombstones, stats.tombstone_count);

@@ -26,8 +26,9 @@ enum areg_error record_unseal(struct slice record, struct slice *body)
 
 /*
  *   seal  shape  [key]  [entry count]  entry...  [trimmed]  [confirmed]  [promised]  inline fragment...
- *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [times]
+ *   entry:  shape  tag  [digest  checksum  value bytes  fragment bytes]  [place]  [lineage]  [times]  [handoffs]
  *   times:  [0  due time of the locked value]  due time
+ *   handoffs:  positions  positions that are not hollow  (checksum  place or 0 if it is inline)...
  *
  * A shape is one byte of the flags below, and says which fields follow. The key has a length of 16 bits. Digest,
  * checksum and the `w` of a tag are random, and have their full width. All other numbers are varints (LEB128).
@@ -45,7 +46,8 @@ enum register_shape {
 
 /* The low bits are the flags of the entry. */
 enum entry_shape {
-    ENTRY_FLAG_BITS = 0x0f,
+    ENTRY_FLAG_BITS = 0x07,
+    HAS_HANDOFFS = 1 << 3,
     HAS_VALUE = 1 << 4, /* otherwise the four fields are those of an empty value */
     HAS_PLACE = 1 << 5, /* otherwise the fragment is inline */
     HAS_LINEAGE = 1 << 6,
@@ -80,8 +82,9 @@ size_t register_head_bytes_max(struct slice key, const struct stored_register *o
     size_t bytes = REGISTER_FIXED_BYTES_MAX + key_kept_bytes(key);
     for (uint32_t i = 0; i < of->entry_count; i++)
         bytes += REGISTER_ENTRY_BYTES_MAX + of->entries[i].entry.lineage.bytes +
-                 (of->entries[i].due_ms ? REGISTER_DUE_BYTES_MAX : 0);
-    return bytes;
+                 (of->entries[i].due_ms ? REGISTER_DUE_BYTES_MAX : 0) +
+                 (of->entries[i].handoffs.bits ? REGISTER_POSITIONS_BYTES_MAX : 0);
+    return bytes + (size_t)of->handoff_count * REGISTER_HANDOFF_BYTES_MAX;
 }
 
 static void varint_put(struct bytes_writer *writer, uint64_t value)
@@ -109,7 +112,8 @@ static unsigned entry_shape(const struct stored_entry *of)
     const bool is_empty = entry->value_digest == EMPTY_VALUE_DIGEST && entry->fragment_checksum == 0 &&
                           entry->value_bytes == 0 && of->fragment_bytes == 0;
     return entry->flags | (is_empty ? 0 : HAS_VALUE) | (of->place == PLACE_INLINE ? 0 : HAS_PLACE) |
-           (entry->lineage.bytes > 0 ? HAS_LINEAGE : 0) | (of->due_ms > 0 ? HAS_DUE : 0);
+           (entry->lineage.bytes > 0 ? HAS_LINEAGE : 0) | (of->due_ms > 0 ? HAS_DUE : 0) |
+           (of->handoffs.bits ? HAS_HANDOFFS : 0);
 }
 
 static void entry_put(struct bytes_writer *writer, const struct stored_entry *from)
@@ -136,6 +140,24 @@ static void entry_put(struct bytes_writer *writer, const struct stored_entry *fr
         varint_put(writer, from->due_ms);
 }
 
+static void handoffs_put(struct bytes_writer *writer, const struct stored_register *of,
+                         const struct stored_entry *entry)
+{
+    struct voters stored = {0};
+    for (const struct stored_entry *row = of->handoffs; row < of->handoffs + of->handoff_count; row++)
+        if (tag_equal(row->entry.tag, entry->entry.tag))
+            stored = voters_union(stored, row->handoffs);
+    varint_put(writer, entry->handoffs.bits);
+    varint_put(writer, stored.bits);
+    for (const struct stored_entry *row = of->handoffs; row < of->handoffs + of->handoff_count; row++) {
+        if (!tag_equal(row->entry.tag, entry->entry.tag))
+            continue;
+        CHECK(row->place != 0);
+        bytes_put_u32(writer, row->entry.fragment_checksum);
+        varint_put(writer, row->place == PLACE_INLINE ? 0 : row->place);
+    }
+}
+
 static unsigned register_shape(struct slice key, const struct stored_register *of)
 {
     unsigned shape = IS_COMPACT | (key_kept_bytes(key) > 0 ? HAS_KEY : 0) |
@@ -157,8 +179,11 @@ size_t register_head_encode(struct slice key, const struct stored_register *from
         bytes_put_text(&writer, key.at, key.bytes);
     if (shape & HAS_ENTRY_COUNT)
         varint_put(&writer, from->entry_count);
-    for (uint32_t i = 0; i < from->entry_count; i++)
+    for (uint32_t i = 0; i < from->entry_count; i++) {
         entry_put(&writer, &from->entries[i]);
+        if (from->entries[i].handoffs.bits)
+            handoffs_put(&writer, from, &from->entries[i]);
+    }
     if (shape & HAS_TRIMMED)
         tag_put(&writer, from->trimmed);
     if (shape & HAS_CONFIRMED)
@@ -213,7 +238,24 @@ static inline struct tag tag_get(struct bytes_reader *reader)
     return (struct tag){z, number_get(reader, 8)};
 }
 
-static inline void entry_get(struct bytes_reader *reader, struct stored_entry *to)
+static void handoffs_get(struct bytes_reader *reader, struct stored_register *of, struct stored_entry *entry)
+{
+    entry->handoffs.bits = (uint32_t)varint_get(reader, UINT32_MAX);
+    struct voters stored = {(uint32_t)varint_get(reader, UINT32_MAX)};
+    reader->failed |= entry->handoffs.bits == 0 || voters_minus(stored, entry->handoffs).bits != 0 ||
+                      of->handoff_count + voters_count(stored) > HANDOFF_COUNT_MAX;
+    while (stored.bits && !reader->failed) {
+        const uint32_t checksum = (uint32_t)number_get(reader, 4);
+        const uint64_t place = varint_get(reader, PLACE_INLINE - 1);
+        of->handoffs[of->handoff_count++] =
+            (struct stored_entry){.entry = {.tag = entry->entry.tag, .fragment_checksum = checksum},
+                                  .fragment_bytes = entry->fragment_bytes,
+                                  .handoffs = voters_only(voters_take_first(&stored)),
+                                  .place = place == 0 ? PLACE_INLINE : place};
+    }
+}
+
+static inline void entry_get(struct bytes_reader *reader, struct stored_register *of, struct stored_entry *to)
 {
     const uint64_t shape = number_get(reader, 1);
     const bool has_value = shape & HAS_VALUE;
@@ -235,6 +277,9 @@ static inline void entry_get(struct bytes_reader *reader, struct stored_entry *t
     to->entry.ttl_left_ms = 0;
     to->payload = none;
     to->shared_place = 0;
+    to->handoffs.bits = 0;
+    if (shape & HAS_HANDOFFS)
+        handoffs_get(reader, of, to);
 }
 
 static bool compact_head_get(struct bytes_reader *reader, unsigned shape, struct slice *key_kept,
@@ -245,7 +290,7 @@ static bool compact_head_get(struct bytes_reader *reader, unsigned shape, struct
     if (reader->failed)
         return false;
     for (uint32_t i = 0; i < to->entry_count; i++)
-        entry_get(reader, &to->entries[i]);
+        entry_get(reader, to, &to->entries[i]);
     const struct tag newest = newest_tag(to);
     to->trimmed = shape & HAS_TRIMMED ? tag_get(reader) : TAG_ZERO;
     to->confirmed = shape & HAS_CONFIRMED ? tag_get(reader) : shape & NEWEST_IS_CONFIRMED ? newest : TAG_ZERO;
@@ -281,6 +326,7 @@ static bool fixed_head_get(struct bytes_reader *reader, unsigned version, struct
         stored->place = number_get(reader, 8);
         stored->entry.lineage = stored->payload = (struct slice){0};
         stored->shared_place = stored->due_ms = stored->locked_due_ms = stored->entry.ttl_left_ms = 0;
+        stored->handoffs.bits = 0;
     }
     to->promised = version == FIXED_DECIDED ? fixed_tag_get(reader) : TAG_ZERO;
     for (uint32_t i = 0; i < to->entry_count && version == FIXED_DECIDED; i++)
@@ -310,23 +356,30 @@ static bool head_get(struct bytes_reader *reader, struct slice *key_kept, struct
     return is_read && head_is_possible(*key_kept, to);
 }
 
+static inline void payloads_get(struct bytes_reader *reader, struct stored_entry *fragments, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (fragments[i].place == PLACE_INLINE)
+            fragments[i].payload = slice_get(reader, fragments[i].fragment_bytes);
+    }
+}
+
 enum areg_error register_decode(struct slice record, struct slice *key_kept, struct stored_register *to)
 {
     struct bytes_reader reader = {.at = record.at, .left_bytes = record.bytes};
     const uint32_t checksum = (uint32_t)number_get(&reader, RECORD_SEAL_BYTES);
     const uint8_t *const body = reader.at;
+    to->handoff_count = 0;
     const bool is_head = !reader.failed && head_get(&reader, key_kept, to);
     if (!is_head || checksum_fragment(slice_borrow(body, (size_t)(reader.at - body))) != checksum) {
-        to->entry_count = 0;
+        to->entry_count = to->handoff_count = 0;
         return AREG_ECORRUPT;
     }
-    for (uint32_t i = 0; i < to->entry_count; i++) {
-        if (to->entries[i].place == PLACE_INLINE)
-            to->entries[i].payload = slice_get(&reader, to->entries[i].fragment_bytes);
-    }
+    payloads_get(&reader, to->entries, to->entry_count);
+    payloads_get(&reader, to->handoffs, to->handoff_count);
     if (!reader.failed && reader.left_bytes == 0)
         return AREG_OK;
-    to->entry_count = 0;
+    to->entry_count = to->handoff_count = 0;
     return AREG_ECORRUPT;
 }
 

@@ -24,12 +24,16 @@ enum {
     /* Fragments up to this size are stored inline in the register's record, as long as that fits one page. */
     FRAGMENT_INLINE_BYTES_MAX = 2048,
 
-    /* Upper bounds for the head of a record, without its key, lineages and due times. */
+    /* Upper bounds for the head of a record, without its key, lineages, due times and handoffs. */
     REGISTER_FIXED_BYTES_MAX = 62,
     REGISTER_ENTRY_BYTES_MAX = 53,
     REGISTER_DUE_BYTES_MAX = 1 + 2 * 10,
+    REGISTER_POSITIONS_BYTES_MAX = 2 * 5,
+    REGISTER_HANDOFF_BYTES_MAX = 4 + 10,
     REGISTER_HEAD_BYTES_MAX = REGISTER_FIXED_BYTES_MAX + AREG_KEY_BYTES_MAX +
-                              ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES_MAX + LINEAGE_BYTES_MAX + REGISTER_DUE_BYTES_MAX),
+                              ENTRY_COUNT_MAX * (REGISTER_ENTRY_BYTES_MAX + LINEAGE_BYTES_MAX + REGISTER_DUE_BYTES_MAX +
+                                                 REGISTER_POSITIONS_BYTES_MAX) +
+                              HANDOFF_COUNT_MAX * REGISTER_HANDOFF_BYTES_MAX,
     REGISTER_RECORD_BYTES_MAX =
         REGISTER_HEAD_BYTES_MAX > RECORD_PAGE_BYTES ? REGISTER_HEAD_BYTES_MAX : RECORD_PAGE_BYTES,
 };
@@ -43,8 +47,8 @@ enum {
 size_t register_head_bytes_max(struct slice key, const struct stored_register *of);
 
 /**
- * Write the head of a register's record: all entries must have their places. The fragments that are inline follow it,
- * in the order of the entries. Returns the head's size.
+ * Write the head of a register's record. All fragments must have their places, and the handoffs must ascend by tag and
+ * position. The inline fragments follow the head, in the order of store_fragment_at(). Returns the head's size.
  */
 size_t register_head_encode(struct slice key, const struct stored_register *from, uint8_t *to, size_t room_bytes);
 
@@ -62,6 +66,23 @@ struct slice register_key_kept(struct slice record);
 static inline bool register_is_deleted(const struct stored_register *of)
 {
     return of->entry_count > 0 && (of->entries[of->entry_count - 1].entry.flags & ENTRY_TOMBSTONE);
+}
+
+static inline uint64_t register_handoff_bytes(const struct stored_register *of)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < of->handoff_count; i++)
+        sum += of->handoffs[i].fragment_bytes;
+    return sum;
+}
+
+/** With the handoffs. */
+static inline uint64_t register_fragment_bytes(const struct stored_register *of)
+{
+    uint64_t sum = register_handoff_bytes(of);
+    for (uint32_t i = 0; i < of->entry_count; i++)
+        sum += of->entries[i].fragment_bytes;
+    return sum;
 }
 
 /* ---------------------------------------------------------------- extents */

@@ -75,7 +75,7 @@ static enum areg_error register_validate(struct slice table_key, struct slice re
                                          struct stored_register *found)
 {
     struct slice kept;
-    found->entry_count = 0;
+    found->entry_count = found->handoff_count = 0;
     if (table_key.bytes < SLOT_BYTES || register_decode(record, &kept, found) != AREG_OK)
         return AREG_ECORRUPT;
     const struct slice form = slice_borrow(table_key.at + SLOT_BYTES, table_key.bytes - SLOT_BYTES);
@@ -83,7 +83,7 @@ static enum areg_error register_validate(struct slice table_key, struct slice re
     *key = is_short ? kept : form;
     if (is_short == (kept.bytes > 0) && key_is_valid(*key))
         return AREG_OK;
-    found->entry_count = 0;
+    found->entry_count = found->handoff_count = 0;
     return AREG_ECORRUPT;
 }
 
@@ -107,7 +107,7 @@ enum areg_error register_at(struct store_txn *txn, struct slice table_key, struc
     found->trimmed = TAG_ZERO;
     found->confirmed = TAG_ZERO;
     found->promised = TAG_ZERO;
-    found->entry_count = 0;
+    found->entry_count = found->handoff_count = 0;
     struct slice record;
     enum areg_error error = txn->store->backend->get(txn, TABLE_REGISTERS, table_key, &record);
     if (error == AREG_OK)
@@ -129,6 +129,15 @@ static const struct stored_entry *entry_in(const struct stored_register *in, str
     for (uint32_t i = 0; i < in->entry_count; i++) {
         if (tag_equal(in->entries[i].entry.tag, tag))
             return &in->entries[i];
+    }
+    return NULL;
+}
+
+const struct stored_entry *store_handoff_find(const struct stored_register *in, struct tag tag, struct voters position)
+{
+    for (const struct stored_entry *row = in->handoffs; row < in->handoffs + in->handoff_count; row++) {
+        if (row->handoffs.bits == position.bits && tag_equal(row->entry.tag, tag))
+            return row;
     }
     return NULL;
 }
@@ -207,7 +216,7 @@ static enum areg_error change_begin(struct register_change *change, struct store
 {
     struct slice record;
     struct slice key;
-    change->before.entry_count = 0;
+    change->before.entry_count = change->before.handoff_count = 0;
     change->fragment_next = txn->state.fragment_next;
     const enum areg_error error =
         txn->store->backend->get(txn, TABLE_REGISTERS, register_key_slice(table_key), &record);
@@ -253,6 +262,26 @@ static void entry_renew(const struct register_change *change, struct stored_entr
     entry->payload = before->payload;
 }
 
+/** Keep the rows that the entries name, in the order of the record. */
+static void handoffs_keep(struct register_change *change, const struct stored_register *now)
+{
+    struct stored_register *const after = &change->after;
+    after->handoff_count = 0;
+    for (uint32_t i = 0; i < now->entry_count && now->handoff_count > 0; i++) {
+        const struct stored_entry *const entry = &now->entries[i];
+        for (struct voters left = entry->handoffs; left.bits;) {
+            const struct voters position = voters_only(voters_take_first(&left));
+            const struct stored_entry *row = store_handoff_find(now, entry->entry.tag, position);
+            if (!row)
+                continue;
+            if (row->place != 0) /* as in entry_renew() */
+                row = store_handoff_find(&change->before, entry->entry.tag, position);
+            CHECK(row && row->fragment_bytes == entry->fragment_bytes && row->shared_place == 0);
+            after->handoffs[after->handoff_count++] = *row;
+        }
+    }
+}
+
 static void change_plan(struct register_change *change, const struct store_txn *txn, struct slice key,
                         const struct stored_register *now)
 {
@@ -270,16 +299,19 @@ static void change_plan(struct register_change *change, const struct store_txn *
         else
             timers_set_due(txn, &change->before, &after->entries[i]);
     }
+    handoffs_keep(change, now);
     change->record_bytes = register_head_bytes_max(key, after);
     for (uint32_t i = 0; i < after->entry_count; i++)
         plan_entry(change, &after->entries[i]);
+    for (uint32_t i = 0; i < after->handoff_count; i++)
+        plan_entry(change, &after->handoffs[i]);
 }
 
 static void change_encode(struct register_change *change, struct slice key, uint8_t *record)
 {
     size_t at = register_head_encode(key, &change->after, record, change->record_bytes);
-    for (uint32_t i = 0; i < change->after.entry_count; i++) {
-        const struct stored_entry *const entry = &change->after.entries[i];
+    for (uint32_t i = 0; i < store_fragment_count(&change->after); i++) {
+        const struct stored_entry *const entry = store_fragment_at(&change->after, i);
         if (entry->place != PLACE_INLINE || entry->fragment_bytes == 0)
             continue;
         CHECK(entry->fragment_bytes <= change->record_bytes - at);
@@ -290,30 +322,24 @@ static void change_encode(struct register_change *change, struct slice key, uint
     change->record_bytes = at;
 }
 
-static uint64_t fragment_bytes_of(const struct stored_register *of)
-{
-    uint64_t sum = 0;
-    for (uint32_t i = 0; i < of->entry_count; i++)
-        sum += of->entries[i].fragment_bytes;
-    return sum;
-}
-
 /** Write or share the fragments of new entries, and then drop those of removed entries. */
 static enum areg_error change_fragments(struct store_txn *txn, const struct register_change *change)
 {
     const struct stored_register *const before = &change->before;
     const struct stored_register *const after = &change->after;
     enum areg_error error = AREG_OK;
-    for (uint32_t i = 0; i < after->entry_count && error == AREG_OK; i++) {
-        const struct stored_entry *const entry = &after->entries[i];
+    for (uint32_t i = 0; i < store_fragment_count(after) && error == AREG_OK; i++) {
+        const struct stored_entry *const entry = store_fragment_at(after, i);
         if (entry->shared_place != 0)
             error = share_take(txn, entry);
         else if (entry->place != PLACE_INLINE && entry->place >= txn->state.fragment_next)
             error = txn->store->backend->fragment_put(txn, entry->place, entry->payload);
     }
-    for (uint32_t i = 0; i < before->entry_count && error == AREG_OK; i++) {
-        const struct stored_entry *const entry = &before->entries[i];
-        const struct stored_entry *const kept = entry_in(after, entry->entry.tag);
+    for (uint32_t i = 0; i < store_fragment_count(before) && error == AREG_OK; i++) {
+        const struct stored_entry *const entry = store_fragment_at(before, i);
+        const struct stored_entry *const kept = i < before->entry_count
+                                                    ? entry_in(after, entry->entry.tag)
+                                                    : store_handoff_find(after, entry->entry.tag, entry->handoffs);
         if (!kept || kept->place != entry->place || kept->shared_place != 0)
             error = share_drop(txn, entry);
     }
@@ -358,7 +384,8 @@ enum areg_error store_register_put(struct store_txn *txn, uint32_t slot, struct 
     state->fragment_next = change.fragment_next;
     state->register_count += !change.was_there;
     state->entry_count += change.after.entry_count - (uint64_t)change.before.entry_count;
-    state->fragment_bytes += fragment_bytes_of(&change.after) - fragment_bytes_of(&change.before);
+    state->fragment_bytes += register_fragment_bytes(&change.after) - register_fragment_bytes(&change.before);
+    state->handoff_bytes += register_handoff_bytes(&change.after) - register_handoff_bytes(&change.before);
     if (register_is_deleted(&change.after) != register_is_deleted(&change.before))
         txn->failed = tombstones_add(txn, slot, register_is_deleted(&change.after) ? 1 : -1);
     if (txn->failed == AREG_OK)
@@ -397,8 +424,8 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
     if (found)
         return found == AREG_ENOTFOUND ? AREG_OK : found;
 
-    for (uint32_t i = 0; i < before.entry_count && txn->failed == AREG_OK; i++)
-        txn->failed = share_drop(txn, &before.entries[i]);
+    for (uint32_t i = 0; i < store_fragment_count(&before) && txn->failed == AREG_OK; i++)
+        txn->failed = share_drop(txn, store_fragment_at(&before, i));
     if (txn->failed == AREG_OK && register_is_deleted(&before))
         txn->failed = tombstones_add(txn, slot, -1);
     if (txn->failed == AREG_OK)
@@ -410,7 +437,8 @@ enum areg_error store_register_delete(struct store_txn *txn, uint32_t slot, stru
     txn->state_changed = true;
     txn->state.register_count--;
     txn->state.entry_count -= before.entry_count;
-    txn->state.fragment_bytes -= fragment_bytes_of(&before);
+    txn->state.fragment_bytes -= register_fragment_bytes(&before);
+    txn->state.handoff_bytes -= register_handoff_bytes(&before);
     return AREG_OK;
 }
 
@@ -525,8 +553,8 @@ enum areg_error register_rot(struct store_txn *txn, uint32_t slot, struct slice 
     if (error)
         return error;
     size_t head_bytes = record.bytes;
-    for (uint32_t i = 0; i < found.entry_count; i++)
-        head_bytes -= found.entries[i].payload.bytes;
+    for (uint32_t i = 0; i < store_fragment_count(&found); i++)
+        head_bytes -= store_fragment_at(&found, i)->payload.bytes;
     if (tag_is_zero(tag))
         return bit_flip(txn, TABLE_REGISTERS, register_key_slice(&table_key), bit_index % (head_bytes * 8));
     const struct stored_entry *const entry = entry_in(&found, tag);

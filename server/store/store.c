@@ -128,6 +128,7 @@ enum areg_error state_decode(struct slice body, struct state *state)
     const bool has_time = state->format > 1 && reader.left_bytes > 0;
     state->timer_count = has_time ? bytes_get_u64(&reader) : 0;
     state->time_ms = has_time ? bytes_get_u64(&reader) : 0;
+    state->handoff_bytes = state->format >= STORE_FORMAT_HANDOFFS && reader.left_bytes > 0 ? bytes_get_u64(&reader) : 0;
     return bytes_reader_is_done(&reader) ? AREG_OK : AREG_ECORRUPT;
 }
 
@@ -140,7 +141,7 @@ static enum areg_error state_get(struct store_txn *txn, struct state *state)
 
 static enum areg_error state_put(struct store_txn *txn)
 {
-    uint8_t body[72];
+    uint8_t body[80];
     struct bytes_writer writer = bytes_writer_on(body, sizeof body);
     bytes_put_u32(&writer, txn->state.format);
     bytes_put_u64(&writer, txn->state.fragment_next);
@@ -150,10 +151,13 @@ static enum areg_error state_put(struct store_txn *txn)
     bytes_put_u64(&writer, txn->state.fragment_bytes);
     bytes_put_u64(&writer, txn->state.shared_bytes);
     bytes_put_u64(&writer, txn->state.tombstone_count);
-    if (txn->state.timer_count > 0 || txn->state.time_ms > 0) {
+    const bool has_time = txn->state.timer_count > 0 || txn->state.time_ms > 0;
+    if (has_time || txn->state.handoff_bytes > 0) {
         bytes_put_u64(&writer, txn->state.timer_count);
-        bytes_put_u64(&writer, u64_max(txn->state.time_ms, txn->time_ms));
+        bytes_put_u64(&writer, has_time ? u64_max(txn->state.time_ms, txn->time_ms) : 0);
     }
+    if (txn->state.handoff_bytes > 0)
+        bytes_put_u64(&writer, txn->state.handoff_bytes);
     CHECK(!writer.failed);
     return host_put(txn, host_key(HOST_KEY_STATE, NULL, 0), slice_borrow(body, writer.used_bytes));
 }
@@ -166,11 +170,15 @@ static enum areg_error state_raise(struct store_txn *txn, const struct tombstone
     return store_commit(txn);
 }
 
-void store_mark_transactional(struct store_txn *txn)
+void store_raise_format_for(struct store_txn *txn, const struct config *config)
 {
     CHECK(txn->mode == STORE_WRITE);
-    if (txn->state.format < STORE_FORMAT_TRANSACTIONAL)
-        txn->state.format = STORE_FORMAT_TRANSACTIONAL;
+    const uint32_t format = code_hands_off(config->code)         ? STORE_FORMAT_HANDOFFS
+                            : config->kind >= POOL_TRANSACTIONAL ? STORE_FORMAT_TRANSACTIONAL
+                                                                 : STORE_FORMAT;
+    if (txn->state.format >= format)
+        return;
+    txn->state.format = format;
     txn->state_changed = true;
 }
 
@@ -431,6 +439,7 @@ enum areg_error store_stats_get(struct store_txn *txn, struct store_stats *stats
         .tombstone_count = state.tombstone_count,
         .entry_count = state.entry_count,
         .fragment_bytes = state.fragment_bytes - state.shared_bytes,
+        .handoff_bytes = state.handoff_bytes,
         .shared_bytes = state.shared_bytes,
         .used_bytes = usage.used_bytes,
         .index_bytes = usage.index_bytes,

@@ -29,7 +29,9 @@ enum { STORE_FORMAT_TRANSACTIONAL = 3 };
 /* From the first lock on a value with a TTL, whose record has two due times. Release 0.2.0 would call it corrupt. */
 enum { STORE_FORMAT_LOCKED_DUE = 4 };
 /* From the first ceiling. Release 0.2.0 would ignore it, and so break promises. */
-enum { STORE_FORMAT_CEILING = 4, STORE_FORMAT_MAX = STORE_FORMAT_CEILING };
+enum { STORE_FORMAT_CEILING = 4 };
+/* From the first configuration with handoffs, whose descriptor and records release 0.2.0 would call corrupt. */
+enum { STORE_FORMAT_HANDOFFS = 4, STORE_FORMAT_MAX = STORE_FORMAT_HANDOFFS };
 
 /* ---------------------------------------------------------------- open, close */
 
@@ -148,8 +150,8 @@ enum areg_error store_config_find(struct store_txn *txn, struct config_id id, ui
 /** Record a descriptor (a canonical encoding with this id); one that is there already keeps its slot and state. */
 enum areg_error store_config_put(struct store_txn *txn, struct config_id id, struct slice descriptor,
                                  uint32_t *slot) MUST_USE;
-/** With this commit, releases without transactional pools refuse the directory. */
-void store_mark_transactional(struct store_txn *txn);
+/** With this commit, releases that do not know this configuration's kind or code refuse the directory. */
+void store_raise_format_for(struct store_txn *txn, const struct config *config);
 /** Visit slots in ascending order: the first one that is >= `*slot`. The descriptor is lent like a meta value. */
 enum areg_error store_config_next(struct store_txn *txn, uint32_t *slot, struct slice *descriptor) MUST_USE;
 
@@ -210,6 +212,7 @@ enum areg_error store_config_delete(struct store_txn *txn, struct config_id id, 
 struct stored_entry {
     struct entry entry;
     uint32_t fragment_bytes; /* not stored yet: payload.bytes */
+    struct voters handoffs;  /* the other positions that it covers. Those without a row in its register are hollow */
     uint64_t place;          /* private to the store; 0 for an entry that is not stored yet */
     uint64_t shared_place;   /* not stored yet: store_share_of() an entry with the same fragment; 0: store a copy */
     struct slice payload;    /* not stored yet: the fragment, borrowed; else private to the store */
@@ -222,8 +225,28 @@ struct stored_register {
     struct tag confirmed;
     struct tag promised;  /* the last claim that was granted; zero: none */
     uint32_t entry_count; /* ascending by tag */
+    uint32_t handoff_count;
     struct stored_entry entries[ENTRY_COUNT_MAX];
+    /*
+     * One row for each handoff that has its bytes, in any order. A row has only its entry's tag, its own checksum,
+     * size and place, and its position in `handoffs`. It is removed with its entry, or with its position there.
+     */
+    struct stored_entry handoffs[HANDOFF_COUNT_MAX];
 };
+
+/** A register's fragments are those of its entries, and then its handoffs. */
+static inline uint32_t store_fragment_count(const struct stored_register *of)
+{
+    return of->entry_count + of->handoff_count;
+}
+
+static inline const struct stored_entry *store_fragment_at(const struct stored_register *of, uint32_t index)
+{
+    return index < of->entry_count ? &of->entries[index] : &of->handoffs[index - of->entry_count];
+}
+
+/** The row of a handoff, whose position is the only member of `position`; NULL: it is hollow, or not there. */
+const struct stored_entry *store_handoff_find(const struct stored_register *in, struct tag tag, struct voters position);
 
 /** The register without fragments. AREG_ENOTFOUND: `*found` is made empty. Only entries below entry_count are written.
  * Their lineages are lent like a meta value. */
@@ -348,6 +371,7 @@ struct store_stats {
     uint64_t timer_count;
     uint64_t entry_count;
     uint64_t fragment_bytes;    /* of all fragments; a shared one counts once */
+    uint64_t handoff_bytes;     /* of these, the handoffs */
     uint64_t shared_bytes;      /* that copies of the shared fragments would add */
     uint64_t used_bytes;        /* of the store's files, without what can be reused */
     uint64_t index_bytes;       /* of these, the records with their inline fragments; on disk only */

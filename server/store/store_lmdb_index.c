@@ -179,8 +179,8 @@ static void take_sample(struct index_samples *all, const struct stored_entry *st
 
 void index_samples_take(struct index_samples *samples, const struct stored_register *found)
 {
-    for (uint32_t i = 0; i < found->entry_count; i++)
-        take_sample(samples, &found->entries[i]);
+    for (uint32_t i = 0; i < store_fragment_count(found); i++)
+        take_sample(samples, store_fragment_at(found, i));
 }
 
 static enum areg_error visit_register(struct pages *pages, const struct pages_record *record, void *arg)
@@ -198,8 +198,7 @@ static enum areg_error visit_register(struct pages *pages, const struct pages_re
     census->entry_count += found.entry_count;
     tombstones_note(&census->tombstones, record->key, &found);
     index_samples_take(&census->samples, &found);
-    for (uint32_t i = 0; i < found.entry_count; i++)
-        census->fragment_bytes += found.entries[i].fragment_bytes;
+    census->fragment_bytes += register_fragment_bytes(&found);
     return AREG_OK;
 }
 

@@ -317,7 +317,7 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     }
     /* The other members of a configuration that was never decided may be gone for good. */
     ward->is_unchecked &= !is_whole && ward->listing_failure_count < UNCHECKED_FAILURE_COUNT;
-    if (!is_whole || total_of(ward->left.counts) > 0)
+    if (!is_whole || total_of(ward->left.counts) > 0 || ward->survey.awaits_repairs)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;
     ward->rested_ns = now_ns + shared_rest_ns(mender, ward, now_ns);
@@ -346,30 +346,14 @@ static uint64_t tag_sum_of(const struct mender *mender, const struct ward *ward,
     return sum;
 }
 
-static void add_lack(struct lacks *lacks, enum lack_kind lack, struct slice key, uint64_t tag_sum)
-{
-    struct examples *examples = &lacks->examples;
-    lacks->counts[lack]++;
-    if (lack > examples->lack)
-        *examples = (struct examples){.lack = lack};
-    struct bytes_writer writer =
-        bytes_writer_on(examples->keys + examples->used_bytes, sizeof examples->keys - examples->used_bytes);
-    bytes_put_text(&writer, key.at, key.bytes);
-    if (lack == LACK_DOUBT || lack < examples->lack || examples->count == EXAMPLE_COUNT_MAX || writer.failed)
-        return;
-    examples->used_bytes += writer.used_bytes;
-    examples->tag_sum += tag_sum;
-    examples->count++;
-}
-
 static void note_failure(struct ward *ward, bool is_of_survey, enum lack_kind lack, struct slice key, uint64_t tag_sum)
 {
     if (is_of_survey) {
-        add_lack(&ward->failed, lack, key, tag_sum);
+        lacks_add(&ward->failed, lack, key, tag_sum);
         return;
     }
-    add_lack(&ward->stray, lack, key, tag_sum);
-    add_lack(&ward->left, lack, key, tag_sum);
+    lacks_add(&ward->stray, lack, key, tag_sum);
+    lacks_add(&ward->left, lack, key, tag_sum);
 }
 
 static bool may_repair(const struct mender *mender, const struct ward *ward)
@@ -414,7 +398,7 @@ static void end_repair(struct mender *mender, struct job *job, struct store_txn 
         ward->news_ns = now_ns + SECOND;
         mender->counters.fragment_count++;
         mender->counters.fragment_bytes += repair->stored_bytes;
-    } else {
+    } else if (!repair->has_handed_back) {
         ward->rest_ns += SECOND / REST_FAILURES_PER_S + repair_busy_bytes(repair) * SECOND / REST_BYTES_PER_S;
     }
     if (repair->lack != LACK_NOTHING) {
@@ -705,14 +689,6 @@ static void take_outcome(struct task *task, uint64_t now_ns, const struct client
 }
 
 /* ---------------------------------------------------------------- figures */
-
-bool examples_next(const struct examples *examples, size_t *cursor, struct slice *key)
-{
-    struct bytes_reader reader = bytes_reader_on(examples->keys + *cursor, examples->used_bytes - *cursor);
-    *key = bytes_get_text(&reader);
-    *cursor = examples->used_bytes - reader.left_bytes;
-    return !reader.failed;
-}
 
 /* A shard with a pending change has two wards. */
 static void report_ward(struct task_status *status, const struct ward *ward, const struct lacks *lacks)

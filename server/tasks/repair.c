@@ -1,6 +1,7 @@
 #include "server/tasks/repair.h"
 
 #include "codec/codec.h"
+#include "core/plant.h"
 
 /* The timeout of an operation, and the slowest link over which a value still arrives in time. */
 #define PATIENCE_NS UINT64_C(10000000000)
@@ -120,6 +121,7 @@ void repair_done(struct repair *repair, const struct client_done *done)
     }
     drop_result(repair);
     repair->mend = (struct mend){.entry = done->entry, .is_complete = done->is_complete};
+    repair->listers = PLANTED(PLANT_HANDOFF_DROPPED_EARLY) ? voters_all(repair->post->code.n) : done->members;
     repair->fragment = slice_ref(done->pieces[0]);
     repair->mend.entry.lineage = slice_ref(done->pieces[1]);
     repair->state = REPAIR_ANSWERED;
@@ -134,6 +136,22 @@ static enum lack_kind lack_of(const struct repair *repair, const struct stored_r
     if (stored)
         return stored->entry.flags & ENTRY_DAMAGED ? LACK_DAMAGED : LACK_NOTHING;
     return post_covers(repair->post, held, tag) ? LACK_NOTHING : LACK_MISSING;
+}
+
+/* If the note is lost, the next survey repeats it. */
+static void hand_back(struct repair *repair, const struct stored_register *held)
+{
+    const struct stored_entry *stored = find_entry(held, repair->mend.entry.tag);
+    if (!code_hands_off(repair->post->code) || !stored || !repair->mend.is_complete ||
+        (tag_compare(stored->entry.tag, held->confirmed) <= 0 &&
+         voters_common(stored->handoffs, repair->listers).bits == 0))
+        return;
+    const struct request note = {.kind = MESSAGE_HAND_BACK,
+                                 .shard = repair->post->shard,
+                                 .config = repair->post->id,
+                                 .key = repair->key,
+                                 .hand_back = {.tag = stored->entry.tag, .members = repair->listers}};
+    repair->has_handed_back = task_note(repair->post->task, &note);
 }
 
 /* The host has the value. A damaged entry is then superseded or abandoned, and not worth another look. */
@@ -159,7 +177,10 @@ static bool has_room(const struct repair *repair, struct store_txn *txn, const s
 static void choose_step(struct repair *repair, struct store_txn *txn, const struct stored_register *held)
 {
     const bool is_missing = repair->lack == LACK_MISSING;
-    const bool must_complete = is_missing && repair->post->is_decided && !repair->mend.is_complete;
+    const bool must_complete =
+        is_missing && repair->post->is_decided && !repair->mend.is_complete && !PLANTED(PLANT_HAND_BACK_INCOMPLETE);
+    if (repair->lack == LACK_NOTHING)
+        hand_back(repair, held);
     if (repair->lack == LACK_NOTHING)
         unmark_other(repair, held);
     else if ((is_missing && !has_room(repair, txn, held)) || (must_complete && repair->has_completed))

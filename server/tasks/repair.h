@@ -6,6 +6,7 @@
  *    v |
  *   COMPLETE                                  a stat, once: a decided configuration takes only complete values
  *
+ * A host that has the fragment also confirms its tag and drops needless handoffs, if the code has them.
  * If the value is lost and a change is pending, SUCCESSOR looks there: clients' new values go to the successor only.
  * Each step is DUE, then RUNNING, then ANSWERED. STORE runs from its note until the store shows the result.
  */
@@ -46,9 +47,11 @@ struct repair {
     uint64_t id;             /* RUNNING: of the engine's operation */
     uint64_t until_ns;       /* STORE: give up then */
     struct mend mend;        /* the entry's lineage is counted */
+    struct voters listers;   /* the members that list that entry */
     struct slice fragment;   /* counted, until it is handed to the writer */
     uint32_t stored_bytes;
     bool has_stored;
+    bool has_handed_back;
 };
 
 /** Takes the key's reference. */

@@ -135,7 +135,7 @@ struct visit {
     unsigned probe_index; /* of the second scan */
     struct fragment_probe probes[FRAGMENT_PROBE_COUNT_MAX];
 };
-_Static_assert((int)ENTRY_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register must fit a step");
+_Static_assert(ENTRY_COUNT_MAX + HANDOFF_COUNT_MAX <= FRAGMENT_PROBE_COUNT_MAX, "every register must fit a step");
 
 /* The time that the step's reads take at the rate limits. */
 static uint64_t paced_ns(const struct visit *visit)
@@ -149,13 +149,13 @@ static bool choose_register(struct slice key, const struct stored_register *foun
 {
     (void)key;
     struct visit *visit = arg;
-    const unsigned entry_count = found ? found->entry_count : 0;
+    const unsigned fragment_count = found ? store_fragment_count(found) : 0;
     visit->has_stopped = paced_ns(visit) >= STEP_NS || visit->bytes >= STEP_BYTES_MAX ||
-                         visit->probe_count + entry_count > FRAGMENT_PROBE_COUNT_MAX;
+                         visit->probe_count + fragment_count > FRAGMENT_PROBE_COUNT_MAX;
     if (visit->has_stopped)
         return false;
-    for (unsigned i = 0; i < entry_count; i++) {
-        const struct stored_entry *stored = &found->entries[i];
+    for (unsigned i = 0; i < fragment_count; i++) {
+        const struct stored_entry *stored = store_fragment_at(found, i);
         const bool fits = visit->bytes + stored->fragment_bytes <= STEP_BYTES_MAX; /* the others are read one by one */
         visit->probes[visit->probe_count++] =
             (struct fragment_probe){.place = stored->place,
@@ -172,13 +172,13 @@ static bool choose_register(struct slice key, const struct stored_register *foun
 }
 
 /* The zero tag stands for the whole record. False if memory has run out. */
-static bool report_damage(struct visit *visit, struct slice key, struct tag tag)
+static bool report_damage(struct visit *visit, struct slice key, struct tag tag, struct voters handoff)
 {
     const struct request note = {.kind = MESSAGE_MARK,
                                  .shard = visit->config->shard,
                                  .config = visit->config->id,
                                  .key = key,
-                                 .mark = {.tag = tag, .is_damaged = true}};
+                                 .mark = {.tag = tag, .is_damaged = true, .handoff = handoff}};
     if (!task_note(&visit->scrubber->task, &note))
         return false;
     visit->scrubber->figures.damaged_count++;
@@ -186,22 +186,24 @@ static bool report_damage(struct visit *visit, struct slice key, struct tag tag)
 }
 
 /* False if memory has run out. */
-static bool check_entry(struct visit *visit, struct slice key, const struct stored_entry *stored)
+static bool check_fragment(struct visit *visit, struct slice key, const struct stored_register *found, unsigned index)
 {
+    const struct stored_entry *stored = store_fragment_at(found, index);
+    const struct voters handoff = index < found->entry_count ? (struct voters){0} : stored->handoffs;
     if (visit->probes[visit->probe_index++].is_intact)
         return true;
     const enum areg_error error = store_fragment_verify(visit->txn, stored);
-    return error == AREG_ECORRUPT ? report_damage(visit, key, stored->entry.tag) : error != AREG_ENOMEM;
+    return error == AREG_ECORRUPT ? report_damage(visit, key, stored->entry.tag, handoff) : error != AREG_ENOMEM;
 }
 
 static bool check_register(struct slice key, const struct stored_register *found, void *arg)
 {
     struct visit *visit = arg;
     struct scrubber *scrubber = visit->scrubber;
-    if (!found && !report_damage(visit, key, TAG_ZERO))
+    if (!found && !report_damage(visit, key, TAG_ZERO, (struct voters){0}))
         return false;
-    for (unsigned i = 0; found && i < found->entry_count; i++)
-        if (!check_entry(visit, key, &found->entries[i]))
+    for (unsigned i = 0; found && i < store_fragment_count(found); i++)
+        if (!check_fragment(visit, key, found, i))
             return false;
     memcpy(scrubber->after, key.at, key.bytes);
     scrubber->after_bytes = key.bytes;

@@ -36,12 +36,13 @@ uint64_t survey_due_ns(const struct survey *survey)
 bool survey_submit(struct survey *survey, const struct post *post, struct client *client, uint64_t now_ns,
                    uint64_t patience_ns)
 {
-    const struct client_op op = {.kind = CLIENT_LIST,
-                                 .shard = post->shard,
-                                 .deadline_ns = now_ns + patience_ns,
-                                 .context = post->task,
-                                 .move.source = post->descriptor,
-                                 .list = {.after = survey->after, .key_count_max = KEY_PAGE_COUNT_MAX}};
+    const struct client_op op = {
+        .kind = CLIENT_LIST,
+        .shard = post->shard,
+        .deadline_ns = now_ns + patience_ns,
+        .context = post->task,
+        .move.source = post->descriptor,
+        .list = {.after = survey->after, .key_count_max = KEY_PAGE_COUNT_MAX, .hears_all = code_hands_off(post->code)}};
     if (client_submit(client, now_ns, &op, &survey->id) != AREG_OK)
         return false;
     survey->state = SURVEY_LISTING;
@@ -51,8 +52,9 @@ bool survey_submit(struct survey *survey, const struct post *post, struct client
     return true;
 }
 
-static void add_page(struct survey *survey, struct slice page)
+static void add_page(struct survey *survey, struct slice page, struct voters senders)
 {
+    survey->senders[survey->page_count] = senders;
     survey->readers[survey->page_count] = bytes_reader_on(page.at, page.bytes);
     survey->pages[survey->page_count++] = slice_ref(page);
 }
@@ -78,12 +80,17 @@ void survey_done(struct survey *survey, const struct post *post, uint64_t now_ns
         plan_rest(survey->pace, post, now_ns, done);
     survey->has_more = done->has_more;
     survey->page_end = slice_ref(done->more_after);
-    add_page(survey, done->page);
+    survey->heard = done->members;
+    add_page(survey, done->page, (struct voters){0});
     /* The merged page shows only the newest tag, which may be that of an abandoned write. Most pages are equal. */
-    for (unsigned i = 0; i < done->piece_count; i++)
-        if (!slice_equal(done->pieces[i], done->page))
-            add_page(survey, done->pieces[i]);
-    survey->equal_count = done->piece_count - (survey->page_count - 1);
+    struct voters left = done->members;
+    for (unsigned i = 0; i < done->piece_count; i++) {
+        const unsigned sender = voters_take_first(&left);
+        if (slice_equal(done->pieces[i], done->page))
+            voters_add(&survey->senders[0], sender);
+        else
+            add_page(survey, done->pieces[i], voters_only(sender));
+    }
 }
 
 static void turn_page(struct survey *survey)
@@ -98,37 +105,75 @@ static void turn_page(struct survey *survey)
     drop_pages(survey);
 }
 
-/* Whether k members show the same tag. `tags[0]` is that of the merged page, and zero stands for a corrupt record. */
-static bool is_agreed(const struct survey *survey, const struct post *post, const struct tag *tags, unsigned tag_count)
-{
-    for (unsigned i = 0; i < tag_count; i++) {
-        unsigned count = i == 0 ? survey->equal_count : 1;
-        for (unsigned j = i + 1; j < tag_count; j++)
-            count += tag_equal(tags[i], tags[j]);
-        if (count >= post->code.k && !tag_is_zero(tags[i]))
-            return true;
-    }
-    return false;
-}
+/** A register's newest tags on the pages that list it, the merged one first. Zero stands for a corrupt record. */
+struct newest_tags {
+    unsigned count;
+    struct tag tags[1 + MEMBER_COUNT_MAX];
+    struct voters senders[1 + MEMBER_COUNT_MAX];
+};
 
-/* What the tags on the pages say of this register. Takes the key off the members' pages. */
-static enum lack_kind compare_tags(struct survey *survey, const struct post *post, const struct listed_key *merged,
-                                   const struct stored_register *held)
+/* Takes the key off the members' pages. */
+static void take_tags(struct survey *survey, const struct listed_key *merged, struct newest_tags *newest)
 {
-    struct tag tags[1 + MEMBER_COUNT_MAX] = {listed_stored_tag(merged)};
-    unsigned tag_count = 1;
+    newest->tags[0] = listed_stored_tag(merged);
+    newest->senders[0] = survey->senders[0];
+    newest->count = 1;
     for (unsigned i = 1; i < survey->page_count; i++) {
         struct bytes_reader next = survey->readers[i];
         struct listed_key listed;
         if (key_page_get(&next, &listed) != AREG_OK || !slice_equal(listed.key, merged->key))
             continue;
         survey->readers[i] = next;
-        tags[tag_count++] = listed_stored_tag(&listed);
+        newest->senders[newest->count] = survey->senders[i];
+        newest->tags[newest->count++] = listed_stored_tag(&listed);
     }
-    for (unsigned i = 0; i < tag_count && !survey->is_filling; i++)
-        if (!post_covers(post, held, tags[i]))
+}
+
+/* Whether k members show the same tag. */
+static bool is_agreed(const struct post *post, const struct newest_tags *newest)
+{
+    for (unsigned i = 0; i < newest->count; i++) {
+        unsigned count = 0;
+        for (unsigned j = i; j < newest->count; j++)
+            count += tag_equal(newest->tags[i], newest->tags[j]) ? voters_count(newest->senders[j]) : 0;
+        if (count >= post->code.k && !tag_is_zero(newest->tags[i]))
+            return true;
+    }
+    return false;
+}
+
+/* Whether a repair may find that a handoff is no longer needed, or that an entry which is not confirmed is complete. */
+static bool may_hand_back(struct survey *survey, const struct post *post, const struct newest_tags *newest,
+                          const struct stored_register *held)
+{
+    bool may = false;
+    for (unsigned i = 0; i < held->entry_count && !survey->is_filling; i++) {
+        const struct stored_entry *stored = &held->entries[i];
+        const int order = tag_compare(stored->entry.tag, held->confirmed);
+        struct voters ahead = {0}; /* They may list the entry. */
+        for (unsigned j = 0; j < newest->count; j++)
+            if (tag_compare(newest->tags[j], stored->entry.tag) >= 0)
+                ahead = voters_union(ahead, newest->senders[j]);
+        may |= order >= 0 && voters_common(stored->handoffs, ahead).bits;
+        may |= order > 0 && voters_count(ahead) == post->code.n;
+        survey->awaits_repairs |=
+            order == 0 && voters_common(stored->handoffs, voters_minus(survey->heard, ahead)).bits;
+    }
+    return may;
+}
+
+/* What the tags on the pages say of this register. */
+static enum lack_kind compare_tags(struct survey *survey, const struct post *post, const struct listed_key *merged,
+                                   const struct stored_register *held)
+{
+    struct newest_tags newest;
+    take_tags(survey, merged, &newest);
+    for (unsigned i = 0; i < newest.count && !survey->is_filling; i++)
+        if (!post_covers(post, held, newest.tags[i]))
             return LACK_MISSING;
-    return is_agreed(survey, post, tags, tag_count) ? LACK_NOTHING : LACK_DOUBT;
+    if (code_hands_off(post->code) && may_hand_back(survey, post, &newest, held))
+        return LACK_DOUBT;
+    return is_agreed(post, &newest) ? LACK_NOTHING : LACK_DOUBT;
 }
 
 enum lack_kind survey_read(struct survey *survey, const struct post *post, struct store_txn *txn, struct slice *key)

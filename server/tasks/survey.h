@@ -1,6 +1,7 @@
 /*
  * A survey finds the registers that a host lacks in one configuration. It lists them on a quorum of the members, page
- * by page, and looks each up in the host's own store. It is part of the mender (mender.c).
+ * by page, and looks each up in the host's own store. It is part of the mender (mender.c). If the code has handoffs,
+ * it hears all members that are up, and also finds the handoffs that they no longer need.
  *
  * The first walk over the keys only counts, so that the figures are complete long before the repairs are. If it finds
  * anything, a second walk hands the registers out for repair.
@@ -42,11 +43,13 @@ struct survey {
     struct slice after;       /* the page begins after this key */
     struct slice first_after; /* the same, of the first page in which the count has found something */
     bool has_found;
+    bool awaits_repairs; /* a member is up, and still needs a handoff of this host */
     bool has_more;
     struct slice page_end;
-    unsigned equal_count; /* members whose page equals the merged one; theirs is not kept */
+    struct voters heard; /* the members that have sent a page */
     unsigned page_count;
-    struct slice pages[1 + MEMBER_COUNT_MAX]; /* all keys, and then the members' own pages */
+    struct slice pages[1 + MEMBER_COUNT_MAX];    /* all keys, and then the members' own pages */
+    struct voters senders[1 + MEMBER_COUNT_MAX]; /* of each page. Those equal to the merged one are not kept */
     struct bytes_reader readers[1 + MEMBER_COUNT_MAX];
 };
 

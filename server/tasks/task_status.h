@@ -64,6 +64,7 @@ struct lacks {
     uint64_t counts[LACK_COUNT];
     struct examples examples; /* of the worst lack */
 };
+void lacks_add(struct lacks *lacks, enum lack_kind lack, struct slice key, uint64_t tag_sum);
 
 /** What has changed in a shard. It is told when no survey or repair is under way in its configuration. */
 struct mender_news {

@@ -393,13 +393,14 @@ static bool has_rested(struct transfers *all, const struct job *job, uint64_t no
 
 /*
  * A register that moves while a member is down costs k fragments: to compute that member's fragment for its successor,
- * or to repair it later. So a job waits a while for a host that stays in the map.
+ * or to repair it later. A new member that is down also costs handoffs, if the code has them. So a job waits a while
+ * for a host that stays in the map.
  */
 static bool waits_for_restart(const struct transfers *all, struct job *job, struct client *client, uint64_t now_ns)
 {
     if (!map_is_founded(all->map) || job->order.bytes > 0 || job->waited_ns >= RESTART_NS)
         return false;
-    const uint64_t down_ns = client_member_down_ns(client, now_ns, job->source, all->map);
+    const uint64_t down_ns = client_member_down_ns(client, now_ns, job->source, job->target.descriptor, all->map);
     if (down_ns == 0 || now_ns >= down_ns + RESTART_NS)
         return false;
     job->again_ns = now_ns + RESTART_LOOK_NS;

@@ -22,7 +22,7 @@ bool losses_excuse(const struct sim *sim, const char *name)
         {"I2", LAPSE_ALL},         {"I3", LAPSE_ALL},         {"I9", LAPSE_ALL},         {"pending", LAPSE_ALL},
         {"P1", LAPSE_ALL},         {"P3", LAPSE_ALL},         {"wanted", LAPSE_ALL},     {"E1", LAPSE_VALUES},
         {"E2", LAPSE_VALUES},      {"renewal", LAPSE_VALUES}, {"X1", LAPSE_VALUES},      {"X2", LAPSE_VALUES},
-        {"X3", LAPSE_VALUES},
+        {"X3", LAPSE_VALUES},      {"F1", LAPSE_VALUES},
     };
     for (size_t i = 0; i < sizeof checks / sizeof checks[0]; i++)
         if (strcmp(name, checks[i].name) == 0)

@@ -418,21 +418,20 @@ static struct tag_facts *oldest_open(struct sim *sim, uint32_t key_index, struct
     return facts;
 }
 
-void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag)
+void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+                      struct accepted_tag accepted)
 {
     if (key_index == UINT32_MAX || !decisions_apply(sim, number))
         return;
     struct sim_config *config = sim->configs[number];
-    struct tag_facts *facts = facts_of(sim, key_index, tag);
+    struct tag_facts *facts = facts_of(sim, key_index, accepted.tag);
     if (!facts || facts->number != number) {
         broken(sim, "D1", "host %s stores tag " TAG_FORMAT " in c%u, where no client has claimed it",
-               sim->hosts[host_index].id.text, TAG_ARGUMENTS(tag), config->config.index);
+               sim->hosts[host_index].id.text, TAG_ARGUMENTS(accepted.tag), config->config.index);
         return;
     }
-    voters_add(&facts->acceptors, (unsigned)sequence_member(config, host_index));
-    /* Any two such sets share k members. This is the simulator's own arithmetic, to check that of the engines. */
-    if (facts->is_chosen ||
-        2 * voters_count(facts->acceptors) < (unsigned)config->config.code.n + config->config.code.k)
+    acceptances_add(&facts->acceptors, (unsigned)sequence_member(config, host_index), accepted.handoffs);
+    if (facts->is_chosen || !acceptances_complete(&facts->acceptors, config->config.code))
         return;
     facts->is_chosen = true;
     if (facts->is_dead)

@@ -8,6 +8,7 @@
 
 #include "core/message.h"
 #include "core/quorum.h"
+#include "sim/acceptances.h"
 
 struct client_done;
 struct client_op;
@@ -19,11 +20,11 @@ struct stored_register;
 /** What is known about a tag, in a run whose pool is or becomes decided. */
 struct tag_facts {
     /* As the tag of an entry. */
-    struct tag version;      /* zero: it was never sent */
-    uint32_t number;         /* the configuration that it was first sent to */
-    struct voters acceptors; /* members that have stored it, at any time */
-    bool is_chosen;          /* they are a quorum */
-    bool is_dead;            /* a member has dropped it without raising `trimmed` */
+    struct tag version;           /* zero: it was never sent */
+    uint32_t number;              /* the configuration that it was first sent to */
+    struct acceptances acceptors; /* what members have stored of it, at any time */
+    bool is_chosen;               /* that completes it */
+    bool is_dead;                 /* a member has dropped it without raising `trimmed` */
     /* As a version. */
     uint32_t op_index; /* the write */
     struct tag prior;  /* the base of a conditional write; else the last version of another handle, or the root */
@@ -84,7 +85,8 @@ void decisions_started(struct sim *sim, uint32_t host_index);
 void decisions_claimed_at_once(struct sim *sim, uint32_t host_index, const struct request *claim,
                                const struct reply *reply);
 /** Record that a host has committed an entry. If this completes a quorum, its version takes effect (D2). */
-void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index, struct tag tag);
+void decisions_stored(struct sim *sim, uint32_t host_index, uint32_t number, uint32_t key_index,
+                      struct accepted_tag accepted);
 /** After a lapse (losses.h): the version of this put, which has completed, is the first of the register's chain. */
 void decisions_begin_anew(struct sim *sim, struct sim_op *put);
 /** Record that a host has dropped a tag as dead. Returns false if that is not allowed. It must never be chosen (I7). */

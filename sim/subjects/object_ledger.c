@@ -203,7 +203,8 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
     target->ballots[target->ballot_count++] = sent;
 }
 
-void ledger_stored(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, const struct entry *entry)
+void ledger_stored(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, const struct entry *entry,
+                   struct voters handoffs)
 {
     struct object_register *target = sim->objects ? find(sim->objects, key) : NULL;
     for (uint32_t i = target ? target->ballot_count : 0; i-- > 0;) {
@@ -211,9 +212,9 @@ void ledger_stored(struct sim *sim, uint32_t host_index, uint32_t number, struct
         if (ballot->number != number || !tag_equal(ballot->tag, entry->tag))
             continue;
         const struct code code = sim->configs[number]->config.code;
-        voters_add(&ballot->voters, (unsigned)sequence_member(sim->configs[number], host_index));
-        if (2 * voters_count(ballot->voters) >= (unsigned)code.n + code.k &&
-            tag_compare(ballot->version, target->version) > 0)
+        acceptances_add(&ballot->stored_by, (unsigned)sequence_member(sim->configs[number], host_index),
+                        accepted_tag_of(entry, handoffs).handoffs);
+        if (acceptances_complete(&ballot->stored_by, code) && tag_compare(ballot->version, target->version) > 0)
             take_effect(sim, target, ballot, entry);
         return;
     }
@@ -245,7 +246,8 @@ static bool count_votes(struct slice key, const struct stored_register *found, v
 {
     const struct disk_scan *scan = arg;
     for (uint32_t i = 0; found && i < found->entry_count; i++)
-        ledger_stored(scan->sim, scan->host_index, scan->number, key, &found->entries[i].entry);
+        ledger_stored(scan->sim, scan->host_index, scan->number, key, &found->entries[i].entry,
+                      found->entries[i].handoffs);
     return true;
 }
 

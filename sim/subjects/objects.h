@@ -9,6 +9,7 @@
 
 #include "client/call/object/stored.h"
 #include "core/quorum.h"
+#include "sim/acceptances.h"
 #include "sim/sim.h"
 #include "sim/subjects/calls.h"
 
@@ -48,7 +49,7 @@ struct object_ballot {
     uint32_t number;
     struct tag tag;
     struct tag version;
-    struct voters voters;
+    struct acceptances stored_by;
     uint32_t change; /* of the call that wrote the version */
     uint64_t sent_ns;
 };
@@ -114,7 +115,8 @@ void ledger_fini(struct object_ledger *ledger);
 /** The driver's three hooks do nothing in other pools. A process sends this request. */
 void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *request);
 /** A host has committed this entry. */
-void ledger_stored(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, const struct entry *entry);
+void ledger_stored(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, const struct entry *entry,
+                   struct voters handoffs);
 /** A host may have committed entries without acknowledging them. */
 void ledger_read_disk(struct sim *sim, uint32_t host_index);
 

@@ -2,6 +2,7 @@
 
 #include "sim/inside.h"
 #include "sim/subjects/floors.h"
+#include "sim/subjects/handoffs.h"
 
 /* Several scrubs and routine surveys, with a clock at half speed. */
 #define WHOLE_NS (300 * SECOND)
@@ -84,14 +85,16 @@ void repairs_await(struct sim *sim)
     unsigned member = 0;
     for (uint32_t i = 0; i < sim->key_count && sim->options.repairs == SIM_REPAIRS_ON && !sim->is_broken;) {
         const uint32_t number = sequence_base(sim->keys[i].sequence);
-        if (sim->keys[i].sequence->is_dropped || is_whole(sim, number, i, &member)) {
+        const bool is_dropped = sim->keys[i].sequence->is_dropped;
+        const bool lacks = !is_dropped && !is_whole(sim, number, i, &member);
+        if (is_dropped || (!lacks && !handoffs_linger(sim, number, i, &member))) {
             i++;
             continue;
         }
         if (next_ns >= until_ns)
-            broken(sim, "repair", "%s: host %s still lacks its fragment %llu s after the faults ended",
+            broken(sim, lacks ? "repair" : "F2", "%s: host %s still %s %llu s after the faults ended",
                    sim->keys[i].text, sim->configs[number]->config.members[member].id.text,
-                   (unsigned long long)(WHOLE_NS / SECOND));
+                   lacks ? "lacks its fragment" : "has a handoff", (unsigned long long)(WHOLE_NS / SECOND));
         next_ns += SECOND;
         while (!sim->is_broken && sim_step(sim, next_ns))
             ;

@@ -17,6 +17,8 @@ modes=(
     "--backups --ops 60"
     "--transactions --disaster"
     "--transactions --disaster --map"
+    "--code ec:3+2 --nemesis all"
+    "--code ec:2+1 --transactions --map --nemesis all"
 )
 if [[ -n ${AREG_SLOW_MODES:-} ]]; then
     modes+=(
@@ -24,6 +26,11 @@ if [[ -n ${AREG_SLOW_MODES:-} ]]; then
         "--backups --disaster --map --ops 60"
         "--objects --disaster"
         "--watchers --disaster --map"
+        "--code ec:2+1 --nemesis all"
+        "--code ec:3+2 --transactional --disaster --map"
+        "--code ec:2+1 --disaster"
+        "--code ec:3+2 --objects --nemesis all"
+        "--code ec:3+2 --backups --ops 60"
     )
 fi
 share=$((${AREG_TEST_SECONDS:-$2} * 1000 / ${#modes[@]}))ms

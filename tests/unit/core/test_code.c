@@ -226,7 +226,8 @@ static void only_codes_of_known_kinds_and_numbers_are_possible(void **state)
                                      (dap == 1 && numbers_fit && k == 1 && d == 0) ||
                                          (dap == 2 && numbers_fit && d == 0) ||
                                          (dap == 3 && numbers_fit && k == 1 && d >= 1 && d < n) ||
-                                         (dap == 4 && numbers_fit && k == 1 && d >= 1 && n % d == 0));
+                                         (dap == 4 && numbers_fit && k == 1 && d >= 1 && n % d == 0) ||
+                                         (dap == 5 && numbers_fit && k < n && 2 * k > n && d == 0));
                 }
             }
 }
@@ -252,8 +253,8 @@ static void quorums_meet(struct code code, unsigned a)
     for (unsigned b = 0; b < 1u << code.n && (writes || decides); b++) {
         const struct voters to = {b};
         const bool reads = code_is_quorum(code, QUORUM_READ, to);
-        /* With directories, one common member is enough: it records where the value is. */
-        const unsigned least = voters_count(code_holders(code)) == code.n ? code.k : 1;
+        /* With directories, one common member is enough: it records where the value is. So it is with handoffs. */
+        const unsigned least = voters_count(code_holders(code)) == code.n && !code_hands_off(code) ? code.k : 1;
         assert_false(writes && reads && voters_count(voters_common(from, to)) < least);
         assert_false(writes && code_is_quorum(code, QUORUM_DECIDE, to) && !(a & b));
         assert_false(decides && (reads || code_is_quorum(code, QUORUM_DECIDE, to)) && !(a & b));

@@ -260,11 +260,11 @@ static void what_was_acknowledged_and_is_gone_breaks_I8(void **state)
     for (unsigned i = 0; i < 2; i++) {
         begin(&calm, codes[i]);
         struct tag newest = calm.sim->keys[0].completed;
-        watch_put_reply(calm.sim, 0, 0, 0, newest);
-        watch_put_reply(calm.sim, 0, 0, UINT32_MAX, newest);
+        watch_put_reply(calm.sim, 0, 0, 0, (struct accepted_tag){.tag = newest});
+        watch_put_reply(calm.sim, 0, 0, UINT32_MAX, (struct accepted_tag){.tag = newest});
         assert_string_equal(calm.report.broken, "");
         newest.w++;
-        watch_put_reply(calm.sim, 0, 0, 0, newest);
+        watch_put_reply(calm.sim, 0, 0, 0, (struct accepted_tag){.tag = newest});
         end_broken(&calm, "I8");
     }
 }

@@ -464,7 +464,7 @@ static void the_mark_of_a_transactional_store_stays(void **state)
         struct store_txn *const txn = bench_begin(*state, STORE_WRITE);
         assert_int_equal(txn->state.format, i ? STORE_FORMAT_TRANSACTIONAL : STORE_FORMAT);
         if (i == 0)
-            store_mark_transactional(txn);
+            store_raise_format_for(txn, &(struct config){.code = code_plain(3, 1), .kind = POOL_TRANSACTIONAL});
         bench_commit(txn);
         bench_reopen(*state);
     }
