@@ -132,8 +132,8 @@ static enum areg_error settle_pool(const struct cluster *cluster, unsigned pool_
     if (!code_is_possible(pool->code))
         problem = "its code is invalid";
     else if (pool->kind >= POOL_DECIDED && !code_can_decide(pool->code))
-        problem = pool->kind >= POOL_TRANSACTIONAL ? "a transactional pool needs a repl or rs code"
-                                                   : "a decided pool needs a repl or rs code";
+        problem = pool->kind >= POOL_TRANSACTIONAL ? "a transactional pool needs a repl, rs or ec code"
+                                                   : "a decided pool needs a repl, rs or ec code";
     else if (pool->delta > DELTA_MAX)
         problem = "delta is above 32";
     else if (pool->shard_count < 1 || pool->shard_count > SHARD_COUNT_MAX)

@@ -267,7 +267,7 @@ static void greet(struct client *client, struct operation *operation, uint64_t n
     const struct config *current = &reconfiguration->current->config;
     if ((wanted->kind >= POOL_DECIDED && !code_can_decide(wanted->code)) ||
         wanted->kind < pool_kind_of_registers(current->kind)) {
-        snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "%s, and needs a repl or rs code",
+        snprintf(operation->outcome.detail, sizeof operation->outcome.detail, "%s, and needs a repl, rs or ec code",
                  pool_kind_max(current->kind, wanted->kind) >= POOL_TRANSACTIONAL
                      ? "a transactional pool stays transactional"
                      : "a decided pool stays decided");

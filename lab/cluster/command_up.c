@@ -52,7 +52,7 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
             return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
                             MEMBER_COUNT_MAX, up->code);
         if ((options->kind >= POOL_DECIDED || options->has_objects) && !code_can_decide(options->code))
-            return why_fail(why, AREG_EINVAL, "--%s needs a repl or rs code, not %s",
+            return why_fail(why, AREG_EINVAL, "--%s needs a repl, rs or ec code, not %s",
                             up->has_gateway   ? "s3"
                             : up->has_objects ? "objects"
                                               : pool_kind_name(pool_kind_max(kind_of(up), POOL_DECIDED)),

@@ -332,7 +332,7 @@ static enum areg_error validate_pool(const struct trial *trial, char why[WHY_TEX
         return why_fail(why, AREG_EINVAL,
                         "cluster.pool must be plain, decided or transactional, or objects, not \"%s\"", trial->pool);
     if (kind >= POOL_DECIDED && !code_can_decide(trial->code))
-        return why_fail(why, AREG_EINVAL, "%s %s pool needs a repl or rs code, not %s",
+        return why_fail(why, AREG_EINVAL, "%s %s pool needs a repl, rs or ec code, not %s",
                         trial_has_objects(trial) ? "an" : "a", trial_has_objects(trial) ? "object" : trial->pool,
                         code_print(trial->code, code));
     if (trial->backend != EXPERIMENT_LOCAL && (trial->is_spread || trial->is_secure))

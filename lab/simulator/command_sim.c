@@ -135,7 +135,7 @@ static bool parse_options(const struct sim_flags *flags, struct sim_options *opt
     }
     if (flags->is_decided && flags->code && !code_can_decide(options->code) && options->has_faults &&
         !(options->faults >> FAULT_RECONFIG & 1)) {
-        program_fail_usage("--decided requires a repl or rs code, or the class reconfig in --nemesis");
+        program_fail_usage("--decided requires a repl, rs or ec code, or the class reconfig in --nemesis");
         return false;
     }
     options->pool = flags->is_decided ? SIM_POOL_NOT_PLAIN : flags->code ? SIM_POOL_PLAIN : SIM_POOL_ANY;
@@ -533,9 +533,9 @@ static int settle_and_run(struct sim_flags *flags)
     if (options.has_backups &&
         (options.objects || flags->history || (options.map == SIM_MAP_ON && !can_decide(&options))))
         return program_fail_usage(
-            "a run with backups has no --objects or --history, and with --map needs a repl or rs code");
+            "a run with backups has no --objects or --history, and with --map needs a repl, rs or ec code");
     if (options.objects && (options.has_ttls || !can_decide(&options)))
-        return program_fail_usage("objects need a repl or rs code, and a run without --transactional");
+        return program_fail_usage("objects need a repl, rs or ec code, and a run without --transactional");
     if (options.objects)
         options.map = SIM_MAP_ON;
     if (options.has_disaster &&

@@ -91,7 +91,7 @@ static void choose(const struct workload *workload, const struct advise_wish *wi
 
 static void add(const struct advise_wish *wish, struct code code, struct advices *advices)
 {
-    if (code_tolerance(code) < wish->tolerance || code.n < wish->host_count_min)
+    if (!code_is_possible(code) || code_tolerance(code) < wish->tolerance || code.n < wish->host_count_min)
         return;
     for (unsigned i = 0; i < advices->count; i++)
         if (code_equal(advices->at[i].code, code))
@@ -106,12 +106,31 @@ void advise(const struct workload *workload, const struct machines *machines, co
     CHECK(wish->host_count_max >= 1 && wish->host_count_max <= MEMBER_COUNT_MAX);
     advices->count = 0;
     for (uint8_t n = 1; n <= wish->host_count_max; n++)
-        for (uint8_t k = 1; k <= n; k++)
+        for (uint8_t k = 1; k <= n; k++) {
             add(wish, code_plain(n, k), advices);
+            if (wish->allows_ec)
+                add(wish, code_handing_off(n, k), advices);
+        }
     if (base && base->code.n <= wish->host_count_max && latency_knows(base->code))
         add(wish, base->code, advices);
     for (unsigned i = 0; i < advices->count; i++)
         predict(workload, machines, base, &advices->at[i]);
     qsort(advices->at, advices->count, sizeof advices->at[0], compare);
     choose(workload, wish, advices);
+}
+
+bool advise_more_tolerance(struct code code, char hint[ADVICE_HINT_BYTES])
+{
+    char text[CODE_TEXT_BYTES];
+    char better_text[CODE_TEXT_BYTES];
+    const unsigned k_min = quorum_majority(code.n);
+    const struct code better = code_handing_off(code.n, code.k > k_min ? code.k : k_min);
+    if (!code_is_possible(better) || code_tolerance(better) <= code_tolerance(code) ||
+        plan_stored_factor(better) > plan_stored_factor(code))
+        return false;
+    snprintf(hint, ADVICE_HINT_BYTES,
+             "%s tolerates the loss of %u host%s instead of %u, and needs no more space than %s",
+             code_print(better, better_text), code_tolerance(better), code_tolerance(better) == 1 ? "" : "s",
+             code_tolerance(code), code_print(code, text));
+    return true;
 }

@@ -7,7 +7,7 @@
 
 #include "reconfig/plan/forecast.h"
 
-enum { ADVICE_COUNT_MAX = MEMBER_COUNT_MAX * (MEMBER_COUNT_MAX + 1) / 2 + 1 };
+enum { ADVICE_COUNT_MAX = MEMBER_COUNT_MAX * (MEMBER_COUNT_MAX + 1) / 2 + MEMBER_COUNT_MAX * MEMBER_COUNT_MAX / 4 + 1 };
 
 /** The requirements. */
 struct advise_wish {
@@ -15,6 +15,7 @@ struct advise_wish {
     unsigned tolerance;      /* failed hosts that must be tolerated */
     uint64_t p99_ns;         /* latency limit for reads and writes; 0: none */
     unsigned host_count_min; /* narrower codes are left out */
+    bool allows_ec;
 };
 
 /** The predictions for one code. */
@@ -41,13 +42,18 @@ struct advices {
 };
 
 /**
- * Evaluate code_plain() for each n up to `wish->host_count_max` and each k, and also the current code unless it has
- * directories. Codes that tolerate too few failures are left out. So are grids that are not in use: they store more
- * than replication with the same tolerance. Codes are ranked by `stored`, then by traffic, then by number of members.
+ * Evaluate code_plain() for each n up to `wish->host_count_max` and each k, ec if it is allowed, and also the current
+ * code unless it has directories. Codes that tolerate too few failures are left out. So are grids that are not in use:
+ * they store more than replication with the same tolerance. Codes are ranked by `stored`, then by traffic, then by
+ * number of members.
  *
  * @base  The current configuration; NULL if unknown.
  */
 void advise(const struct workload *workload, const struct machines *machines, const struct advise_wish *wish,
             const struct config *base, struct advices *advices);
+
+enum { ADVICE_HINT_BYTES = 128 };
+/** If an ec code tolerates more failures on as many hosts, and stores no more: true, and a sentence that says so. */
+bool advise_more_tolerance(struct code code, char hint[ADVICE_HINT_BYTES]);
 
 #endif

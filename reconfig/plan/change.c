@@ -513,7 +513,7 @@ static enum change_verdict refuse_undecidable(const struct config *wanted, char 
 {
     char refused[CODE_TEXT_BYTES];
     char near[CODE_TEXT_BYTES];
-    return refuse(why, "a %s pool needs a repl or rs code, not %s: use recode %s in this change",
+    return refuse(why, "a %s pool needs a repl, rs or ec code, not %s: use recode %s in this change",
                   pool_kind_name(pool_kind_of_registers(wanted->kind)), code_print(wanted->code, refused),
                   code_print(code_plain(wanted->code.n, 1), near));
 }

@@ -208,6 +208,23 @@ double latency_when_quorum(struct code code, enum quorum quorum, struct voters b
     return heard_count > 0 ? heard_ns[order[heard_count - 1]] : 0;
 }
 
+/* While nothing fails, a put-data with handoffs waits for all members. */
+static bool is_complete(struct code code, struct voters holders)
+{
+    return code_hands_off(code) ? voters_count(holders) == code.n : code_is_quorum(code, QUORUM_WRITE, holders);
+}
+
+/* The time at which the members that have answered, plus `before`, complete a put-data. */
+static double when_complete(struct code code, struct voters before, const double heard_ns[MEMBER_COUNT_MAX])
+{
+    if (!code_hands_off(code))
+        return latency_when_quorum(code, QUORUM_WRITE, before, heard_ns);
+    double last_ns = 0;
+    for (unsigned i = 0; i < code.n; i++)
+        last_ns = voters_has(before, i) ? last_ns : max(last_ns, heard_ns[i]);
+    return last_ns;
+}
+
 /* The time of the `count`-th answer among the first `member_count` members. */
 static double when_heard(const struct times *times, unsigned member_count, unsigned count)
 {
@@ -262,11 +279,11 @@ double latency_draw_write(struct latency_model *model)
     times.begun_ns = tag_ns;
     const double claim_ns = model->workload->is_decided ? draw_claim(model, &times) : 0;
     draw_round(model, &put, &times);
-    const double put_ns = latency_when_quorum(model->code, QUORUM_WRITE, (struct voters){0}, times.heard_ns);
+    const double put_ns = when_complete(model->code, (struct voters){0}, times.heard_ns);
     return draw_wait(model, &model->turn) + tag_ns + claim_ns + put_ns;
 }
 
-/* A round with the members outside `known`. It ends when those that answered, plus `known`, are a write quorum. */
+/* A round with the members outside `known`. It ends when those that answered, plus `known`, complete a tag. */
 static double draw_others(struct latency_model *model, const struct round *round, struct voters known)
 {
     struct times times = {0};
@@ -276,7 +293,7 @@ static double draw_others(struct latency_model *model, const struct round *round
     for (unsigned i = 0, asked_count = 0; i < model->code.n; i++)
         if (!voters_has(known, i))
             heard_ns[i] = times.heard_ns[asked_count++];
-    return latency_when_quorum(model->code, QUORUM_WRITE, known, heard_ns);
+    return when_complete(model->code, known, heard_ns);
 }
 
 /* A read quorum that is smaller than a write quorum cannot prove that a fresh value is complete, so the other members
@@ -284,8 +301,10 @@ static double draw_others(struct latency_model *model, const struct round *round
 static double draw_proof(struct latency_model *model)
 {
     const struct voters asked = model->readers;
-    if (code_is_quorum(model->code, QUORUM_WRITE, asked) || draw_unit(model) >= model->fresh_share)
+    if (is_complete(model->code, asked) || draw_unit(model) >= model->fresh_share)
         return 0;
+    if (code_hands_off(model->code) && draw_unit(model) < model->fresh_share)
+        return 0; /* After such a read, the next one asks all members at once. */
     const struct round others = get_round(model, model->code.n - voters_count(asked), 0);
     return draw_others(model, &others, asked);
 }
@@ -295,9 +314,9 @@ static double draw_rest_of_read(struct latency_model *model, struct voters holde
 {
     const unsigned k = model->code.k;
     const unsigned count = voters_count(holders);
-    const bool is_complete = code_is_quorum(model->code, QUORUM_WRITE, holders);
+    const bool has_completed = is_complete(model->code, holders);
     const unsigned near_count = voters_count(voters_common(holders, voters_all(k)));
-    const bool takes_new = near_count == k || (count >= k && (near_count > 0 || is_complete));
+    const bool takes_new = near_count == k || (count >= k && (near_count > 0 || has_completed));
     const bool fetches = near_count < k && (near_count > 0 || takes_new);
     struct times times = {0};
     double rest_ns = 0;
@@ -307,7 +326,7 @@ static double draw_rest_of_read(struct latency_model *model, struct voters holde
         draw_round(model, &fetch, &times);
         rest_ns += when_heard(&times, missing, missing);
     }
-    if (takes_new && !is_complete) {
+    if (takes_new && !has_completed) {
         const struct round put = put_round(model, model->code.n - count);
         rest_ns += draw_others(model, &put, holders);
     }

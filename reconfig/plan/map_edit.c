@@ -482,7 +482,7 @@ static bool check_code(struct map_edit *edit, const struct pool *pool)
     char near[CODE_TEXT_BYTES];
     code_print(pool->code, code);
     if (pool->kind >= POOL_DECIDED && !code_can_decide(pool->code))
-        return map_edit_refuse(edit, "a %s pool needs a repl or rs code, not %s: use %s",
+        return map_edit_refuse(edit, "a %s pool needs a repl, rs or ec code, not %s: use %s",
                                pool_kind_name(pool_kind_of_registers(pool->kind)), code,
                                code_print(code_plain(pool->code.n, 1), near));
     const struct map_pool *before = map_pool_of_shard(edit->before, pool->shard_first);

@@ -87,6 +87,11 @@ double plan_stored_factor(struct code code)
     return (double)voters_count(code_holders(code)) / code.k;
 }
 
+double plan_outage_factor(struct code code)
+{
+    return code_hands_off(code) ? (double)code_tolerance(code) / code.k : 0;
+}
+
 static struct footprint footprint_in(const struct plan *plan, const struct config *config)
 {
     return (struct footprint){FOOTPRINT_KEY_BYTES_USUAL, plan->value_bytes, config->kind >= POOL_DECIDED};

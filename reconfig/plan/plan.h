@@ -43,6 +43,8 @@ bool plan_moves(const struct plan *plan, unsigned position);
 double plan_network_factor(const struct plan *plan);
 /** Bytes of fragments for each byte of a value at rest: n/k, where all members hold fragments. */
 double plan_stored_factor(struct code code);
+/** What each member that is down adds to that, for the values that are written meanwhile. */
+double plan_outage_factor(struct code code);
 /** All bytes on the disks for each byte of a value, in `base` or in `wanted`. The plan must have `value_bytes`. */
 double plan_disk_factor(const struct plan *plan, const struct config *config);
 /** Like `holder_bytes`, for `wanted`. */

@@ -291,7 +291,8 @@ static enum exit_code prepare(struct autopilot_run *it)
     struct admin *admin = it->admin;
     struct shards shards = {0};
     admin->explains_signal = true;
-    it->pilot.wish = (struct advise_wish){.p99_ns = it->advice.p99_ns, .tolerance = (unsigned)it->tolerance};
+    it->pilot.wish = (struct advise_wish){
+        .p99_ns = it->advice.p99_ns, .tolerance = (unsigned)it->tolerance, .allows_ec = it->allows_ec};
     it->pilot.cooldown_ns = it->cooldown_ns;
     it->history_sum = UINT64_MAX;
     enum exit_code code = admin_open(admin);

@@ -25,6 +25,7 @@ struct autopilot_run {
     uint64_t cooldown_ns;
     uint64_t tolerance;  /* NOT_GIVEN: as now */
     uint64_t host_count; /* NOT_GIVEN: those of the pool */
+    bool allows_ec;
     bool is_dry;
     bool counts_shared;
     /* False: nobody reads the events any more, so the run ends after this measurement. */

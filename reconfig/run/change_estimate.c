@@ -4,6 +4,7 @@
 #include "client/health/health.h"
 #include "core/map_pools.h"
 #include "core/text/units.h"
+#include "reconfig/plan/advise.h"
 #include "reconfig/run/sizes.h"
 
 #include <string.h>
@@ -211,13 +212,28 @@ static bool has_most_shards(const struct map *map, const struct map_pool *pool)
     return true;
 }
 
-static void advise(struct change_estimate *estimate, const struct map_pool *pool)
+static void advise_on_code(struct change_estimate *estimate, const struct map_pool *pool)
+{
+    const struct map_pool *before = map_pool_of_shard(estimate->before, pool->pool.shard_first);
+    const struct code code = pool->pool.code;
+    char hint[ADVICE_HINT_BYTES];
+    if (!before && advise_more_tolerance(code, hint))
+        note(estimate, "%s", hint);
+    if (code_hands_off(code) && !(before && code_equal(before->pool.code, code)))
+        note(estimate,
+             "pool %s stores %.2f bytes for each byte; values written during an outage take %.2f more for each member "
+             "that is down, until it has caught up",
+             pool->pool.name, plan_stored_factor(code), plan_outage_factor(code));
+}
+
+static void advise_on_pool(struct change_estimate *estimate, const struct map_pool *pool)
 {
     const char *name = pool->pool.name;
     const unsigned host_count = map_pool_host_count(estimate->after, pool);
     const unsigned slot_count = pool->pool.shard_count * pool->pool.code.n;
     const bool has_grown = estimate->after->host_count > estimate->before->host_count || estimate->has_idle_newcomer;
     char code[CODE_TEXT_BYTES];
+    advise_on_code(estimate, pool);
     if (has_grown && !pool->is_on_all && !change_estimate_has_pool(estimate, pool))
         note(estimate, "pool %s keeps its hosts; to spread it, run: areg-reconfig pool set %s --on all", name, name);
     if (change_estimate_has_pool(estimate, pool) || (pool->is_on_all && has_new_racks(estimate)))
@@ -234,7 +250,10 @@ static void advise(struct change_estimate *estimate, const struct map_pool *pool
         note(estimate,
              "with %s on %u hosts, almost any two that are down stop some shard; to tolerate two, run: areg-reconfig "
              "pool set %s --code %s",
-             code_print(pool->pool.code, code), host_count, name, pool->pool.code.k > 1 ? "rs:9,5" : "repl:5");
+             code_print(pool->pool.code, code), host_count, name,
+             code_hands_off(pool->pool.code) ? "ec:4+2"
+             : pool->pool.code.k > 1         ? "rs:9,5"
+                                             : "repl:5");
 }
 
 enum areg_error change_estimate_make(struct change_estimate *estimate, struct inquiry *inquiry,
@@ -270,7 +289,7 @@ enum areg_error change_estimate_make(struct change_estimate *estimate, struct in
         note(estimate, "the change founds the map; from then on, hosts and areg-reconfig need release 0.2.0 or later");
     for (const struct map_pool *pool = after->pools; pool < after->pools + after->pool_count; pool++)
         if (pool->state != POOL_DELETING && pool->pool.shard_first != MAP_SHARD)
-            advise(estimate, pool);
+            advise_on_pool(estimate, pool);
     if (after->is_paused && estimate->all.shard_count > 0)
         note(estimate, "nothing moves until: areg-reconfig resume");
     return error;

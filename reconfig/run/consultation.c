@@ -84,6 +84,7 @@ static void settle_workload(struct consultation *it)
         workload->register_count = flags->key_count;
     workload->is_decided = it->has_cluster && it->current.kind >= POOL_DECIDED;
     it->wish.p99_ns = flags->shared.p99_ns;
+    it->wish.allows_ec = true;
     it->wish.tolerance = (unsigned)flags->tolerance;
     it->wish.host_count_max = flags->host_count != NOT_GIVEN ? (unsigned)flags->host_count : it->current.member_count;
 }

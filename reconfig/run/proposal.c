@@ -373,6 +373,18 @@ static bool check_release(const struct plan *plan, const struct host_asked *host
     return false;
 }
 
+void problems_check_ec(struct problems *problems, const struct host_asked *host)
+{
+    if (host->text && !host->status.can_hand_off)
+        problems_add(problems, EXIT_CODE_REFUSED,
+                     "%s runs an older release (before 0.3.0), which does not know the code ec: upgrade it first",
+                     host->id.text);
+    else if (!host->text)
+        problems_add(problems, EXIT_CODE_UNAVAILABLE,
+                     "%s did not report whether it knows the code ec: start it, remove it, or use --force",
+                     host->id.text);
+}
+
 /* An estimate of what the shard's tombstones take on each member. */
 static double tombstones_bytes(const struct shard *shard, const struct host_asked *hosts, unsigned host_count)
 {
@@ -525,6 +537,10 @@ static void check_host(const struct proposal *proposal, const struct host_asked 
             return;
         if (!check_release(&proposal->plans[i], host, problems))
             return;
+        if (code_hands_off(proposal->plans[i].wanted.code) && host->text && !host->status.can_hand_off) {
+            problems_check_ec(problems, host);
+            return;
+        }
         if (position >= 0 && proposal->is_rescue && host->text && !host->status.can_rescue) {
             problems_add(problems, EXIT_CODE_REFUSED, PROPOSAL_OLDER_FORMAT, host->id.text);
             return;

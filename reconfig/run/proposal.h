@@ -71,6 +71,8 @@ enum exit_code problems_fail(const struct admin *admin, const struct problems *p
 /** Check a host that is to enter the map, or to be rebuilt. `list` is the hosts' allow-list, or NULL. */
 void problems_check_newcomer(struct problems *problems, const struct host_asked *host, const struct allow_list *list,
                              struct config_id cluster);
+/** Check that a host has reported that it knows the code ec. */
+void problems_check_ec(struct problems *problems, const struct host_asked *host);
 
 #define PROPOSAL_LOCAL_FORMAT                                                                                          \
     "only programs on the same machine can connect to %s at %s: unless all hosts and clients are on that machine, "    \

@@ -334,5 +334,5 @@ bool words_pool_kind(struct script_reader *reader, struct code code, enum pool_k
             : words_accept(reader, "decided")     ? POOL_DECIDED
                                                   : POOL_PLAIN;
     return *kind == POOL_PLAIN || code_can_decide(code) ||
-           script_complain(reader, "\"decided\" needs a repl or rs code");
+           script_complain(reader, "\"decided\" needs a repl, rs or ec code");
 }

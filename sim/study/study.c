@@ -121,7 +121,7 @@ enum areg_error study_check(const struct study_options *options, char why[STUDY_
     const struct rule rules[] = {
         {!code_is_possible(options->code), "the code is invalid"},
         {options->kind >= POOL_DECIDED && code_is_possible(options->code) && !code_can_decide(options->code),
-         "a decided pool needs a repl or rs code"},
+         "a decided pool needs a repl, rs or ec code"},
         {options->delta > DELTA_MAX, "delta is too large"},
         {options->host_count < options->code.n, "too few hosts for the code"},
         {options->host_count > STUDY_HOST_MAX, "too many hosts for the simulator"},

@@ -336,9 +336,9 @@ const struct command command_advise = {
     .synopsis = "advise [FLAG...] [POOL]",
     .summary = "recommend a code for a workload",
     .text =
-        "Predict for every repl:N and rs:N,K that the available hosts allow, and for a grid that is in use: how many\n"
-        "failures the code tolerates, what it stores and sends, the latency of reads and writes, the load of the\n"
-        "busiest resource, and how much changing to it sends over the network. There is no prediction for ldr:D,R.\n\n"
+        "Predict for every repl:N, rs:N,K and ec:K+M that the available hosts allow, and for a grid that is in use:\n"
+        "how many failures the code tolerates, what it stores and sends, the latency of reads and writes, the load of\n"
+        "the busiest resource, and how much changing to it sends over the network. There is no prediction for ldr.\n\n"
         "Of the codes that tolerate enough failures and are fast enough, the cheapest is marked: it stores least,\n"
         "then sends least, then has fewest members. Latencies are accurate to a few percent while nothing fails; a\n"
         "code counts as fast enough if it stays below --slo-p99 by such a margin.\n\n"

@@ -84,6 +84,8 @@ static enum exit_code run_autopilot(struct call *call)
          "how many failed hosts must be tolerated (default: as many as now)", 1, MEMBER_COUNT_MAX},
         {"hosts", 0, FLAG_COUNT, &it.host_count, "N", "with a map, the largest n of a code (default: the pool's hosts)",
          3, MEMBER_COUNT_MAX},
+        {"ec", 0, FLAG_SWITCH, &it.allows_ec, NULL, "also consider ec:K+M, which clients before 0.3.0 cannot use", 0,
+         0},
         {"every", 0, FLAG_DURATION, &it.every_ns, "DURATION", "how long each measurement takes (default: 1m)",
          MINUTE_NS / 600, HOUR_NS},
         {"cooldown", 0, FLAG_DURATION, &it.cooldown_ns, "DURATION",

@@ -7,6 +7,7 @@
 #include "net/crypto/secret_file.h"
 #include "reconfig/cli/commands/commands.h"
 #include "reconfig/cli/keys/setup_files.h"
+#include "reconfig/plan/advise.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -118,6 +119,9 @@ static void print_steps(const struct setup *setup, const char *dir)
         print_pool(&cluster->pools[i]);
     if (setup->has_gateway)
         print_pool(&setup->gateway.pool);
+    char hint[ADVICE_HINT_BYTES];
+    if (advise_more_tolerance(cluster->pools[0].code, hint))
+        printf("  %s: see init --code\n", hint);
     if (cluster->pools[0].kind == POOL_PLAIN)
         puts("  pool " PLAIN_POOL_NAME " refuses compare-and-set, locks, queues, logs, TTLs, leases and transactions: "
              "see init --transactional");

@@ -55,14 +55,14 @@ static enum exit_code read_pool(struct pool_command *command)
     if (flags->on && !read_hosts(flags->on, command))
         return call_fail_usage(call, "--on takes hosts like s1,s2,s3, or all, not \"%s\"", flags->on);
     if (creates && !flags->code)
-        return call_fail_usage(call, "pool create needs a --code, such as rs:5,3 or repl:3");
+        return call_fail_usage(call, "pool create needs a --code, such as ec:3+2, rs:5,3 or repl:3");
     if (flags->is_plain + flags->is_decided + flags->is_transactional + flags->has_objects > 1)
         return call_fail_usage(
             call, "a pool has one kind: give only one of --plain, --transactional, --objects and --decided");
     if (creates && command->pool.kind >= POOL_TRANSACTIONAL && !code_can_decide(command->pool.code))
         return flags->has_objects
-                   ? call_fail_usage(call, "an object pool needs a repl or rs code, not %s", flags->code)
-                   : call_fail_usage(call, "a transactional pool needs a repl or rs code; for %s, add --plain",
+                   ? call_fail_usage(call, "an object pool needs a repl, rs or ec code, not %s", flags->code)
+                   : call_fail_usage(call, "a transactional pool needs a repl, rs or ec code; for %s, add --plain",
                                      flags->code);
     if (command->verb == EDIT_POOL_SET && !flags->code && !flags->on && !flags->is_decided && !flags->is_transactional)
         return call_fail_usage(call, "pool set needs --code, --on or --transactional");

@@ -172,7 +172,8 @@ static enum areg_error add_pools(struct cluster *cluster, const struct setup_wis
         return why_fail(why, AREG_EINVAL,
                         "give --transactional or --meta-prefix: the first is for all keys, the second only for some");
     if (wish->is_transactional && !code_can_decide(code))
-        return why_fail(why, AREG_EINVAL, "--transactional needs a repl or rs code, not %s", code_print(code, text));
+        return why_fail(why, AREG_EINVAL, "--transactional needs a repl, rs or ec code, not %s",
+                        code_print(code, text));
     const unsigned shard_count =
         wish->shard_count ? wish->shard_count : cluster_advised_shard_count(cluster->host_count, code);
     const struct pool all = {.name = PLAIN_POOL_NAME,

@@ -223,6 +223,17 @@ static void warn_of_other_cluster(FILE *to, const struct cluster *cluster, const
                 host->address);
 }
 
+static void print_handoffs(FILE *to, const struct cluster_view *view)
+{
+    char text[UNITS_TEXT_BYTES];
+    uint64_t bytes = 0;
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        bytes += host->status.handoff_bytes.value;
+    if (bytes > 0)
+        fprintf(to, "note: hosts store %s extra for members that missed writes, until these have caught up\n",
+                units_print_bytes(bytes, text));
+}
+
 void findings_print_warnings(FILE *to, const struct cluster *cluster, const struct cluster_view *view)
 {
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++) {
@@ -251,4 +262,5 @@ void findings_print_warnings(FILE *to, const struct cluster *cluster, const stru
                     host->id.text, host->status.damaged_count.value, host->status.damaged_count.value == 1 ? "" : "s");
         warn_of_cuts(to, view, host);
     }
+    print_handoffs(to, view);
 }

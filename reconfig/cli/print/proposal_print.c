@@ -110,6 +110,9 @@ static void print_plan(const struct shards *shards, const struct proposal *propo
         fprintf(to, "  %-10s about %.2f bytes over the network for each byte of a value\n", "transfer",
                 plan_network_factor(plan));
     print_storage(plan_stored_factor(plan->base.code), plan_stored_factor(plan->wanted.code), to);
+    if (code_hands_off(plan->wanted.code))
+        fprintf(to, "  %-10s %.2f more for each member that is down, for the values written meanwhile\n", "outage",
+                plan_outage_factor(plan->wanted.code));
     if (plan->value_bytes > 0)
         print_disks(plan, to);
     print_tolerance(code_tolerance(plan->base.code), code_tolerance(plan->wanted.code), to);
@@ -177,6 +180,7 @@ static void print_plan_json(struct json_writer *json, const struct plan *plan)
         json_null(json, "disk_factor");
     json_fixed(json, "network_factor", plan_network_factor(plan), 4);
     print_pair_json(json, "stored_factor", (double[]){plan_stored_factor(from->code), plan_stored_factor(to->code)}, 4);
+    print_pair_json(json, "outage_factor", (double[]){plan_outage_factor(from->code), plan_outage_factor(to->code)}, 4);
     print_pair_json(json, "tolerance", (double[]){code_tolerance(from->code), code_tolerance(to->code)}, 0);
     json_end_object(json);
 }

@@ -152,7 +152,7 @@ class Init(unittest.TestCase):
             (["--metrics", "db1:9600", "db1", "db2"], "0.0.0.0:9600"), (["--data", "//etc/x", "db1"], "cannot write"),
             (["--meta-prefix", "", "db1"], "give --transactional"), (["--pool", "x", "db1"], "pool create"),
             (["--transactional", "--meta-prefix", "m/", "db1"], "--transactional or --meta-prefix"),
-            (["--transactional", "grid:2x2", *FIVE], "repl or rs code"), (["--s3", "gateway@db1"], "another id"),
+            (["--transactional", "grid:2x2", *FIVE], "repl, rs or ec code"), (["--s3", "gateway@db1"], "another id"),
         ):  # fmt: skip
             self.assertIn(message, self.init(*words, exit_code=2).stderr.decode())
         self.assertEqual(os.listdir(self.dir), [])

@@ -182,7 +182,7 @@ class Admin(Case):
 
             self.assert_fails(in_meta("undo", "--force"), REFUSED, "cannot be undone")
             self.assert_fails(in_meta("apply", "decided"), REFUSED, "already decided")
-            self.assert_fails(in_meta("apply", "recode", "ldr:1,3", "--force"), REFUSED, "needs a repl or rs code")
+            self.assert_fails(in_meta("apply", "recode", "ldr:1,3", "--force"), REFUSED, "needs a repl, rs or ec code")
             harness.must(in_meta("apply", "recode", "rs:4,2"))
             harness.must(in_meta("undo"))
             self.assertEqual(flags("history", "configs"), [False, False, True, True, True])
@@ -190,12 +190,12 @@ class Admin(Case):
     def test_a_pool_that_cannot_be_decided_is_refused_before_any_host_starts(self):
         with harness.Workspace("refused") as workspace:
             up = [harness.program("areg-lab"), "up", "--dir", workspace.dir / "lab", "--decided", "--code", "ldr:3,3"]
-            self.assert_fails(harness.run(up), USAGE, "needs a repl or rs code")
+            self.assert_fails(harness.run(up), USAGE, "needs a repl, rs or ec code")
             genesis = workspace.dir / "genesis.conf"
             addresses = {f"s{i + 1}": f"tcp://127.0.0.1:{harness.free_port()}" for i in range(6)}
             check = [harness.program("aregd"), "--check", "--genesis", genesis, "--id", "s1", "--data", workspace.dir]
             harness.write_genesis(genesis, addresses, "ldr:3,3", decided=True)
-            self.assert_fails(harness.run(check), USAGE, "needs a repl or rs code")
+            self.assert_fails(harness.run(check), USAGE, "needs a repl, rs or ec code")
             harness.write_genesis(genesis, addresses, "repl:6", decided=True)
             self.assertIn(b"repl:6, decided,", harness.must(harness.run(check)).stdout)
             genesis.write_text(genesis.read_text().replace("true", '"yes"'))

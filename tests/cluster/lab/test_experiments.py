@@ -313,7 +313,7 @@ class Mistakes(unittest.TestCase):
                 (head + load + 'backend = "sim";\nswitched_off = "confrim";\n', '"confrim"'),
                 (head + load + 'backend = "sim";\nworkload2: {};\n', "FILE:4: unknown setting"),
                 (head + load + 'cluster: { pool = "acid"; };\n', "must be plain, decided or transactional"),
-                (head + load + 'cluster: { pool = "decided"; code = "ldr:3,3"; };\n', "needs a repl or rs code"),
+                (head + load + 'cluster: { pool = "decided"; code = "ldr:3,3"; };\n', "needs a repl, rs or ec code"),
                 (head + load + 'backend = "sim";\ncluster: { spread = true; };\n', 'need backend = "local"'),
                 (head + "groups: { a: { readers = 1; }; b: { keys = 1; }; };\n", "FILE:2: b: there are 0 readers"),
                 (head + load + "groups: { a: { kyes = 1; }; };\n", 'FILE:3: unknown setting "kyes"'),

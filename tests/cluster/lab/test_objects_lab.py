@@ -23,7 +23,7 @@ class Up(unittest.TestCase):
     def test_an_object_pool_is_refused_where_it_cannot_be(self) -> None:
         result = lab("shell", "--objects", "--code", "grid:2x2", "--", "true")
         self.assertEqual(result.returncode, 2)
-        self.assertIn(b"--objects needs a repl or rs code", result.stderr)
+        self.assertIn(b"--objects needs a repl, rs or ec code", result.stderr)
         with harness.Cluster(hosts=3, code="repl:3", name="no-objects", sync="none") as cluster:
             result = lab("up", "--objects", "--dir", cluster.dir)
             self.assertEqual(result.returncode, 2)

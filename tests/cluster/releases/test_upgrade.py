@@ -102,6 +102,39 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
     def test_hosts_with_keys_also_pass_on_the_allow_list_between_releases(self):
         self.upgrade_with_a_map(secure=True)
 
+    def test_ec_needs_new_hosts_and_shuts_old_clients_out_of_its_pool_only(self):
+        recode = "pool", "set", "orders", "--code", "ec:3+2"
+        with self.old_application() as (cluster, application):
+            old, new = (cluster.with_programs(bin_dir) for bin_dir in (self.old, harness.BIN_DIR))
+
+            def assert_refused(host, *words):
+                result = new.reconfig(*words)
+                self.assertEqual(result.returncode, 9, result)
+                self.assertIn(f"{host} runs an older release", result.stderr.decode())
+
+            (outdated,) = cluster.add_hosts("s9")
+            self.restart(cluster, harness.BIN_DIR, "s1", "s2", "s3", "s4")
+            harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, "all hosts serve")
+            assert_refused("s5", *recode)
+            assert_refused("s5", "pool", "create", "new", "--code", "ec:2+1", "--on", "s1,s2,s3")
+            self.restart(cluster, harness.BIN_DIR, "s5")
+            harness.wait_until(lambda: new.reconfig("status").returncode == 0, 60, "all hosts serve")
+            must(new.reconfig(*recode))
+            must(new.reconfig("pool", "create", "new", "--code", "ec:2+1", "--plain", "--shards", 1))
+            must(new.reconfig("pool", "set", "default", "--code", "ec:4+1"))
+            assert_refused("s9", "host", "add", outdated)
+
+            for pool in "orders", "new", "default":
+                for words in ("get", "a"), ("put", "a", "old"), ("ls",):
+                    result = old.areg(*words, "--pool", pool)
+                    self.assertEqual((result.returncode, pool, words), (8, pool, words), result)
+            self.assertNotEqual(old.reconfig("pool", "set", "orders", "--code", "rs:5,3").returncode, 0)
+            self.assertEqual(must(old.areg("get", "--pool", "objects", "step0")).stdout, application.objects["step0"])
+            application.write(harness.BIN_DIR)
+            application.check(harness.BIN_DIR)
+            must(new.reconfig("pool", "set", "orders", "--code", "rs:5,3"))
+            application.check(self.old)
+
     def test_old_directories_with_a_map_and_objects_open_whole(self):
         with self.old_application() as (cluster, application):
             application.write(self.old)

@@ -91,7 +91,7 @@ class Switch(Case):
         cluster = self.enterContext(harness.Cluster(4, "ldr:3,1", "switch-ldr", sync="none"))
         must(cluster.areg("put", "kept", "value"))
         self.assert_fails(cluster.reconfig("pool", "compact", "default"), REFUSED, SWITCH + " --code repl:4")
-        self.assert_fails(cluster.reconfig(*SWITCH.split()[1:]), REFUSED, "needs a repl or rs code")
+        self.assert_fails(cluster.reconfig(*SWITCH.split()[1:]), REFUSED, "needs a repl, rs or ec code")
         must(cluster.reconfig(*SWITCH.split()[1:], "--code", "repl:4"))
         self.assertIn(b"repl:4, transactional", must(cluster.reconfig("status")).stdout)
         self.assertEqual(must(cluster.areg("get", "kept")).stdout, b"value")

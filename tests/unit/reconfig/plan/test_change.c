@@ -448,7 +448,7 @@ static void a_decided_pool_takes_neither_directories_nor_grids(void **state)
 {
     (void)state;
     assert_refused("ldr:3,3", "decided",
-                   "a decided pool needs a repl or rs code, not ldr:3,3: use recode repl:6 in this change");
+                   "a decided pool needs a repl, rs or ec code, not ldr:3,3: use recode repl:6 in this change");
     assert_makes("ldr:3,3", "decided recode repl:6", "repl:6", "s1 s2 s3 s4 s5 s6");
     const struct config decided = apply("repl:9", "decided").wanted;
     assert_int_equal(apply_to(&decided, "recode grid:3x3", NULL).verdict, CHANGE_REFUSED);
