@@ -234,7 +234,7 @@ cat <<EOT
 ${bold}areg${plain} is a store of named values (registers). This demo changes a local cluster while clients use it.
 
   repl:5   5 hosts each store a whole copy of every value; any 2 hosts may fail
-  rs:5,3   an erasure code: 5 hosts each store a fragment, a third of the value's size; any 1 host may fail
+  ec:3+2   an erasure code: 5 hosts each store a fragment, a third of the value's size; any 2 hosts may fail
   s1, c1   s1, s2, ... are hosts; c1, c2, ... are the configurations (hosts and code) after each change
   shard    one of $shard_count parts of the data; with more hosts than the code takes, each host holds only some shards
 
@@ -279,41 +279,41 @@ note "$process_count processes x $clients_per_process clients read and write $ke
 event "steady load"
 measure quiet
 
-event "recode: repl:5 -> rs:5,3"
-change apply recode rs:5,3 -m "a third of the disks"
+event "recode: repl:5 -> ec:3+2"
+change apply recode ec:3+2 -m "a third of the disks"
 measure change
 remark "$applied"
 
 event "steady load"
 measure quiet
 
-event "kill s3 (kill -9)"
-host s3 kill
+event "kill s3 and s5 (kill -9)"
+host s3,s5 kill
 measure event
 
 event "steady load"
 measure quiet
 
-event "replace s3 by a new host, s6"
-change apply replace s3 "$(host s6 add)" -m "s3 is gone"
+event "replace them by new hosts: s6 s7"
+change apply replace s3 "$(host s6 add)" replace s5 "$(host s7 add)" -m "s3 and s5 are gone"
 measure change
 remark "$applied"
 
 event "steady load"
 measure quiet
 
-event "add s7 s8 s9 s10: rs:9,5"
-mapfile -t comes < <(host s7,s8,s9,s10 add)
-change apply recode rs:9,5 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "${comes[3]}" \
-    -m "to survive any two"
+event "add s8 s9 s10 s11: ec:6+3"
+mapfile -t comes < <(host s8,s9,s10,s11 add)
+change apply recode ec:6+3 add "${comes[0]}" add "${comes[1]}" add "${comes[2]}" add "${comes[3]}" \
+    -m "to survive any three"
 measure change
 remark "$applied"
 
 event "steady load"
 measure quiet
 
-event "add s11 s12: the data spreads"
-mapfile -t comes < <(host s11,s12 add)
+event "add s12 s13: the data spreads"
+mapfile -t comes < <(host s12,s13 add)
 change host add "${comes[@]}" -m "more space"
 measure change
 remark "$applied"

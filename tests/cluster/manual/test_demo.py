@@ -14,9 +14,9 @@ class Demo(unittest.TestCase):
         result = self.run_demo("--quick")
         text = result.stdout.decode()
         self.assertEqual(result.returncode, 0, text + result.stderr.decode())
-        for configuration in ("c1 rs:5,3", "c2 rs:5,3 on s1 s2 s6 s4 s5", "c3 rs:9,5"):
+        for configuration in ("c1 ec:3+2", "c2 ec:3+2 on s1 s2 s6 s4 s7", "c3 ec:6+3"):
             self.assertIn(configuration, text)
-        self.assertRegex(text, r"shards on each host: .*s12:1\d ")  # about 16 * 9 / 11
+        self.assertRegex(text, r"shards on each host: .*s13:1\d ")  # about 16 * 9 / 11
         self.assertRegex(text, r"[1-9]\d* operations .*; 0 failed without effect, 0 of unknown outcome")
         self.assertIn("linearizable by versions, and by values alone", text)
 

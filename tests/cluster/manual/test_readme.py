@@ -198,17 +198,21 @@ class Readme(unittest.TestCase):
         up = re.search(r'eval "\$\(areg-lab up -n 5 (--code \S+) (.*)\)"', script)
         (init,) = boxes(README.split("\n## Five minutes\n")[1], "sh")[1].splitlines()
         self.assertEqual(init, f"areg-reconfig init {up[2]} 10.0.0.{{1..5}}")
-        *addresses, sixth = (f"127.0.0.1:{harness.free_port()}" for _ in range(6))
+        addresses = [f"127.0.0.1:{harness.free_port()}" for _ in range(5)]
         variables, servers = self.follow_init(
             init.replace("10.0.0.{1..5}", " ".join([up[1], "--shards 4 --metrics none", *addresses])))
 
-        (self.directory / "s6.conf").write_text(
-            f'id = "s6"; listen = "tcp://{sixth}"; data = "s6"; security = {{ secret = "s6.secret"; }};\n')
-        self.must_run([*variables, "areg-reconfig allow add s6 $(areg-reconfig keygen -q s6) --role host",
-                       "areg-reconfig seeds --export | sed s/^seeds/join/ >>s6.conf"])
-        self.start_server("aregd -c s6.conf")
-        for in_lab, here in ((up[0], "\n".join(variables)), ("areg-lab host s3 kill", f"kill -KILL {servers[2].pid}"),
-                             ("$(areg-lab host s6 add)", f"s6@tcp://{sixth}"), ("areg-lab down", ""),
+        added = []
+        for host in "s6", "s7":
+            address = f"tcp://127.0.0.1:{harness.free_port()}"
+            (self.directory / f"{host}.conf").write_text(
+                f'id = "{host}"; listen = "{address}"; data = "{host}"; security = {{ secret = "{host}.secret"; }};\n')
+            self.must_run([*variables, f"areg-reconfig allow add {host} $(areg-reconfig keygen -q {host}) --role host",
+                           f"areg-reconfig seeds --export | sed s/^seeds/join/ >>{host}.conf"])
+            self.start_server(f"aregd -c {host}.conf")
+            added.append((f"$(areg-lab host {host} add)", f"{host}@{address}"))
+        for in_lab, here in ((up[0], "\n".join(variables)), *added, ("areg-lab down", ""),
+                             ("areg-lab host s3,s5 kill", f"kill -KILL {servers[2].pid} {servers[4].pid}"),
                              ("-o /tmp/notes.md", "-o notes.md")):
             self.assertIn(in_lab, script)
             script = script.replace(in_lab, here)
