@@ -70,6 +70,13 @@ class Cluster:
     def pids(self) -> list[int]:
         return list(map(int, self.script("pids").split()))
 
+    def set_hosts(self, hosts: str, action: str) -> None:
+        """Kill or start some of areg's hosts. From then on, the servers are those that run."""
+        run(*self.lab("host", hosts, action))
+        pids = [host["pid"] for host in json.loads(run(*self.lab("host", "--json")))["hosts"] if host["state"] == "up"]
+        starts = (Path(f"/proc/{pid}/stat").read_text().rpartition(") ")[2].split()[19] for pid in pids)
+        self.data.with_name("servers").write_text("".join(f"{pid} {start}\n" for pid, start in zip(pids, starts)))
+
     def measure(self, op: str, size: int, key_count: int, *flags: object) -> Point:
         line = self.script("measure", "-o", op, "-s", size, "-k", key_count, *flags)
         with open(PEERS_TMP / "compare.jsonl", "a") as results:
@@ -81,7 +88,8 @@ class Cluster:
         """After a start, areg's hosts compare all their keys, and too slowly to be seen by their CPU time."""
         if self.peer != "areg":
             return False
-        return '"is_catching_up": true' in json.dumps(self.ask("areg", "ping"))
+        ping = self.command("areg", "ping", "--json", "--seeds", self.seeds())  # It fails if a host is down.
+        return b'"is_catching_up":true' in subprocess.run(ping, stdout=subprocess.PIPE).stdout
 
     def settle(self) -> None:
         """Wait until the servers have ended the work that follows a start or a load."""
