@@ -416,7 +416,7 @@ static enum areg_error fill_in(struct ask *ask, unsigned member_index, struct re
             request->descriptor = ask->link;
         return AREG_OK;
     }
-    if (voters_has(voters_minus(ask->adopters, ask->replied), member_index)) {
+    if (voters_has(ask->adopters, member_index) && !handoff_choose(ask, member_index).lacks_own) {
         request->kind = MESSAGE_ADOPT;
         request->adopt.entry = ask->value.entry;
         request->adopt.entry.lineage = lineage_slice(&ask->value.lineage);

@@ -3,11 +3,6 @@
 #include "client/dap/list.h"
 #include "core/plant.h"
 
-static size_t fragment_bytes_of(const struct ask *ask, const struct candidate *candidate)
-{
-    return codec_fragment_bytes(candidate->value.entry.value_bytes, ask->config->code.k);
-}
-
 void handoff_forget(struct candidate *candidate)
 {
     candidate->handoffs = (struct handoffs){0};
@@ -27,7 +22,7 @@ static void note_fragment(const struct ask *ask, struct candidate *candidate, un
     const unsigned position = voters_take_first(&asked);
     voters_add(&candidate->spent[position], member_index);
     if (!reply->data.has_fragment || voters_has(candidate->value.present, position) ||
-        reply->payload.bytes != fragment_bytes_of(ask, candidate))
+        reply->payload.bytes != candidate_fragment_bytes(ask, candidate))
         return;
     candidate->value.fragments[position] = slice_ref(reply->payload);
     candidate->checksums[position] = reply->data.handoff_checksum;
@@ -81,7 +76,7 @@ bool handoff_expect(struct ask *ask, const struct candidate *target, unsigned po
     for (struct voters holders = sources_of(target, position); holders.bits;) {
         const unsigned holder = voters_take_first(&holders);
         const struct ask_member *member = &ask->members[holder];
-        if (list_awaits_payload(ask, holder, fragment_bytes_of(ask, target), now_ns)) {
+        if (list_awaits_payload(ask, holder, candidate_fragment_bytes(ask, target), now_ns)) {
             if (member->wanted.handoff.bits == wanted.handoff.bits && tag_equal(member->wanted.tag, wanted.tag))
                 return true;
             is_busy = true;

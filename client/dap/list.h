@@ -4,6 +4,11 @@
 
 #include "client/dap/ask.h"
 
+static inline size_t candidate_fragment_bytes(const struct ask *ask, const struct candidate *candidate)
+{
+    return codec_fragment_bytes(candidate->value.entry.value_bytes, ask->config->code.k);
+}
+
 /** Fill in the usual request of the ask's kind. AREG_ENOMEM only. */
 enum areg_error list_request(struct ask *ask, unsigned member_index, struct request *request) MUST_USE;
 /** PUT_DATA: compute the value's fragment for this position, and its checksum, if they are not there. AREG_ENOMEM. */

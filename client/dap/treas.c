@@ -100,11 +100,6 @@ static enum areg_error treas_request(struct ask *ask, unsigned member_index, str
 
 /* ---------------------------------------------------------------- get-data: replies */
 
-static size_t candidate_fragment_bytes(const struct ask *ask, const struct candidate *candidate)
-{
-    return codec_fragment_bytes(candidate->value.entry.value_bytes, ask->config->code.k);
-}
-
 static void note_fragment(struct ask *ask, struct candidate *candidate, unsigned member_index, struct slice fragment)
 {
     if (voters_has(candidate->value.present, member_index) || voters_has(candidate->damaged, member_index))

@@ -2,6 +2,7 @@
 
 #include "codec/checksum.h"
 #include "codec/codec.h"
+#include "core/check.h"
 #include "core/handoffs.h"
 #include "core/plant.h"
 #include "server/dap/list.h"
@@ -54,12 +55,23 @@ static bool has_room(const struct seat *seat, enum handoff_cause cause, uint64_t
     return store_has_room(seat->txn, bytes) || (cause != HANDOFF_OF_MOVE && store_has_disk_room(seat->txn, bytes));
 }
 
-/* At the hard limit the smallest entry is dropped, as at that of entries. It may be the one that is being put. */
+/* Make a handoff of the smallest tag hollow, but none of the confirmed tag or of `kept`. */
+static void give_up_row(struct stored_register *list, struct tag kept)
+{
+    struct stored_entry *smallest = NULL;
+    for (struct stored_entry *row = list->handoffs; row < list->handoffs + list->handoff_count; row++)
+        if (!tag_equal(row->entry.tag, kept) && !tag_equal(row->entry.tag, list->confirmed) &&
+            (!smallest || tag_compare(row->entry.tag, smallest->entry.tag) < 0))
+            smallest = row;
+    CHECK(smallest);
+    *smallest = list->handoffs[--list->handoff_count];
+}
+
 static void add_rows(struct stored_register *list, struct tag tag, struct voters positions,
-                     const struct put_fragments *fragments, struct answer_effect *effect)
+                     const struct put_fragments *fragments)
 {
     while (list->handoff_count + voters_count(positions) > HANDOFF_COUNT_MAX)
-        list_drop_smallest(list, effect);
+        give_up_row(list, tag);
     while (positions.bits) {
         const unsigned position = voters_take_first(&positions);
         list->handoffs[list->handoff_count++] =
@@ -71,7 +83,7 @@ static void add_rows(struct stored_register *list, struct tag tag, struct voters
 }
 
 enum areg_error handoff_put(const struct seat *seat, const struct request *put, const struct put_fragments *fragments,
-                            struct reply *reply, struct answer_effect *effect)
+                            struct reply *reply, const struct answer_effect *effect)
 {
     const struct put_handoffs *handoffs = &put->put_data.handoffs;
     const struct entry *entry = &put->put_data.entry;
@@ -104,6 +116,6 @@ enum areg_error handoff_put(const struct seat *seat, const struct request *put, 
     if (PLANTED(PLANT_HANDOFF_NOT_STORED) && handoffs->lacks_own)
         return AREG_OK;
     if (fits)
-        add_rows(&list, entry->tag, missing, fragments, effect);
+        add_rows(&list, entry->tag, missing, fragments);
     return store_register_put(seat->txn, seat->slot, put->key, &list);
 }

@@ -18,6 +18,6 @@ bool handoff_cut(const struct seat *seat, const struct request *put, struct put_
  * lacks that fragment, the status may become FULL, or INVALID because the entry is not there.
  */
 enum areg_error handoff_put(const struct seat *seat, const struct request *put, const struct put_fragments *fragments,
-                            struct reply *reply, struct answer_effect *effect) MUST_USE;
+                            struct reply *reply, const struct answer_effect *effect) MUST_USE;
 
 #endif

@@ -8,8 +8,6 @@
 struct tag list_newest(const struct stored_register *held);
 /** The entry with this tag; NULL: there is none. */
 struct stored_entry *list_find(struct stored_register *held, struct tag tag);
-/** Drop the first entry with its handoffs, and raise `trimmed`. */
-void list_drop_smallest(struct stored_register *list, struct answer_effect *effect);
 /**
  * `confirmed`, or zero if the host must ignore it. A restore may have undone the confirmed write on all members, and
  * the entries below it are then the only ones. So a host that may be old believes only tags that it stores.

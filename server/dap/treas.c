@@ -41,7 +41,7 @@ static void note_drop(struct stored_register *list, struct tag tag, struct answe
         effect->forced_count++;
 }
 
-void list_drop_smallest(struct stored_register *list, struct answer_effect *effect)
+static void drop_smallest(struct stored_register *list, struct answer_effect *effect)
 {
     CHECK(list->entry_count > 0);
     note_drop(list, list->entries[0].entry.tag, effect);
@@ -86,9 +86,9 @@ static bool has_too_many(const struct seat *seat, const struct stored_register *
 static void trim(const struct seat *seat, struct stored_register *list, struct answer_effect *effect)
 {
     while (has_too_many(seat, list) && may_drop_smallest(seat, list))
-        list_drop_smallest(list, effect);
+        drop_smallest(list, effect);
     while (list->entry_count > 1 && fragment_bytes_of(list) > ENTRY_FRAGMENT_BYTES_MAX)
-        list_drop_smallest(list, effect);
+        drop_smallest(list, effect);
     check_register(list);
 }
 
@@ -112,7 +112,7 @@ static void insert(struct stored_register *list, unsigned position, const struct
             note_drop(list, added->entry.tag, effect);
             return;
         }
-        list_drop_smallest(list, effect);
+        drop_smallest(list, effect);
         position--;
     }
     memmove(&list->entries[position + 1], &list->entries[position],
@@ -161,7 +161,7 @@ enum areg_error list_put_data(const struct seat *seat, struct slice key, const s
         list.entry_count--;
     /* A full host has no room for the grace time. */
     while (room != STORE_ROOM_FREE && list.entry_count > 1 && smallest_is_superseded(&list))
-        list_drop_smallest(&list, effect);
+        drop_smallest(&list, effect);
     trim(seat, &list, effect);
     /*
      * An old tag that arrived late may have been trimmed at once. Otherwise report it to the sweep, which already
@@ -190,7 +190,7 @@ enum areg_error list_sweep(const struct seat *seat, struct slice key, struct tag
     list.confirmed = tag_max(list.confirmed, confirmed);
     /* The register's `confirmed` may have been lost in a crash since the sweep was planned: use that of the seat. */
     while (may_drop_smallest(seat, &list) && tag_compare(list.entries[0].entry.tag, tag) < 0)
-        list_drop_smallest(&list, effect);
+        drop_smallest(&list, effect);
     trim(seat, &list, effect);
     return is_news || effect->trim_count > 0 ? store_register_put(seat->txn, seat->slot, key, &list) : AREG_OK;
 }

@@ -203,6 +203,8 @@ bool upkeep_holds_claim(struct replica *replica, const struct seat *seat, uint64
 /** Queue a confirmed tag of this register, so that older entries are dropped after the grace time. */
 void upkeep_plan_sweep(struct replica *replica, const struct membership *membership, struct slice key,
                        struct tag confirmed, uint64_t now_ns);
+/** A member seems to have missed a write: have the configuration surveyed soon. */
+void upkeep_report_missed(struct replica *replica, struct membership *membership, uint64_t now_ns);
 void upkeep_count_trims(struct replica *replica, const struct answer_effect *effect);
 
 #endif

@@ -300,7 +300,7 @@ static bool refuse_if_unknown(struct slice lineage, struct reply *reply)
     return reply->status == REPLY_UNSUPPORTED;
 }
 
-static enum areg_error put_data(struct replica *replica, const struct membership *membership, struct store_txn *txn,
+static enum areg_error put_data(struct replica *replica, struct membership *membership, struct store_txn *txn,
                                 uint64_t now_ns, const struct request *request, struct reply *reply)
 {
     struct seat seat = upkeep_seat(replica, membership, txn, request->key, now_ns);
@@ -334,6 +334,8 @@ static enum areg_error put_data(struct replica *replica, const struct membership
     replica->counters->uncommitted.full += reply->status == REPLY_FULL;
     if (error != AREG_OK || reply->status != REPLY_OK)
         return error;
+    if (!has_own) /* That member was only late, so no return will start the survey that frees its handoff. */
+        upkeep_report_missed(replica, membership, now_ns);
     claims_note_stored(replica, &seat, request->key);
     replica->counters->uncommitted.puts++;
     replica->counters->uncommitted.put_bytes += request->payload.bytes;
@@ -412,7 +414,7 @@ static enum areg_error answer_write(struct replica *replica, struct store_txn *t
     if (request->kind == MESSAGE_JOIN || request->kind == MESSAGE_FINALIZE || request->kind == MESSAGE_WRITE_HISTORY ||
         request->kind == MESSAGE_RELEASE)
         return configurations_answer_host(replica, txn, request, reply);
-    const struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
+    struct membership *membership = memberships_find(&replica->memberships, request->shard, request->config);
     if (!membership || !may_answer(membership, request->kind))
         return answer_unknown(membership, txn, request, reply);
     const struct seat seat = seat_of(membership, txn);

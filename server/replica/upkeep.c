@@ -96,7 +96,7 @@ void upkeep_count_trims(struct replica *replica, const struct answer_effect *eff
 /* ---------------------------------------------------------------- sweeping */
 
 /* One report starts a survey of all registers, so further ones can wait. */
-static void report_missed(struct replica *replica, struct membership *membership, uint64_t now_ns)
+void upkeep_report_missed(struct replica *replica, struct membership *membership, uint64_t now_ns)
 {
     if (membership->missed_ns != 0 && now_ns < membership->missed_ns + MISSED_REPEAT_NS)
         return;
@@ -122,7 +122,7 @@ static enum areg_error sweep_due(struct replica *replica, struct store_txn *txn,
         if (error == AREG_OK)
             upkeep_count_trims(replica, &effect);
         if (effect.is_missed)
-            report_missed(replica, membership, now_ns);
+            upkeep_report_missed(replica, membership, now_ns);
     }
     return AREG_OK;
 }

@@ -57,6 +57,7 @@ struct ward {
     uint64_t rest_ns;   /* what the running or the last survey costs, with its failed repairs */
     uint64_t key_count; /* of the last survey */
     unsigned listing_failure_count;
+    uint64_t handoff_pause_ns;          /* doubles while handoffs remain, because their members may stay away */
     uint64_t repair_counts[LACK_COUNT]; /* under way */
     struct lacks left;                  /* by the last survey, and by repairs since */
     struct lacks failed;                /* so far in the running survey */
@@ -240,6 +241,7 @@ static bool needs_surveys(const struct ward *ward)
 
 static void survey_soon(struct mender *mender, struct ward *ward, uint64_t at_ns)
 {
+    ward->handoff_pause_ns = 0;
     set_due(mender, ward, u64_min(ward->due_ns, u64_max(at_ns, ward->rested_ns)));
     mender->task.wake_ns = 0;
 }
@@ -317,6 +319,9 @@ static void end_survey(struct mender *mender, struct ward *ward, uint64_t now_ns
     }
     /* The other members of a configuration that was never decided may be gone for good. */
     ward->is_unchecked &= !is_whole && ward->listing_failure_count < UNCHECKED_FAILURE_COUNT;
+    ward->handoff_pause_ns = u64_min(u64_max(2 * ward->handoff_pause_ns, AGAIN_NS), pause_ns);
+    if (ward->survey.awaits_members)
+        pause_ns = ward->handoff_pause_ns;
     if (!is_whole || total_of(ward->left.counts) > 0 || ward->survey.awaits_repairs)
         pause_ns = AGAIN_NS;
     ward->listing_failure_count = is_whole ? 0 : ward->listing_failure_count + 1;

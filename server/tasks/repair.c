@@ -167,6 +167,12 @@ static void unmark_other(struct repair *repair, const struct stored_register *he
     go_on(repair, REPAIR_STORE);
 }
 
+static void tidy_up(struct repair *repair, const struct stored_register *held)
+{
+    hand_back(repair, held);
+    unmark_other(repair, held);
+}
+
 static bool has_room(const struct repair *repair, struct store_txn *txn, const struct stored_register *held)
 {
     const struct entry *entry = &repair->mend.entry;
@@ -180,9 +186,7 @@ static void choose_step(struct repair *repair, struct store_txn *txn, const stru
     const bool must_complete =
         is_missing && repair->post->is_decided && !repair->mend.is_complete && !PLANTED(PLANT_HAND_BACK_INCOMPLETE);
     if (repair->lack == LACK_NOTHING)
-        hand_back(repair, held);
-    if (repair->lack == LACK_NOTHING)
-        unmark_other(repair, held);
+        tidy_up(repair, held);
     else if ((is_missing && !has_room(repair, txn, held)) || (must_complete && repair->has_completed))
         end(repair, LACK_MISSING);
     else if (must_complete)

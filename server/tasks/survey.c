@@ -158,6 +158,8 @@ static bool may_hand_back(struct survey *survey, const struct post *post, const 
         may |= order > 0 && voters_count(ahead) == post->code.n;
         survey->awaits_repairs |=
             order == 0 && voters_common(stored->handoffs, voters_minus(survey->heard, ahead)).bits;
+        survey->awaits_members |=
+            order >= 0 && voters_minus(stored->handoffs, voters_common(survey->heard, ahead)).bits;
     }
     return may;
 }

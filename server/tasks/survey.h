@@ -44,6 +44,7 @@ struct survey {
     struct slice first_after; /* the same, of the first page in which the count has found something */
     bool has_found;
     bool awaits_repairs; /* a member is up, and still needs a handoff of this host */
+    bool awaits_members; /* this host has a handoff that may be needed, such as for a member that has not answered */
     bool has_more;
     struct slice page_end;
     struct voters heard; /* the members that have sent a page */

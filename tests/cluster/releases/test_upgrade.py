@@ -128,7 +128,9 @@ class Upgrade(upgrades.Upgrades, unittest.TestCase):
                 for words in ("get", "a"), ("put", "a", "old"), ("ls",):
                     result = old.areg(*words, "--pool", pool)
                     self.assertEqual((result.returncode, pool, words), (8, pool, words), result)
+            pools = must(new.reconfig("pool", "list")).stdout
             self.assertNotEqual(old.reconfig("pool", "set", "orders", "--code", "rs:5,3").returncode, 0)
+            self.assertEqual(must(new.reconfig("pool", "list")).stdout.count(b" ec:"), pools.count(b" ec:"))
             self.assertEqual(must(old.areg("get", "--pool", "objects", "step0")).stdout, application.objects["step0"])
             application.write(harness.BIN_DIR)
             application.check(harness.BIN_DIR)

@@ -44,9 +44,8 @@ static void for_hosts(struct calm *calm, struct voters hosts, void (*act)(struct
 }
 
 /* A client takes a host for absent a second after it has first missed it. */
-static void crash_for_long(struct calm *calm, uint32_t host_index)
+static void miss_hosts(struct calm *calm)
 {
-    calm_crash_host(calm, host_index);
     assert_int_equal(get(calm, 0), AREG_OK);
     calm_idle(calm, 2 * SECOND);
 }
@@ -107,14 +106,47 @@ static void each_member_that_is_down_costs_m_fragments_until_it_has_caught_up(vo
         }
 }
 
+static void the_handoffs_for_a_late_member_are_freed_within_seconds(void **state)
+{
+    (void)state;
+    struct calm calm;
+    begin(&calm, "ec:3+2", SIM_POOL_DECIDED);
+    calm_hold(&calm, MESSAGE_PUT_DATA, 1 << 4);
+    for (uint32_t i = 0; i < KEY_COUNT; i++)
+        assert_int_equal(put(&calm, i), AREG_OK);
+    assert_int_equal(fragment_count_of(&calm), 4 + 3);
+    calm_release(&calm);
+    calm_idle(&calm, 12 * SECOND);
+    assert_int_equal(fragment_count_of(&calm), 5);
+    calm_fini(&calm);
+}
+
+static void the_handoffs_of_abandoned_writes_do_not_push_out_the_confirmed_value(void **state)
+{
+    (void)state;
+    struct calm calm;
+    calm_init(&calm, &(struct calm_options){.code = "ec:5+4"});
+    assert_int_equal(put(&calm, 0), AREG_OK);
+    for_hosts(&calm, (struct voters){0xf << 5}, calm_crash_host);
+    for (unsigned i = 0; i < HANDOFF_COUNT_MAX / 4 + 4; i++) {
+        miss_hosts(&calm);
+        calm_abandon_put(&calm, 0, 0, VALUE_BYTES, 1);
+    }
+    assert_int_equal(get(&calm, 0), AREG_OK);
+    assert_int_equal(put(&calm, 0), AREG_OK);
+    calm_fini(&calm);
+}
+
 static void operations_take_no_further_round_while_members_are_known_to_be_down(void **state)
 {
     (void)state;
     struct calm calm;
     begin(&calm, "ec:3+2", SIM_POOL_PLAIN);
     for (uint32_t down_count = 0; down_count <= 2; down_count++) {
-        if (down_count > 0)
-            crash_for_long(&calm, down_count);
+        if (down_count > 0) {
+            calm_crash_host(&calm, down_count);
+            miss_hosts(&calm);
+        }
         assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, 0, VALUE_BYTES)->rounds, 2);
         calm_idle(&calm, SECOND);
         assert_int_equal(calm_do(&calm, 1, CLIENT_GET, 0, 0)->rounds, 1);
@@ -236,7 +268,8 @@ static bool abandon_a_write_on_a_full_host(struct calm *calm)
     calm_init(calm, &(struct calm_options){.code = "ec:2+1", .key_count = SIM_KEY_MAX, .quota_bytes = 32 << 10});
     for (uint32_t i = 0; put(calm, i) == AREG_OK;)
         assert_in_range(++i, 1, SIM_KEY_MAX - 1);
-    crash_for_long(calm, 2);
+    calm_crash_host(calm, 2);
+    miss_hosts(calm);
     calm_abandon_put(calm, 0, 0, VALUE_BYTES, 1);
     calm_start_host(calm, 2);
     calm_crash_host(calm, 1);
@@ -287,6 +320,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_write_during_any_outage_survives_any_other_that_follows_at_once),
         cmocka_unit_test(each_member_that_is_down_costs_m_fragments_until_it_has_caught_up),
+        cmocka_unit_test(the_handoffs_for_a_late_member_are_freed_within_seconds),
+        cmocka_unit_test(the_handoffs_of_abandoned_writes_do_not_push_out_the_confirmed_value),
         cmocka_unit_test(operations_take_no_further_round_while_members_are_known_to_be_down),
         cmocka_unit_test(a_reader_that_keeps_meeting_new_values_takes_one_round),
         cmocka_unit_test(a_change_between_rs_and_ec_sends_no_fragment),
