@@ -332,6 +332,7 @@ static void step(struct task *task, struct client *client, uint64_t now_ns)
                                             .wanted = &wanted,
                                             .expected = shard->id,
                                             .map_serial = map->serial,
+                                            .sets_pace = map->serial > 0, /* A former rebalancer may have paused it. */
                                             .bytes_per_s = map->bytes_per_s}};
     client_adopt_config(client, now_ns, shard->entry->descriptor);
     if (client_submit(client, now_ns, &op, &shard->run_id) == AREG_OK) {
