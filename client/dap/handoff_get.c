@@ -1,3 +1,4 @@
+/* Fetches handoffs in a get-data, in place of the fragments of members that lack them. */
 #include "client/dap/handoff.h"
 
 #include "client/dap/list.h"

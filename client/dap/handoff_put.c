@@ -1,10 +1,9 @@
+/* Chooses and sends the handoffs of a put-data, until every position is covered. */
 #include "client/dap/handoff.h"
 
 #include "client/dap/list.h"
 #include "core/minmax.h"
 #include "core/plant.h"
-
-#include <string.h>
 
 /* After its quorum, a put-data waits for the other members so many times as long as the quorum has taken. */
 enum { LATE_FACTOR = 4 };
@@ -124,8 +123,9 @@ enum areg_error handoff_attach(struct ask *ask, struct request *request)
     struct buffer *room = buffer_create(count * bytes);
     if (!room)
         return AREG_ENOMEM;
+    struct bytes_writer writer = bytes_writer_on(buffer_at(room), count * bytes);
     for (unsigned i = 0; i < count; i++)
-        memcpy(buffer_at(room) + i * bytes, parts[i].at, bytes);
+        bytes_put_raw(&writer, parts[i].at, parts[i].bytes);
     slice_unref(&ask->joined);
     request->payload = ask->joined = slice_of(room, 0, count * bytes);
     return AREG_OK;
@@ -183,7 +183,8 @@ static void send_owed(struct ask *ask, struct voters members, struct voters unco
 bool handoff_complete(struct ask *ask, uint64_t now_ns)
 {
     const struct voters uncovered = code_hands_off(ask->config->code) ? find_uncovered(ask) : (struct voters){0};
-    if (uncovered.bits == 0 || (ask->is_move ? PLANTED(PLANT_TRANSFER_WITHOUT_COVER) : PLANTED(PLANT_NO_HANDOFFS)))
+    if (uncovered.bits == 0 || (PLANTED(PLANT_TRANSFER_WITHOUT_COVER) && ask->is_move) ||
+        (PLANTED(PLANT_NO_HANDOFFS) && !ask->is_move))
         return true;
     if (ask->quorum_ns == 0)
         ask->quorum_ns = now_ns;

@@ -174,7 +174,7 @@ static void a_change_between_rs_and_ec_sends_no_fragment(void **state)
     struct calm calm;
     calm_init(&calm, &(struct calm_options){.code = "rs:5,3", .key_count = KEY_COUNT, .reconfigurer_count = 1});
     for (uint32_t i = 0; i < KEY_COUNT; i++)
-        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, i, 100 * VALUE_BYTES)->error, AREG_OK);
+        assert_int_equal(calm_do(&calm, 0, CLIENT_PUT, i, (size_t)100 * VALUE_BYTES)->error, AREG_OK);
     calm_idle(&calm, SECOND);
     const struct code codes[] = {code_handing_off(5, 3), code_plain(5, 3)};
     const uint64_t sent_bytes = calm.report.payload_bytes_sent;
