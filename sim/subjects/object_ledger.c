@@ -190,11 +190,16 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
     target = target ? target : add_register(ledger, request);
     if (tag_compare(sent.version, target->version) <= 0)
         return;
+    const struct summary summary = summary_decode(lineage_attributes(entry->lineage).summary);
+    sent.id = summary.is_visible ? summary.id : (struct areg_id){0};
+    /* A forced rescue gives a new version to the value of an abandoned commit. */
+    const bool may_be_rescued = summary.is_visible && client_index >= sim->options.client_count &&
+                                config_is_of_rescue(&sim->configs[sent.number]->config);
     for (uint32_t i = target->ballot_count; i-- > 0;) {
         const struct object_ballot *ballot = &target->ballots[i];
         if (ballot->number == sent.number && tag_equal(ballot->tag, sent.tag))
             return;
-        if (tag_equal(ballot->version, sent.version)) {
+        if (tag_equal(ballot->version, sent.version) || (may_be_rescued && object_id_equal(ballot->id, sent.id))) {
             sent.change = ballot->change;
             sent.sent_ns = ballot->sent_ns;
         }

@@ -46,6 +46,7 @@ struct object_change {
 
 /** A tag under which a version was sent to a configuration. */
 struct object_ballot {
+    struct areg_id id; /* of the object that it makes visible; zero: none */
     uint32_t number;
     struct tag tag;
     struct tag version;
