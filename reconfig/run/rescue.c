@@ -537,6 +537,12 @@ static enum exit_code report(struct rescuer *rescuer)
     }
     if (rescuer->checks.hopeless_count > 0)
         return EXIT_CODE_UNAVAILABLE;
+    if (rescuer->map.late_pool[0])
+        return admin_fail_with(
+            admin, EXIT_CODE_CONFLICT,
+            "another command has created pool %s meanwhile, which the rescue has left out; for the next step, "
+            "run: areg-reconfig status",
+            rescuer->map.late_pool);
     if (!was_interrupted && !has_changed)
         admin_show(admin, "nothing is left to rescue");
     return was_interrupted ? EXIT_CODE_UNKNOWN_OUTCOME : EXIT_CODE_OK;

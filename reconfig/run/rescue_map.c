@@ -257,11 +257,22 @@ static bool must_show_completion(const struct cluster_view *view, const struct m
     return false;
 }
 
+/* A rescue leaves out the pools that are being created. */
+static void find_late_pool(struct rescue_map *rescue, const struct map *map)
+{
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++) {
+        const struct map_pool *seen = map_pool_of_shard(rescue->draft, pool->pool.shard_first);
+        if (pool->state == POOL_READY && !(seen && seen->state == POOL_READY))
+            memcpy(rescue->late_pool, pool->pool.name, sizeof rescue->late_pool);
+    }
+}
+
 static enum areg_error edit_again(const struct map *base, struct map **edited, void *arg)
 {
     struct rescue_map *rescue = arg;
     struct map_edit edit;
     const bool is_possible = make_edit(rescue, base, &edit);
+    find_late_pool(rescue, base);
     if (!is_possible)
         rescue->code = refuse_edit(rescue, &edit, "another admin has changed the map during the rescue");
     else if (map_edit_has_effect(&edit) || must_show_completion(rescue->view, base))

@@ -23,6 +23,7 @@ struct rescue_map {
     uint64_t serial;     /* the largest that any host has seen */
     struct map *redraft; /* one reference: the same edit of a later map, with its number; NULL: there is none */
     enum exit_code code; /* of the write */
+    char late_pool[POOL_NAME_BYTES_MAX + 1]; /* it became ready during the rescue; "": none */
     struct host_asked successors[CHANGE_HOST_COUNT_MAX];
 };
 

@@ -102,8 +102,8 @@ const struct command command_rescue = {
         "repeat the command with --on-lost. Without names, --on-lost ends any change that waits for lost registers.\n"
         "With a map, --force --on-lost delete also empties each shard that has no surviving member.\n\n"
         "Exit code: 0 finalized, 3 a host is not a member, 4 a member is neither up nor named, or a shard has no\n"
-        "survivor, 6 interrupted or left pending, 7 no admin's key, 9 refused as unsafe, 12 some registers are\n"
-        "lost, 10 to 12 a host has found no room.",
+        "survivor, 5 a new pool was left out, 6 interrupted or left pending, 7 no admin's key, 9 refused as unsafe,\n"
+        "12 some registers are lost, 10 to 12 a host has found no room.",
     .examples = "  areg-reconfig rescue s3=s6@tcp://10.0.0.6:7600 s4=s7@tcp://10.0.0.7:7600\n"
                 "  areg-reconfig rescue s3=s3 s4=s4 --on-lost older\n"
                 "  areg-reconfig rescue s3 s4 --code repl:3\n",
