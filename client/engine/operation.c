@@ -3,6 +3,7 @@
  */
 #include "client/engine/engine.h"
 
+#include "client/dap/excuse.h"
 #include "client/engine/listing.h"
 #include "core/ablation.h"
 #include "core/check.h"
@@ -379,6 +380,9 @@ void operation_note_lost(struct operation *operation)
     CHECK(operation->ask.error == AREG_ECORRUPT);
     describe_damaged(operation); /* in case no other configuration has the value */
     operation->lost_floor = tag_max(operation->lost_floor, operation->ask.floor);
+    /* Any tag may have completed unseen, and a plain successor also takes late writes. Only a leap is surely newer. */
+    if (operation->ask.config->kind == POOL_PLAIN && !excuse_meets_all_writes(&operation->ask))
+        operation->lost_floor = tag_max(operation->lost_floor, (struct tag){BLIND_LEAP_Z, 0});
 }
 
 void operation_note_growth(struct operation *operation)
