@@ -235,12 +235,12 @@ class Advice(AdminTest):
         first, second = (harness.must(harness.run([*map(str, words), "--slo-p99", "10"])) for _ in range(2))
         self.assertEqual(first.stdout, second.stdout)
         advice = document(first)
-        self.assertEqual((advice["present"], advice["best"], advice["nearest"]), (None, "rs:7,5", None))
+        self.assertEqual((advice["present"], advice["best"], advice["nearest"]), (None, "ec:6+1", None))
         self.assertEqual({code["moved_bytes"] for code in advice["codes"]}, {None})
         small = [*arguments, "--hosts", 7, "--value", 100, *self.LOAD, *self.MACHINES]
-        self.assertIn(b"just this size, rs:4,2 takes 22 % less", harness.must(harness.run([*map(str, small)])).stdout)
+        self.assertIn(b"just this size, ec:2+1 takes 39 % less", harness.must(harness.run([*map(str, small)])).stdout)
         safer = document(harness.must(harness.run([*map(str, words), "--tolerate", "2"])))
-        self.assertEqual(safer["best"], "rs:7,3")
+        self.assertEqual(safer["best"], "ec:5+2")
         self.assertEqual({code["tolerance"] for code in safer["codes"]}, {2, 3})
         result = harness.run([*map(str, words), "--slo-p99", "900us"])
         self.assertEqual((result.returncode, document(result)["best"]), (9, None))
@@ -258,7 +258,7 @@ class Advice(AdminTest):
         self.cluster(hosts=5, code="repl:5")
         self.put_values(10)
         advice = document(self.admin("advise", "--json", *self.LOAD, *self.MACHINES))
-        self.assertEqual((advice["present"], advice["best"], advice["hosts"]), ("repl:5", "rs:5,3", 5))
+        self.assertEqual((advice["present"], advice["best"], advice["hosts"]), ("repl:5", "ec:4+1", 5))
         registers = advice["workload"]["registers"]  # as the host with the fewest counts them
         self.assertIn(registers, range(5, 11))
         self.assertEqual(advice["workload"]["value_bytes"], len(VALUE))
@@ -266,10 +266,10 @@ class Advice(AdminTest):
         self.assertEqual((moved["repl:5"], moved["repl:3"]), (0, 0))
         self.assertAlmostEqual(moved["rs:5,3"], registers * len(VALUE) * 4 / 3, delta=2)
         text = self.admin("advise", *self.LOAD, *self.MACHINES, "--hosts", 7).stdout
-        self.assertIn(b"recode rs:7,5 and add 2 hosts in one change", text)
+        self.assertIn(b"recode ec:6+1 and add 2 hosts in one change", text)
         self.assertEqual(self.admin("advise", "nowhere", *self.LOAD, exit_code=3).stdout, b"")
-        self.admin("apply", "recode", "rs:5,3")
-        self.assertIn(b"rs:5,3, the current code, is the cheapest", self.admin("advise", *self.LOAD).stdout)
+        self.admin("apply", "recode", "ec:4+1")
+        self.assertIn(b"ec:4+1, the current code, is the cheapest", self.admin("advise", *self.LOAD).stdout)
 
     def test_it_measures_the_load_that_hosts_count(self):
         cluster = self.cluster(hosts=3, code="repl:3")
