@@ -37,9 +37,22 @@ struct loss {
     bool is_harmless;
 };
 
-static bool check_untracked(struct slice key, const struct stored_register *lost, void *arg)
+/* Whether the host has an intact fragment of this tag, or of a later one. */
+static bool has_intact(struct sim *sim, uint32_t host_index, uint32_t number, struct slice key, struct tag tag)
 {
     static struct stored_register found;
+    if (!host_record(sim, host_index, number, key, &found) || found.entry_count == 0)
+        return false;
+    struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_READ);
+    CHECK(store_register_get(txn, shadow_of(sim, host_index, number)->slot, key, &found) == AREG_OK);
+    const struct stored_entry *newest = &found.entries[found.entry_count - 1];
+    const bool is_held = tag_compare(newest->entry.tag, tag) >= 0 && store_fragment_verify(txn, newest) == AREG_OK;
+    store_abort(txn);
+    return is_held;
+}
+
+static bool check_untracked(struct slice key, const struct stored_register *lost, void *arg)
+{
     struct loss *loss = arg;
     const struct sim_config *config = loss->sim->configs[loss->number];
     if (!lost || lost->entry_count == 0 || host_key_index(loss->sim, key) != UINT32_MAX)
@@ -47,9 +60,8 @@ static bool check_untracked(struct slice key, const struct stored_register *lost
     const struct tag newest = lost->entries[lost->entry_count - 1].entry.tag;
     unsigned holder_count = 0;
     for (unsigned i = 0; i < config->config.member_count; i++)
-        if (voters_has(loss->survivors, i) && host_record(loss->sim, config->hosts[i], loss->number, key, &found) &&
-            found.entry_count > 0)
-            holder_count += tag_compare(found.entries[found.entry_count - 1].entry.tag, newest) >= 0;
+        holder_count +=
+            voters_has(loss->survivors, i) && has_intact(loss->sim, config->hosts[i], loss->number, key, newest);
     loss->is_harmless = holder_count >= config->config.code.k;
     return loss->is_harmless;
 }

@@ -151,6 +151,7 @@ static void take_effect(struct sim *sim, struct object_register *target, const s
     sim->report->objects.deleted_keys += !is_name && !is_visible && target->is_visible;
     target->turned_at = is_visible == target->is_visible ? target->turned_at : sim->objects->clock;
     target->version = ballot->version;
+    target->number = ballot->number;
     target->has_items = summary.has_items;
     target->is_visible = is_visible;
     if (is_name)
@@ -172,6 +173,15 @@ static struct object_register *add_register(struct object_ledger *ledger, const 
     return added;
 }
 
+/* A forced rescue may give a smaller version than one that it has replaced. */
+static bool is_news(const struct sim *sim, const struct object_register *target, const struct object_ballot *ballot)
+{
+    const struct config *config = &sim->configs[ballot->number]->config;
+    const int order = tag_compare(ballot->version, target->version);
+    return order > 0 || (order < 0 && sim->losses.lapse == LAPSE_ALL && config_is_of_rescue(config) &&
+                         ballot->number > target->number);
+}
+
 /* The first process that sends a version is its writer. */
 void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *request)
 {
@@ -188,7 +198,7 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
         return;
     struct object_register *target = find(ledger, request->key);
     target = target ? target : add_register(ledger, request);
-    if (tag_compare(sent.version, target->version) <= 0)
+    if (!is_news(sim, target, &sent))
         return;
     const struct summary summary = summary_decode(lineage_attributes(entry->lineage).summary);
     sent.id = summary.is_visible ? summary.id : (struct areg_id){0};
@@ -219,7 +229,7 @@ void ledger_stored(struct sim *sim, uint32_t host_index, uint32_t number, struct
         const struct code code = sim->configs[number]->config.code;
         acceptances_add(&ballot->stored_by, (unsigned)sequence_member(sim->configs[number], host_index),
                         accepted_tag_of(entry, handoffs).handoffs);
-        if (acceptances_complete(&ballot->stored_by, code) && tag_compare(ballot->version, target->version) > 0)
+        if (acceptances_complete(&ballot->stored_by, code) && is_news(sim, target, ballot))
             take_effect(sim, target, ballot, entry);
         return;
     }

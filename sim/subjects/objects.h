@@ -60,6 +60,7 @@ struct object_register {
     uint32_t shard;
     uint32_t next;      /* in its bucket: an index plus 1, or 0 */
     struct tag version; /* the last one that has taken effect */
+    uint32_t number;    /* of the configuration in which it has */
     bool has_items;
     bool is_visible;
     uint64_t turned_at; /* when `is_visible` last changed */
