@@ -62,6 +62,13 @@ static struct remedy start_leavers(const struct cluster_view *view)
     return leavers;
 }
 
+/* Such a host would bring the configuration back, also after --accept-data. */
+static bool serves(const struct host_asked *host, const struct config *config)
+{
+    const int position = config_member_index(config, &host->id);
+    return position >= 0 && member_state(config, (unsigned)position, host) == MEMBER_UP;
+}
+
 /* Before a step gives up values, use the data that hosts have and do not serve. */
 static struct remedy remedy_with_all_data(const struct cluster_view *view, const struct shard *shard,
                                           const struct shard_facts *facts, enum standing if_down)
@@ -80,7 +87,7 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
         return older;
     struct remedy revive = {.step = REMEDY_ACCEPT_DATA};
     for (const struct host_asked *host = view->hosts; gives_up_all && host < view->hosts + view->host_count; host++)
-        if (host_keeps_data(host, &shard->current) &&
+        if (host_keeps_data(host, &shard->current) && !serves(host, &shard->current) &&
             !(shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0))
             add_to_accept(&revive, host);
     return revive.host_count > 0 ? revive : remedy;
