@@ -49,7 +49,8 @@ static enum areg_error settle_options(const struct up_flags *up, struct local_op
         return why_fail(why, AREG_EINVAL, "with --pools, --shards can be at most %d", SHARD_COUNT_MAX - 1);
     if (up->code) {
         if (code_parse(up->code, &options->code) != AREG_OK)
-            return why_fail(why, AREG_EINVAL, "--code must be " CODE_FORMS ", for up to %d hosts, not \"%s\"",
+            return why_fail(why, AREG_EINVAL,
+                            "--code must be " CODE_FORMS " (with ec, K > M > 0), for up to %d hosts, not \"%s\"",
                             MEMBER_COUNT_MAX, up->code);
         if ((options->kind >= POOL_DECIDED || options->has_objects) && !code_can_decide(options->code))
             return why_fail(why, AREG_EINVAL, "--%s needs a repl, rs or ec code, not %s",

@@ -99,7 +99,8 @@ static enum areg_error read_recode(struct reading *reading)
     if (reading->change->has_code)
         return bad(reading, "recode %s: recode can be given only once", word);
     if (code_parse(word, &reading->change->code) != AREG_OK)
-        return bad(reading, "recode takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX, word);
+        return bad(reading, "recode takes " CODE_FORMS " (with ec, K > M > 0), for up to %d hosts, not \"%s\"",
+                   MEMBER_COUNT_MAX, word);
     reading->change->has_code = true;
     return AREG_OK;
 }

@@ -35,7 +35,8 @@ static enum areg_error parse_code(const char *text, struct change *change, char 
         snprintf(why, CHANGE_WHY_BYTES,
                  "--code needs the names of lost hosts; otherwise use: areg-reconfig apply recode CODE");
     else if (code_parse(text, &change->code) != AREG_OK)
-        snprintf(why, CHANGE_WHY_BYTES, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
+        snprintf(why, CHANGE_WHY_BYTES,
+                 "--code takes " CODE_FORMS " (with ec, K > M > 0), for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
                  text);
     else
         return AREG_OK;

@@ -125,8 +125,8 @@ static enum areg_error load_pool(const config_setting_t *group, struct cluster *
         return AREG_EINVAL;
     pool->kind = is_transactional ? POOL_TRANSACTIONAL : is_decided ? POOL_DECIDED : POOL_PLAIN;
     if (code_parse(code, &pool->code) != AREG_OK)
-        return conf_blame(group, why, "a code is " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
-                          code);
+        return conf_blame(group, why, "a code is " CODE_FORMS " (with ec, K > M > 0), for up to %d hosts, not \"%s\"",
+                          MEMBER_COUNT_MAX, code);
     pool->delta = (uint16_t)delta;
     pool->shard_count = (uint16_t)shards;
     if (load_members(group, cluster, pool, why) != AREG_OK)

@@ -50,8 +50,8 @@ static enum exit_code read_pool(struct pool_command *command)
                                               : POOL_TRANSACTIONAL;
     command->pool.shard_count = flags->shard_count == NOT_GIVEN ? SHARD_COUNT_DEFAULT : (uint16_t)flags->shard_count;
     if (flags->code && code_parse(flags->code, &command->pool.code) != AREG_OK)
-        return call_fail_usage(call, "--code takes " CODE_FORMS ", for up to %d hosts, not \"%s\"", MEMBER_COUNT_MAX,
-                               flags->code);
+        return call_fail_usage(call, "--code takes " CODE_FORMS " (with ec, K > M > 0), for up to %d hosts, not \"%s\"",
+                               MEMBER_COUNT_MAX, flags->code);
     if (flags->on && !read_hosts(flags->on, command))
         return call_fail_usage(call, "--on takes hosts like s1,s2,s3, or all, not \"%s\"", flags->on);
     if (creates && !flags->code)

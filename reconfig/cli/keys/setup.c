@@ -134,7 +134,8 @@ static enum areg_error choose_code(const char *text, unsigned host_count, struct
     *code = default_code(host_count);
     code_print(*code, fitting);
     if (text && code_parse(text, code) != AREG_OK)
-        return why_fail(why, AREG_EINVAL, "a code is " CODE_FORMS ", like %s, not \"%.40s\"", fitting, text);
+        return why_fail(why, AREG_EINVAL, "a code is " CODE_FORMS " (with ec, K > M > 0), like %s, not \"%.40s\"",
+                        fitting, text);
     if (code->n > host_count)
         return why_fail(why, AREG_EINVAL, "%s takes %u host%s, not %u: change the list of hosts, or use %s", text,
                         code->n, code->n == 1 ? "" : "s", host_count, fitting);

@@ -153,7 +153,7 @@ static void a_wrong_word_is_named_and_the_right_one_suggested(void **state)
         {"remove ../s2", "remove takes the id of a member, not \"../s2\""},
         {"replace s2", "replace OLD NEW needs a new host, like s6@tcp://HOST:PORT"},
         {"recode", "recode needs a code: " CODE_FORMS},
-        {"recode rs:3,5", "recode takes " CODE_FORMS ", for up to 32 hosts, not \"rs:3,5\""},
+        {"recode rs:3,5", "recode takes " CODE_FORMS " (with ec, K > M > 0), for up to 32 hosts, not \"rs:3,5\""},
         {"recode repl:3 recode repl:5", "recode repl:5: recode can be given only once"},
         {"delta -1", "delta takes a number up to 32, not \"-1\""},
         {"delta 33", "delta takes a number up to 32, not \"33\""},
