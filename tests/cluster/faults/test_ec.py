@@ -98,12 +98,16 @@ class TwoOutages(s3_harness.S3Test):
 
 
 class Space(unittest.TestCase):
-    def test_the_extra_space_of_an_outage_is_shown_and_freed(self):
+    def test_the_extra_space_of_an_outage_outlasts_restarts_is_shown_and_is_freed(self):
         cluster = self.enterContext(harness.Cluster(5, "ec:3+2", name="ec-space", sync="none", transactional=True))
         client = self.enterContext(areg.Client(cluster.seeds, timeout=30))
         cluster.kill("s2", "s4")
         values = write(client, harness.seeded_random(), "key", 30, 300_000)
-        self.assertEqual(stored(cluster, "handoff_bytes"), 30 * 2 * 3 * 100_000)
+        for restart in cluster.kill, cluster.stop:
+            restart("s1", "s3", "s5")
+            cluster.start_hosts("s1", "s3", "s5")
+            self.assertEqual(wrong_keys(client, values), [])
+            self.assertEqual(stored(cluster, "handoff_bytes"), 30 * 2 * 3 * 100_000)
         shown = cluster.reconfig("status")
         self.assertIn(b"3 of 5 members up, tolerates the loss of 0 more", shown.stdout)
         self.assertRegex(shown.stdout + shown.stderr, rb"store 17\.\d+ ?MiB extra")

@@ -148,6 +148,47 @@ static void removing_a_host_leaves_the_wanted_configurations_as_they_are(void **
     map_unref(map);
 }
 
+/* The encoding of sample(), with this code and `index_min` of the first shard in "videos". */
+static struct map *sample_with(struct code code, uint32_t index_min)
+{
+    struct map *map = sample();
+    map->pools[2].pool.code = code;
+    map->pools[2].shards[0].index_min = index_min;
+    return sealed(map);
+}
+
+/* Give `map` the code that `other` has, as release 0.2.0 would: it keeps all that it does not know. */
+static struct map *recode_like_old_release(const struct map *map, const struct map *repl, const struct map *other)
+{
+    struct slice bytes = slice_copy(map->encoded);
+    struct map *recoded;
+    for (size_t i = 0; i < bytes.bytes; i++)
+        if (repl->encoded.at[i] != other->encoded.at[i])
+            buffer_at(bytes.owner)[i] = other->encoded.at[i];
+    assert_int_equal(map_decode(bytes, &recoded), AREG_OK);
+    slice_unref(&bytes);
+    return recoded;
+}
+
+static void an_ec_pool_is_encoded_as_repl_and_survives_an_edit_by_the_former_release(void **state)
+{
+    (void)state;
+    struct map *maps[] = {sample_with(code_handing_off(3, 2), 9), sample_with(code_plain(3, 1), 9),
+                          sample_with(code_plain(3, 2), 9)};
+    unsigned difference_count = 0;
+    for (size_t i = 0; i < maps[0]->encoded.bytes; i++)
+        difference_count += maps[0]->encoded.at[i] != maps[1]->encoded.at[i];
+    assert_int_equal(difference_count, 1);
+    for (unsigned other = 1; other <= 2; other++) {
+        struct map *again = recode_like_old_release(maps[0], maps[1], maps[other]);
+        assert_true(code_equal(again->pools[2].pool.code, maps[other == 1 ? 0 : 2]->pools[2].pool.code));
+        assert_int_equal(again->pools[2].shards[0].index_min, 9);
+        map_unref(again);
+    }
+    for (unsigned i = 0; i < 3; i++)
+        map_unref(maps[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +197,7 @@ int main(void)
         cmocka_unit_test(two_pools_cannot_share_a_name_or_a_number),
         cmocka_unit_test(a_pool_is_dropped_only_if_its_number_was_given_out),
         cmocka_unit_test(removing_a_host_leaves_the_wanted_configurations_as_they_are),
+        cmocka_unit_test(an_ec_pool_is_encoded_as_repl_and_survives_an_edit_by_the_former_release),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

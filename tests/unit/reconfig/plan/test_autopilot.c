@@ -20,8 +20,9 @@ struct forecast __wrap_forecast_make(const struct workload *load, const struct m
 /* Forecasts are slow, and the loads below repeat, so each is computed once. */
 struct forecast __wrap_forecast_make(const struct workload *load, const struct machines *machines, struct code code)
 {
-    static struct forecast known[2][2][8][8];
-    struct forecast *forecast = &known[load->writes_per_s > 0][load->value_bytes > 16][code.n][code.k];
+    static struct forecast known[2][2][2][8][8];
+    struct forecast *forecast =
+        &known[load->writes_per_s > 0][load->value_bytes > 16][code_hands_off(code)][code.n][code.k];
     if (!forecast->busiest)
         *forecast = __real_forecast_make(load, machines, code);
     return *forecast;
@@ -218,6 +219,16 @@ static void the_tolerance_is_kept_or_reached(void **state)
     }
 }
 
+static void ec_is_chosen_only_if_it_is_allowed(void **state)
+{
+    (void)state;
+    struct flight flight = flight_with("rs:7,5");
+    assert_string_equal(replay(&flight, "rrr"), "kkk");
+    flight.pilot.wish.allows_ec = true;
+    replay(&flight, "rrr");
+    assert_code(&flight, "ec:6+1");
+}
+
 static void requirements_that_no_code_meets_change_nothing(void **state)
 {
     (void)state;
@@ -245,6 +256,7 @@ int main(void)
         cmocka_unit_test(an_abandoned_change_is_resumed_also_during_the_cooldown),
         cmocka_unit_test(a_small_saving_is_not_worth_a_change),
         cmocka_unit_test(the_tolerance_is_kept_or_reached),
+        cmocka_unit_test(ec_is_chosen_only_if_it_is_allowed),
         cmocka_unit_test(requirements_that_no_code_meets_change_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
