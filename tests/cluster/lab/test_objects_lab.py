@@ -117,7 +117,7 @@ class Experiments(unittest.TestCase):
     def test_settings_that_do_not_fit_objects_are_refused(self) -> None:
         with harness.Workspace("exp-objects") as workspace:
             for name, setting, message in (("object-size", "workload.updates=true", b"objects have no workload"),
-                                           ("object-size", "cluster.code=grid:2x2", b"an object pool needs a repl or"),
+                                           ("object-size", "cluster.code=grid:2x2", b"an object pool needs a repl, rs"),
                                            ("object-size", "cluster.pool=plain", b'unless cluster.pool = "objects"'),
                                            ("chain", "cluster.pool=objects", b'needs backend = "local"')):
                 result = exp("run", name, "--set", setting, "-o", workspace.dir / "run")
