@@ -351,9 +351,10 @@ enum member_state member_state(const struct config *config, unsigned member_inde
     if (host->status.is_fenced)
         return MEMBER_FENCED;
     const enum reply_status status = probed_status(config, host);
-    if (status == REPLY_BUSY || (host->status.is_waiting && status != REPLY_UNKNOWN_CONFIG))
+    const bool has_directory = member->incarnation == 0 || member->incarnation == host->hello.incarnation;
+    if (has_directory && (status == REPLY_BUSY || (host->status.is_waiting && status != REPLY_UNKNOWN_CONFIG)))
         return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_WAITING;
-    if ((member->incarnation == 0 || member->incarnation == host->hello.incarnation) && status != REPLY_UNKNOWN_CONFIG)
+    if (has_directory && status != REPLY_UNKNOWN_CONFIG)
         return host->facts.is_stalled ? MEMBER_STALLED : MEMBER_UP;
     return host_is_foreign(host, config->cluster) ? MEMBER_FOREIGN : MEMBER_SILENT;
 }
