@@ -249,6 +249,25 @@ static enum areg_error set_final_back(struct store_txn *txn, uint32_t shard)
     return error ? error : store_meta_delete(txn, name);
 }
 
+/* Retired configurations link to the latest finalized one. So they would lead clients past the one that is back. */
+static enum areg_error set_link_back(struct store_txn *txn, uint32_t slot, struct slice descriptor)
+{
+    uint8_t room[CONFIG_ENCODED_BYTES_MAX];
+    struct config retired;
+    struct config final;
+    struct link link;
+    enum areg_error error = config_decode(descriptor, &retired);
+    if (error == AREG_OK)
+        error = store_link_get(txn, slot, &link);
+    if (error != AREG_OK || link.status != LINK_FINALIZED || link.descriptor.bytes == 0)
+        return error;
+    error = config_final_get(txn, retired.shard, &link);
+    if (error != AREG_OK || config_decode(link.descriptor, &final) != AREG_OK || final.index <= retired.index)
+        return error;
+    link.descriptor = copy_descriptor(link.descriptor, room);
+    return store_link_put(txn, slot, &link);
+}
+
 /* Whether the host has recorded neither a successor of this configuration, nor its finalization. */
 static enum areg_error find_pending(struct store_txn *txn, uint32_t slot, bool *is_pending)
 {
@@ -312,7 +331,9 @@ enum areg_error keep_accept(struct store_txn *txn, unsigned *revived_count)
     shard_table_fini(&shards);
     for (uint32_t slot = 1; error == AREG_OK && (error = store_config_next(txn, &slot, &descriptor)) == AREG_OK;) {
         last_slot = slot++;
-        error = revive(txn, last_slot, revived_count);
+        error = set_link_back(txn, last_slot, descriptor);
+        if (error == AREG_OK)
+            error = revive(txn, last_slot, revived_count);
         if (error == AREG_OK)
             error = restart_transfer(txn, last_slot);
     }
