@@ -320,18 +320,6 @@ static bool knows_as_final(const struct host_asked *host, const struct config *c
     return false;
 }
 
-bool host_keeps_data(const struct host_asked *host, const struct config *current)
-{
-    return status_lists_shard(&host->status.kept_shards, current->shard) ||
-           (host_is_restored(host, current) && config_member_index(current, &host->id) < 0 &&
-            !knows_as_final(host, current));
-}
-
-bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
-{
-    return host->status.has_genesis && !config_id_equal(host->status.genesis, cluster);
-}
-
 /* Only a refusal matters, so the many probes of a host without one are not searched. */
 static enum reply_status probed_status(const struct config *config, const struct host_asked *host)
 {
@@ -339,6 +327,19 @@ static enum reply_status probed_status(const struct config *config, const struct
         if (host->probes[i].shard == config->shard && config_id_equal(host->probes[i].config, config->id))
             return host->probes[i].status;
     return REPLY_OK;
+}
+
+bool host_keeps_data(const struct host_asked *host, const struct config *current)
+{
+    const bool lacks_current =
+        config_member_index(current, &host->id) < 0 || probed_status(current, host) == REPLY_UNKNOWN_CONFIG;
+    return status_lists_shard(&host->status.kept_shards, current->shard) ||
+           (host_is_restored(host, current) && lacks_current && !knows_as_final(host, current));
+}
+
+bool host_is_foreign(const struct host_asked *host, struct config_id cluster)
+{
+    return host->status.has_genesis && !config_id_equal(host->status.genesis, cluster);
 }
 
 enum member_state member_state(const struct config *config, unsigned member_index, const struct host_asked *host)

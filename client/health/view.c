@@ -145,14 +145,25 @@ static bool needs_slow_members(const struct cluster_view *view)
            view_find_minority(view, view_has_list_of, view);
 }
 
+/* A rescue must begin at the configuration for which it was planned. The engine cannot get there without a quorum. */
+static void adopt_current(struct inquiry *inquiry, struct shard *shard)
+{
+    uint8_t descriptor[CONFIG_ENCODED_BYTES_MAX];
+    const size_t bytes = config_encode(&shard->current, descriptor, sizeof descriptor);
+    port_adopt_config(inquiry->port, slice_borrow(descriptor, bytes));
+}
+
 /* Without a quorum, single members still show the successors that they store. */
-static bool follow_links(struct cluster_view *view)
+static bool follow_links(struct inquiry *inquiry, struct cluster_view *view)
 {
     bool has_news = false;
     for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         for (unsigned i = 0; i < host->probe_count; i++) {
             struct shard *shard = shards_find(&view->shards, host->probes[i].shard);
-            has_news |= shard->error && shard_follow(shard, host->probes[i].next);
+            if (!shard->error || !shard_follow(shard, host->probes[i].next))
+                continue;
+            adopt_current(inquiry, shard);
+            has_news = true;
         }
     return has_news;
 }
@@ -160,7 +171,7 @@ static bool follow_links(struct cluster_view *view)
 static enum areg_error ask_and_follow(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     enum areg_error error = ask(inquiry, kind, view);
-    while (!error && follow_links(view)) {
+    while (!error && follow_links(inquiry, view)) {
         hosts_free(view->hosts, view->host_count);
         error = ask(inquiry, kind, view);
     }
@@ -280,7 +291,7 @@ static bool may_miss_leap(const struct shards *shards, const struct map *map)
 }
 
 /* `aregd --accept-data` may delete a host's copy, and so leave none at all. The host keeps the map's serial number. */
-bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
+static bool take_newer_map(struct inquiry *inquiry, const struct cluster_view *view)
 {
     const struct host_asked *holder = NULL;
     bool has_had_map = false;
@@ -301,6 +312,56 @@ bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *vie
     return inquiry_update_map(inquiry) || has_fetched;
 }
 
+static bool has_restored_member(const struct cluster_view *view, const struct shard *shard)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (shard_count_memberships(shard, &host->id) > 0 && host_is_restored(host, &shard->current))
+            return true;
+    return false;
+}
+
+static enum direct_verdict adopt_if_later(struct direct *direct, struct direct_request *asked)
+{
+    const struct shard *shard = asked->context;
+    const struct link *shown = &asked->reply.next;
+    struct config final;
+    if (shown->status == LINK_FINALIZED && config_decode(shown->descriptor, &final) == AREG_OK &&
+        config_same_shard(&final, &shard->current) && final.index > shard->current.index)
+        *(bool *)direct->arg |= port_adopt_config(direct->port, shown->descriptor);
+    return DIRECT_ACCEPT;
+}
+
+/*
+ * After a restore from copies of different ages, a configuration may serve although another host knows a later one.
+ * A rescue asks all hosts, and goes on from the latest. So the advice must be about that one, too.
+ */
+static bool take_later_configs(struct inquiry *inquiry, const struct cluster_view *view)
+{
+    const struct client *engine = inquiry->port->engine;
+    bool has_news = false;
+    struct direct direct = {.port = inquiry->port, .on_reply = adopt_if_later, .arg = &has_news};
+    for (struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (shard->error || !has_restored_member(view, shard))
+            continue;
+        const struct request request = {.kind = MESSAGE_HINT, .shard = shard->shard};
+        for (unsigned i = 0; i < client_peer_count(engine); i++) {
+            const char *address = client_peer_address(engine, i);
+            if (address[0])
+                direct_add(&direct, direct_host_at(&direct, address, DIRECT_OPTIONAL), &request, shard);
+        }
+    }
+    const bool has_asked =
+        direct.request_count > 0 && direct_run(&direct, inquiry_polling_end_ns(inquiry, GREETING_NS)) == AREG_OK;
+    direct_fini(&direct);
+    return has_asked && has_news;
+}
+
+bool view_take_news(struct inquiry *inquiry, const struct cluster_view *view)
+{
+    const bool has_later_config = take_later_configs(inquiry, view);
+    return take_newer_map(inquiry, view) || has_later_config;
+}
+
 static enum areg_error look_and_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     *view = (struct cluster_view){0};
@@ -311,7 +372,7 @@ static enum areg_error look_and_ask(struct inquiry *inquiry, enum view_kind kind
 enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
     const enum areg_error error = look_and_ask(inquiry, kind, view);
-    if (error || !view_take_newer_map(inquiry, view))
+    if (error || !view_take_news(inquiry, view))
         return error;
     view_drop(view);
     return look_and_ask(inquiry, kind, view);

@@ -32,9 +32,10 @@ enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct c
 enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view) MUST_USE;
 /**
  * Take the newest copy of the map that a host has shown into the inquiry. If hosts know of a map, but none has a copy,
- * or if a forced rescue may just have written one, read the register. True: the view is outdated by that.
+ * or if a forced rescue may just have written one, read the register. After a restore, also ask all hosts for later
+ * configurations. True: the view is outdated by that.
  */
-bool view_take_newer_map(struct inquiry *inquiry, const struct cluster_view *view);
+bool view_take_news(struct inquiry *inquiry, const struct cluster_view *view);
 /** Ask the workers of stuck changes for their lost registers, after hosts_take_facts(). */
 enum areg_error view_ask_lost(struct inquiry *inquiry, struct cluster_view *view) MUST_USE;
 void view_drop(struct cluster_view *view);

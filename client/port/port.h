@@ -88,6 +88,8 @@ struct map *port_await_map(struct port *port, uint64_t until_ns);
 struct map *port_map(struct port *port);
 /** See client_adopt_map(). */
 void port_adopt_map(struct port *port, struct map *map);
+/** See client_adopt_config(). */
+bool port_adopt_config(struct port *port, struct slice descriptor);
 
 /* ---------------------------------------------------------------- for drivers */
 

@@ -93,7 +93,7 @@ static enum exit_code look(struct rescuer *rescuer)
     struct admin *admin = rescuer->admin;
     struct shards *shards = &rescuer->view.shards;
     enum exit_code code = admin_open(admin);
-    for (bool is_due = !code; is_due; is_due = !code && view_take_newer_map(admin->inquiry, &rescuer->view))
+    for (bool is_due = !code; is_due; is_due = !code && view_take_news(admin->inquiry, &rescuer->view))
         code = look_once(rescuer);
     while (!code && may_recreate(rescuer)) {
         const uint64_t known = knowledge_of(shards);

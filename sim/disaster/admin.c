@@ -473,6 +473,11 @@ static const struct advice *run_status(struct person *admin)
     char hosts[SIM_WHY_BYTES] = "";
     for (unsigned i = 0; i < advice->remedy.host_count; i++)
         text_append(hosts, sizeof hosts, " %s", advice->remedy.hosts[i].id.text);
+    const struct shard *shard = &admin->status.view.shards.at[0];
+    if (!sim_has_map(sim) && shard->has_current)
+        text_append(hosts, sizeof hosts, "; c%u is current", shard->current.index);
+    if (!sim_has_map(sim) && shard->has_pending)
+        text_append(hosts, sizeof hosts, ", c%u pending", shard->pending.index);
     trace_note(sim, "status: %s%s", step_names[advice->remedy.step], hosts);
     return advice;
 }
