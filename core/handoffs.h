@@ -13,7 +13,7 @@
 /** In place of a member's handoffs: it counts as having every fragment. */
 #define HANDOFFS_ALL ((struct voters){UINT32_MAX})
 
-/** The handoffs of one tag, on all members. All zero: there are none. */
+/** The handoffs of one tag, on all members. A zeroed struct has none. */
 struct handoffs {
     struct voters whole;                     /* members that count as having every fragment */
     struct voters positions;                 /* those that have a holder */

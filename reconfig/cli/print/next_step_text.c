@@ -158,8 +158,8 @@ static void print_advice(FILE *to, const struct cluster_view *view, const struct
         if (advice->continues_rescue)
             fputs("  this completes the rescue that has begun; if its command still runs, wait for that instead\n", to);
         if (remedy->loses_values)
-            fputs("  in some shards, too few members survive to decode any value; first try to bring back another "
-                  "member\n",
+            fputs("  in some shards, fewer members survive than the code needs to decode a value; first try to "
+                  "bring back another member\n",
                   to);
         else if (remedy->needs_force)
             fputs("  this keeps the newest values that are left; acknowledged writes may be missing\n", to);
