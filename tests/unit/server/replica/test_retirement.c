@@ -1,6 +1,7 @@
 /* Configurations that are retired on a host: what they answer, and how their data is deleted. */
 #include "tests/unit/fixture/requests.h"
 
+#include "server/replica/keep.h"
 #include "server/replica/replica.h"
 #include "tests/unit/seed.h"
 
@@ -291,6 +292,38 @@ static void confirmations_of_what_was_retired_meanwhile_do_no_harm(void **state)
     test_host_close(&host);
 }
 
+/* ---------------------------------------------------------------- going back */
+
+static void accept_data(struct test_host *host)
+{
+    unsigned revived_count;
+    struct store_txn *txn = test_host_begin(host, STORE_WRITE);
+    assert_int_equal(keep_accept(txn, &revived_count), AREG_OK);
+    assert_int_equal(store_commit(txn), AREG_OK);
+    test_host_restart(host);
+}
+
+static void a_retired_configuration_leads_to_the_kept_one_that_is_back(void **state)
+{
+    (void)state;
+    static struct described kept, undone;
+    struct test_host host;
+    open_host(&host, ONE_POOL, 1);
+    describe_next(&kept, &genesis[0].config, "rs:3,1", HOSTS, 0);
+    describe_next(&undone, &kept.config, "rs:3,1", HOSTS, 0);
+    fill(&host, &genesis[0], 10);
+    assert_int_equal(join(&host, &kept), REPLY_OK);
+    assert_int_equal(finalize(&host, &kept), REPLY_OK);
+    accept_data(&host);
+    assert_int_equal(finalize(&host, &undone), REPLY_OK);
+    expect_retired(&host, &genesis[0], &undone);
+    accept_data(&host);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &genesis[0])), REPLY_RETIRED);
+    expect_next(LINK_FINALIZED, &kept);
+    assert_int_equal(read_one(&host, request_of(MESSAGE_GET_TAG, &kept)), REPLY_OK);
+    test_host_close(&host);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +336,7 @@ int main(void)
         cmocka_unit_test(a_busy_host_deletes_as_fast_in_smaller_steps),
         cmocka_unit_test(a_retired_configuration_goes_soon_after_its_data),
         cmocka_unit_test(confirmations_of_what_was_retired_meanwhile_do_no_harm),
+        cmocka_unit_test(a_retired_configuration_leads_to_the_kept_one_that_is_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
