@@ -29,13 +29,15 @@ HOSTS = [f"s{i + 1}" for i in range(5)]
 POOLS = {host: f'code = "repl:1"; on = [ "{host}" ];' for host in HOSTS}
 POOLS["decided"] = f'code = "rs:5,3"; on = [ {", ".join(HOSTS)} ]; decided = true;'
 POOLS["transactional"] = f'code = "rs:5,3"; on = [ {", ".join(HOSTS)} ]; transactional = true;'
+POOLS["ec"] = f'code = "ec:3+2"; on = [ {", ".join(HOSTS)} ]; transactional = true;'
 PREFIXES = ["", "", *(f"{pool}/" for pool in POOLS)]
 WRITER_COUNT, KEYS_PER_WRITER = 48, 100  # so many that a checkpoint takes several commits
 # Those around 1,900 and 5,900 bytes fill the log fastest, with repl:1 and with rs:5,3.
 SIZE_WEIGHTS = {20: 10, 200: 20, 1900: 30, 5900: 30, 70_000: 4, 1 << 20: 0.2}
 DELETE_SHARE = 0.1
 # Each incrementer has its own count in the register that it shares with its rivals.
-COUNTER_COUNT, INCREMENTER_COUNT = 3, 6
+COUNTERS = ["transactional/counter0", "transactional/counter1", "ec/counter"]
+INCREMENTER_COUNT = 6
 # A host that has missed a write may fail to fetch it, for example while the others are being killed.
 ALARM = re.compile(rb" error | warn .*(fence|damage|corrupt|lost|fragments(?! that could not be rebuilt yet))")
 
@@ -113,7 +115,7 @@ class Cluster:
             self._increments[name] = least, max(written, self._increments[name][1])
             return json.dumps(counts | {name: written}).encode()
 
-        await client.update(f"transactional/counter{int(name) % COUNTER_COUNT}", add_one)
+        await client.update(COUNTERS[int(name) % len(COUNTERS)], add_one)
         self._increments[name] = written, written
         self.counts["increments"] += 1
 
