@@ -44,7 +44,8 @@ static enum areg_error print_switch(struct json_writer *json, const config_setti
 
 static enum areg_error print_plot(struct json_writer *json, const config_setting_t *group, char why[CONF_WHY_BYTES])
 {
-    static const char *const names[] = {"kind", "title", "x", "y", "series", "bound", "log_x", "op", "log_y", NULL};
+    static const char *const names[] = {"kind",  "title", "x",  "x_label", "y", "series",
+                                        "bound", "log_x", "op", "log_y",   NULL};
     const struct plot_kind *kind = NULL;
     enum areg_error error = conf_check_names(group, names, why);
     if (!error)
@@ -54,6 +55,7 @@ static enum areg_error print_plot(struct json_writer *json, const config_setting
     const struct conf_text texts[] = {
         {"title", "", 159},
         {"x", kind->x, COLUMN_BYTES_MAX},
+        {"x_label", "", COLUMN_BYTES_MAX},
         {"y", kind->y, COLUMN_BYTES_MAX},
         {"series", "op", TEXT_BYTES_MAX},
         {"bound", "", COLUMN_BYTES_MAX},

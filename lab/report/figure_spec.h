@@ -5,7 +5,8 @@
  *                 bound = "bound_latency_us"; op = "read"; log_x = true; log_y = true; }, ... );
  *
  * `x`, `y` and `bound` name columns. `series` lists the columns that distinguish lines; other varying settings become
- * panels of the figure. `op` selects one kind of operation. Only `kind` is required, and `x` for lines and bars.
+ * panels of the figure. `op` selects one kind of operation, and `x_label` names the axis. Only `kind` is required, and
+ * `x` for lines and bars.
  */
 #ifndef LAB_REPORT_FIGURE_SPEC_H
 #define LAB_REPORT_FIGURE_SPEC_H

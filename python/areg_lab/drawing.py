@@ -54,7 +54,7 @@ SETTINGS = {
 class _Axis:
     """One axis: maps values in base units to positions, and provides its ticks and label."""
 
-    def __init__(self, column: str, values: list[float], is_log: bool, is_share: bool = False) -> None:
+    def __init__(self, column: str, values: list[float], is_log: bool, is_share: bool = False, name: str = "") -> None:
         quantity = quantity_of(column)
         self.kind = quantity.kind
         self.values = sorted({value for value in values if math.isfinite(value) and (value > 0 or not is_log)})
@@ -63,7 +63,7 @@ class _Axis:
         unit = unit_for(self.kind, self.values[-1] if self.values else 0)
         # Ticks of a logarithmic axis have units of their own.
         self.unit = 1.0 if self.is_log else unit.in_base
-        self.label = "share of operations" if is_share else quantity.label
+        self.label = "share of operations" if is_share else name or quantity.label
         if unit.name and not self.is_log:
             self.label += f" ({unit.name})"
 
@@ -80,6 +80,8 @@ class _Axis:
         axis.set_major_formatter(ticker.FuncFormatter(self.text))
         if self.is_tail:
             axis.set_major_locator(ticker.MultipleLocator(1))
+        elif inches and not self.is_log and len(self.values) > 1 and all(self.place(v) % 1 == 0 for v in self.values):
+            axis.set_major_locator(ticker.MaxNLocator("auto", steps=[1, 2, 5, 10], integer=True))
         if not self.is_log:
             return
         ratio = self.values[-1] / self.values[0]
@@ -246,7 +248,7 @@ def _draw(figure: Figure) -> Any:
     points = [point for panel in figure.panels for series in (panel.series, panel.bounds)
               for some in series.values() for point in some]  # fmt: skip
     is_cdf = figure.kind == "cdf"
-    x = _Axis(figure.x, [point.x for point in points], figure.log_x and not figure.names)
+    x = _Axis(figure.x, [point.x for point in points], figure.log_x and not figure.names, name=figure.x_label)
     y = _Axis(figure.y, [point.y for point in points], figure.log_y, is_share=is_cdf)
     panels = [_Panel(axes, figure, index, x, y) for index, axes in enumerate(grid.flat[:count])]
     first = panels[0].axes
@@ -273,7 +275,7 @@ def _draw(figure: Figure) -> Any:
         axes.tick_params(labelbottom=index + columns >= count)
     label_x, label_y = ((first.set_xlabel, first.set_ylabel) if count == 1 else
                         (drawing.supxlabel, drawing.supylabel))  # fmt: skip
-    label_x(quantity_of(figure.x).label if figure.names else x.label, fontsize=8)
+    label_x(quantity_of(figure.x).label if figure.names and not figure.x_label else x.label, fontsize=8)
     label_y(y.label, fontsize=8)
     if handles := _legend_of(figure):
         _add_legend(drawing, handles)

@@ -70,6 +70,7 @@ class Figure:
     names: list[str]  # labels of a categorical x axis, at 0, 1, 2 ...; otherwise empty
     labels: list[str]  # of the series
     panels: list[Panel]
+    x_label: str = ""  # in place of the column's name
 
     @property
     def has_rough(self) -> bool:
@@ -172,9 +173,13 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     rough: set[tuple[int, int, float]] = set()
     window_s = _window_s(table)
     op_counts = {(row.get("point"), row.get("repeat"), row.get("op")): row.get("ops", "") for row in points}
+    has_outage = False
     for number, row in enumerate(points if table is run.points else table.rows):
         point = row if table is run.points else point_of.get(tuple(row[name] for name in shared))
         if not point or panels.index(point) >= GROUP_COUNT_MAX:
+            continue
+        if row is point and y in PERCENTILES and row.get("ok") == "0" and number_of(row.get("ops", "")) > 0:
+            has_outage = True  # Its latency is only the time until the operations fail.
             continue
         if has_names:
             key = float(names.setdefault(cell_text(x, row[x]) or "none", len(names)))
@@ -194,7 +199,10 @@ def make_figure(run: Run, plot: dict[str, Any]) -> Figure:
     title = clean(plot["title"]) or f"{quantity_of(y).label} against {quantity_of(x).label}"
     figure = Figure(kind, title[0].upper() + title[1:], "", x, y, plot["log_x"], plot["log_y"] and kind != "bars",
                     list(names), series.labels(), [Panel(title) for title in panels.labels()[:GROUP_COUNT_MAX]])
+    figure.x_label = clean(plot.get("x_label", ""))
     _add_points(figure, measured, rough)
+    if has_outage:
+        figure.note += " Trials in which no operation succeeded are left out."
     if len(panels.first) > GROUP_COUNT_MAX:
         figure.note += f" Only the first {GROUP_COUNT_MAX} panels are shown."
     if kind == "timeline":

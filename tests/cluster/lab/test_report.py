@@ -220,6 +220,19 @@ class Plots(WithRuns):
             heights = [bar[3] - bar[1] for bar in bars]
             self.assertAlmostEqual(max(heights) / min(heights), 3, delta=0.05)  # 5 values sent, or 5/3
 
+    def test_an_axis_can_be_named_and_failed_operations_have_no_latency(self):
+        run = fake_runs.Run(self.dir, "outage", "Outage", "?",
+                            'plots = ( { kind = "lines"; x = "writers"; x_label = "rivals"; } );', 1)  # fmt: skip
+        for point in range(3):
+            run.add_point(point, 1, {"write": 500}, writers=point + 1)
+        run.tables["points"][-1][fake_runs.COLUMNS.index("ok")] = 0
+        harness.must(lab("plot", run.write()))
+        self.pictures["outage"] = (run.dir / "plots/01-lines.svg").read_bytes()
+        self.addCleanup(self.pictures.pop, "outage")
+        self.assertIn("rivals", self.texts("outage"))
+        (line,) = self.groups("outage", r"panel-0-line-\d").values()
+        self.assertEqual(len(re.findall("[ML] ", line.find(f"{NAMESPACE}path").get("d"))), 2)
+
     def test_without_matplotlib_it_is_told_what_to_install(self):
         with without_matplotlib(self.dir / "bare"):
             for command in ("plot", "report"):
