@@ -213,8 +213,7 @@ bool handoff_is_awaited(const struct ask *ask)
     return ask->kind == ASK_PUT_DATA && ask->quorum_ns != 0 && code_hands_off(ask->config->code);
 }
 
-/* With other codes, such a refusal arrives after the end of the put-data. A slow member must not refuse every ballot.
- */
+/* With other codes, such a refusal arrives after the put-data has ended. A slow member must not refuse every ballot. */
 bool handoff_can_replace(const struct ask *ask, unsigned member_index)
 {
     return handoff_is_awaited(ask) && !voters_has(ask->replied, member_index);

@@ -389,16 +389,14 @@ void client_adopt_map(struct client *client, uint64_t now_ns, struct map *map)
     }
 }
 
-bool client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor)
+void client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor)
 {
     struct view *view = sequence_adopt(client, descriptor);
-    if (!view)
-        return false;
-    watches_take_config(client, &view->config, now_ns);
-    for (uint32_t i = 0; i < client->slot_count; i++)
+    if (view)
+        watches_take_config(client, &view->config, now_ns);
+    for (uint32_t i = 0; view && i < client->slot_count; i++)
         dispatch_finalized(client, client->operations[i], view, now_ns);
     view_unref(view);
-    return true;
 }
 
 static bool has_lookup_ended(const struct client *client)

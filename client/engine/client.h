@@ -275,8 +275,8 @@ void client_adopt_map(struct client *client, uint64_t now_ns, struct map *map);
 void client_refresh_map(struct client *client, uint64_t now_ns);
 /** Until when to expect the newer copy that a host has announced; 0: there is none. */
 uint64_t client_map_expected_ns(const struct client *client);
-/** This encoded configuration is finalized. False: the engine knows a later one, or cannot use it. */
-bool client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor);
+/** This encoded configuration is finalized. */
+void client_adopt_config(struct client *client, uint64_t now_ns, struct slice descriptor);
 
 /**
  * From now on, keys belong to this pool; NULL: to the pools of the cluster file, by their prefixes. The first operation

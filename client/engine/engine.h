@@ -38,6 +38,7 @@
 
 #include "client/dap/config.h"
 #include "client/engine/client.h"
+#include "client/engine/locate.h"
 #include "client/engine/mapless.h"
 #include "client/engine/peer_set.h"
 #include "core/hedge.h"
@@ -95,9 +96,8 @@ struct view {
     uint64_t ceiling_z; /* the largest that a member has shown */
 };
 
-/* A waiting operation asks whether its configuration is still in use (HINT): first delay, and repeat interval. */
+/* After this time, a waiting operation asks whether its configuration is still in use; then every HINT_NS_AGAIN. */
 #define HINT_NS_FIRST UINT64_C(100000000)
-#define HINT_NS_AGAIN UINT64_C(250000000)
 /* How long an operation whose members refuse it waits for a HINT: two requests, and their replies. */
 #define REDIRECT_NS (2 * HINT_NS_AGAIN)
 
@@ -576,9 +576,7 @@ struct map *pool_take_lookup(struct client *client, const struct client_done *do
 enum areg_error pool_route(const struct client *client, struct operation *operation) MUST_USE;
 
 /* locate.c */
-/** Ask all hosts for the shard's latest finalized configuration, unless that was done a moment ago. */
-void sequence_want_hint(struct client *client, uint32_t shard, uint64_t now_ns);
-/** The same, but only the shard's known and wanted members, if the map wants some. */
+/** Like sequence_want_hint(), but ask only the shard's known and wanted members, if the map wants some. */
 void locate_nearby(struct client *client, uint32_t shard, uint64_t now_ns);
 /** The same, once for each map, if the map wants another configuration than the known one. */
 void locate_if_moved(struct client *client, uint32_t shard, uint64_t now_ns);

@@ -117,6 +117,12 @@ struct view *sequence_known(const struct client *client, uint32_t shard)
     return known ? known->current : NULL;
 }
 
+uint32_t sequence_known_index(const struct client *client, uint32_t shard)
+{
+    const struct view *current = sequence_known(client, shard);
+    return current ? current->config.index : 0;
+}
+
 struct view *sequence_current(struct client *client, uint32_t shard)
 {
     struct known_shard *known = shard_table_take(&client->shards, shard);

@@ -83,7 +83,7 @@ bool host_is_there(const struct host_asked *host);
 bool host_is_proved(const struct host_asked *host);
 /** The key that the host reports as its present one; false if it reports none. */
 bool host_key(const struct host_asked *host, struct public_key *key) MUST_USE;
-/** Whether the host's directory was accepted after a restore, and this configuration is from before that. */
+/** Whether the host's directory was accepted after a restore, and has this configuration's shard from before that. */
 bool host_is_restored(const struct host_asked *host, const struct config *config);
 /** Whether the host was restored, and has data of this shard in a configuration before `current`. */
 bool host_keeps_data(const struct host_asked *host, const struct config *current);

@@ -1,5 +1,6 @@
 #include "client/health/view.h"
 
+#include "client/engine/locate.h"
 #include "client/engine/moved.h"
 #include "client/health/findings.h"
 #include "client/health/health.h"
@@ -50,6 +51,21 @@ static bool add_other_hosts(const struct map *map, enum direct_wait wait, struct
         if (!hosts_find(hosts, view->host_count, &host->id))
             hosts[view->host_count++] = host_query(&host->id, host->address, wait);
     shards_count_memberships(&view->shards, hosts, view->host_count);
+    return true;
+}
+
+/* Hosts that joined later are not in the cluster file, but the engine may have met them. */
+static bool add_peers(const struct client *engine, struct cluster_view *view)
+{
+    struct host_asked *hosts = realloc(view->hosts, (view->host_count + client_peer_count(engine)) * sizeof *hosts);
+    if (!hosts)
+        return false;
+    view->hosts = hosts;
+    for (unsigned i = 0; i < client_peer_count(engine); i++) {
+        const struct host_id id = client_peer_name(engine, i).host;
+        if (id.text[0] && client_peer_address(engine, i)[0] && !hosts_find(hosts, view->host_count, &id))
+            hosts[view->host_count++] = host_query(&id, client_peer_address(engine, i), DIRECT_OPTIONAL);
+    }
     return true;
 }
 
@@ -117,6 +133,8 @@ static enum areg_error ask(struct inquiry *inquiry, enum view_kind kind, struct 
     const unsigned member_count = view->host_count;
     const bool is_founded = shards_founded_map(&view->shards) != NULL;
     const bool seeks_data = kind == VIEW_MEMBERS_LIST && view->shards.unknown_count > 0 && !is_founded;
+    if (seeks_data && !add_peers(inquiry->port->engine, view))
+        return AREG_ENOMEM;
     if ((kind >= VIEW_ALL_LIST || seeks_data || is_founded) &&
         !add_other_hosts(inquiry->map, is_founded ? DIRECT_USUAL : DIRECT_OPTIONAL, view))
         return AREG_ENOMEM;
@@ -320,50 +338,41 @@ static bool has_restored_member(const struct cluster_view *view, const struct sh
     return false;
 }
 
-static enum direct_verdict adopt_if_later(struct direct *direct, struct direct_request *asked)
-{
-    const struct shard *shard = asked->context;
-    const struct link *shown = &asked->reply.next;
-    struct config final;
-    if (shown->status == LINK_FINALIZED && config_decode(shown->descriptor, &final) == AREG_OK &&
-        config_same_shard(&final, &shard->current) && final.index > shard->current.index)
-        *(bool *)direct->arg |= port_adopt_config(direct->port, shown->descriptor);
-    return DIRECT_ACCEPT;
-}
-
 /*
  * After a restore from copies of different ages, a configuration may serve although another host knows a later one.
- * A rescue asks all hosts, and goes on from the latest. So the advice must be about that one, too.
+ * A rescue asks all hosts, and goes on from the latest. So its plan, and the advice, must be about that one.
  */
 static bool take_later_configs(struct inquiry *inquiry, const struct cluster_view *view)
 {
-    const struct client *engine = inquiry->port->engine;
-    bool has_news = false;
-    struct direct direct = {.port = inquiry->port, .on_reply = adopt_if_later, .arg = &has_news};
-    for (struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+    const struct shard *const end = view->shards.at + view->shards.count;
+    struct client *engine = port_lock(inquiry->port);
+    bool has_asked = false;
+    for (const struct shard *shard = view->shards.at; shard < end; shard++) {
         if (shard->error || !has_restored_member(view, shard))
             continue;
-        const struct request request = {.kind = MESSAGE_HINT, .shard = shard->shard};
-        for (unsigned i = 0; i < client_peer_count(engine); i++) {
-            const char *address = client_peer_address(engine, i);
-            if (address[0])
-                direct_add(&direct, direct_host_at(&direct, address, DIRECT_OPTIONAL), &request, shard);
-        }
+        sequence_want_hint(engine, shard->shard, port_now_ns(inquiry->port));
+        has_asked = true;
     }
-    const bool has_asked =
-        direct.request_count > 0 && direct_run(&direct, inquiry_polling_end_ns(inquiry, GREETING_NS)) == AREG_OK;
-    direct_fini(&direct);
-    return has_asked && has_news;
+    port_unlock(inquiry->port);
+    if (!has_asked)
+        return false;
+    port_pause(inquiry->port, HINT_NS_AGAIN);
+    bool has_news = false;
+    engine = port_lock(inquiry->port);
+    for (const struct shard *shard = view->shards.at; shard < end; shard++)
+        has_news |= !shard->error && sequence_known_index(engine, shard->shard) > shard->current.index;
+    port_unlock(inquiry->port);
+    return has_news;
 }
 
 bool view_take_news(struct inquiry *inquiry, const struct cluster_view *view)
 {
-    const bool has_later_config = take_later_configs(inquiry, view);
-    return take_newer_map(inquiry, view) || has_later_config;
+    return take_newer_map(inquiry, view) || take_later_configs(inquiry, view);
 }
 
 static enum areg_error look_and_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
+    view_drop(view);
     *view = (struct cluster_view){0};
     const enum areg_error error = shards_look(inquiry, inquiry_replies_ns(inquiry), &view->shards);
     return error ? error : view_ask(inquiry, kind, view);
@@ -371,11 +380,13 @@ static enum areg_error look_and_ask(struct inquiry *inquiry, enum view_kind kind
 
 enum areg_error view_take(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)
 {
-    const enum areg_error error = look_and_ask(inquiry, kind, view);
-    if (error || !view_take_news(inquiry, view))
-        return error;
-    view_drop(view);
-    return look_and_ask(inquiry, kind, view);
+    *view = (struct cluster_view){0};
+    enum areg_error error = look_and_ask(inquiry, kind, view);
+    if (!error && take_newer_map(inquiry, view))
+        error = look_and_ask(inquiry, kind, view);
+    if (!error && kind == VIEW_MEMBERS_LIST && take_later_configs(inquiry, view))
+        error = look_and_ask(inquiry, kind, view);
+    return error;
 }
 
 enum areg_error view_ask(struct inquiry *inquiry, enum view_kind kind, struct cluster_view *view)

@@ -18,7 +18,7 @@ struct cluster_view {
 /** Every kind also queries the hosts of a founded map that are no members yet. */
 enum view_kind {
     VIEW_MEMBERS,      /* wait for the status of every member that may be running */
-    VIEW_MEMBERS_LIST, /* also read the members' allow-lists */
+    VIEW_MEMBERS_LIST, /* also read the members' allow-lists, and search for what restored hosts have */
     VIEW_ALL_LIST,     /* also query the other hosts of the map, which have no memberships */
     VIEW_ALL_QUICK,    /* the same, but wait for slow members only if a majority needs them */
 };

@@ -121,13 +121,12 @@ struct map *port_map(struct port *port)
     return map;
 }
 
-bool port_adopt_config(struct port *port, struct slice descriptor)
+void port_adopt_config(struct port *port, struct slice descriptor)
 {
     struct client *engine = port_lock(port);
-    const bool is_adopted = client_adopt_config(engine, port_now_ns(port), descriptor);
+    client_adopt_config(engine, port_now_ns(port), descriptor);
     port->driver->listen(port, 0);
     port_unlock(port);
-    return is_adopted;
 }
 
 void port_adopt_map(struct port *port, struct map *map)

@@ -89,7 +89,7 @@ struct map *port_map(struct port *port);
 /** See client_adopt_map(). */
 void port_adopt_map(struct port *port, struct map *map);
 /** See client_adopt_config(). */
-bool port_adopt_config(struct port *port, struct slice descriptor);
+void port_adopt_config(struct port *port, struct slice descriptor);
 
 /* ---------------------------------------------------------------- for drivers */
 

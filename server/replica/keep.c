@@ -249,7 +249,7 @@ static enum areg_error set_final_back(struct store_txn *txn, uint32_t shard)
     return error ? error : store_meta_delete(txn, name);
 }
 
-/* Retired configurations link to the latest finalized one. So they would lead clients past the one that is back. */
+/* A retired configuration must lead clients to the revived one, not to the undone one. */
 static enum areg_error set_link_back(struct store_txn *txn, uint32_t slot, struct slice descriptor)
 {
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];

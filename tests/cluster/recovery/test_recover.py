@@ -390,6 +390,22 @@ class Rows(DisasterTest):
             self.assertEqual(self.cluster.own_status(host)["kept_shards"], [])
             harness.wait_until(lambda: self.cluster.own_status(host)["store"]["register_count"] == 20, 30, "c0 is gone")
 
+    @unittest.skipIf(harness.IS_SECURE, "it adds a seed without a key")
+    def test_status_finds_a_later_configuration_that_only_a_newer_copy_knows(self) -> None:
+        self.start(3, "repl:3")
+        self.cluster.stop()
+        self.copy("s1", "s2", "s3")
+        self.cluster.start_hosts()
+        (new,) = self.cluster.add_hosts("s4")
+        self.admin(0, "apply", "replace", "s3", new)
+        self.cluster.stop()
+        self.bring_back_copies("s1", "s2", "s3")
+        self.accept("s1", "s2", "s3", "s4")
+        self.cluster.start_hosts()
+        self.cluster.seeds += f",{self.cluster.addresses['s4']}"
+        self.admin(0, *self.advised(self.await_status("rescue s1=s1 s2=s2 --force")))
+        self.assert_recovered()
+
     @row("run: areg-reconfig rescue --force")
     def test_a_restored_cluster_is_renewed_and_its_versions_rise(self) -> None:
         self.start(3, "repl:3", decided=True, shards=2)
