@@ -55,7 +55,9 @@ struct view *salvage_keep(struct operation *operation)
     if (ask->state == ASK_FAILED && !excuse_meets_all_writes(ask) && !operation->order.is_forced)
         newest.z += BLIND_LEAP_Z;
     operation->move.newest = tag_max(operation->move.newest, newest);
-    if (ask->state == ASK_FAILED)
+    /* The search for an older value may hear fewer members. It must not demand more of a new write than reads do. */
+    const bool is_second_search = operation->move.takes_older && !operation->order.is_forced;
+    if (ask->state == ASK_FAILED && !is_second_search)
         operation_note_lost(operation);
     const bool may_take_older = operation->order.on_lost == ON_LOST_OLDER || PLANTED(PLANT_RESCUE_OLDER_VALUE);
     if (ask->state == ASK_FAILED && may_take_older && !ask->is_forced) {
