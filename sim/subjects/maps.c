@@ -257,14 +257,22 @@ void maps_watch_decision(struct sim *sim, uint32_t number, uint32_t decided)
 
 /* ---------------------------------------------------------------- P4 */
 
+/* Only a rescue completes a rescue. If that has died before any member stored the link, nobody knows of it. */
+static bool has_unseen_rescue(const struct sim *sim, uint32_t number)
+{
+    const struct sim_config *config = sim->configs[number];
+    return config->chosen != CONFIG_NONE && config->linked.bits == 0 &&
+           config_is_of_rescue(&sim->configs[config->chosen]->config);
+}
+
 /* The check must not use map_is_content_with(), because the rebalancer relies on that. */
 static bool is_as_wanted(const struct sim *sim, const struct map *map, const struct sequence *sequence)
 {
     const struct pool *pool = &map_pool_of_shard(map, sequence->shard)->pool;
     const uint32_t number = sequence_base(sequence);
     const struct config *config = &sim->configs[number]->config;
-    bool is_same = number == last_decided(sim, sequence) && wants_members(map, config) &&
-                   config->delta == pool->delta && config->kind == pool->kind;
+    bool is_same = (number == last_decided(sim, sequence) || has_unseen_rescue(sim, number)) &&
+                   wants_members(map, config) && config->delta == pool->delta && config->kind == pool->kind;
     for (unsigned i = 0; i < config->member_count && is_same; i++)
         is_same = !sequence_has_forgotten(sim, number, i) &&
                   addresses_find_host(sim, config->members[i].address) != PROCESS_NONE;
