@@ -657,6 +657,9 @@ static enum areg_error pursue(struct ask *ask, int target, uint64_t now_ns, bool
 /* No tag at or above T0 has enough fragments at present. */
 static void finish_without_target(struct ask *ask, uint64_t now_ns)
 {
+    if (ask->patience_ns > 0 && !ask->is_for_repair &&
+        ask_is_patient(ask, voters_all(ask->config->member_count), now_ns))
+        return;
     if (PLANTED(PLANT_INITIAL_VALUE))
         ask->floor = TAG_ZERO;
     if (tag_is_zero(ask->floor) && (ask->corrupt.bits == 0 || excuse_meets_all_writes(ask)))

@@ -229,7 +229,10 @@ static void ask_members(struct client *client, struct operation *operation, enum
         error = ask_begin_list_keys(&operation->ask, &options, &operation->list.keys, now_ns);
     else
         error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
-    if (state == OP_LISTING ? operation->list.hears_all : is_with_handoffs && !operation->move.needs_value)
+    /* A rescue looks there before it gives a value up. After a restore, a quorum may have too few of its fragments. */
+    const bool is_last_hope = is_in_target && operation->has_order;
+    if (state == OP_LISTING ? operation->list.hears_all
+                            : is_last_hope || (is_with_handoffs && !operation->move.needs_value))
         operation->ask.patience_ns = ASK_PATIENCE_NS;
     operation_enter_or_give_up(client, operation, state, error, now_ns);
 }
@@ -326,15 +329,27 @@ static void look_in_target(struct client *client, struct operation *operation, u
     ask_members(client, operation, OP_GETTING_DATA, now_ns);
 }
 
+/* The target's value is not known to be new enough. But it may be the newest that is left. */
+static void keep_older_of_target(struct operation *operation)
+{
+    struct ask *ask = &operation->ask;
+    const bool takes_older = operation->order.is_forced || operation->order.on_lost == ON_LOST_OLDER;
+    if (takes_older && ask->state == ASK_DONE && ask->chosen >= 0 &&
+        (!operation->carried.view || tag_compare(ask->tag, operation->carried.value.entry.tag) > 0))
+        carried_take(&operation->carried, operation->target, &ask->candidates[ask->chosen].value);
+}
+
 /* The value is lost in the target, too. A rescue may write another one, as any client would. */
 static void put_substitute(struct client *client, struct operation *operation, uint64_t now_ns)
 {
+    const struct tag newest = tag_max(operation->move.newest, ask_newest_known(&operation->ask));
+    if (operation->has_order)
+        keep_older_of_target(operation);
     if (!operation->has_order || !salvage_substitute(operation)) {
         operation_close_ask(client, operation);
         operation_end(client, operation, AREG_ECORRUPT);
         return;
     }
-    const struct tag newest = tag_max(operation->move.newest, ask_newest_known(&operation->ask));
     operation_close_ask(client, operation);
     if (tag_source_is_spent(&client->tags))
         tag_source_init(&client->tags, random_next(&client->random));
