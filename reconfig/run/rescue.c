@@ -448,12 +448,25 @@ static bool finish_pending(struct rescuer *rescuer)
         struct treatment *treatment = &rescuer->checks.treatments[shard - rescuer->view.shards.at];
         const bool has_finalized = shard->current.index != run->before.index;
         treatment->is_chosen = run->error == AREG_OK && !rescuer->finishes.was_interrupted;
-        /* The transfer of an interrupted rescue was forced from its start, so it has renewed every register. */
-        if (has_finalized && run->is_forced && strcmp(shard->current.reason, RESCUE_REASON_FORCED) == 0)
-            treatment->must_renew = treatment->rescue.must_force = false;
         is_outdated |= has_finalized || shard->has_pending || !treatment->is_chosen;
     }
     return is_outdated;
+}
+
+/*
+ * The transfer of an interrupted rescue was forced from its start, so it has renewed every register. But a member that
+ * was restored after that start needs another one.
+ */
+static void skip_renewed(struct rescuer *rescuer)
+{
+    for (const struct run *run = rescuer->finishes.at; run < rescuer->finishes.at + rescuer->finishes.count; run++) {
+        const struct shard *shard = run->shard;
+        struct treatment *treatment = &rescuer->checks.treatments[shard - rescuer->view.shards.at];
+        if (shard->current.index != run->before.index && run->is_forced &&
+            strcmp(shard->current.reason, RESCUE_REASON_FORCED) == 0 &&
+            !shard_facts_of(&rescuer->view, shard, STANDING_GONE).is_restored)
+            treatment->must_renew = treatment->rescue.must_force = false;
+    }
 }
 
 static void make_changes(struct rescuer *rescuer)
@@ -634,8 +647,10 @@ static enum exit_code carry_out(struct rescuer *rescuer)
         "areg-reconfig: rescue: interrupted; to complete the rescue, repeat the command\n");
     if (finish_pending(rescuer)) {
         code = rescuer->finishes.was_interrupted ? EXIT_CODE_OK : ask_hosts(rescuer);
-        if (!code)
+        if (!code) {
+            skip_renewed(rescuer);
             code = plan(rescuer, "no data is lost; for the next step, run: areg-reconfig status");
+        }
     }
     if (code)
         return code;
