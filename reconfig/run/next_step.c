@@ -69,9 +69,28 @@ static bool serves(const struct host_asked *host, const struct config *config)
     return position >= 0 && member_state(config, (unsigned)position, host) == MEMBER_UP;
 }
 
+/* Only hosts with kept or restored data run after going back. That must not cost a shard that can be saved now. */
+static bool can_go_back(const struct cluster_view *view, enum standing if_down)
+{
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++) {
+        if (!shard->has_current || shard->shard == MAP_SHARD)
+            continue;
+        unsigned count = 0;
+        for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+            count += host_keeps_data(host, &shard->current) || host_is_restored(host, &shard->current);
+        if (count >= shard->current.code.k)
+            continue;
+        const struct shard_facts facts = shard_facts_of(view, shard, if_down);
+        const struct remedy rescue = remedy_rescue(&facts);
+        if (remedy_can_rescue(&facts) && !rescue.loses_values)
+            return false;
+    }
+    return true;
+}
+
 /* Before a step gives up values, use the data that hosts have and do not serve. */
 static struct remedy remedy_with_all_data(const struct cluster_view *view, const struct shard *shard,
-                                          const struct shard_facts *facts, enum standing if_down)
+                                          const struct shard_facts *facts, enum standing if_down, bool may_go_back)
 {
     struct remedy remedy = remedy_of(facts);
     if (shard->is_guess && remedy.step == REMEDY_NONE && start_leavers(view).host_count > 0)
@@ -85,8 +104,10 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
     const struct remedy older = mend_of(view, shard, has_index);
     if (older.host_count > 0 && gives_up_all)
         return older;
+    if (!gives_up_all || !may_go_back)
+        return remedy;
     struct remedy revive = {.step = REMEDY_ACCEPT_DATA};
-    for (const struct host_asked *host = view->hosts; gives_up_all && host < view->hosts + view->host_count; host++)
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
         if (host_keeps_data(host, &shard->current) && !serves(host, &shard->current) &&
             !(shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0))
             add_to_accept(&revive, host);
@@ -220,6 +241,7 @@ static unsigned rank_of(const struct cluster_view *view, const struct remedy *re
 static struct remedy choose(const struct cluster_view *view, bool is_pending, enum standing if_down)
 {
     struct remedy chosen = {.step = REMEDY_NONE};
+    const bool may_go_back = can_go_back(view, if_down);
     for (unsigned i = 0; i < view->shards.count; i++) {
         struct shard guess;
         const struct shard *shard = judged_shard(view, i, &guess);
@@ -228,7 +250,7 @@ static struct remedy choose(const struct cluster_view *view, bool is_pending, en
         struct shard_facts facts = shard_facts_of(view, shard, if_down);
         facts.is_restored &= !PLANTED(PLANT_ADVICE_IGNORES_RESTORE);
         const struct remedy remedy =
-            leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts, if_down));
+            leave_to_rebalancer(view, shard, remedy_with_all_data(view, shard, &facts, if_down, may_go_back));
         if (rank_of(view, &remedy, is_pending) > rank_of(view, &chosen, is_pending))
             chosen = remedy;
         else if (remedy.step == chosen.step && remedy.needs_rescue == chosen.needs_rescue)

@@ -127,6 +127,20 @@ static void old_directories_come_before_any_step_that_gives_up_data(void **state
     assert_non_null(strstr(text(), "\n  if that is impossible: some shards cannot be rescued"));
 }
 
+static void going_back_for_one_shard_never_costs_another_that_can_be_saved(void **state)
+{
+    (void)state;
+    reported_init(&cluster, "rs:3,2");
+    reported_set(&cluster, 0, "", "", "\"kept_shards\":[0]");
+    lose_disk(0, 0);
+    lose_disk(0, 1);
+    assert_null(strstr(text(), "go back"));
+    assert_non_null(strstr(text(), "areg-reconfig rescue"));
+    lose_disk(1, 0);
+    lose_disk(1, 1);
+    assert_non_null(strstr(text(), "next: go back to the data that is kept on s0:"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -137,6 +151,7 @@ int main(void)
         cmocka_unit_test(no_change_is_advised_while_one_is_pending_in_another_shard),
         cmocka_unit_test(a_new_cluster_whose_hosts_have_not_met_yet_is_not_given_up),
         cmocka_unit_test(old_directories_come_before_any_step_that_gives_up_data),
+        cmocka_unit_test(going_back_for_one_shard_never_costs_another_that_can_be_saved),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
