@@ -112,6 +112,13 @@ static void check_deletion(struct sim *sim, struct slice key)
         accuse(sim, "due", key, "is deleted too soon after its object was replaced");
 }
 
+/* Copies of different ages may lack k fragments of any version of a name. The admin then lets a rescue delete it. */
+static bool is_given_up(const struct sim *sim, const struct object_ballot *ballot)
+{
+    return ballot->change == 0 && sim->report->disasters.with_on_lost > 0 &&
+           config_is_of_rescue(&sim->configs[ballot->number]->config);
+}
+
 static void change_object(struct sim *sim, struct object_register *name, const struct object_ballot *ballot,
                           const struct summary *summary)
 {
@@ -120,6 +127,12 @@ static void change_object(struct sim *sim, struct object_register *name, const s
     struct object_change *change = &ledger->changes[ballot->change];
     if (name->current ? summary->is_visible && object_id_equal(former->id, summary->id) : !summary->is_visible)
         return;
+    if (!summary->is_visible && is_given_up(sim, ballot)) {
+        former->replaced_at = ledger->clock;
+        former->replaced_ns = ballot->sent_ns;
+        name->current = 0;
+        return;
+    }
     if (summary->is_visible && ledger_find(ledger, summary->id))
         accuse(sim, "O4", name->key, "gets an id that was current before, or was aborted");
     else if (summary->is_visible ? change->stream_count == 0 : change->kind != AREG_CALL_OBJECT_DELETE)
