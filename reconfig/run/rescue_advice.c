@@ -92,13 +92,14 @@ static bool has_left_a_shard(const struct shards *shards, const struct host_id *
     return false;
 }
 
-/* Whether the rescue has made the host a member with a new directory, which the map does not know yet. */
-static bool is_rebuilt(const struct shards *shards, const struct map_host *host)
+/* Whether the rescue has made the host a member with a new directory, or has kept it in some shard and in the map. */
+static bool is_kept(const struct shards *shards, const struct map_host *host)
 {
     struct begun begun;
     for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++) {
         const int position = find_begun(shards, shard, &begun) ? config_member_index(begun.after, &host->id) : -1;
-        if (position >= 0 && host->incarnation != 0 && begun.after->members[position].incarnation != host->incarnation)
+        if (position >= 0 && host->incarnation != 0 &&
+            (begun.after->members[position].incarnation != host->incarnation || !host->is_leaving))
             return true;
     }
     return false;
@@ -118,7 +119,7 @@ static enum successor successor_of(const struct cluster_view *view, const struct
         return SUCCESSOR_NONE;
     if (stays)
         return host->successor;
-    if (has_left && is_there(view, &host->id) && is_rebuilt(shards, &map->hosts[listed]))
+    if (has_left && is_there(view, &host->id) && is_kept(shards, &map->hosts[listed]))
         return SUCCESSOR_ITSELF; /* A smaller code has taken it out of some shards. */
     return map->hosts[listed].is_leaving ? SUCCESSOR_NONE : SUCCESSOR_OTHER;
 }
@@ -250,11 +251,11 @@ static void keep_members_of(const struct shards *shards, const struct pool *pool
 {
     unsigned count = 0;
     for (unsigned i = 0; i < command->host_count; i++) {
-        bool is_kept = false;
+        bool is_member_of_pool = false;
         for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-            is_kept |= shard->pool == pool && shard_count_memberships(shard, &command->hosts[i].id) > 0;
+            is_member_of_pool |= shard->pool == pool && shard_count_memberships(shard, &command->hosts[i].id) > 0;
         command->hosts[count] = command->hosts[i];
-        count += is_kept;
+        count += is_member_of_pool;
     }
     command->host_count = count;
 }
@@ -268,6 +269,9 @@ static const struct map_pool *find_code(const struct shards *shards, struct advi
         if (shard->shard == MAP_SHARD || !(map || shard->is_selected) || !find_begun(shards, shard, &begun) ||
             code_equal(begun.before.code, begun.after->code) ||
             (map && code_equal(shard->pool->code, begun.after->code)))
+            continue;
+        /* A later rescue may have left the pool too few hosts for that code. */
+        if (map && begun.after->code.n > map_pool_host_count(map, map_pool_of_shard(map, shard->shard)))
             continue;
         command->has_code = true;
         command->code = begun.after->code;

@@ -121,6 +121,16 @@ static void the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool(void **st
     assert_string_equal(advised(), "rescue s4 s5 --code repl:3 --pool default");
 }
 
+static void a_code_for_more_hosts_than_the_map_has_left_is_not_kept(void **state)
+{
+    (void)state;
+    rescued_open();
+    stop("45");
+    begin_change(0, "rs:4,2", "1237", RESCUE_REASON);
+    rescued.view.shards.map->hosts[3].weight = rescued.view.shards.map->hosts[4].weight = 0;
+    assert_null(strstr(advised(), "--code"));
+}
+
 static void a_smaller_code_removes_no_host_that_another_pool_needs(void **state)
 {
     (void)state;
@@ -333,6 +343,7 @@ int main(void)
         cmocka_unit_test(a_host_that_was_rebuilt_stays_named_until_the_map_has_it),
         cmocka_unit_test(a_forced_rescue_that_keeps_all_members_is_advised_until_it_has_raised_the_map),
         cmocka_unit_test(the_code_of_an_interrupted_rescue_is_kept_for_its_own_pool),
+        cmocka_unit_test(a_code_for_more_hosts_than_the_map_has_left_is_not_kept),
         cmocka_unit_test(a_smaller_code_removes_no_host_that_another_pool_needs),
         cmocka_unit_test(a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough),
         cmocka_unit_test(a_successor_that_is_lost_too_is_replaced),
