@@ -198,6 +198,9 @@ static struct finding find_in(struct sim *sim, uint32_t number, uint32_t key_ind
 static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view view, uint64_t absent)
 {
     struct remnant *remnant = &sim->losses.remnants[key_index];
+    /* Nobody knows of rot before a scrub, so the admin may be told to empty a fenced copy with a needed fragment. */
+    if (sim->configs[view.current]->rotted.bits && code_hands_off(sim->configs[view.current]->config.code))
+        absent |= sim->losses.set_back;
     struct finding finding = find_in(sim, view.current, key_index, absent);
     bool has_newer = !tag_equal(finding.newest, finding.kept);
     if (view.pending != CONFIG_NONE) {
