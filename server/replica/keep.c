@@ -249,23 +249,30 @@ static enum areg_error set_final_back(struct store_txn *txn, uint32_t shard)
     return error ? error : store_meta_delete(txn, name);
 }
 
-/* A retired configuration must lead clients to the revived one, not to the undone one. */
+/*
+ * A retired configuration must lead clients to the revived one, not to the undone one. If it is no predecessor or rival
+ * of the revived one, it leads nowhere, like that of a dropped pool.
+ */
 static enum areg_error set_link_back(struct store_txn *txn, uint32_t slot, struct slice descriptor)
 {
     uint8_t room[CONFIG_ENCODED_BYTES_MAX];
     struct config retired;
-    struct config final;
+    struct config linked;
+    struct config final = {0};
     struct link link;
     enum areg_error error = config_decode(descriptor, &retired);
     if (error == AREG_OK)
         error = store_link_get(txn, slot, &link);
-    if (error != AREG_OK || link.status != LINK_FINALIZED || link.descriptor.bytes == 0)
+    if (error != AREG_OK || link.status != LINK_FINALIZED || config_decode(link.descriptor, &linked) != AREG_OK)
         return error;
     error = config_final_get(txn, retired.shard, &link);
-    if (error != AREG_OK || config_decode(link.descriptor, &final) != AREG_OK || final.index <= retired.index)
+    if (error == AREG_OK && link.status == LINK_FINALIZED)
+        error = config_decode(link.descriptor, &final);
+    if (error != AREG_OK || linked.index <= final.index)
         return error;
-    link.descriptor = copy_descriptor(link.descriptor, room);
-    return store_link_put(txn, slot, &link);
+    const bool leads_on = retired.index <= final.index && !config_id_equal(retired.id, final.id);
+    const struct link back = {LINK_FINALIZED, leads_on ? copy_descriptor(link.descriptor, room) : (struct slice){0}};
+    return store_link_put(txn, slot, &back);
 }
 
 /* Whether the host has recorded neither a successor of this configuration, nor its finalization. */

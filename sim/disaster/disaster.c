@@ -294,6 +294,7 @@ void disaster_accept(struct sim *sim, uint32_t host_index)
     unsigned revived_count;
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_WRITE);
     CHECK(keep_accept(txn, &revived_count) == AREG_OK && store_commit(txn) == AREG_OK);
+    sim->disaster.accepted_slots[host_index] = sim->hosts[host_index].slot_max;
     if (revived_count > 0) {
         losses_allow_restore(sim);
         sequence_rewind(sim);
@@ -301,7 +302,6 @@ void disaster_accept(struct sim *sim, uint32_t host_index)
     (void)heartbeats_accept_disk(sim, host_index);
     sim->losses.abandoned &= ~(UINT64_C(1) << host_index);
     sim->losses.set_back &= ~(UINT64_C(1) << host_index);
-    sim->disaster.accepted_slots[host_index] = sim->hosts[host_index].slot_max;
 }
 
 void disaster_restore(struct sim *sim, uint64_t hosts, uint64_t accepted)
