@@ -88,6 +88,18 @@ static bool can_go_back(const struct cluster_view *view, enum standing if_down)
     return true;
 }
 
+/* In its first seconds, a member without a quorum does not show its successor, which may have enough survivors. */
+static struct remedy wait_for_started(const struct cluster_view *view, const struct shard *shard)
+{
+    enum { STARTED_S = 3 };
+    struct remedy wait = {.step = REMEDY_WAIT_FOR_HOSTS};
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (host->status.is_waiting && host->status.uptime_s.is_known && host->status.uptime_s.value < STARTED_S &&
+            shard_count_memberships(shard, &host->id) > 0)
+            remedy_add(&wait, &(struct remedy){.host_count = 1, .hosts = {{.id = host->id}}});
+    return wait;
+}
+
 /* Before a step gives up values, use the data that hosts have and do not serve. */
 static struct remedy remedy_with_all_data(const struct cluster_view *view, const struct shard *shard,
                                           const struct shard_facts *facts, enum standing if_down, bool may_go_back)
@@ -111,7 +123,10 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
         if (host_keeps_data(host, &shard->current) && !serves(host, &shard->current) &&
             !(shard->has_pending && config_member_index(&shard->pending, &host->id) >= 0))
             add_to_accept(&revive, host);
-    return revive.host_count > 0 ? revive : remedy;
+    if (revive.host_count == 0)
+        return remedy;
+    const struct remedy wait = wait_for_started(view, shard);
+    return wait.host_count > 0 ? wait : revive;
 }
 
 static bool is_wanted(const struct config *wanted, const struct config *last, const struct host_id *id)
