@@ -201,8 +201,11 @@ bool handoff_complete(struct ask *ask, uint64_t now_ns)
     bool has_holders = true;
     while (late.bits)
         has_holders &= choose_holders(ask, voters_take_first(&late), hopeful, eligible);
-    if (!has_holders && is_overtaken(ask) && voters_minus(hopeful, eligible).bits == 0)
+    const bool is_hopeless = !has_holders && voters_minus(hopeful, eligible).bits == 0;
+    if (is_hopeless && is_overtaken(ask))
         ask_fail(ask, AREG_ESTALE);
+    else if (is_hopeless && ask->is_move && ask->corrupt.bits) /* A move has no deadline that would end it. */
+        ask_fail(ask, AREG_ECORRUPT);
     else
         send_owed(ask, eligible, uncovered);
     return false;
