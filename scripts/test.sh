@@ -119,7 +119,10 @@ run_tests() {
 build() (
     flock 8
     [[ ! -e build/$1.built ]] || exit 0
-    scripts/build.sh "$1" ${targets[$1]:+"${targets[$1]}"} 8>&- && touch "build/$1.built"
+    [[ -e build/$1/build.ninja ]] || is_new=1
+    scripts/build.sh "$1" ${targets[$1]:+"${targets[$1]}"} 8>&- || exit 1
+    [[ -z ${is_new:-} ]] || cp "build/$1/build.log" "build/$1.whole"
+    touch "build/$1.built"
 ) 8>"build/$1.lock"
 
 # set_nice PID NICE: for the background half. Linux may share the CPU between sessions first, and each host has its own;
@@ -202,8 +205,12 @@ run_suite() {
     fi
     # Warnings do not stop a user's build, so look for them in the log of a whole one. ccache repeats them.
     for preset in "${builds[@]}"; do
-        scripts/build.sh "$preset" clean >/dev/null && scripts/build.sh "$preset" &&
-            ! grep -A 5 'warning: ' "build/$preset/build.log" || failed_presets+=("$preset (build)")
+        [[ -e build/$preset.whole ]] || {
+            scripts/build.sh "$preset" clean >/dev/null && scripts/build.sh "$preset" &&
+                cp "build/$preset/build.log" "build/$preset.whole"
+        }
+        [[ -e build/$preset.whole ]] && ! grep -A 5 'warning: ' "build/$preset.whole" ||
+            failed_presets+=("$preset (build)")
     done
 }
 
@@ -244,7 +251,7 @@ prepare_logs() {
 background_pid=
 trap '[[ -z $background_pid ]] || kill -- "-$background_pid"' EXIT
 prepare_logs
-rm -f build/*.built
+rm -f build/*.built build/*.whole
 case $mode in
 quick | suite) run_suite ;;
 secure) run_labeled secure ;;
