@@ -31,7 +31,7 @@ set(unit_tests_NO_SANITIZER
 set(unit_tests_LONG_WITH_SANITIZER
     client.dap.treas_rule lab.experiment.trial_sim lab.scale.scale reconfig.plan.placement server.dap.properties
     sim.decisions sim.disasters sim.expiry sim.history.value_order sim.history.version_order sim.objects sim.roles
-    sim.ceilings sim.run sim.sessions sim.study sim.transactions)
+    sim.backups sim.ceilings sim.maps sim.run sim.sessions sim.study sim.transactions sim.turns)
 
 function(unit_test_options test result)
     set(options)

@@ -147,8 +147,8 @@ cluster_test(loads suite SECURE never)
 cluster_test(objects_lab suite NO_SANITIZER)
 cluster_test(report suite BACKGROUND LONG_WITH_SANITIZER SECURE never)
 cluster_test(report_browser suite NO_SANITIZER SECURE never)
-cluster_test(spread suite)
-cluster_test(testbed suite SECURE never)
+cluster_test(spread suite LONG_WITH_SANITIZER)
+cluster_test(testbed suite LONG_WITH_SANITIZER SECURE never)
 cluster_more(testbed long ENVIRONMENT AREG_TEST_SLOW=1)
 
 # manual/
@@ -161,7 +161,7 @@ cluster_more(readme long ALONE BUILD release ENVIRONMENT AREG_TEST_SLOW=1)
 # monitoring/
 cluster_test(alerts suite NO_SANITIZER)
 cluster_test(health suite NO_SANITIZER)
-cluster_test(judgement suite)
+cluster_test(judgement suite LONG_WITH_SANITIZER)
 cluster_test(metrics suite)
 cluster_more(metrics long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_more(prometheus soak ALONE BUILD release)
@@ -194,7 +194,7 @@ cluster_more(rescue long ENVIRONMENT AREG_TEST_SLOW=1)
 cluster_test(scrub_commands suite)
 
 # releases/
-cluster_test(containers suite)
+cluster_test(containers suite LONG_WITH_SANITIZER)
 cluster_more(packages long ALONE)
 cluster_test(upgrade suite NO_SANITIZER SECURE never)
 cluster_more(upgrade long ENVIRONMENT AREG_TEST_SLOW=1)
