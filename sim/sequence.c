@@ -306,7 +306,8 @@ static void watch_link(struct sim *sim, uint32_t host_index, uint32_t number, st
         return;
     if (link.status == LINK_FINALIZED && link.descriptor.bytes == 0) {
         /* --accept-data leaves such a link where it has undone the configuration that was named. */
-        if (!sequence_of(sim, number)->is_dropped && shadow->slot > sim->disaster.accepted_slots[host_index])
+        const bool was_set_back = sim->configs[number]->accepted_as_retired & disaster_bit(host_index);
+        if (!sequence_of(sim, number)->is_dropped && !was_set_back)
             broken(sim, "I10", "host %s deletes %s, but no map has dropped its pool", host_name(sim, host_index),
                    sequence_describe(sim, number).text);
         shadow->link = LINK_FINALIZED;

@@ -36,6 +36,7 @@ struct sim_config {
     struct config_shadow *shadows; /* by member */
     struct voters rotted;          /* members that may have corrupted fragments */
     struct voters unjudged;        /* members that have started with it, until they may vote there */
+    uint64_t accepted_as_retired;  /* hosts on which it was retired when --accept-data ran */
     uint32_t removals; /* bitmap of the removals of admins that were done here (sim/subjects/allow_lists.h) */
     /* The remaining fields accumulate everything seen on disks, including disks that were lost later. */
     struct voters joined;

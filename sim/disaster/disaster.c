@@ -289,10 +289,23 @@ static uint64_t copy_disks(struct sim *sim)
     return hosts;
 }
 
+static void note_retired(struct sim *sim, uint32_t host_index, struct store_txn *txn)
+{
+    struct slice descriptor;
+    for (uint32_t slot = 1; store_config_next(txn, &slot, &descriptor) == AREG_OK; slot++) {
+        const uint32_t number = sequence_number(sim, descriptor);
+        struct link link;
+        CHECK(store_link_get(txn, slot, &link) == AREG_OK);
+        if (number != CONFIG_NONE && link.status == LINK_FINALIZED && store_kept_get(txn, slot, &descriptor) != AREG_OK)
+            sim->configs[number]->accepted_as_retired |= disaster_bit(host_index);
+    }
+}
+
 void disaster_accept(struct sim *sim, uint32_t host_index)
 {
     unsigned revived_count;
     struct store_txn *txn = host_begin(&sim->hosts[host_index], STORE_WRITE);
+    note_retired(sim, host_index, txn);
     CHECK(keep_accept(txn, &revived_count) == AREG_OK && store_commit(txn) == AREG_OK);
     sim->disaster.accepted_slots[host_index] = sim->hosts[host_index].slot_max;
     if (revived_count > 0) {

@@ -112,13 +112,6 @@ static void check_deletion(struct sim *sim, struct slice key)
         accuse(sim, "due", key, "is deleted too soon after its object was replaced");
 }
 
-/* Copies of different ages may lack k fragments of any version of a name. The admin then lets a rescue delete it. */
-static bool is_given_up(const struct sim *sim, const struct object_ballot *ballot)
-{
-    return ballot->change == 0 && sim->report->disasters.with_on_lost > 0 &&
-           config_is_of_rescue(&sim->configs[ballot->number]->config);
-}
-
 static void change_object(struct sim *sim, struct object_register *name, const struct object_ballot *ballot,
                           const struct summary *summary)
 {
@@ -127,7 +120,7 @@ static void change_object(struct sim *sim, struct object_register *name, const s
     struct object_change *change = &ledger->changes[ballot->change];
     if (name->current ? summary->is_visible && object_id_equal(former->id, summary->id) : !summary->is_visible)
         return;
-    if (!summary->is_visible && is_given_up(sim, ballot)) {
+    if (!summary->is_visible && ballot->change == 0 && ballot->is_after_loss) {
         former->replaced_at = ledger->clock;
         former->replaced_ns = ballot->sent_ns;
         name->current = 0;
@@ -195,6 +188,34 @@ static bool is_news(const struct sim *sim, const struct object_register *target,
                          ballot->number > target->number);
 }
 
+/* Whether fewer than k serving members have a fragment of the register's effective version. */
+static bool is_lost_in(struct sim *sim, uint32_t number, const struct object_register *target)
+{
+    static struct stored_register found;
+    const struct sim_config *config = sim->configs[number];
+    struct voters holders = {0};
+    for (unsigned i = 0; i < config->config.member_count; i++) {
+        const uint32_t host_index = config->hosts[i];
+        if (!host_is_up(sim, host_index) || heartbeats_is_fenced(sim, host_index) ||
+            disaster_absent(sim) & disaster_bit(host_index) || voters_has(config->rotted, i) ||
+            !host_record(sim, host_index, number, target->key, &found))
+            continue;
+        for (const struct stored_entry *at = found.entries; at < found.entries + found.entry_count; at++)
+            if (tag_equal(lineage_version(at->entry.lineage, at->entry.tag), target->version))
+                voters_add(&holders, i);
+    }
+    return voters_count(voters_common(holders, code_holders(config->config.code))) < config->config.code.k;
+}
+
+/* Copies of different ages may lack k fragments of a name. With --on-lost, a rescue may then delete it. */
+static bool may_give_up(struct sim *sim, uint32_t number, const struct object_register *target)
+{
+    const struct config *config = &sim->configs[number]->config;
+    if (sim->report->disasters.with_on_lost == 0 || !config_is_of_rescue(config))
+        return false;
+    return is_lost_in(sim, sequence_find(sim, config->parent), target) && is_lost_in(sim, number, target);
+}
+
 /* The first process that sends a version is its writer. */
 void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *request)
 {
@@ -215,6 +236,7 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
         return;
     const struct summary summary = summary_decode(lineage_attributes(entry->lineage).summary);
     sent.id = summary.is_visible ? summary.id : (struct areg_id){0};
+    sent.is_after_loss = !summary.is_visible && may_give_up(sim, sent.number, target);
     /* A forced rescue gives a new version to the value of an abandoned commit. */
     const bool may_be_rescued = summary.is_visible && client_index >= sim->options.client_count &&
                                 config_is_of_rescue(&sim->configs[sent.number]->config);
@@ -225,6 +247,7 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
         if (tag_equal(ballot->version, sent.version) || (may_be_rescued && object_id_equal(ballot->id, sent.id))) {
             sent.change = ballot->change;
             sent.sent_ns = ballot->sent_ns;
+            sent.is_after_loss |= ballot->is_after_loss;
         }
     }
     CHECK(array_grow((void **)&target->ballots, target->ballot_count, &target->ballot_room, sizeof sent));

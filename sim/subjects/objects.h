@@ -51,7 +51,8 @@ struct object_ballot {
     struct tag tag;
     struct tag version;
     struct acceptances stored_by;
-    uint32_t change; /* of the call that wrote the version */
+    uint32_t change;    /* of the call that wrote the version */
+    bool is_after_loss; /* a rescue has sent it, and could not decode the version before */
     uint64_t sent_ns;
 };
 
