@@ -77,6 +77,17 @@ static void read_members(struct sim *sim, struct untracked *target)
                        code_counts(config->config.code) && sequence_last(config->sequence) == target->number;
 }
 
+/* During a change, clients replace and delete objects in the pending configuration. */
+static void take_later_summary(struct sim *sim, struct untracked *target)
+{
+    struct untracked later = {.key = target->key, .number = sequence_last(sim->configs[target->number]->sequence)};
+    if (later.number == target->number)
+        return;
+    read_members(sim, &later);
+    if (later.is_deleted || later.value_bytes > 0)
+        target->summary = later.summary;
+}
+
 static void search_config(struct search *search, uint32_t number)
 {
     struct sim *sim = search->sim;
@@ -91,8 +102,10 @@ static void search_config(struct search *search, uint32_t number)
                                   (struct slice){0}, add_key, search) == AREG_OK);
         store_abort(txn);
     }
-    for (size_t i = search->first; i < search->list.count; i++)
+    for (size_t i = search->first; i < search->list.count; i++) {
         read_members(sim, &search->list.at[i]);
+        take_later_summary(sim, &search->list.at[i]);
+    }
 }
 
 struct untracked_list untracked_find(struct sim *sim)
