@@ -69,6 +69,28 @@ static bool serves(const struct host_asked *host, const struct config *config)
     return position >= 0 && member_state(config, (unsigned)position, host) == MEMBER_UP;
 }
 
+static bool keeps_any_data(const struct cluster_view *view, const struct host_asked *host)
+{
+    for (const struct shard *shard = view->shards.at; shard < view->shards.at + view->shards.count; shard++)
+        if (shard->has_current && host_keeps_data(host, &shard->current))
+            return true;
+    return false;
+}
+
+static bool has_kept_data(const struct cluster_view *view)
+{
+    for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
+        if (keeps_any_data(view, host))
+            return true;
+    return false;
+}
+
+static bool brings_back(const struct cluster_view *view, const struct host_asked *host, const struct config *config)
+{
+    return host_keeps_data(host, config) || host_is_restored(host, config) ||
+           (serves(host, config) && keeps_any_data(view, host));
+}
+
 /* Only hosts with kept or restored data run after going back. That must not cost a shard that can be saved now. */
 static bool can_go_back(const struct cluster_view *view, enum standing if_down)
 {
@@ -77,7 +99,7 @@ static bool can_go_back(const struct cluster_view *view, enum standing if_down)
             continue;
         unsigned count = 0;
         for (const struct host_asked *host = view->hosts; host < view->hosts + view->host_count; host++)
-            count += host_keeps_data(host, &shard->current) || host_is_restored(host, &shard->current);
+            count += brings_back(view, host, &shard->current);
         if (count >= shard->current.code.k)
             continue;
         const struct shard_facts facts = shard_facts_of(view, shard, if_down);
@@ -256,7 +278,7 @@ static unsigned rank_of(const struct cluster_view *view, const struct remedy *re
 static struct remedy choose(const struct cluster_view *view, bool is_pending, enum standing if_down)
 {
     struct remedy chosen = {.step = REMEDY_NONE};
-    const bool may_go_back = can_go_back(view, if_down);
+    const bool may_go_back = has_kept_data(view) && can_go_back(view, if_down);
     for (unsigned i = 0; i < view->shards.count; i++) {
         struct shard guess;
         const struct shard *shard = judged_shard(view, i, &guess);

@@ -119,8 +119,11 @@ static enum successor successor_of(const struct cluster_view *view, const struct
         return SUCCESSOR_NONE;
     if (stays)
         return host->successor;
-    if (has_left && is_there(view, &host->id) && is_kept(shards, &map->hosts[listed]))
-        return SUCCESSOR_ITSELF; /* A smaller code has taken it out of some shards. */
+    /* A smaller code has taken it out of some shards. */
+    if (has_left && is_there(view, &host->id) && is_kept(shards, &map->hosts[listed])) {
+        const bool is_fenced = hosts_find(view->hosts, view->host_count, &host->id)->status.is_fenced;
+        return is_fenced ? SUCCESSOR_EMPTIED : SUCCESSOR_ITSELF;
+    }
     return map->hosts[listed].is_leaving ? SUCCESSOR_NONE : SUCCESSOR_OTHER;
 }
 
