@@ -22,8 +22,8 @@ struct put_handoffs handoff_choose(struct ask *ask, unsigned member_index);
 enum areg_error handoff_attach(struct ask *ask, struct request *request) MUST_USE;
 /**
  * A quorum has acknowledged: whether the tag is complete. Otherwise this makes handoffs due, or sets `wake_ns`. It
- * fails the ask with AREG_EBUSY if the value has too few fragments for them, or with AREG_ESTALE or AREG_ECORRUPT if
- * the members refuse them.
+ * fails the ask with AREG_EBUSY if the value has too few fragments for them, or with the reason for which the
+ * members refuse them.
  */
 bool handoff_complete(struct ask *ask, uint64_t now_ns);
 /** Whether the ask is a put-data that has its quorum, and waits for members or their handoffs. */

@@ -161,12 +161,27 @@ static bool is_hopeful(struct ask *ask, unsigned member_index, uint64_t now_ns)
     return true;
 }
 
-static bool is_overtaken(const struct ask *ask)
+static struct voters members_with(const struct ask *ask, enum reply_status status)
 {
+    struct voters members = {0};
     for (unsigned i = 0; i < ask->config->member_count; i++)
-        if (ask->members[i].status == REPLY_OVERTAKEN)
-            return true;
-    return false;
+        if (ask->members[i].status == status)
+            voters_add(&members, i);
+    return members;
+}
+
+/*
+ * Why a put gives up whose handoffs find no holders; AREG_OK: it waits. A move has no deadline that would end it. After
+ * AREG_ECORRUPT, a plain move replaces the corrupt record. A decided one does so in its next try, and would only report
+ * an intact value as lost.
+ */
+static enum areg_error error_without_holders(const struct ask *ask)
+{
+    if (members_with(ask, REPLY_OVERTAKEN).bits)
+        return AREG_ESTALE;
+    if (ask->is_move && ask->corrupt.bits)
+        return ask->config->kind == POOL_PLAIN ? AREG_ECORRUPT : AREG_EUNAVAIL;
+    return ask->is_move && voters_common(members_with(ask, REPLY_FULL), ask->replied).bits ? AREG_EFULL : AREG_OK;
 }
 
 static void send_owed(struct ask *ask, struct voters members, struct voters uncovered)
@@ -202,10 +217,9 @@ bool handoff_complete(struct ask *ask, uint64_t now_ns)
     while (late.bits)
         has_holders &= choose_holders(ask, voters_take_first(&late), hopeful, eligible);
     const bool is_hopeless = !has_holders && voters_minus(hopeful, eligible).bits == 0;
-    if (is_hopeless && is_overtaken(ask))
-        ask_fail(ask, AREG_ESTALE);
-    else if (is_hopeless && ask->is_move && ask->corrupt.bits) /* A move has no deadline that would end it. */
-        ask_fail(ask, AREG_ECORRUPT);
+    const enum areg_error error = is_hopeless ? error_without_holders(ask) : AREG_OK;
+    if (error)
+        ask_fail(ask, error);
     else
         send_owed(ask, eligible, uncovered);
     return false;

@@ -119,13 +119,20 @@ static struct ask_options prepare(struct client *client, struct operation *opera
     return operation_ask_options(client, operation, now_ns);
 }
 
+/* After a restore, a quorum may have too few fragments of a value. A rescue must not give that value up. */
+static void begin_deciding(struct client *client, struct operation *operation, enum areg_error error, uint64_t now_ns)
+{
+    if (operation->has_order)
+        operation->ask.patience_ns = ASK_PATIENCE_NS;
+    operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
+}
+
 static void look(struct client *client, struct operation *operation, uint64_t now_ns)
 {
     struct ask_options options = prepare(client, operation, DECISION_LOOK, now_ns);
     options.asks_all |= key_holds_ask(client, operation, now_ns);
     const bool wants_value = operation->decision.wants_value || operation->decision.must_fetch;
-    const enum areg_error error = ask_begin_get_data(&operation->ask, &options, wants_value, now_ns);
-    operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
+    begin_deciding(client, operation, ask_begin_get_data(&operation->ask, &options, wants_value, now_ns), now_ns);
 }
 
 /* Only closed members count, so no put can complete in the predecessor without being seen here (S1). */
@@ -201,8 +208,7 @@ static void claim(struct client *client, struct operation *operation, uint64_t n
     if (decision->will_write && operation->kind == CLIENT_PUT)
         wanted.needed_bytes = 1 + room_needed_bytes(&options, operation->write.value.bytes);
     const bool wants_value = decision->wants_value || decision->must_fetch;
-    const enum areg_error error = ask_begin_claim(&operation->ask, &options, &wanted, wants_value, now_ns);
-    operation_enter_or_give_up(client, operation, OP_DECIDING, error, now_ns);
+    begin_deciding(client, operation, ask_begin_claim(&operation->ask, &options, &wanted, wants_value, now_ns), now_ns);
 }
 
 /* Let a rival finish: wait for a random number of rounds, then LOOK or CLAIM. */
