@@ -237,9 +237,9 @@ void ledger_sent(struct sim *sim, uint32_t client_index, const struct request *r
     const struct summary summary = summary_decode(lineage_attributes(entry->lineage).summary);
     sent.id = summary.is_visible ? summary.id : (struct areg_id){0};
     sent.is_after_loss = !summary.is_visible && may_give_up(sim, sent.number, target);
-    /* A forced rescue gives a new version to the value of an abandoned commit. */
-    const bool may_be_rescued = summary.is_visible && client_index >= sim->options.client_count &&
-                                config_is_of_rescue(&sim->configs[sent.number]->config);
+    /* A forced rescue gives a new version to the value of an abandoned commit, also in a change that it completes. */
+    const bool may_be_rescued =
+        summary.is_visible && client_index >= sim->options.client_count && sim->report->disasters.forced > 0;
     for (uint32_t i = target->ballot_count; i-- > 0;) {
         const struct object_ballot *ballot = &target->ballots[i];
         if (ballot->number == sent.number && tag_equal(ballot->tag, sent.tag))
