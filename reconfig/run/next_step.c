@@ -151,12 +151,15 @@ static struct remedy remedy_with_all_data(const struct cluster_view *view, const
     return wait.host_count > 0 ? wait : revive;
 }
 
+/* The map has no incarnation of a host that was down at the founding, and so asks for no other one. */
 static bool is_wanted(const struct config *wanted, const struct config *last, const struct host_id *id)
 {
     const int position = config_member_index(wanted, id);
     const int before = config_member_index(last, id);
-    return position >= 0 && (before < 0 || last->members[before].incarnation == 0 ||
-                             wanted->members[position].incarnation == last->members[before].incarnation);
+    if (position < 0 || before < 0)
+        return position >= 0;
+    const uint64_t asked = wanted->members[position].incarnation;
+    return asked == 0 || last->members[before].incarnation == 0 || asked == last->members[before].incarnation;
 }
 
 /* A c0 of the cluster file names no incarnations, so the map asks for a later configuration to rebuild a member. */

@@ -136,14 +136,19 @@ static bool is_named(const struct advised_command *command, const struct host_id
     return false;
 }
 
-/* The map counts, because the rescue may already have taken one of them out of the shard. */
-static bool share_a_shard(const struct shards *shards, const struct host_id *a, const struct host_id *b)
+/*
+ * The map counts, because the rescue may already have taken one of them out of the shard. So does a pool whose creation
+ * is not complete, although no view has its shards.
+ */
+static bool share_a_shard(const struct map *map, const struct host_id *a, const struct host_id *b)
 {
-    struct config wanted;
-    for (const struct shard *shard = shards->at; shard < shards->at + shards->count; shard++)
-        if (shard->shard != MAP_SHARD && map_wanted_config(shards->map, shard->shard, &wanted) &&
-            is_member(&wanted, a) && is_member(&wanted, b))
-            return true;
+    const int first = map_host_index(map, a);
+    const int second = map_host_index(map, b);
+    for (const struct map_pool *pool = map->pools; pool < map->pools + map->pool_count; pool++)
+        for (unsigned i = 0; pool->shards && pool->pool.shard_first != MAP_SHARD && i < pool->pool.shard_count; i++)
+            if (first >= 0 && second >= 0 && memchr(pool->shards[i].members, first, pool->pool.code.n) &&
+                memchr(pool->shards[i].members, second, pool->pool.code.n))
+                return true;
     return false;
 }
 
@@ -169,7 +174,7 @@ static const struct member *find_heir(const struct cluster_view *view, const str
                 (search != SEARCH_ANY_SLOT && config_member_index(&begun.before, lost) != (int)i))
                 continue;
             if (!map || map_host_index(map, id) < 0 ||
-                (search == SEARCH_SPARE && shard->shard != MAP_SHARD && !share_a_shard(shards, lost, id)))
+                (search == SEARCH_SPARE && shard->shard != MAP_SHARD && !share_a_shard(map, lost, id)))
                 return &begun.after->members[i];
         }
     }

@@ -208,7 +208,11 @@ static void find_remnant(struct sim *sim, uint32_t key_index, struct sim_view vi
         if (!tag_is_zero(moved.kept) || remnant->is_damaged || sim->configs[view.pending]->rotted.bits) {
             has_newer =
                 !tag_equal(moved.newest, moved.kept) || tag_compare(finding.newest_version, moved.kept_version) > 0;
+            /* A read of a plain pool must hear the source, too, because a late write may be only there. */
+            const bool needs_source = sim->configs[view.pending]->config.kind == POOL_PLAIN;
+            const bool is_doubtful = moved.is_doubtful || (needs_source && finding.is_doubtful);
             finding = moved;
+            finding.is_doubtful = is_doubtful;
         } else {
             has_newer |= tag_compare(moved.newest_version, finding.kept_version) > 0;
         }

@@ -157,6 +157,21 @@ static void a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough(
     assert_string_equal(advised(), "rescue s5");
 }
 
+static void a_successor_is_not_a_host_that_a_pool_in_the_making_has_beside_the_lost_one(void **state)
+{
+    (void)state;
+    rescued_open();
+    struct map *map = rescued.view.shards.map;
+    struct map_pool *media = &map->pools[map_pool_named(map, "media") - map->pools];
+    media->state = POOL_CREATING;
+    media->shards[0].members[0] = 4;
+    media->shards[0].members[1] = 5;
+    rescued.view.shards.count--;
+    stop("5");
+    begin_change(0, "rs:5,3", "12346", RESCUE_REASON);
+    assert_string_equal(advised(), "rescue s5=NEW@ADDRESS");
+}
+
 static void a_successor_that_is_lost_too_is_replaced(void **state)
 {
     (void)state;
@@ -302,6 +317,15 @@ static void a_rebuild_that_the_map_has_already_is_not_advised_again(void **state
     assert_string_equal(advised(), "resume");
 }
 
+static void an_empty_host_is_rebuilt_although_the_map_has_never_seen_its_directory(void **state)
+{
+    (void)state;
+    rescued_open();
+    rescued.view.shards.map->hosts[5].incarnation = 0;
+    empty("6");
+    assert_string_equal(advised(), "apply replace s6 s6");
+}
+
 static void a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_shard(void **state)
 {
     (void)state;
@@ -346,6 +370,7 @@ int main(void)
         cmocka_unit_test(a_code_for_more_hosts_than_the_map_has_left_is_not_kept),
         cmocka_unit_test(a_smaller_code_removes_no_host_that_another_pool_needs),
         cmocka_unit_test(a_spare_host_of_the_map_is_a_successor_only_if_names_are_not_enough),
+        cmocka_unit_test(a_successor_is_not_a_host_that_a_pool_in_the_making_has_beside_the_lost_one),
         cmocka_unit_test(a_successor_that_is_lost_too_is_replaced),
         cmocka_unit_test(a_lost_host_is_named_if_the_map_wants_it_as_a_member),
         cmocka_unit_test(a_wanted_host_that_is_down_is_started_before_a_rescue_names_it),
@@ -357,6 +382,7 @@ int main(void)
         cmocka_unit_test(a_rescue_that_waits_for_lost_registers_is_not_left_to_resume),
         cmocka_unit_test(with_a_map_a_host_is_replaced_in_all_pools),
         cmocka_unit_test(a_rebuild_that_the_map_has_already_is_not_advised_again),
+        cmocka_unit_test(an_empty_host_is_rebuilt_although_the_map_has_never_seen_its_directory),
         cmocka_unit_test(a_rebuilt_host_stays_although_a_smaller_code_has_taken_it_out_of_a_shard),
         cmocka_unit_test(nobody_is_told_to_collect_a_pool_that_is_on_hold),
         cmocka_unit_test(a_command_in_json_has_the_settings_and_says_that_it_needs_an_admin),
